@@ -167,6 +167,8 @@ type Partition struct {
 	PrepareQueueDepth int      // operations in flight in one partition
 	Durability        string   // DurabilityFsync or DurabilityMemory, for topics that do not say
 	TailBytes         ByteSize // newest batches of a partition kept in memory for readers
+	WriteOnce         bool     // large batches go to their segments alone, and not through the log
+	WriteOnceFrom     ByteSize // the least size of such a batch
 }
 
 // The values of Partition.Durability.

@@ -140,6 +140,8 @@ var others = map[string]string{
 	"partition.prepare_queue_depth":             "127",
 	"partition.durability":                      "memory",
 	"partition.tail_bytes":                      "1 MiB",
+	"partition.write_once":                      "false",
+	"partition.write_once_from":                 "1 MiB",
 	"cluster.enabled":                           "true",
 	"cluster.name":                              "orders",
 	"replica_id":                                "2",

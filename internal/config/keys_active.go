@@ -160,6 +160,10 @@ var storageKeys = []key{
 		help: "what an acknowledgement means for topics that do not set it: fsync: synced by a quorum; memory: written and not synced, on a single node only"},
 	{name: "partition.tail_bytes", def: "4 MiB", min: "64 KiB", max: "1 GiB", at: func(c *Config) any { return &c.Partition.TailBytes },
 		help: "newest batches of each partition that are kept in memory for readers, in addition to system.memory_budget; 256 MiB for all partitions together"},
+	{name: "partition.write_once", def: "true", at: func(c *Config) any { return &c.Partition.WriteOnce },
+		help: "write large batches to their segments alone, and not to the write-ahead log as well; releases without this setting refuse a directory in which that was done"},
+	{name: "partition.write_once_from", def: "256 KiB", min: "64 KiB", max: "64 MiB", at: func(c *Config) any { return &c.Partition.WriteOnceFrom },
+		help: "least size of a batch that is written once; it then waits for two syncs instead of one, so choose more on a disk whose syncs are slow"},
 }
 
 var maintenanceKeys = []key{

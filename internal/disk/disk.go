@@ -121,8 +121,9 @@ func Unreserve(f File) {
 }
 
 // File is an open file. ReadAt may run at the same time as anything. For one file the
-// caller makes one write or Truncate at a time, and one Sync at a time. A Sync may run at
-// the same time as a write; then it need not cover that write.
+// caller makes one write or Truncate at a time, and one Sync at a time; only WriteAt may run
+// beside a write of other bytes. A Sync may run at the same time as a write; then it need not
+// cover that write.
 type File interface {
 	// ReadAt is io.ReaderAt: a short read comes with io.EOF.
 	ReadAt(p []byte, off int64) (int, error)

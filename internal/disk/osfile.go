@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -32,9 +33,9 @@ type osFile struct {
 		err  error
 	}
 	syncErr  error
-	bufs     [][]byte // scratch of WritevAt
-	dropped  int64    // WriteBack has dropped the page cache up to this offset
-	reserved int64    // Reserve has asked for blocks up to this offset
+	bufs     [][]byte     // scratch of WritevAt
+	dropped  atomic.Int64 // WriteBack has dropped the page cache up to this offset
+	reserved atomic.Int64 // Reserve has asked for blocks up to this offset
 	doWritev func(fd uintptr) bool
 	doSync   func(fd uintptr)
 }
@@ -231,12 +232,11 @@ const dropStep = 8 << 20
 // by now. Neither call hides an error of the device from the next Sync; a call that waits
 // would.
 func (o *osFile) WriteBack(off, n int64) {
-	drop := off - o.d.cachedBehind - o.dropped
+	from, to := o.dropped.Load(), off-o.d.cachedBehind
 	o.raw.Control(func(fd uintptr) {
 		beginWrite(int(fd), off, n)
-		if o.d.cachedBehind > 0 && drop >= dropStep {
-			dropCache(int(fd), o.dropped, drop)
-			o.dropped += drop
+		if o.d.cachedBehind > 0 && to-from >= dropStep && o.dropped.CompareAndSwap(from, to) {
+			dropCache(int(fd), from, to-from)
 		}
 	})
 }
@@ -251,18 +251,16 @@ const (
 // Reserve implements the function Reserve. If the filesystem is full the later write
 // fails, so errors are ignored here.
 func (o *osFile) Reserve(end int64) {
-	if end <= o.reserved {
-		return
+	from, to := o.reserved.Load(), end+min(end/reservePart, reserveMax)
+	if end > from && o.reserved.CompareAndSwap(from, to) {
+		o.raw.Control(func(fd uintptr) { reserveBlocks(int(fd), from, to-from) })
 	}
-	from := o.reserved
-	o.reserved = end + min(end/reservePart, reserveMax)
-	o.raw.Control(func(fd uintptr) { reserveBlocks(int(fd), from, o.reserved-from) })
 }
 
 // Unreserve implements the function Unreserve. It sets the file to the length that it has:
 // that frees all blocks behind the end, even those from before the file was opened.
 func (o *osFile) Unreserve() {
-	o.reserved = 0
+	o.reserved.Store(0)
 	o.raw.Control(func(fd uintptr) {
 		var st unix.Stat_t
 		if unix.Fstat(int(fd), &st) == nil {

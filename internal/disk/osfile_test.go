@@ -109,7 +109,7 @@ func TestWriteBackGivesUpWhatIsFarBehind(t *testing.T) {
 			}
 			WriteBack(f, off, dropStep)
 		}
-		if dropped := f.(*osFile).dropped; dropped != c.dropped {
+		if dropped := f.(*osFile).dropped.Load(); dropped != c.dropped {
 			t.Errorf("with %d bytes behind the end %d are given up, want %d", c.behind, dropped, c.dropped)
 		}
 		got := make([]byte, dropStep)
@@ -162,9 +162,9 @@ func TestReserveIsBoundedAndGivenBack(t *testing.T) {
 	if got, err := f.Size(); err != nil || got != 0 {
 		t.Errorf("the length is %d, %v: want 0", got, err)
 	}
-	before := f.(*osFile).reserved
+	before := f.(*osFile).reserved.Load()
 	Reserve(f, size+1)
-	if got := f.(*osFile).reserved; got != before {
+	if got := f.(*osFile).reserved.Load(); got != before {
 		t.Errorf("asked again for %d although %d are reserved", got, before)
 	}
 	if err := f.WriteAt(make([]byte, 4096), 0); err != nil {
@@ -177,7 +177,7 @@ func TestReserveIsBoundedAndGivenBack(t *testing.T) {
 	if got, err := f.Size(); err != nil || got != 4096 {
 		t.Errorf("the length is %d, %v: want 4096", got, err)
 	}
-	if Reserve(f, 1<<40); f.(*osFile).reserved < 1<<40 {
+	if Reserve(f, 1<<40); f.(*osFile).reserved.Load() < 1<<40 {
 		t.Error("a filesystem that is full is asked again and again")
 	}
 }

@@ -30,6 +30,14 @@ const walSpares = 2
 // becomes due, and half as much again for what is written while it runs.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
+// placeFrom is shard.DataConfig.PlaceFrom.
+func placeFrom(c config.Partition) int {
+	if !c.WriteOnce {
+		return 0
+	}
+	return int(c.WriteOnceFrom)
+}
+
 // ClusterID derives the identity of a cluster from its name. A data directory belongs to one
 // cluster for ever.
 func ClusterID(name string) (id [16]byte) {
@@ -158,8 +166,8 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
-		GroupDeleted: e.groupDeleted,
-		UnsyncedMax:  max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(data, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		GroupDeleted: e.groupDeleted, PlaceFrom: placeFrom(c.Partition),
+		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(data, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	}, specs, view.GroupsIssued())
 	if err != nil {
 		return err

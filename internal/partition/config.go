@@ -63,6 +63,11 @@ type Config struct {
 	Preallocate    bool   // make a segment file in its full size, zeroed; a restart cuts it
 	IndexInterval  uint32 // bytes of log between index entries; 0 is 32 KiB
 	TailBytes      int    // written batches kept in memory for polls; 0 is 4 MiB, negative none
+	PlaceFrom      int    // bytes from which a batch is placed, see place.go; 0: none is
+
+	// Placed are the batches of the operations above the checkpoint that the log names and
+	// does not hold. It is for Open and Restore.
+	Placed []Placement
 
 	Consumers    int // stored offsets, 1..ConsumersMax; 0 is ConsumersMax
 	Producers    int // clients remembered, 1..ProducersMax; 0 is 1024

@@ -29,10 +29,24 @@ type openFile struct {
 	disk.File
 	files *Files
 
+	syncing sync.Mutex
+	failure error // of a sync; guarded by syncing
+
 	// guarded by files.mu
 	users   int
 	dropped bool          // not in Files.open any more: the last user closes it
 	place   *list.Element // in Files.idle; nil while it has users
+}
+
+// Sync fails for good once it has failed. Checkpoints and placed batches sync the same file, and
+// the system reports lost bytes to only one of them.
+func (o *openFile) Sync() error {
+	o.syncing.Lock()
+	defer o.syncing.Unlock()
+	if o.failure == nil {
+		o.failure = o.File.Sync()
+	}
+	return o.failure
 }
 
 // NewFiles returns a cache that keeps up to limit unused files of d open.

@@ -29,16 +29,18 @@ type Machine struct {
 	producers producers
 	frontier  frontier
 
-	job      job        // the one write or sync in flight; nil if none
-	write    WriteJob   // reused
-	unsynced []*segment // written since the last sync, oldest first
-	dirMade  bool       // the directory exists, and its name is durable
-	dirTried bool       // the directory may exist, but its name may not be durable
-	newNames bool       // files were made since the directory was synced
-	trash    []*segment // purged or truncated, oldest first; their files still exist
-	settled  uint64     // op of the last settled checkpoint
-	removing *RemoveJob // in flight; nil if none
-	failure  error      // a sync that failed: nothing is written after it
+	job      job           // the one write or sync in flight; nil if none
+	write    WriteJob      // reused
+	placing  int           // PlaceJobs in flight
+	passed   []passedRange // oldest first
+	unsynced []*segment    // written since the last sync, oldest first
+	dirMade  bool          // the directory exists, and its name is durable
+	dirTried bool          // the directory may exist, but its name may not be durable
+	newNames bool          // files were made since the directory was synced
+	trash    []*segment    // purged or truncated, oldest first; their files still exist
+	settled  uint64        // op of the last settled checkpoint
+	removing *RemoveJob    // in flight; nil if none
+	failure  error         // a sync that failed: nothing is written after it
 	closed   bool
 
 	stats Stats
@@ -53,10 +55,11 @@ type Entry struct {
 	Timestamp uint64 // µs, of the prepare
 	Operation uint8
 	Client    galgo.ClientID
-	Request   uint64 // the number that the client gave the request
-	Numbered  bool   // the client uses that number for this request only
-	Offset    uint64 // of the prepare: base offset of a send; else 0
-	Body      []byte // the machine keeps it: it must never change
+	Request   uint64    // the number that the client gave the request
+	Numbered  bool      // the client uses that number for this request only
+	Offset    uint64    // of the prepare: base offset of a send; else 0
+	Body      []byte    // the machine keeps it: it must never change
+	Placed    Placement // of a batch that is in its segment already; else zero
 }
 
 // Follow has this machine count on from one that it takes the place of: who has seen what arrived there finds all that
@@ -130,7 +133,12 @@ func (m *Machine) applySend(e *Entry) Result {
 	seg := m.active(r.base)
 	pos := seg.append(r.length, r.base, r.count, r.time, m.cfg.IndexInterval)
 	seg.sealed = seg.size >= m.cfg.SegmentSize
-	m.tail.push(tailBatch{body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos})
+	placed := e.Placed.Size > 0
+	if placed {
+		m.checkPlaced(e, seg, pos)
+	}
+	m.tail.push(tailBatch{body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
+	m.passPlaced()
 	m.next = r.base + uint64(r.count)
 	m.time = r.time
 	m.bytes += r.length
@@ -166,6 +174,9 @@ func (m *Machine) active(base uint64) *segment {
 		return m.segments[n-1]
 	}
 	seg := newSegment(&m.cfg, m.generation, base)
+	if seg.placedEnd = m.cfg.placedEnd(m.generation, base); seg.placedEnd > 0 { // Open has kept its file
+		seg.made, seg.named = true, true
+	}
 	m.segments = append(m.segments, seg)
 	return seg
 }
@@ -255,6 +266,7 @@ func (m *Machine) discard(segments []*segment) {
 	for _, s := range segments {
 		s.removed = m.op
 		s.gone.Store(true)
+		m.forgetPassed(s, s.size)
 		m.trash = append(m.trash, s)
 	}
 }
@@ -283,6 +295,15 @@ func (m *Machine) StoredOffset(kind galgo.ConsumerKind, key uint32) (offset uint
 
 // Unwritten returns the bytes of committed batches that no file has yet.
 func (m *Machine) Unwritten() uint64 { return m.tail.unwrittenBytes }
+
+// WrittenBelow returns the offset below which the files have the committed messages. What they
+// have behind it may never be committed.
+func (m *Machine) WrittenBelow() uint64 {
+	if unwritten := m.tail.unwritten(); len(unwritten) > 0 {
+		return unwritten[0].base
+	}
+	return m.next
+}
 
 // CurrentOffset returns the offset of the last committed message. If there was
 // none since the last purge, ok is false and offset is 0, which is what clients

@@ -15,7 +15,7 @@ import (
 //
 // Open cuts everything in the files that is not in the checkpoint: bytes behind the recovery
 // point, segments begun after it, and segments that were to be removed. Applying the log
-// writes the messages again.
+// writes the messages again. Only the batches of Config.Placed stay.
 //
 // logFrom is the lowest operation of the group that the log still holds, 0 if it holds none.
 // If the log does not reach down to the checkpoint, it cannot bring back what is cut. Then a
@@ -69,7 +69,7 @@ func (m *Machine) load(c *Checkpoint) error {
 		seg := newSegment(&m.cfg, c.Generation, s.base)
 		seg.size, seg.last, seg.time, seg.sealed = s.size, s.last, s.time, s.sealed
 		seg.indexed, seg.onDisk = s.indexed, s.entries
-		seg.made = true
+		seg.made, seg.named, seg.placedEnd = true, true, m.cfg.placedEnd(c.Generation, s.base)
 		m.segments = append(m.segments, seg)
 		m.bytes += s.size
 		m.messages += s.last - s.base + 1
@@ -92,8 +92,9 @@ func (m *Machine) load(c *Checkpoint) error {
 // cut does it.
 type recovery struct {
 	m         *Machine
-	explained bool              // the log has every operation above the checkpoint
-	logs      map[uint64]uint64 // sizes of the logs found, by base offset
+	explained bool                 // the log has every operation above the checkpoint
+	logs      map[uint64]uint64    // sizes of the logs found, by base offset
+	indexed   map[SegmentName]bool // indexes with entries that the checkpoint does not have
 	trims     []trim
 	removals  []namedFile
 }
@@ -109,6 +110,7 @@ type trim struct {
 func (r *recovery) inspect(entries []disk.Entry) error {
 	files, _ := sortNames(entries) // files that no partition makes are left alone
 	r.logs = make(map[uint64]uint64, len(r.m.segments))
+	r.indexed = make(map[SegmentName]bool)
 	for _, f := range files {
 		if err := r.inspectFile(f); err != nil {
 			return err
@@ -130,6 +132,7 @@ func (r *recovery) inspectFile(f namedFile) error {
 	s := r.segmentOf(f)
 	switch {
 	case s != nil && f.Index:
+		r.indexed[f.SegmentName] = f.size > uint64(indexPos(s.onDisk))
 		r.trimTo(f, uint64(indexPos(s.onDisk)))
 		return nil
 	case s != nil:
@@ -139,10 +142,14 @@ func (r *recovery) inspectFile(f namedFile) error {
 				return err
 			}
 		}
-		r.trimTo(f, s.size)
+		r.trimTo(f, max(s.size, s.placedEnd))
 		return nil
 	case r.obsolete(f):
 	case r.newer(f):
+		if end := r.m.cfg.placedEnd(f.Generation, f.Base); end > 0 && !f.Index {
+			r.trimTo(f, end)
+			return nil
+		}
 		if !f.Index && !r.explained {
 			if err := r.checkBeyond(f, 0, f.Base, 0); err != nil {
 				return err
@@ -201,10 +208,17 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	if _, damaged := errors.AsType[*DamageError](err); err != nil && !damaged {
 		return err
 	}
-	if b == nil {
+	if b == nil || pos > 0 && r.mayBeUnlogged(f, len(b)) {
 		return nil
 	}
 	return r.damage(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.m.op))
+}
+
+// mayBeUnlogged reports whether a record of this size may have been placed, and its operation
+// then lost or replaced. Index entries are written only for what is committed.
+func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
+	f.Index = true
+	return (size >= PlaceFromMin || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
 }
 
 func (r *recovery) damage(kind error, file string, pos uint64, reason string) error {

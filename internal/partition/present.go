@@ -12,10 +12,10 @@ func (c *Checkpoint) SegmentBytes(i int) int64 {
 // Present reads what this replica has of segment i of a checkpoint that another replica made,
 // so that it need not be sent over the network. It passes the bytes of the log and then those
 // of the index to write, in order. Each record of the log is verified, and the index is derived
-// from them. Present stops without an error where the log ends or does not verify: the rest
-// has to come from others. The bytes are valid during the call of write. The only errors are
-// those of write.
-func (c *Checkpoint) Present(cfg Config, i int, write func(b []byte) error) error {
+// from them. Present stops without an error where the log ends or does not verify, and at
+// the offset below (see Machine.WrittenBelow): the rest has to come from others. The bytes are
+// valid during the call of write. The only errors are those of write.
+func (c *Checkpoint) Present(cfg Config, i int, below uint64, write func(b []byte) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil // the caller installs the checkpoint next, which refuses this Config
@@ -36,7 +36,7 @@ func (c *Checkpoint) Present(cfg Config, i int, write func(b []byte) error) erro
 	}
 	for {
 		b, head, err := w.record()
-		if err != nil || b == nil {
+		if err != nil || b == nil || head.base >= below {
 			break
 		}
 		seg.append(head.length, head.base, head.count, head.time, cfg.IndexInterval)

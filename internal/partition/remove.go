@@ -55,7 +55,7 @@ func (m *Machine) Trash() int { return len(m.trash) }
 // its files; nil if a job is in flight, then call it again. Plans made before
 // answer ErrStale.
 func (m *Machine) Remove() *RemoveJob {
-	if m.job != nil || m.removing != nil {
+	if m.inFlight() {
 		return nil
 	}
 	m.end()
@@ -66,12 +66,14 @@ func (m *Machine) Remove() *RemoveJob {
 // Close ends the machine and closes its files. It removes nothing and syncs nothing.
 // It fails while a job is in flight. Plans made before answer ErrStale.
 func (m *Machine) Close() error {
-	if m.job != nil || m.removing != nil {
+	if m.inFlight() {
 		return fmt.Errorf("partition: group %d: closed with a job in flight, wait for it", m.cfg.Group)
 	}
 	m.end()
 	return nil
 }
+
+func (m *Machine) inFlight() bool { return m.job != nil || m.removing != nil || m.placing > 0 }
 
 func (m *Machine) end() {
 	m.closed = true

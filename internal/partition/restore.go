@@ -115,7 +115,42 @@ func (c *Checkpoint) restoreAnew(cfg *Config, f CheckpointFile, src *io.SectionR
 	if err := c.restoreFile(cfg, at, src); err != nil {
 		return err
 	}
+	if err := copyPlaced(cfg, f, at.Name, c.keptSize(cfg, f)); err != nil {
+		return err
+	}
 	return cfg.Disk.Rename(at.Name, f.Name)
+}
+
+// keptSize is the length of a restored file: batches may be placed behind the checkpoint.
+func (c *Checkpoint) keptSize(cfg *Config, f CheckpointFile) int64 {
+	if f.log == 0 {
+		return f.Size
+	}
+	return max(f.Size, int64(cfg.placedEnd(c.Generation, c.segments[f.log-1].base)))
+}
+
+// copyPlaced copies what a file has between the checkpoint and end to the file that replaces it.
+func copyPlaced(cfg *Config, f CheckpointFile, name string, end int64) error {
+	if end == f.Size {
+		return nil
+	}
+	from, err := cfg.Disk.Open(f.Name)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	to, err := cfg.Disk.Open(name)
+	if err != nil {
+		return err
+	}
+	defer to.Close()
+	if err := copyRange(to, from, f.Size, end); err != nil {
+		return err
+	}
+	if err := to.Sync(); err != nil {
+		return fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	return nil
 }
 
 func (c *Checkpoint) restoreFile(cfg *Config, f CheckpointFile, src *io.SectionReader) error {
@@ -130,12 +165,12 @@ func (c *Checkpoint) restoreFile(cfg *Config, f CheckpointFile, src *io.SectionR
 	if sealer := cfg.sealer(c.Generation); sealer != nil && f.log > 0 {
 		err = c.restoreSealed(cfg, sealer, file, f.log-1, src)
 	} else {
-		err = copyAll(file, src, f.Size)
+		err = copyRange(file, src, 0, f.Size)
 	}
 	if err != nil {
 		return err
 	}
-	if err := file.Truncate(f.Size); err != nil {
+	if err := file.Truncate(c.keptSize(cfg, f)); err != nil {
 		return err
 	}
 	if err := file.Sync(); err != nil {
@@ -144,10 +179,12 @@ func (c *Checkpoint) restoreFile(cfg *Config, f CheckpointFile, src *io.SectionR
 	return nil
 }
 
-func copyAll(file disk.File, src io.Reader, size int64) error {
-	buf := make([]byte, min(restoreChunk, size))
-	for pos := int64(0); pos < size; {
-		n, err := io.ReadFull(src, buf[:min(int64(len(buf)), size-pos)])
+// copyRange copies the bytes from pos to end to the same positions of a file.
+func copyRange(file disk.File, from io.ReaderAt, pos, end int64) error {
+	src := io.NewSectionReader(from, pos, end-pos)
+	buf := make([]byte, min(restoreChunk, end-pos))
+	for pos < end {
+		n, err := io.ReadFull(src, buf[:min(int64(len(buf)), end-pos)])
 		if err != nil {
 			return err
 		}

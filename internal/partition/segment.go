@@ -42,6 +42,8 @@ type segment struct {
 	fresh     []indexEntry
 	freshDone int
 	dirty     bool   // in Machine.unsynced: written since the last sync
+	named     bool   // the file exists, and its name is durable
+	placedEnd uint64 // no batch was placed behind this position
 	removed   uint64 // op that purged or truncated it
 
 	// gone says that the segment was purged, truncated or removed, or its machine

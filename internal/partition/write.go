@@ -29,6 +29,7 @@ type WriteJob struct {
 	mkdirAgain bool // an earlier attempt may have made it without syncing its name
 	chunks     []chunk
 	bufs       [][]byte // bodies of the batches
+	placed     []bool   // for each of them: the file has it already
 	scratch    []byte   // encoded index entries
 	end        uint64   // number in the tail of the batch after the last one taken
 
@@ -42,13 +43,17 @@ type chunk struct {
 	bufs     [2]int // range of WriteJob.bufs
 	number   uint32 // of the first index entry
 	entries  []indexEntry
-	done     int  // segment.freshDone after this write
-	last     bool // it completes the segment
+	done     int    // segment.freshDone after this write
+	last     bool   // it completes the segment
+	cut      bool   // and batches of replaced operations lie behind its end
+	name     bool   // make the name of the file durable, so that batches can be placed
+	passed   uint64 // bytes before pos that were placed: see passPlaced
 }
 
 // NextWrite returns the next write that is due, nil if there is none or a job is
 // in flight. It is due when the unwritten messages or bytes have reached their
-// thresholds, when they complete a segment, or when forced.
+// thresholds, when they complete a segment, for the index entries of placed batches, or
+// when forced.
 func (m *Machine) NextWrite(force bool) *WriteJob {
 	if m.busy() || !m.writeDue(force) {
 		return nil
@@ -62,6 +67,9 @@ func (m *Machine) NextWrite(force bool) *WriteJob {
 func (m *Machine) busy() bool { return m.job != nil || m.failure != nil || m.closed }
 
 func (m *Machine) writeDue(force bool) bool {
+	if len(m.passed) > 0 {
+		return true
+	}
 	unwritten := m.tail.unwritten()
 	if len(unwritten) == 0 {
 		return false
@@ -74,17 +82,25 @@ func (m *Machine) writeDue(force bool) bool {
 
 // collect takes unwritten batches up to limit bytes, at least one if there is one.
 func (j *WriteJob) collect(m *Machine, limit int) {
-	*j = WriteJob{cfg: &m.cfg, mkdir: !m.dirMade, mkdirAgain: m.dirTried, chunks: j.chunks[:0], bufs: j.bufs[:0], scratch: j.scratch[:0], end: m.tail.written}
+	*j = WriteJob{cfg: &m.cfg, mkdir: !m.dirMade, mkdirAgain: m.dirTried, chunks: j.chunks[:0], bufs: j.bufs[:0], placed: j.placed[:0], scratch: j.scratch[:0], end: m.tail.written}
+	for _, r := range m.passed {
+		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, passed: r.end - r.pos})
+	}
 	size := 0
 	for _, r := range m.tail.unwritten() {
-		if size > 0 && size+len(r.body) > limit {
-			break
+		if !r.placed {
+			if size > 0 && size+len(r.body) > limit {
+				break
+			}
+			size += len(r.body)
 		}
-		size += len(r.body)
 		j.add(r)
 	}
 	for i := range j.chunks {
-		j.chunks[i].takeEntries()
+		c := &j.chunks[i]
+		c.last = c.seg.sealed && c.end == c.seg.size
+		c.cut = c.last && c.seg.placedEnd > c.end
+		c.takeEntries()
 	}
 }
 
@@ -93,10 +109,10 @@ func (j *WriteJob) add(r tailBatch) {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.pos, bufs: [2]int{len(j.bufs), len(j.bufs)}})
 	}
 	c := &j.chunks[len(j.chunks)-1]
-	j.bufs = append(j.bufs, r.body)
+	j.bufs, j.placed = append(j.bufs, r.body), append(j.placed, r.placed)
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
-	c.last = r.seg.sealed && c.end == r.seg.size
+	c.name = c.name || !r.seg.named && !r.seg.sealed && j.cfg.bulky(len(r.body))
 	j.end++
 }
 
@@ -144,25 +160,53 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 	if err := j.openLog(c.seg); err != nil {
 		return err
 	}
+	if c.name {
+		if err := j.cfg.Disk.SyncDir(j.cfg.Dir); err != nil {
+			return fmt.Errorf("%w: %w", ErrSync, err)
+		}
+	}
 	if c.end-c.pos >= reserveFrom && !j.cfg.Preallocate {
 		disk.Reserve(c.seg.log.File, int64(c.end))
 	}
 	if err := j.writeBatches(c); err != nil {
 		return err
 	}
+	if c.cut {
+		if err := c.seg.log.Truncate(int64(c.end)); err != nil {
+			return err
+		}
+	}
 	if c.last {
 		disk.Unreserve(c.seg.log.File)
 	}
-	disk.WriteBack(c.seg.log.File, int64(c.pos), int64(c.end-c.pos))
+	disk.WriteBack(c.seg.log.File, int64(c.pos-c.passed), int64(c.end-c.pos+c.passed))
 	return j.writeIndex(c)
 }
 
+// writeBatches writes the batches of a chunk that were not placed, those that follow each other
+// with one call.
 func (j *WriteJob) writeBatches(c *chunk) error {
-	bodies := j.bufs[c.bufs[0]:c.bufs[1]]
-	if s := j.cfg.sealer(c.seg.generation); s != nil {
-		return s.write(c.seg.log, bodies, int64(c.pos))
+	pos := int64(c.pos)
+	for from, to := c.bufs[0], c.bufs[0]; from < c.bufs[1]; from = to {
+		start := pos
+		for ; to < c.bufs[1] && j.placed[to] == j.placed[from]; to++ {
+			pos += int64(len(j.bufs[to]))
+		}
+		if j.placed[from] {
+			continue
+		}
+		if err := j.writeAt(c.seg, j.bufs[from:to], start); err != nil {
+			return err
+		}
 	}
-	return c.seg.log.WritevAt(bodies, int64(c.pos))
+	return nil
+}
+
+func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
+	if s := j.cfg.sealer(seg.generation); s != nil {
+		return s.write(seg.log, bodies, pos)
+	}
+	return seg.log.WritevAt(bodies, pos)
 }
 
 // openLog opens the log of a segment. It makes the file if no earlier write has.
@@ -264,6 +308,7 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 			m.chunkWritten(&j.chunks[i])
 		}
 		m.tail.markWritten(j.end)
+		m.passPlaced()
 		m.tail.evict(m.cfg.TailBytes)
 	}
 	clear(j.bufs)
@@ -271,7 +316,8 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 }
 
 func (m *Machine) chunkWritten(c *chunk) {
-	c.seg.freshDone = c.done
+	c.seg.freshDone, c.seg.named = c.done, c.seg.named || c.name
+	m.forgetPassed(c.seg, c.end)
 	if !c.seg.dirty {
 		c.seg.dirty = true
 		m.unsynced = append(m.unsynced, c.seg)
@@ -363,7 +409,7 @@ func (m *Machine) SyncDone(j *SyncJob, err error) {
 
 func (m *Machine) synced(j *SyncJob) {
 	for _, s := range j.segments {
-		s.dirty = false
+		s.dirty, s.named = false, true
 		s.release()
 		s.forgetSynced()
 	}

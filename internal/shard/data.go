@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"errors"
+
 	"galgo/internal/cipher"
 	"galgo/internal/disk"
 	"galgo/internal/partition"
@@ -49,6 +51,9 @@ type DataConfig struct {
 	Vault       *cipher.Vault // seals log, table and segments; nil: all is in the clear
 	// WALLimit is the size of the live log in bytes at which a checkpoint is due.
 	WALLimit int64
+	// PlaceFrom is the size in bytes from which a batch is written to its segment alone, and
+	// not to the log; 0: none is.
+	PlaceFrom int
 	// TailBytes is how much each partition keeps in memory for polls, TailsBytes
 	// how much all of the shard together.
 	TailBytes  int
@@ -81,6 +86,7 @@ type Data struct {
 	active        []*dataGroup
 	paused        []*dataGroup // whose last segment write failed: see resumePaused
 	blockedGroups []*dataGroup // with requests that may not go into the log now: see blocked
+	placers       []*placer    // with batches that are placed and not synced
 	ckpt          dataCheckpoint
 	retries       retryQueue
 	reports       reportLimit
@@ -95,6 +101,7 @@ type dataGroup struct {
 	spec      GroupSpec
 	machine   *partition.Machine
 	group     group[partition.Result]
+	placer    placer
 	queue     []dataCall
 	active    bool
 	sleeps    bool // it is not looked at with each tick: see tickSchedule
@@ -182,7 +189,11 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	}
 	g.head = p.Header
 	d.ckpt.bytes += int64(len(p.Body)) + vsr.HeaderSize
-	result := g.machine.Apply(entryOf(p))
+	entry := entryOf(p)
+	if p.Op <= g.placer.highest {
+		entry.Placed = d.placementOf(p)
+	}
+	result := g.machine.Apply(entry)
 	d.noteWritten(g, p)
 	return result
 }
@@ -216,6 +227,9 @@ func (d *Data) Groups() []vsr.GroupID {
 // Tick passes one unit of time, some 10 ms.
 func (d *Data) Tick() {
 	d.writer.tick()
+	for _, p := range d.placers {
+		p.tick()
+	}
 	d.ckpt.tick()
 	d.resumePaused()
 	if d.cfg.Replicas == 1 {
@@ -247,9 +261,14 @@ func (g *dataGroup) hasWork() bool {
 
 // Ticking reports whether the driver needs ticks: an idle one need not be woken.
 func (d *Data) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || len(d.paused) > 0
+	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || len(d.paused) > 0 || len(d.placers) > 0
 }
 
-// Close marks the end of the log and closes it. Nothing may be under way. Segments are not
-// closed: the log has what they lack.
-func (d *Data) Close() error { return d.log.Close() }
+// Close syncs the placed batches, marks the end of the log and closes it. No job may be running.
+// Segments are not closed: the log has what they lack.
+func (d *Data) Close() (err error) {
+	for _, p := range d.placers {
+		err = errors.Join(err, p.close())
+	}
+	return errors.Join(err, d.log.Close())
+}

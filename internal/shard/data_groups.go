@@ -27,12 +27,13 @@ func (d *Data) Create(s GroupSpec) {
 // addGroup adds a group to those that are served; the caller then makes its core.
 func (d *Data) addGroup(s GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
+	g.placer = placer{d: d, g: g}
 	g.group = group[partition.Result]{
-		id: s.ID, ticks: &d.schedule.now, coreTick: d.schedule.now, log: d.log, writer: &d.writer, exec: d.cfg.Executor, net: d.cfg.Network, note: d.cfg.Note,
+		id: s.ID, ticks: &d.schedule.now, coreTick: d.schedule.now, log: d.log, writer: &g.placer, exec: d.cfg.Executor, net: d.cfg.Network, note: d.cfg.Note,
 		sync: s.Sync || d.cfg.Replicas > 1, wake: func() { d.activate(g) },
 		apply:    func(p *vsr.Prepare) partition.Result { return d.apply(g, p) },
 		reporter: viewReporter{note: d.cfg.Note, limit: &d.reports},
-		persist:  func(s vsr.State, done func()) { d.writer.append(promise{State: s}.record(g.spec.ID), true, done) },
+		persist:  func(s vsr.State, done func()) { g.placer.append(promise{State: s}.record(g.spec.ID), true, done) },
 	}
 	g.transfer = d.newTransfer(g)
 	g.group.transfer = g.transfer.do
@@ -73,7 +74,7 @@ func (d *Data) firstState(id vsr.GroupID) vsr.State {
 func (d *Data) machineConfig(s GroupSpec) partition.Config {
 	return partition.Config{
 		Group: uint64(s.ID), Incarnation: s.Incarnation, Stream: s.Stream, Topic: s.Topic, Partition: s.Partition,
-		Disk: d.cfg.Disk, Files: d.cfg.Files, Vault: d.cfg.Vault, TailBytes: d.cfg.TailBytes,
+		Disk: d.cfg.Disk, Files: d.cfg.Files, Vault: d.cfg.Vault, TailBytes: d.cfg.TailBytes, PlaceFrom: d.cfg.PlaceFrom,
 		SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 	}
 }

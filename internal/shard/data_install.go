@@ -36,7 +36,8 @@ type groupInstall struct {
 	reset  bool
 	row    tableRow
 	ckpt   *partition.Checkpoint
-	files  int64 // where they begin in the staged bytes
+	config partition.Config // of the new machine
+	files  int64            // where they begin in the staged bytes
 
 	unsaved vsr.Op // op of the installed checkpoint that is in no table yet; 0: none
 }
@@ -52,7 +53,10 @@ func (d *Data) newTransfer(g *dataGroup) checkpointTransfer {
 	}
 	if d.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
 		local := localSegments{config: d.machineConfig(g.spec), spec: g.spec, staging: place}
-		t.copyLocal = local.addNext
+		t.copyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
+			generation, below := g.machine.Generation(), g.machine.WrittenBelow()
+			return func() (uint64, error) { return local.addNext(o, stored, generation, below) }
+		}
 	}
 	return t
 }
@@ -169,7 +173,7 @@ func (d *Data) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 			g.transfer.reject(o, err)
 		case reset:
 			g.group.writing++
-			d.writer.append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
+			g.group.writer.append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
 				g.group.writing--
 				k.unsaved, k.ready = o.Op, true
 				d.activate(g)
@@ -181,10 +185,11 @@ func (d *Data) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 }
 
 // restoreWhenIdle goes on with an installation when neither a job of the group nor a
-// checkpoint of the shard is under way.
+// checkpoint of the shard is under way, and the log has all records of the group: it says
+// which placed batches have to stay.
 func (d *Data) restoreWhenIdle(g *dataGroup) {
-	if g.install.ready && !g.gone && !d.ckpt.running && g.machine.Close() == nil {
-		g.install.ready = false
+	if g.install.ready && !g.gone && !d.ckpt.running && g.group.writing == 0 && g.machine.Close() == nil {
+		g.install.ready, g.install.config = false, d.configAbove(g.spec, g.install.offer.Op)
 		d.restoreFiles(g)
 	}
 }
@@ -196,7 +201,7 @@ func (d *Data) restoreFiles(g *dataGroup) {
 	d.cfg.Executor.Go(LaneSegments, func() (err error) {
 		r := g.transfer.staging.open(k.offer)
 		defer r.Close()
-		machine, err = restoreAndOpen(d.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, k.offer))
+		machine, err = restoreAndOpen(k.config, k.ckpt, filesOf(r, k.files, k.offer))
 		return err
 	}, func(err error) {
 		switch {
@@ -271,7 +276,7 @@ func (d *Data) resumeInstall(s GroupSpec, row *tableRow) (bool, error) {
 	}
 	r := place.open(o)
 	defer r.Close()
-	cfg := d.machineConfig(s)
+	cfg := d.configAbove(s, o.Op)
 	taken, c, files, err := decodeTaken(r, s, o)
 	if err == nil {
 		err = partition.Verify(cfg, c, filesOf(r, files, o))

@@ -23,6 +23,7 @@ func OpenData(cfg DataConfig, specs []GroupSpec, issued uint64) (*Data, error) {
 	dir := logDir(cfg.Shard)
 	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
+		Bodies: d.readPlaced,
 	})
 	if err != nil {
 		return nil, err
@@ -115,12 +116,12 @@ func (d *Data) recoverGroup(dir string, s GroupSpec, row tableRow, log wal.Recov
 			return fmt.Errorf("group %d: %w", s.ID, err)
 		}
 	}
-	machine, err := partition.Open(d.machineConfig(s), ckpt, d.logFrom(s.ID, row.head.Op))
+	machine, err := d.openMachine(s, ckpt, row.head.Op)
 	if err != nil {
 		return err
 	}
 	g := d.addGroup(s, machine, row.groupCheckpoint)
-	g.transfer.used = staged
+	g.transfer.used, g.placer.highest = staged, log.Last
 	if taken {
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
 		d.ckpt.wanted = true

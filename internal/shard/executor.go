@@ -15,8 +15,16 @@ const (
 	LaneCheckpoint
 	// LaneTransfer serves other replicas from this disk, and takes checkpoints from them.
 	LaneTransfer
-	lanes
+	// LanePlace is the first of placeLanes lanes that write large batches to their segments.
+	LanePlace
+	// LanePlaceSync is the first of as many that sync them.
+	LanePlaceSync = LanePlace + placeLanes
+	lanes         = LanePlaceSync + placeLanes
 )
+
+// placeLanes is how many groups of a shard write, and how many sync, at the same time. A disk
+// takes more from several syncs at once than from one after the other.
+const placeLanes = 4
 
 // Lanes is the number of lanes an Executor has to serve.
 const Lanes = int(lanes)

@@ -19,7 +19,7 @@ type group[R any] struct {
 
 	id     vsr.GroupID
 	log    *wal.Log
-	writer *logWriter
+	writer appender
 	exec   Executor
 	net    Network
 	note   func(msg string, args ...any)
@@ -42,6 +42,12 @@ type group[R any] struct {
 	beginning bool         // nothing may be sent yet, nor taken: see begin
 	reporter  viewReporter // of changes of views, repairs and transfers
 	gone      bool         // the group was removed: its core gets no more input
+}
+
+// appender takes the records of a group to the log, in order: see logWriter.
+type appender interface {
+	appendPrepare(p *vsr.Prepare, sync bool, done func())
+	append(rec wal.Record, sync bool, done func())
 }
 
 // waiter is told the outcome of an op: done if it was applied, else lost, with the

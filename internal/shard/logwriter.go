@@ -64,7 +64,11 @@ type appendJob struct {
 // appendPrepare queues a prepare of a group; done runs on the loop when the log has written
 // it, or, with sync, synced it.
 func (w *logWriter) appendPrepare(p *vsr.Prepare, sync bool, done func()) {
-	w.append(wal.Record{Kind: wal.KindPrepare, Group: p.Group, Header: &p.Header, Body: p.Body}, sync, done)
+	w.append(prepareRecord(p), sync, done)
+}
+
+func prepareRecord(p *vsr.Prepare) wal.Record {
+	return wal.Record{Kind: wal.KindPrepare, Group: p.Group, Header: &p.Header, Body: p.Body}
 }
 
 func (w *logWriter) append(rec wal.Record, sync bool, done func()) {

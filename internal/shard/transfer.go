@@ -25,9 +25,9 @@ type checkpointTransfer struct {
 	// newest finds the newest checkpoint, making one if it is not above op. done runs on
 	// the loop; without parts there is none.
 	newest func(above vsr.Op, done func(head vsr.Header, p parts))
-	// copyLocal, if set, goes on from the first stored bytes of an offer with what this
+	// copyLocal, if set, returns a job that goes on from the first stored bytes of an offer with what this
 	// replica has itself. It runs off the loop, one call at a time.
-	copyLocal func(o vsr.Offer, stored uint64) (more uint64, err error)
+	copyLocal func(o vsr.Offer, stored uint64) func() (more uint64, err error)
 	// install makes the staged checkpoint the state. It ends with a call of installed.
 	install func(o vsr.Offer, reset bool)
 
@@ -173,8 +173,9 @@ func (c *checkpointTransfer) continueFrom(o vsr.Offer, stored uint64) {
 		return
 	}
 	var more uint64
+	job := c.copyLocal(o, stored)
 	c.run(func() (err error) {
-		more, err = c.copyLocal(o, stored)
+		more, err = job()
 		return err
 	}, func(err error) {
 		switch {

@@ -23,8 +23,9 @@ type localSegments struct {
 
 // addNext goes on from the first stored bytes of an offer, by a segment at most, and returns
 // how many bytes there are then. If there are no more, the rest has to come from the peer.
-func (s *localSegments) addNext(o vsr.Offer, stored uint64) (uint64, error) {
-	if !s.readHead(o, stored) {
+// The files have committed messages of one generation, below an offset.
+func (s *localSegments) addNext(o vsr.Offer, stored, generation, below uint64) (uint64, error) {
+	if !s.readHead(o, stored) || s.ckpt.Generation != generation {
 		return stored, nil
 	}
 	for ; s.next < s.ckpt.Segments(); s.next++ {
@@ -33,7 +34,7 @@ func (s *localSegments) addNext(o vsr.Offer, stored uint64) (uint64, error) {
 			return stored, nil
 		}
 		if s.at+size > int64(stored) {
-			more, err := s.copySegment(s.next, s.at, int64(stored))
+			more, err := s.copySegment(s.next, s.at, int64(stored), below)
 			if err != nil {
 				return stored, err
 			}
@@ -63,14 +64,14 @@ func (s *localSegments) readHead(o vsr.Offer, stored uint64) bool {
 
 // copySegment adds what is here of the segment whose files begin at from, beyond the stored
 // bytes.
-func (s *localSegments) copySegment(segment int, from, stored int64) (more int64, err error) {
+func (s *localSegments) copySegment(segment int, from, stored int64, below uint64) (more int64, err error) {
 	var f disk.File
 	if f, err = s.staging.disk.Open(s.staging.partName()); err != nil {
 		return stored, err
 	}
 	defer f.Close()
 	at := from
-	err = s.ckpt.Present(s.config, segment, func(b []byte) error {
+	err = s.ckpt.Present(s.config, segment, below, func(b []byte) error {
 		begin := at
 		at += int64(len(b))
 		if at <= stored {

@@ -234,6 +234,12 @@ func (k *checks) torn(d disk.Disk) {
 			if i.Torn {
 				k.w.cover.TornTails++
 			}
+			switch i.Kind {
+			case wal.KindPlaced:
+				k.w.cover.Placed++
+			case wal.KindVouch:
+				k.w.cover.Vouches++
+			}
 			return nil
 		})
 	}

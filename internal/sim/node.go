@@ -159,7 +159,7 @@ func (n *node) jobDelay(lane shard.Lane) int64 {
 	if oneIn(r, p.stall) {
 		d *= 100
 	}
-	if n.lags && lane != shard.LaneLog && lane != shard.LaneSync {
+	if n.lags && lane != shard.LaneLog && lane != shard.LaneSync && lane < shard.LanePlace {
 		d += lagging
 	}
 	return d

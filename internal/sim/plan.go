@@ -148,6 +148,7 @@ func draw(o Options) (plan, error) {
 	settings := stream(o.Seed, partSettings)
 	p.config = drawConfig(settings)
 	p.apart = pick(settings, 0, 1, 300)
+	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
 	p.timing = drawTiming(rng)
 	if keys := stream(o.Seed, partKeys); oneIn(keys, 3) {
 		p.sealed = 1 + keys.IntN(p.replicas)
@@ -247,7 +248,7 @@ func (p *plan) String() string {
 		on = []string{"none"}
 	}
 	c := &p.config
-	return fmt.Sprintf("%d replicas, %d of them sealed, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; faults every %s s: %s",
+	return fmt.Sprintf("%d replicas, %d of them sealed, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; written once from %v; faults every %s s: %s",
 		p.replicas, p.sealed, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
-		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, clock(p.every), strings.Join(on, " "))
+		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, clock(p.every), strings.Join(on, " "))
 }

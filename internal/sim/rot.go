@@ -104,7 +104,7 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 				return nil
 			}
 			switch i.Kind {
-			case wal.KindPrepare, wal.KindReset, wal.KindFloor, wal.KindTruncate:
+			case wal.KindPrepare, wal.KindPlaced, wal.KindReset, wal.KindFloor, wal.KindTruncate:
 				held[i.Group] = i.Op
 			case wal.KindForget:
 				delete(held, i.Group)

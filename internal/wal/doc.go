@@ -18,6 +18,7 @@
 // Reading:
 //   - read.go: Read and Header
 //   - index.go: where the ops of each group are
+//   - placed.go: ops whose bodies lie in segments
 //
 // Recovery, in the order in which Open goes through it:
 //   - open.go: Open; checks the files and rebuilds the index

@@ -12,7 +12,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Version of the format. Whoever changes anything in this file gives it another version.
+// Version of the format. Whoever changes a layout in this file gives it another version. A new
+// kind of record needs none: programs that do not know the kind refuse it, see checkPayload.
 const Version = 1
 
 const (
@@ -37,7 +38,7 @@ const StateMax = 4096
 // Kind tells records apart.
 type Kind uint8
 
-// Kinds of records. The first four may be given to Write.
+// Kinds of records.
 const (
 	// KindPrepare: the payload is the prepare header and the body.
 	KindPrepare Kind = 1
@@ -57,9 +58,17 @@ const (
 	// KindMark: a witness that the log was synced. The payload is the lowest
 	// file that is needed (u64).
 	KindMark Kind = 7
+	// KindPlaced: a prepare whose body lies in a segment. The payload is the prepare header
+	// and a Place.
+	KindPlaced Kind = 8
+	// KindVouch: the placed bodies of the group are durable up to this op (u64).
+	KindVouch Kind = 9
 )
 
-var kindNames = [...]string{"", "prepare", "truncate", "state", "reset", "floor", "forget", "mark"}
+// own reports whether only the log itself writes records of the kind.
+func (k Kind) own() bool { return k == KindFloor || k == KindForget || k == KindMark }
+
+var kindNames = [...]string{"", "prepare", "truncate", "state", "reset", "floor", "forget", "mark", "placed", "vouch"}
 
 // String names the kind.
 func (k Kind) String() string {
@@ -285,9 +294,9 @@ func (f *frame) verify(b []byte, salt uint64) error {
 func (f *frame) checkPayload() error {
 	ok := false
 	switch f.kind {
-	case KindPrepare, KindReset, KindFloor:
+	case KindPrepare, KindPlaced, KindReset, KindFloor:
 		ok = f.headerFits()
-	case KindTruncate, KindMark:
+	case KindTruncate, KindMark, KindVouch:
 		ok = f.length == 8 && f.head == f.length
 	case KindState:
 		ok = f.length <= StateMax && f.head == f.length
@@ -311,9 +320,13 @@ func roundUp(n, unit int64) int64 { return (n + unit - 1) &^ (unit - 1) }
 // headerFits checks the lengths of a record that holds a prepare header. Only in a prepare
 // a body may follow.
 func (f *frame) headerFits() bool {
-	length, head := int64(f.length), uint32(vsr.HeaderSize)
+	fixed := int64(vsr.HeaderSize)
+	if f.kind == KindPlaced {
+		fixed += placeSize
+	}
+	length, head := int64(f.length), uint32(fixed)
 	if f.sealed {
 		length, head = length-sealedOverhead, sealedHead
 	}
-	return f.head == head && (length == vsr.HeaderSize || length > vsr.HeaderSize && f.kind == KindPrepare)
+	return f.head == head && (length == fixed || length > fixed && f.kind == KindPrepare)
 }

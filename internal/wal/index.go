@@ -30,6 +30,7 @@ type group struct {
 	baseID  vsr.Identity // of op base; zero for op 0
 	baseAt  location     // of a record with the header of op base, if there is one
 	entries []entry
+	placed  []Placed // the entries whose bodies lie in segments
 	state   location
 	live    int64 // bytes of entries
 
@@ -136,6 +137,7 @@ func (g *group) cut(op vsr.Op) {
 			g.live -= recordBytes(e.at)
 		}
 		g.entries = g.entries[:op-g.base]
+		g.placed = g.placed[:g.placedUpTo(op)]
 	}
 	g.resetHead()
 }
@@ -198,9 +200,9 @@ func (g *group) keepAbove(op vsr.Op) {
 	for _, e := range g.entries[:n] {
 		g.live -= recordBytes(e.at)
 	}
-	g.entries = g.entries[n:]
+	g.entries, g.placed = g.entries[n:], g.placed[g.placedUpTo(op):]
 	if len(g.entries) == 0 {
-		g.entries = nil // frees the array
+		g.entries, g.placed = nil, nil // frees the arrays
 	}
 }
 

@@ -38,6 +38,9 @@ type Options struct {
 	// is in the clear. A log that was made without a vault is never opened with one, or
 	// the reverse.
 	Vault *cipher.Vault
+	// Bodies reads the body of a prepare from its segment, and verifies it against the
+	// header. Read calls it for records of KindPlaced; Open does not.
+	Bodies func(*vsr.Header, Place) ([]byte, error)
 
 	// Whose log this is. All must be equal at each Open.
 	Cluster [16]byte
@@ -63,9 +66,10 @@ func (o Options) complete() (Options, error) {
 type Record struct {
 	Kind   Kind
 	Group  vsr.GroupID
-	Header *vsr.Header // KindPrepare, KindReset: sealed
+	Header *vsr.Header // KindPrepare, KindPlaced, KindReset: sealed
+	Place  *Place      // KindPlaced
 	Body   []byte      // KindPrepare; not changed, and not kept after Write
-	Op     vsr.Op      // KindTruncate: the last op that stays
+	Op     vsr.Op      // KindTruncate: the last op that stays; KindVouch: the last op that it covers
 	State  []byte      // KindState: not changed, and not kept after Write
 }
 

@@ -293,6 +293,13 @@ func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 			return err
 		}
 		g.push(&r.header, at)
+	case KindPlaced:
+		if err := g.admit(&r.header); err != nil {
+			return err
+		}
+		g.pushPlaced(&r.header, at, r.place)
+	case KindVouch:
+		g.vouch(vsr.Op(r.number))
 	case KindTruncate:
 		if err := g.admitCut(vsr.Op(r.number)); err != nil {
 			return err

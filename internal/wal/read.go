@@ -10,7 +10,7 @@ import (
 
 // Read returns an op of a group with its body, which belongs to the caller. All
 // checksums are verified each time. The error is ErrNotFound, an *Error of kind
-// ErrDamaged, or one of the disk.
+// ErrDamaged, or one of the disk or of Options.Bodies.
 func (l *Log) Read(g vsr.GroupID, op vsr.Op) (vsr.Prepare, error) {
 	return l.readOp(g, op, false)
 }
@@ -73,7 +73,7 @@ func (l *Log) fileOf(at location) *file {
 func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error) {
 	size := at.size
 	if headerOnly && l.o.Vault == nil {
-		size = vsr.HeaderSize
+		size = min(size, vsr.HeaderSize+placeSize)
 	}
 	r, b, err := readFrame(f, at, size)
 	if err != nil {
@@ -87,11 +87,16 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 	if err != nil { // only names the fault: the zero header fails the next check too
 		return vsr.Prepare{}, fmt.Errorf("%w: %w", errPayload, err)
 	}
-	if h.Cluster != l.o.Cluster || r.kind != KindPrepare && !headerOnly {
+	if h.Cluster != l.o.Cluster || r.kind != KindPrepare && r.kind != KindPlaced && !headerOnly {
 		return vsr.Prepare{}, fmt.Errorf("%w: %v of cluster %x", errPayload, r.kind, h.Cluster)
 	}
 	p := vsr.Prepare{Header: h}
-	if !headerOnly {
+	switch {
+	case headerOnly:
+	case r.kind == KindPlaced:
+		p.Body, err = l.readPlaced(&p.Header, payload)
+		return p, err
+	default:
 		p.Body = payload[vsr.HeaderSize:]
 		if err := h.CheckBody(p.Body); err != nil {
 			return vsr.Prepare{}, fmt.Errorf("%w: %w", errPayload, err)
@@ -134,8 +139,8 @@ func readFrame(f *file, at location, size uint32) (frame, []byte, error) {
 	return r, b, err
 }
 
-// diskError is a failure to read the file. It is not damage: it says nothing about the
-// content.
+// diskError is a failure to read the file, or a placed body. It is not damage of the log: it
+// says nothing about the content of the record.
 type diskError struct{ error }
 
 func (e *diskError) Unwrap() error { return e.error }

@@ -47,7 +47,8 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 type record struct {
 	frame
 	header vsr.Header // of a prepare, reset or floor
-	number uint64     // op of a truncation, lowest file of a mark
+	place  Place      // of a placed prepare
+	number uint64     // op of a truncation or a vouch, lowest file of a mark
 	state  []byte     // valid until the next record is read
 	key    cipher.ID  // that the record is sealed under
 	closed error      // why a sealed record did not open; only a lenient scanner returns such records
@@ -213,11 +214,11 @@ func (s *scanner) read(f *file, at int64) (record, *fault, error) {
 // name notes which op the fault hit, if that is known.
 func (flt *fault) name(r *record) {
 	switch r.kind {
-	case KindPrepare, KindReset, KindFloor:
+	case KindPrepare, KindPlaced, KindReset, KindFloor:
 		if r.header.Op > 0 {
 			flt.group, flt.op, flt.hasOp = r.group, r.header.Op, true
 		}
-	case KindTruncate:
+	case KindTruncate, KindVouch:
 		flt.group, flt.op, flt.hasOp = r.group, vsr.Op(r.number), true
 	}
 }
@@ -230,7 +231,7 @@ func (s *scanner) readPayload(f *file, r *record, head []byte) (error, error) {
 		return splitVersion(f, r, err)
 	}
 	switch {
-	case r.kind == KindTruncate || r.kind == KindMark:
+	case r.kind == KindTruncate || r.kind == KindMark || r.kind == KindVouch:
 		r.number = binary.LittleEndian.Uint64(head)
 	case r.kind == KindState:
 		r.state = head
@@ -264,7 +265,10 @@ func (s *scanner) decodeHeader(r *record, head []byte) error {
 	if h.Group != r.group || h.Cluster != s.cluster {
 		return fmt.Errorf("%w: header of group %d, cluster %x", errPayload, h.Group, h.Cluster)
 	}
-	return nil
+	if r.kind == KindPlaced {
+		r.place, err = decodePlace(head[vsr.HeaderSize:])
+	}
+	return err
 }
 
 // readSealed does for a sealed log what readPrepare does for one in the clear. A record

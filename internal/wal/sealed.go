@@ -12,7 +12,7 @@ import (
 )
 
 // With a vault the payload of a prepare, a reset or a floor is sealed (encrypted), header
-// and body together. All other kinds hold only views, ops and file numbers, and stay in the
+// and body or place together. All other kinds hold only views, ops and file numbers, and stay in the
 // clear.
 //
 //	off  size  field
@@ -34,7 +34,9 @@ const (
 var errSealedSum = errors.New("sealed payload does not match its checksum")
 
 // secret reports whether a vault seals records of the kind.
-func (k Kind) secret() bool { return k == KindPrepare || k == KindReset || k == KindFloor }
+func (k Kind) secret() bool {
+	return k == KindPrepare || k == KindPlaced || k == KindReset || k == KindFloor
+}
 
 // seals reports whether the log seals a record that it writes.
 func (l *Log) seals(r *Record) bool { return l.o.Vault != nil && r.Kind.secret() }
@@ -42,7 +44,7 @@ func (l *Log) seals(r *Record) bool { return l.o.Vault != nil && r.Kind.secret()
 // sealPayload overwrites payload with the sealed header and body.
 func (l *Log) sealPayload(payload []byte, r *Record) {
 	text := payload[sealedHead+cipher.HeadSize:]
-	r.Header.PutHeader(text)
+	r.putHeader(text)
 	copy(text[vsr.HeaderSize:], r.Body)
 	l.o.Vault.SealInPlace(payload[sealedHead:], cipher.KindRecord, uint64(r.Kind), uint64(r.Group))
 	sum := xxh3.Hash128(payload[sealedHead:]).Bytes()

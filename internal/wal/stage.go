@@ -16,7 +16,7 @@ func (l *Log) stage(recs []Record) {
 	defer l.mu.Unlock()
 	for i := range recs {
 		r := &recs[i]
-		if r.Kind > KindReset { // made by the log itself
+		if r.Kind.own() {
 			continue
 		}
 		g := l.groups[r.Group]
@@ -25,7 +25,7 @@ func (l *Log) stage(recs []Record) {
 			l.groups[r.Group] = g
 		}
 		switch r.Kind {
-		case KindPrepare:
+		case KindPrepare, KindPlaced:
 			l.stagePrepare(g, r)
 		case KindTruncate:
 			l.stageCut(g, r.Op, recs[:i])
@@ -56,7 +56,7 @@ func (l *Log) stagePrepare(g *group, r *Record) {
 	if err := extends(h, g.head, g.headID); err != nil {
 		panic(fmt.Sprintf("wal: write group %d: %v", g.id, err))
 	}
-	if len(r.Body) != int(h.Size) || xxh3.Hash128(r.Body).Bytes() != h.BodySum {
+	if r.Kind == KindPrepare && (len(r.Body) != int(h.Size) || xxh3.Hash128(r.Body).Bytes() != h.BodySum) {
 		panic(fmt.Sprintf("wal: write op %d of group %d with a body of %d bytes that is not the sealed one of %d", h.Op, g.id, len(r.Body), h.Size))
 	}
 	g.head, g.headID = h.Op, h.Identity

@@ -38,7 +38,7 @@ type span struct {
 // continue its group is a bug, and panics.
 func (l *Log) Write(recs []Record, sync bool) error {
 	for i := range recs {
-		if k := recs[i].Kind; k == 0 || k > KindReset {
+		if k := recs[i].Kind; k == 0 || k > KindVouch || k.own() {
 			panic(fmt.Sprintf("wal: write a record of kind %v", k))
 		}
 	}
@@ -147,9 +147,11 @@ func (r *Record) clearSize() int64 {
 	switch r.Kind {
 	case KindPrepare:
 		return vsr.HeaderSize + int64(len(r.Body))
+	case KindPlaced:
+		return vsr.HeaderSize + placeSize
 	case KindReset, KindFloor:
 		return vsr.HeaderSize
-	case KindTruncate, KindMark:
+	case KindTruncate, KindMark, KindVouch:
 		return 8
 	case KindState:
 		return int64(len(r.State))
@@ -321,16 +323,24 @@ func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
 
 func (l *Log) putPayload(b []byte, r *Record) {
 	switch r.Kind {
-	case KindPrepare, KindReset, KindFloor:
+	case KindPrepare, KindPlaced, KindReset, KindFloor:
 		if l.seals(r) {
 			l.sealPayload(b, r)
 			return
 		}
-		r.Header.PutHeader(b)
-	case KindTruncate, KindMark:
+		r.putHeader(b)
+	case KindTruncate, KindMark, KindVouch:
 		binary.LittleEndian.PutUint64(b, uint64(r.Op))
 	case KindState:
 		copy(b, r.State)
+	}
+}
+
+// putHeader encodes the prepare header, and behind it the place if the record has one.
+func (r *Record) putHeader(b []byte) {
+	r.Header.PutHeader(b)
+	if r.Kind == KindPlaced {
+		r.Place.put(b[vsr.HeaderSize:])
 	}
 }
 
@@ -358,6 +368,10 @@ func (l *Log) apply(r *Record, at location) {
 	switch r.Kind {
 	case KindPrepare:
 		g.push(r.Header, at)
+	case KindPlaced:
+		g.pushPlaced(r.Header, at, *r.Place)
+	case KindVouch:
+		g.vouch(r.Op)
 	case KindTruncate:
 		g.cut(r.Op)
 	case KindState:

@@ -1,0 +1,167 @@
+package partition
+
+import (
+	"fmt"
+	"slices"
+
+	"galgo/internal/disk"
+)
+
+// A large batch is placed: it is written to its position in the segment before its operation
+// goes into the log, and the log only says where it lies. Four rules keep that safe.
+//
+//  1. A batch is placed only in a segment that committed operations have begun, and whose
+//     name is durable. So placing makes no file, and leaves none behind.
+//  2. No byte is placed twice. A view change may replace an operation, but the log needs the
+//     old batch until its truncation is durable. The new operation goes through the log, and
+//     reaches the segment when it is applied.
+//  3. A placed batch is not written again when it is applied: a power loss may tear what is
+//     being written, and there is no other copy.
+//  4. Open and Restore keep the bytes that Config.Placed names.
+
+// PlaceFromMin is the least Config.PlaceFrom that a server may be given, in bytes. A start
+// relies on it, whatever the setting was before: see recovery.mayBeUnlogged.
+const PlaceFromMin = 64 << 10
+
+// Placement is where a placed batch lies.
+type Placement struct {
+	Generation, Base uint64 // of the segment
+	Pos, Size        uint64 // bytes
+}
+
+// Bulky reports whether a batch of so many bytes is worth placing.
+func (m *Machine) Bulky(size int) bool { return m.cfg.bulky(size) }
+
+func (c *Config) bulky(size int) bool { return c.PlaceFrom > 0 && size >= c.PlaceFrom }
+
+// placedEnd returns where the last batch of Config.Placed ends in a segment; 0 if none lies
+// there.
+func (c *Config) placedEnd(generation, base uint64) (end uint64) {
+	for _, p := range c.Placed {
+		if p.Generation == generation && p.Base == base {
+			end = max(end, p.Pos+p.Size)
+		}
+	}
+	return end
+}
+
+// PlaceJob writes one batch to its position. Any number may be in flight, beside any other job.
+type PlaceJob struct {
+	Placement
+	cfg  *Config
+	name string
+	body []byte
+	// file is held from the write until SyncPlaced, so that the sync sees the errors of the write.
+	file *openFile
+}
+
+// Place returns the job that places the batch of a send; nil if the batch has to go through
+// the log. ahead is how many bytes the sends have that are before it in the log and not
+// applied. No purge may be among those operations.
+func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
+	if !m.cfg.bulky(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
+		return nil
+	}
+	s := m.segments[len(m.segments)-1]
+	pos := s.size + ahead
+	if s.sealed || pos >= m.cfg.SegmentSize || !s.named {
+		return nil
+	}
+	if pos < s.placedEnd {
+		return nil
+	}
+	s.placedEnd = pos + uint64(len(body))
+	m.placing++
+	return &PlaceJob{Placement: Placement{s.generation, s.base, pos, uint64(len(body))}, cfg: &m.cfg, name: s.logName, body: body}
+}
+
+// Run writes the batch. With hurry the system begins to take it to the device, for a sync that
+// follows at once. After an error the batch has to go through the log; otherwise the job must
+// be given to SyncPlaced.
+func (j *PlaceJob) Run(hurry bool) error {
+	f, err := j.cfg.Files.acquire(j.name)
+	if err != nil {
+		return err
+	}
+	if !j.cfg.Preallocate {
+		disk.Reserve(f.File, int64(j.Pos+j.Size))
+	}
+	if s := j.cfg.sealer(j.Generation); s != nil {
+		err = s.write(f, [][]byte{j.body}, int64(j.Pos))
+	} else {
+		err = f.WriteAt(j.body, int64(j.Pos))
+	}
+	if err != nil {
+		f.release()
+		return err
+	}
+	if hurry {
+		disk.WriteBack(f.File, int64(j.Pos), int64(j.Size))
+	}
+	j.file = f
+	return nil
+}
+
+// PlaceDone says that Run has ended, well or not.
+func (m *Machine) PlaceDone(j *PlaceJob) {
+	m.placing--
+	j.body = nil
+}
+
+// SyncPlaced makes the batches of jobs durable, with one sync for each segment. It skips jobs
+// that it has synced before. An error wraps ErrSync.
+func SyncPlaced(jobs []*PlaceJob) error {
+	var synced *openFile
+	for _, j := range jobs {
+		if j.file != nil && j.file != synced {
+			if err := j.file.Sync(); err != nil {
+				return fmt.Errorf("%w: group %d: %s: %w", ErrSync, j.cfg.Group, j.name, err)
+			}
+			synced = j.file
+		}
+		j.file.release()
+		j.file = nil
+	}
+	return nil
+}
+
+// checkPlaced panics if a batch was placed elsewhere than its operation puts it.
+func (m *Machine) checkPlaced(e *Entry, s *segment, pos uint64) {
+	if want := (Placement{s.generation, s.base, pos, uint64(len(e.Body))}); e.Placed != want {
+		panic(fmt.Sprintf("partition: group %d: op %d was placed at %+v, and belongs at %+v", m.cfg.Group, e.Op, e.Placed, want))
+	}
+}
+
+// passPlaced counts placed batches as written as soon as all before them are, so that they can
+// leave memory while a slow sync keeps the next job waiting. That job writes their index
+// entries, and lists their segment for the next checkpoint.
+func (m *Machine) passPlaced() {
+	for _, r := range m.tail.unwritten() {
+		if !r.placed {
+			return
+		}
+		end := r.pos + uint64(len(r.body))
+		if n := len(m.passed); n > 0 && m.passed[n-1].seg == r.seg {
+			m.passed[n-1].end = end
+		} else {
+			m.passed = append(m.passed, passedRange{r.seg, r.pos, end})
+		}
+		m.tail.markWritten(m.tail.written + 1)
+	}
+}
+
+// passedRange is a range of placed batches that count as written, and that no job has seen.
+type passedRange struct {
+	seg      *segment
+	pos, end uint64
+}
+
+// forgetPassed drops the passed ranges of a segment up to a position.
+func (m *Machine) forgetPassed(s *segment, end uint64) {
+	for i := range m.passed {
+		if r := &m.passed[i]; r.seg == s {
+			r.pos = max(r.pos, end)
+		}
+	}
+	m.passed = slices.DeleteFunc(m.passed, func(r passedRange) bool { return r.pos >= r.end })
+}

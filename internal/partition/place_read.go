@@ -1,0 +1,130 @@
+package partition
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"galgo/internal/cipher"
+	"galgo/internal/disk"
+)
+
+// This file reads placed batches for the log, which has no copy of them: at a start, and for
+// other replicas. Of a Config it needs Group, Disk and Vault.
+
+// file returns the name of the file in which the batch lies.
+func (p Placement) file(cfg *Config) string {
+	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, logSuffix))
+}
+
+// ReadPlaced returns a placed batch, decrypted. check compares it with what the log says of it:
+// a batch that is sound may still be that of an operation which was replaced. The error is a
+// *DamageError or one of the disk.
+func ReadPlaced(cfg Config, p Placement, check func([]byte) error) ([]byte, error) {
+	f, err := openPlaced(&cfg, p)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := readStored(&cfg, f, p)
+	if err != nil {
+		return nil, err
+	}
+	return b, openStored(&cfg, b, p, check)
+}
+
+// RewritePlaced makes placed batches durable of which a start cannot know that they are. To
+// sync them is not enough: after a sync that failed in the process before, they can be read and
+// will never reach the device. check(i, b) is as for ReadPlaced. RewritePlaced stops at the
+// first batch that is torn or missing, and returns how many are before it.
+func RewritePlaced(cfg Config, all []Placement, check func(i int, b []byte) error) (whole int, err error) {
+	for whole < len(all) && err == nil {
+		whole, err = rewriteSegment(&cfg, all, whole, check)
+	}
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrMissing) {
+		return whole, nil
+	}
+	return whole, err
+}
+
+// rewriteSegment is RewritePlaced for batch i and those behind it in its segment. It returns the
+// index of the first one that it has not made durable.
+func rewriteSegment(cfg *Config, all []Placement, i int, check func(int, []byte) error) (int, error) {
+	first := all[i]
+	f, err := openPlaced(cfg, first)
+	if err != nil {
+		return i, err
+	}
+	defer f.Close()
+	for ; i < len(all) && all[i].Generation == first.Generation && all[i].Base == first.Base; i++ {
+		if err = rewrite(cfg, f, all[i], func(b []byte) error { return check(i, b) }); err != nil {
+			break
+		}
+	}
+	if err := f.Sync(); err != nil {
+		return i, fmt.Errorf("%w: group %d: %s: %w", ErrSync, cfg.Group, f.Name(), err)
+	}
+	return i, err
+}
+
+// rewrite writes the very bytes that it has verified.
+func rewrite(cfg *Config, f disk.File, p Placement, check func([]byte) error) error {
+	stored, err := readStored(cfg, f, p)
+	if err != nil {
+		return err
+	}
+	opened := stored
+	if cfg.Vault != nil {
+		opened = append(make([]byte, 0, cap(stored)), stored...)
+	}
+	if err := openStored(cfg, opened, p, check); err != nil {
+		return err
+	}
+	return f.WriteAt(stored, int64(p.Pos))
+}
+
+func openPlaced(cfg *Config, p Placement) (disk.File, error) {
+	f, err := cfg.Disk.Open(p.file(cfg))
+	if errors.Is(err, disk.ErrNotExist) {
+		return nil, p.damage(cfg, ErrMissing, "the file is not there")
+	}
+	return f, err
+}
+
+// readStored reads a batch as the file has it, with the room behind it that the cipher needs.
+func readStored(cfg *Config, f disk.File, p Placement) ([]byte, error) {
+	b := make([]byte, p.Size, p.Size+cipher.TagSize)
+	switch n, err := f.ReadAt(b, int64(p.Pos)); {
+	case n == len(b):
+		return b, nil
+	case errors.Is(err, io.EOF):
+		return nil, p.damage(cfg, ErrMissing, fmt.Sprintf("the file has %d of them", n))
+	default:
+		return nil, err
+	}
+}
+
+// openStored decrypts a batch in place, and verifies it.
+func openStored(cfg *Config, b []byte, p Placement, check func([]byte) error) (err error) {
+	if s := cfg.sealer(p.Generation); s != nil {
+		if err = checkSealed(b); err == nil {
+			err = s.open(b)
+		}
+	}
+	if err == nil {
+		err = check(b)
+	}
+	if err != nil {
+		return p.damage(cfg, sealKind(err), err.Error())
+	}
+	return nil
+}
+
+func (p Placement) damage(cfg *Config, kind error, found string) error {
+	return &DamageError{
+		Kind: kind, Group: cfg.Group, File: p.file(cfg), Pos: p.Pos,
+		Reason: fmt.Sprintf("the write-ahead log names a batch of %d bytes here: %s", p.Size, found),
+	}
+}

@@ -1,0 +1,195 @@
+package shard
+
+import (
+	"slices"
+
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+	"galgo/internal/wal"
+)
+
+// placersMax bounds the groups of a shard that place batches at the same time. Each needs a sync
+// of its own and an open file; the batches of further groups share the sync of the log.
+const placersMax = 32
+
+// placedSyncTicks is how long a placed batch of a memory topic waits for its sync to begin. It is
+// less than the log waits, as the sync has more to write.
+const placedSyncTicks = syncAfterTicks / 2
+
+// placer stands between a partition group and the log, so that a large batch is written once:
+// to its segment, while the log gets the header and the place. It keeps two rules.
+//
+//   - The records of the group reach the log in their order. A promise or a truncation waits for
+//     the batches before it.
+//   - Where an op counts as held only when it is synced, its record goes to the log after the sync
+//     of its batch. So a start that finds the record and not the batch has found damage.
+//
+// In a memory topic the record follows the write. The sync comes later, and then a record that
+// vouches for the batches: only those behind it may be cut at a start.
+type placer struct {
+	d *Data
+	g *dataGroup
+
+	line     []*linedJob // records that wait for their batch, or for one before them
+	writing  int         // batches
+	unsynced []*linedJob // written, oldest first
+	syncing  bool
+	lane     Lane   // stays while anything is under way, so that writes end in their order
+	ticks    int    // for which the oldest batch has waited for a sync to begin
+	highest  vsr.Op // no op above it was placed
+}
+
+type linedJob struct {
+	appendJob
+	op    vsr.Op
+	place *partition.PlaceJob
+	waits bool // for the write or the sync of its batch
+}
+
+func (p *placer) append(rec wal.Record, sync bool, done func()) {
+	if len(p.line) == 0 {
+		p.d.writer.append(rec, sync, done)
+		return
+	}
+	p.line = append(p.line, &linedJob{appendJob: appendJob{rec, sync, done}})
+}
+
+func (p *placer) appendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
+	place := p.placeFor(prepare)
+	if place == nil {
+		p.append(prepareRecord(prepare), sync, done)
+		return
+	}
+	if p.idle() {
+		p.lane = p.d.freeLane()
+		p.d.placers = append(p.d.placers, p)
+	}
+	j := &linedJob{appendJob{prepareRecord(prepare), sync, done}, prepare.Op, place, true}
+	p.line, p.highest = append(p.line, j), max(p.highest, prepare.Op)
+	p.writing++
+	p.d.cfg.Executor.Go(LanePlace+p.lane, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
+}
+
+func (p *placer) idle() bool { return p.writing == 0 && len(p.unsynced) == 0 }
+
+// freeLane returns the lane, counted from the first of placeLanes, that the fewest groups use.
+func (d *Data) freeLane() Lane {
+	var users [placeLanes]int
+	for _, p := range d.placers {
+		users[p.lane]++
+	}
+	return Lane(slices.Index(users[:], slices.Min(users[:])))
+}
+
+// placeFor returns the job that places the batch of a prepare; nil if it goes through the log.
+func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
+	g := p.g
+	if prepare.Operation != partition.OpSend || !g.machine.Bulky(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
+		return nil
+	}
+	ahead, found, purged := uint64(0), false, false
+	g.group.core().Uncommitted(func(h *vsr.Header, _ *vsr.Prepare) {
+		switch {
+		case h.Op >= prepare.Op:
+			found = found || h.Identity == prepare.Identity
+		case h.Operation == partition.OpSend:
+			ahead += uint64(h.Size)
+		case h.Operation == partition.OpPurge:
+			purged = true
+		}
+	})
+	if !found || purged {
+		return nil
+	}
+	return g.machine.Place(prepare.Body, ahead)
+}
+
+// written takes the outcome of the write of a batch. One that was not written goes through the
+// log, which has room set aside. If the fault lasts, the next write of the segment reports it.
+func (p *placer) written(j *linedJob, err error) {
+	p.writing--
+	p.g.machine.PlaceDone(j.place)
+	if p.g.gone {
+		p.d.removeFiles(p.g)
+	}
+	if err == nil {
+		j.rec.Kind, j.rec.Body = wal.KindPlaced, nil
+		j.rec.Place = &wal.Place{Generation: j.place.Generation, Base: j.place.Base, Position: j.place.Pos, Synced: j.sync}
+		p.unsynced = append(p.unsynced, j)
+	}
+	j.waits = err == nil && j.sync
+	p.advance()
+}
+
+// advance gives the log the records that wait for nothing, and starts a sync if one is due.
+func (p *placer) advance() {
+	n := 0
+	for ; n < len(p.line) && !p.line[n].waits; n++ {
+		j := p.line[n]
+		p.d.writer.append(j.rec, j.sync, j.done)
+		j.appendJob = appendJob{} // or the batch would stay in memory until its sync
+	}
+	p.line = slices.Delete(p.line, 0, n)
+	if p.idle() {
+		p.ticks = 0
+		p.d.placers = slices.DeleteFunc(p.d.placers, func(q *placer) bool { return q == p })
+	}
+	p.maybeSync()
+}
+
+func (p *placer) tick() {
+	p.ticks++
+	p.maybeSync()
+}
+
+// maybeSync syncs the batches that are written by now, beside the writes of the next.
+func (p *placer) maybeSync() {
+	if p.syncing || len(p.unsynced) == 0 || !p.g.group.sync && p.ticks < placedSyncTicks {
+		return
+	}
+	jobs := p.unsyncedJobs()
+	p.syncing, p.ticks = true, 0
+	p.d.cfg.Executor.Go(LanePlaceSync+p.lane, func() error { return partition.SyncPlaced(jobs) }, func(err error) {
+		if err != nil {
+			p.d.cfg.Fail(err)
+			return
+		}
+		p.synced(len(jobs))
+	})
+}
+
+func (p *placer) unsyncedJobs() []*partition.PlaceJob {
+	jobs := make([]*partition.PlaceJob, len(p.unsynced))
+	for i, j := range p.unsynced {
+		jobs[i] = j.place
+	}
+	return jobs
+}
+
+// synced goes on when the first n unsynced batches are durable.
+func (p *placer) synced(n int) {
+	for _, j := range p.unsynced[:n] {
+		j.waits = false
+	}
+	if g := &p.g.group; !g.sync && !g.gone {
+		g.writing++
+		p.append(vouchRecord(g.id, p.unsynced[n-1].op), false, func() {
+			g.writing--
+			g.touch()
+		})
+	}
+	p.syncing, p.unsynced = false, slices.Delete(p.unsynced, 0, n)
+	p.advance()
+}
+
+func vouchRecord(id vsr.GroupID, op vsr.Op) wal.Record {
+	return wal.Record{Kind: wal.KindVouch, Group: id, Op: op}
+}
+
+// close makes the written batches durable, off the loop, when the node stops.
+func (p *placer) close() error {
+	if err := partition.SyncPlaced(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.group.sync || p.g.gone {
+		return err
+	}
+	return p.d.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false)
+}

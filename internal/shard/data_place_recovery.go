@@ -1,0 +1,88 @@
+package shard
+
+import (
+	"fmt"
+	"slices"
+
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+	"galgo/internal/wal"
+)
+
+func placement(p wal.Place, size uint32) partition.Placement {
+	return partition.Placement{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
+}
+
+// placementOf asks the log where the batch of an op lies; zero if the log holds it.
+func (d *Data) placementOf(p *vsr.Prepare) partition.Placement {
+	if place, ok := d.log.PlaceOf(p.Group, p.Op); ok {
+		return placement(place, p.Size)
+	}
+	return partition.Placement{}
+}
+
+// readPlaced is wal.Options.Bodies. It runs on any goroutine.
+func (d *Data) readPlaced(h *vsr.Header, p wal.Place) ([]byte, error) {
+	return partition.ReadPlaced(d.machineConfig(GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
+}
+
+// configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
+// placed above it stay in its files.
+func (d *Data) configAbove(s GroupSpec, checkpoint vsr.Op) partition.Config {
+	cfg := d.machineConfig(s)
+	for _, p := range d.log.PlacedAbove(s.ID, checkpoint) {
+		cfg.Placed = append(cfg.Placed, placement(p.Place, p.Size))
+	}
+	return cfg
+}
+
+// openMachine opens the files of a group at a start, and settles the placed batches for which
+// nothing vouches. Only memory topics have such. The group ends before the first one that a
+// power loss has torn, and the others are made durable.
+func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
+	cfg, placed := d.configAbove(s, checkpoint), d.log.PlacedAbove(s.ID, checkpoint)
+	logFrom := d.logFrom(s.ID, checkpoint)
+	first := slices.IndexFunc(placed, func(p wal.Placed) bool { return !p.Synced })
+	if first < 0 {
+		return partition.Open(cfg, c, logFrom)
+	}
+	doubtful := placed[first:]
+	whole, err := d.rewritePlaced(cfg, doubtful, cfg.Placed[first:])
+	if err != nil {
+		return nil, err
+	}
+	// The files are cut before the log: it explains what they have behind the checkpoint.
+	cfg.Placed = cfg.Placed[:first+whole]
+	machine, err := partition.Open(cfg, c, logFrom)
+	if err != nil {
+		return nil, err
+	}
+	return machine, d.settlePlaced(s.ID, doubtful, whole)
+}
+
+func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partition.Placement) (whole int, err error) {
+	headers := make([]vsr.Header, len(ops))
+	for i, p := range ops {
+		if headers[i], err = d.log.Header(vsr.GroupID(cfg.Group), p.Op); err != nil {
+			return 0, err
+		}
+	}
+	return partition.RewritePlaced(cfg, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
+}
+
+// settlePlaced has the log say that the first ops are whole, and drops the others.
+func (d *Data) settlePlaced(id vsr.GroupID, ops []wal.Placed, whole int) error {
+	var recs []wal.Record
+	if whole > 0 {
+		recs = append(recs, vouchRecord(id, ops[whole-1].Op))
+	}
+	if whole < len(ops) {
+		last, _ := d.log.Last(id)
+		d.cfg.Note("the last messages of a topic with durability memory were not synced, and are lost", "group", id, "from op", ops[whole].Op, "to op", last)
+		recs = append(recs, wal.Record{Kind: wal.KindTruncate, Group: id, Op: ops[whole].Op - 1})
+	}
+	if err := d.log.Write(recs, true); err != nil {
+		return fmt.Errorf("group %d: record which batches have outlived the crash: %w", id, err)
+	}
+	return nil
+}
