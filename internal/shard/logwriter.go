@@ -3,7 +3,6 @@ package shard
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"galgo/internal/disk"
 	"galgo/internal/vsr"
@@ -29,7 +28,7 @@ const syncApartFrom = 256 << 10
 
 // logWriter is group commit: everything that the groups of a shard want durable while one
 // write is under way goes into the next, with one sync for all. There is no timer; batches
-// grow with the time that the disk takes. Completions come in the order of the log.
+// grow with the time that the disk takes. The completions of a group come in the order of the log.
 type logWriter struct {
 	log  *wal.Log
 	exec Executor
@@ -37,28 +36,37 @@ type logWriter struct {
 	note func(msg string, args ...any)
 
 	waiting          []appendJob
-	urgentJobs       []appendJob // they go before all that wait
-	busy             bool        // a write is under way
-	pending          []appendJob // written and not complete, in the order of the log
-	syncing          bool        // a sync beside the writes is under way
-	apart            int         // replaces syncApartFrom if not 0
-	fileSize         int64       // of the log's files, in bytes
-	sinceSpare       int64       // bytes of bodies written since a spare file was last looked for
-	writesSinceSpare int64       // and in how many writes
+	urgentJobs       []appendJob  // they go before all that wait
+	busy             bool         // a write is under way
+	pending          []pendingJob // written and not complete, in the order of the log
+	syncing          bool         // a sync beside the writes is under way
+	apart            int          // replaces syncApartFrom if not 0
+	fileSize         int64        // of the log's files, in bytes
+	sinceSpare       int64        // bytes of bodies written since a spare file was last looked for
+	writesSinceSpare int64        // and in how many writes
 	makingSpare      bool
-	noRoomForSpare   bool // there was no room for another file: a checkpoint would free some
-	unsynced         bool // something was written that no sync covers
-	unsyncedTicks    int  // for how many ticks
-	unmarked         bool // something was written that no later record witnesses
-	idleTicks        int  // ticks since the last write
-	failures         int  // writes in a row that failed, as the next file could not be made
-	pause            int  // ticks until the next attempt
+	noRoomForSpare   bool  // there was no room for another file: a checkpoint would free some
+	unsynced         bool  // something was written that no sync covers
+	unsyncedTicks    int   // for how many ticks
+	unsyncedBytes    int64 // and how many bytes of bodies
+	hasty            int   // ticks for which no sync may hold up writes, as somebody writes who waits for none
+	unmarked         bool  // something was written that no later record witnesses
+	idleTicks        int   // ticks since the last write
+	failures         int   // writes in a row that failed, as the next file could not be made
+	pause            int   // ticks until the next attempt
 }
 
 type appendJob struct {
 	rec  wal.Record
 	sync bool
 	done func()
+}
+
+type pendingJob struct {
+	group   vsr.GroupID
+	sync    bool // it waits for one
+	covered bool // by the sync that is under way
+	done    func()
 }
 
 // appendPrepare queues a prepare of a group; done runs on the loop when the log has written
@@ -109,9 +117,13 @@ func (w *logWriter) flush() {
 	}
 	for i := range n {
 		recs = append(recs, w.waiting[i].rec)
+		if !w.waiting[i].sync {
+			w.hasty = syncAfterTicks
+			w.unsyncedBytes += int64(len(w.waiting[i].rec.Body))
+		}
 	}
 	w.busy, w.idleTicks = true, 0
-	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing // else the next sync beside the writes covers it
+	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.hasty == 0 // else the next sync beside the writes covers it
 	w.exec.Go(LaneLog, func() error { return w.log.Write(recs, sync) }, func(err error) { w.writeDone(urgent, n, sync, err) })
 }
 
@@ -152,7 +164,9 @@ func (w *logWriter) writeDone(urgent, n int, synced bool, err error) {
 	w.urgentJobs = w.moveToPending(w.urgentJobs, urgent)
 	w.waiting = w.moveToPending(w.waiting, n)
 	if synced {
-		w.complete(len(w.pending))
+		for i := range w.pending {
+			w.pending[i].sync = false
+		}
 	}
 	w.completeOrSync()
 }
@@ -160,54 +174,67 @@ func (w *logWriter) writeDone(urgent, n int, synced bool, err error) {
 // moveToPending moves the first n jobs, which are written, to those that wait for completion.
 func (w *logWriter) moveToPending(jobs []appendJob, n int) (rest []appendJob) {
 	for _, job := range jobs[:n] {
-		job.rec = wal.Record{}
-		w.pending = append(w.pending, job)
+		w.pending = append(w.pending, pendingJob{group: job.rec.Group, sync: job.sync, done: job.done})
 	}
 	kept := copy(jobs, jobs[n:])
 	clear(jobs[kept:])
 	return jobs[:kept]
 }
 
-// complete ends the first n pending jobs.
-func (w *logWriter) complete(n int) {
-	done := make([]func(), 0, n)
-	for _, job := range w.pending[:n] {
-		if job.done != nil {
+// complete ends the pending jobs that wait neither for a sync, nor behind a job of their group
+// that does.
+func (w *logWriter) complete() {
+	done := make([]func(), 0, len(w.pending))
+	var held map[vsr.GroupID]bool // groups of the first seen jobs that stay
+	kept, seen := w.pending[:0], 0
+	for _, job := range w.pending {
+		for ; !job.sync && seen < len(kept); seen++ {
+			if held == nil {
+				held = map[vsr.GroupID]bool{}
+			}
+			held[kept[seen].group] = true
+		}
+		if job.sync || held[job.group] {
+			kept = append(kept, job)
+		} else if job.done != nil {
 			done = append(done, job.done)
 		}
 	}
-	kept := copy(w.pending, w.pending[n:])
-	clear(w.pending[kept:])
-	w.pending = w.pending[:kept]
+	clear(w.pending[len(kept):])
+	w.pending = kept
 	for _, d := range done {
 		d()
 	}
 }
 
-// completeOrSync completes what is written, or starts a sync if some of it needs one. While a
-// sync is under way nothing completes: it covers only what was written when it began.
+// syncsPerFile is how often a file of the log is synced at least while it fills. Writes wait
+// for its last sync, before the next file is begun: little should be left for that one.
+const syncsPerFile = 16
+
+// completeOrSync completes what can be, and starts a sync if the rest needs one.
 func (w *logWriter) completeOrSync() {
-	if w.syncing {
-		return
+	w.complete()
+	if !w.syncing && (len(w.pending) > 0 || w.unsyncedBytes > w.fileSize/syncsPerFile) {
+		w.sync()
 	}
-	if !slices.ContainsFunc(w.pending, func(j appendJob) bool { return j.sync }) {
-		w.complete(len(w.pending))
-		return
-	}
-	w.sync()
 }
 
-// sync syncs all that is written by now, beside the writes.
+// sync syncs all that is written by now, beside the writes. It does not cover what is written
+// meanwhile.
 func (w *logWriter) sync() {
-	n := len(w.pending)
-	w.syncing, w.unsynced, w.unsyncedTicks = true, false, 0
+	for i := range w.pending {
+		w.pending[i].covered = true
+	}
+	w.syncing, w.unsynced, w.unsyncedTicks, w.unsyncedBytes = true, false, 0, 0
 	w.exec.Go(LaneSync, w.log.Sync, func(err error) {
-		w.syncing = false
 		if err != nil {
 			w.fail(err)
 			return
 		}
-		w.complete(n)
+		w.syncing = false
+		for i := range w.pending {
+			w.pending[i].sync = w.pending[i].sync && !w.pending[i].covered
+		}
 		w.completeOrSync()
 	})
 }
@@ -261,6 +288,9 @@ func (w *logWriter) tick() {
 	if w.pause > 0 {
 		w.pause--
 	}
+	if w.hasty > 0 {
+		w.hasty--
+	}
 	if w.unsynced {
 		if w.unsyncedTicks++; w.unsyncedTicks >= syncAfterTicks && !w.syncing {
 			w.sync()
@@ -275,14 +305,23 @@ func (w *logWriter) tick() {
 }
 
 // ticking reports whether the writer needs ticks.
-func (w *logWriter) ticking() bool { return w.pause > 0 || w.unsynced || w.unmarked && w.isIdle() }
+func (w *logWriter) ticking() bool {
+	return w.pause > 0 || w.hasty > 0 || w.unsynced || w.unmarked && w.isIdle()
+}
 
+// mark has the last write witnessed. Both syncs, that of the write and that of the mark, run
+// beside the writes: who comes now need not wait for them.
 func (w *logWriter) mark() {
+	if w.unsynced {
+		w.sync()
+		return
+	}
 	w.busy, w.unmarked, w.idleTicks = true, false, 0
-	w.unsynced, w.unsyncedTicks = false, 0
-	w.exec.Go(LaneLog, w.log.Mark, func(err error) {
+	w.exec.Go(LaneLog, w.log.Witness, func(err error) {
 		w.busy = false
-		w.checkPoisoned(err)
+		if w.checkPoisoned(err); err == nil {
+			w.sync()
+		}
 	})
 }
 
@@ -297,8 +336,15 @@ func (w *logWriter) checkPoisoned(err error) {
 // reclaim frees the files of the log that checkpoints have made superfluous. A failed sync
 // there stops the node at once, and not with the next write.
 func (w *logWriter) reclaim(done func(error)) {
-	w.exec.Go(LaneLog, w.log.Reclaim, func(err error) {
+	end := func(err error) {
 		w.checkPoisoned(err)
 		done(err)
+	}
+	w.exec.Go(LaneLog, w.log.Retire, func(err error) {
+		if err != nil {
+			end(err)
+			return
+		}
+		w.exec.Go(LaneCheckpoint, w.log.Free, end) // three syncs a file, for which no write should wait
 	})
 }

@@ -73,8 +73,8 @@ type Record struct {
 	State  []byte      // KindState: not changed, and not kept after Write
 }
 
-// Log is an open log. Write, Mark, Reclaim and Close belong to the writer: one of them runs
-// at a time. All other methods may run at any time, except during or after Close.
+// Log is an open log. Write, Mark, Witness, Reclaim, Retire and Close belong to the writer: one
+// of them runs at a time. All other methods may run at any time, except during or after Close.
 type Log struct {
 	d   disk.Disk
 	dir string
@@ -94,6 +94,9 @@ type Log struct {
 	spares       []*file
 	nextSequence uint64
 
+	freeing      sync.Mutex // held by Retire and Free; lock order: before syncing
+	retiredBelow uint64     // a durable mark says that no file below it is needed
+
 	failure atomic.Pointer[poisonError]
 
 	// The fields up to batch are used by the writer only.
@@ -104,7 +107,7 @@ type Log struct {
 	neededFrom uint64   // lowest file that is needed, as the last mark said
 	batch      batch
 
-	syncing  sync.Mutex // held during a sync; lock order: before all others
+	syncing  sync.Mutex // held during a sync; lock order: before all but freeing
 	progress progress
 }
 

@@ -19,6 +19,17 @@ const carryBatch = 1024
 //
 // After an error that is not ErrPoisoned nothing was freed, and Reclaim can be tried again.
 func (l *Log) Reclaim() error {
+	if err := l.Retire(); err != nil {
+		return err
+	}
+	return l.Free()
+}
+
+// Retire is the part of Reclaim that belongs to the writer: after it the log durably says that
+// the files are not needed.
+func (l *Log) Retire() error {
+	l.freeing.Lock()
+	defer l.freeing.Unlock()
 	if err := l.poisoned(); err != nil {
 		return err
 	}
@@ -43,11 +54,22 @@ func (l *Log) Reclaim() error {
 	// written: from here on nothing below low is needed, and if this mark fails, a later
 	// one may say so.
 	l.neededFrom = low
-	if err := l.writeMark(); err != nil {
+	if err := l.writeMark(true); err != nil {
 		return err
 	}
 	l.dropPendingForgets(forgets)
-	for l.oldest() < low {
+	l.retiredBelow = low
+	return nil
+}
+
+// Free is the rest of Reclaim: it frees the files that are retired. It may run beside writes.
+func (l *Log) Free() error {
+	l.freeing.Lock()
+	defer l.freeing.Unlock()
+	for l.oldest() < l.retiredBelow {
+		if err := l.poisoned(); err != nil {
+			return err
+		}
 		if err := l.freeOldest(); err != nil {
 			return err
 		}

@@ -116,18 +116,26 @@ func (l *Log) syncWritten() error {
 // Mark makes everything written durable, and adds a record that witnesses this unless there
 // is one. Its errors are those of Write.
 func (l *Log) Mark() error {
+	if err := l.Witness(); err != nil {
+		return err
+	}
+	return l.Sync()
+}
+
+// Witness is Mark without the sync of the record. Behind a Sync it does not wait for the device.
+func (l *Log) Witness() error {
 	if err := l.Sync(); err != nil {
 		return err
 	}
 	if !l.progress.witnessedEnd().Less(l.dataEnd) {
 		return nil
 	}
-	return l.writeMark()
+	return l.writeMark(false)
 }
 
-func (l *Log) writeMark() error {
+func (l *Log) writeMark(sync bool) error {
 	l.batch.mark[0] = Record{Kind: KindMark, Op: vsr.Op(l.neededFrom)}
-	return l.write(l.batch.mark[:], true)
+	return l.write(l.batch.mark[:], sync)
 }
 
 // scratchKeep bounds, in bytes, the scratch that a sealed log keeps between writes. There
