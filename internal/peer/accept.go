@@ -28,9 +28,12 @@ const (
 	// questionOverhead is added to the size of each question, so that the number of short ones
 	// is bounded too.
 	questionOverhead = 512
-	// allocStep is how much memory a record gets before any of it has come. It gets more as it
-	// comes, so that a peer cannot claim memory by announcing a long record.
-	allocStep = 1 << 20
+	// allocFirst is how much memory a record gets before any of it has come: enough that the usual
+	// batches, of about 1 MB, are not copied. It gets more as it comes, so that a peer cannot claim
+	// memory by announcing a long record.
+	allocFirst = 4 << 20
+	// readStep is how much of a record has to come within silenceMax.
+	readStep = 1 << 20
 )
 
 // accept accepts connections until the context ends or the listener fails.
@@ -206,14 +209,14 @@ func (in *incoming) extendDeadline(r *bufio.Reader, bytes int) {
 
 // readBody reads a record into new memory, which grows as the record comes.
 func (in *incoming) readBody(r *bufio.Reader, size int) ([]byte, error) {
-	b := make([]byte, 0, min(size, allocStep))
+	b := make([]byte, 0, min(size, allocFirst))
 	for len(b) < size {
 		n := len(b)
 		if n == cap(b) {
 			b = append(make([]byte, 0, min(size, 4*n)), b...)
 		}
 		b = b[:cap(b)]
-		least := min(len(b)-n, allocStep)
+		least := min(len(b)-n, readStep)
 		in.extendDeadline(r, least)
 		m, err := io.ReadAtLeast(r, b[n:], least)
 		if err != nil {

@@ -173,7 +173,7 @@ func prepare(op vsr.Op, size int) *vsr.Prepare {
 // Frames arrive unchanged, and in order on each lane.
 func TestFrames(t *testing.T) {
 	a, b := pair(t, nil)
-	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, allocStep, 5 << 20}
+	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, allocFirst, 5 << 20}
 	for i, size := range sizes {
 		p := prepare(vsr.Op(i+1), size)
 		a.Send(vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p})
