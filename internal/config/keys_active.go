@@ -109,7 +109,7 @@ var systemKeys = []key{
 		help: "the data directory"},
 	{name: "system.memory_budget", def: "2 GiB", min: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
 		help: "bytes of requests and polled messages held for all connections together; at the limit no socket is read; unless set, less where the process may use less than 5 GiB of memory"},
-	{name: "system.cached_behind", def: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },
+	{name: "system.cached_behind", def: "0", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },
 		help: "bytes at the end of each segment that stay in the page cache; messages before them are read from the disk; 0: the system decides"},
 	{name: "system.shards", def: "1", min: "1", max: "1024", at: func(c *Config) any { return &c.System.Shards },
 		help: "loops that share the partitions, each with a log of its own"},

@@ -61,16 +61,13 @@ func OpenOS(dir string) (*OS, error) {
 		root.Close()
 		return nil, err
 	}
-	return &OS{dir: dir, root: root, lock: lock, cachedBehind: CachedBehindDefault}, nil
+	return &OS{dir: dir, root: root, lock: lock}, nil
 }
 
-// CachedBehindDefault is the setting of CacheBehind if it is not called.
-const CachedBehindDefault = 64 << 20
-
 // CacheBehind sets how many of the newest bytes stay in the page cache when a file is
-// written from front to back; 0: as many as the system wants. Without a bound such files
-// take ever more memory from others, and memory that a virtual machine has not used
-// lately may be slower than the device. Call it before the first file is opened.
+// written from front to back; 0, the default: as many as the system wants. A bound sends
+// readers to the device, and helps writers where memory that a virtual machine has not used
+// lately is slow. Call it before the first file is opened.
 func (d *OS) CacheBehind(bytes int64) { d.cachedBehind = bytes }
 
 // makeRoot makes dir and its missing parents, and syncs the directories that got a new

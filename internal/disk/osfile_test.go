@@ -94,9 +94,9 @@ func TestSyncDirReachesTheSystem(t *testing.T) {
 // What lies far behind the last write leaves the page cache, and still reads the same.
 func TestWriteBackGivesUpWhatIsFarBehind(t *testing.T) {
 	chunk := bytes.Repeat([]byte("galgo"), dropStep/5+1)[:dropStep]
-	const last = CachedBehindDefault + 2*dropStep // where the last write begins
+	const last = (64 << 20) + 2*dropStep // where the last write begins
 	for _, c := range []struct{ behind, dropped int64 }{
-		{CachedBehindDefault, last - CachedBehindDefault},
+		{(64 << 20), last - (64 << 20)},
 		{3 * dropStep, last - 3*dropStep},
 		{last, 0},
 		{0, 0}, // everything stays
