@@ -132,7 +132,7 @@ func oneNodeMemory() stage {
 				ours: sends(1, 4, 1000, 1_500_000, true), theirs: ways(sends(1, 4, 1000, 250_000, true), "fast", "async")},
 			{id: "C1", what: "poll 1 KiB in batches of 1000 from memory, one node", beside: "NATS", must: 5, target: 10,
 				ours: reads(1_500_000), theirs: ways(reads(250_000), "consume", "ordered", "fetch")},
-			{id: "P9A", what: "32 connections, one message each at a time, one node, no sync", beside: "NATS", target: 2,
+			{id: "P9A", what: "32 connections, one message each at a time, one node, no sync", beside: "NATS", must: 1.2, target: 2,
 				ours: single(32, 60_000, true), theirs: ways(single(32, 30_000, true), "sync")},
 		},
 	}
@@ -165,7 +165,7 @@ func threeNodes() stage {
 				ours: sends(1, 4, 1000, 600_000, false), theirs: ways(sends(1, 4, 1000, 150_000, false), "fast", "atomic")},
 			{id: "C2", what: "poll 1 KiB in batches of 1000 from memory, three nodes, from the leader", beside: "NATS", must: 5, target: 10,
 				ours: reads(600_000), theirs: ways(reads(150_000), "ordered", "consume")},
-			{id: "P9C", what: "32 connections, one message each at a time, three nodes", beside: weaker, target: 2,
+			{id: "P9C", what: "32 connections, one message each at a time, three nodes", beside: weaker, must: 1.2, target: 2,
 				ours: single(32, 20_000, false), theirs: ways(single(32, 20_000, false), "sync")},
 		},
 	}
