@@ -80,7 +80,7 @@ func runBare(args []string) error {
 	}
 	n := &bareNode{synced: *synced}
 	var err error
-	if n.file, err = writtenFile(*file); err != nil {
+	if n.file, err = writtenFile(*file, bareLog); err != nil {
 		return err
 	}
 	n.add()
@@ -110,13 +110,13 @@ func runBare(args []string) error {
 }
 
 // writtenFile makes a file whose blocks have all been written, so that writes allocate nothing.
-func writtenFile(name string) (*os.File, error) {
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o600)
+func writtenFile(name string, size int64) (*os.File, error) {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	zeros := make([]byte, 1<<20)
-	for at := int64(0); at < bareLog; at += int64(len(zeros)) {
+	for at := int64(0); at < size; at += int64(len(zeros)) {
 		if _, err := f.WriteAt(zeros, at); err != nil {
 			return nil, err
 		}

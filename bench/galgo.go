@@ -39,13 +39,14 @@ type stored struct {
 
 const stream = "bench"
 
-func galgoNodes(n int) starter {
+// galgoNodes starts n nodes. They inherit the variables of this program; settings, as NAME=VALUE, win over those.
+func galgoNodes(n int, settings ...string) starter {
 	return func(ctx context.Context, o *options, dir string) (system, error) {
 		g := &galgoCluster{binary: o.galgo, dir: dir}
 		if g.binary == "" {
 			g.binary = filepath.Join(o.bin, "galgo")
 		}
-		if err := g.plan(n); err != nil {
+		if err := g.plan(n, settings); err != nil {
 			return nil, err
 		}
 		err := g.start(ctx)
@@ -56,8 +57,8 @@ func galgoNodes(n int) starter {
 	}
 }
 
-// plan chooses ports and settings. All settings that affect speed or durability keep their defaults.
-func (g *galgoCluster) plan(n int) error {
+// plan chooses ports and settings. It adds none that affect speed or durability to those that are given.
+func (g *galgoCluster) plan(n int, settings []string) error {
 	ports, err := freeport.Take(2 * n)
 	if err != nil {
 		return err
@@ -66,6 +67,7 @@ func (g *galgoCluster) plan(n int) error {
 		"GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false",
 		"GALGO_HTTP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false",
 	}
+	env = append(env, settings...)
 	for i := range n {
 		g.addresses = append(g.addresses, freeport.Loopback(ports[2*i]))
 		node := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
@@ -127,6 +129,8 @@ func (g *galgoCluster) run(ctx context.Context, j job) (load, error) {
 	switch j.kind {
 	case publish:
 		return g.publish(ctx, j)
+	case steady:
+		return g.steady(ctx, j)
 	case consume:
 		return g.consume(ctx, j)
 	case metadata:
@@ -148,6 +152,14 @@ func (g *galgoCluster) publish(ctx context.Context, j job) (load, error) {
 	g.topics++
 	topic := fmt.Sprint("t", g.topics)
 	node := g.newGroups(1)
+	if j.batch > 1 {
+		g.stored = stored{topic, node, j.count}
+	}
+	return g.send(ctx, node, topic, j)
+}
+
+// send sends into a topic of one partition, which it creates if there is none.
+func (g *galgoCluster) send(ctx context.Context, node int, topic string, j job) (load, error) {
 	args := []string{
 		"producer", "--reuse", "--keep", "--stream", stream, "--topic", topic, "--partitions", "1", "--clients", strconv.Itoa(j.clients), "--in-flight", strconv.Itoa(j.inFlight),
 		"--message-size", strconv.Itoa(messageSize), "--messages-per-batch", strconv.Itoa(j.batch), "--count", strconv.Itoa(j.count),
@@ -155,11 +167,37 @@ func (g *galgoCluster) publish(ctx context.Context, j job) (load, error) {
 	if j.memory {
 		args = append(args, "--set", "enforce_fsync=false")
 	}
-	l, err := g.bench(ctx, node, args...)
-	if j.batch > 1 {
-		g.stored = stored{topic, node, j.count}
+	if j.kind == steady {
+		size := steadySegment(j)
+		args = append(args, "--set", fmt.Sprint("segment_size=", size), "--set", fmt.Sprint("max_topic_size=", steadySegments*size))
 	}
-	return l, err
+	return g.bench(ctx, node, args...)
+}
+
+// steady sends into the topic that prepare has filled. It is an error if retention does not keep up, as
+// that would be the measurement of a growing topic.
+func (g *galgoCluster) steady(ctx context.Context, j job) (load, error) {
+	c, err := g.dial(ctx, g.stored.node)
+	if err != nil {
+		return load{}, err
+	}
+	defer c.Close()
+	before, err := c.Topic(ctx, galgo.NamedID(stream), galgo.NamedID(g.stored.topic))
+	if err != nil {
+		return load{}, err
+	}
+	l, err := g.send(ctx, g.stored.node, g.stored.topic, j)
+	if err != nil {
+		return load{}, err
+	}
+	after, err := c.Topic(ctx, galgo.NamedID(stream), galgo.NamedID(g.stored.topic))
+	if err != nil {
+		return load{}, err
+	}
+	if removed := int(before.MessagesCount) + j.count - int(after.MessagesCount); removed < j.count/2 {
+		return load{}, fmt.Errorf("no steady state: retention removed %d messages while %d were sent, want at least half as many; try a larger -scale", removed, j.count)
+	}
+	return l, nil
 }
 
 // newGroups counts new partitions, and returns which node leads the first of them: the number of a group
@@ -178,6 +216,10 @@ func (g *galgoCluster) consume(ctx context.Context, j job) (load, error) {
 
 // prepare makes what a job needs, outside the measurement.
 func (g *galgoCluster) prepare(ctx context.Context, j job) error {
+	if j.kind == steady {
+		_, err := g.publish(ctx, j)
+		return err
+	}
 	if j.kind != consume || g.stored.count >= j.count {
 		return nil
 	}

@@ -18,6 +18,7 @@
 //	jetstream.go  NATS JetStream
 //	etcd.go       etcd
 //	bare.go       a program that does the least for an acknowledged write
+//	disk.go       synced writes into a file, and nothing else
 //
 // The machine:
 //

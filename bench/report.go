@@ -243,7 +243,12 @@ func (s side) processor() string {
 
 func processor(v float64) string { return fmt.Sprintf("%.2f s/GB", v) }
 
-func mebibytes(v float64) string { return fmt.Sprintf("%.0f MiB", v/(1<<20)) }
+func mebibytes(v float64) string {
+	if v == 0 {
+		return "–" // the system has no server
+	}
+	return fmt.Sprintf("%.0f MiB", v/(1<<20))
+}
 
 // figure formats a rate, or a time if less is better.
 func figure(r row, v float64) string {

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+
+	"galgo"
 )
 
 // kind is the kind of a job.
@@ -10,6 +12,7 @@ type kind string
 
 const (
 	publish  kind = "publish"  // store messages
+	steady   kind = "steady"   // store messages in a full topic, while its oldest segments are removed
 	consume  kind = "consume"  // read what is stored, from the memory of the system
 	metadata kind = "metadata" // operations that are ordered by the log of the metadata
 	offsets  kind = "offsets"  // a consumer's offset, through the log of its partition
@@ -110,7 +113,7 @@ func stages() []stage {
 		metadataStage("metadata of three nodes", 3, "M5", "M6", [2]float64{2, 3}, [2]float64{3, 6}),
 		failoverStage("F1", "etcd", 0.35, etcdNodes(3)),
 		failoverStage("F1n", "NATS, without a sync", 0.35, natsNodes(3, false)),
-		recoveryStage(),
+		recoveryStage(), growingStage(), steadyStage(),
 	}
 	for i := range all {
 		for j := range all[i].rows {
@@ -236,4 +239,32 @@ func recoveryStage() stage {
 		rows: []row{{id: "F2", what: "from SIGKILL with 1 M messages to the first right answer, one node", beside: "NATS", must: 1, target: 0.5, less: true,
 			ours: ours, theirs: theirs}},
 	}
+}
+
+func growingStage() stage {
+	j := sends(1, 4, 1000, 800_000, false)
+	return stage{
+		name: "a growing file", ours: galgoNodes(1), theirs: startDisk, warm: sends(1, 4, 1000, 700_000, false),
+		rows: []row{{id: "D1", what: "the load of P2", beside: "synced writes into a growing file", must: 0.85, target: 0.95,
+			ours: j, theirs: []job{j}}},
+	}
+}
+
+func steadyStage() stage {
+	j := sends(1, 4, 1000, 800_000, false)
+	j.kind = steady
+	return stage{
+		name: "steady state", ours: galgoNodes(1, "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=100ms"), theirs: startDisk,
+		rows: []row{{id: "D2", what: "the load of P2 while retention removes segments", beside: "synced writes into a written file", must: 0.8, target: 0.95,
+			ours: j, theirs: []job{j}}},
+	}
+}
+
+// steadySegments is how many segments a topic keeps in the steady state.
+const steadySegments = 8
+
+// steadySegment is the size of those segments: such that a job replaces all of them three times.
+func steadySegment(j job) int64 {
+	mib := int64(j.count) * messageSize / (3 * steadySegments) >> 20
+	return min(max(mib<<20, galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 }
