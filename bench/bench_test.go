@@ -40,7 +40,7 @@ func TestParseTools(t *testing.T) {
 func near(a, b float64) bool { return math.Abs(a-b) < 1e-6 }
 
 func TestToolsThatPrintNothingAreErrors(t *testing.T) {
-	for _, parse := range []func(string) (load, error){parseGalgo, parseNATS, parseEtcd} {
+	for _, parse := range []func(string) (load, error){parseGalgo, parseNATS, parseEtcd, parseIggy} {
 		if l, err := parse("nothing"); err == nil {
 			t.Errorf("got %+v, want an error", l)
 		}

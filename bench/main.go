@@ -1,6 +1,6 @@
-// Command bench compares galgo with NATS JetStream and etcd on one machine. It runs the systems in
-// turns, each time on fresh directories, and prints ratios. docs/benchmarks.md says what is measured
-// and how the other systems are installed.
+// Command bench compares galgo with NATS JetStream, etcd, Apache Iggy and the bare disk on one machine.
+// It runs the systems in turns, each time on fresh directories, and prints ratios. docs/benchmarks.md
+// says what is measured and how the other systems are installed.
 //
 // In this program a peer is a system that galgo is compared with. Start with rows.go.
 //
@@ -17,6 +17,7 @@
 //	galgo.go      galgo
 //	jetstream.go  NATS JetStream
 //	etcd.go       etcd
+//	iggy.go       Apache Iggy, and galgo under the load of its benchmark client
 //	bare.go       a program that does the least for an acknowledged write
 //	disk.go       synced writes into a file, and nothing else
 //
@@ -34,6 +35,8 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -52,7 +55,7 @@ type options struct {
 }
 
 func (o *options) register(fs *flag.FlagSet) {
-	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd and etcd-benchmark")
+	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd, etcd-benchmark and, for the R rows, iggy-server and iggy-bench")
 	fs.StringVar(&o.galgo, "galgo", "", "the galgo binary (default: galgo in -bin)")
 	fs.StringVar(&o.dir, "dir", "", "directory for the data, emptied in the end; where it lies is the disk that is measured")
 	fs.StringVar(&o.rows, "rows", "", "rows to run, separated by commas (default: all); a prefix stands for all that begin with it")
@@ -111,11 +114,37 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	if err := o.check(); err != nil {
 		return err
 	}
+	chosen = runnable(chosen, o.bin, talk)
 	b := &bench{options: o, talk: talk, results: map[string]*result{}}
 	err = b.all(ctx, chosen)
 	// Results from before an error are valid, so they are printed.
 	b.report(out, chosen)
 	return err
+}
+
+// runnable keeps the stages whose optional programs are in bin, and says which rows it leaves out.
+func runnable(all []stage, bin string, talk io.Writer) (kept []stage) {
+	var skipped, missing []string
+	for _, s := range all {
+		absent := slices.DeleteFunc(slices.Clone(s.needs), func(name string) bool {
+			_, err := os.Stat(filepath.Join(bin, name))
+			return !errors.Is(err, os.ErrNotExist)
+		})
+		if len(absent) == 0 {
+			kept = append(kept, s)
+			continue
+		}
+		missing = append(missing, absent...)
+		for _, r := range s.rows {
+			skipped = append(skipped, r.id)
+		}
+	}
+	if len(skipped) > 0 {
+		slices.Sort(skipped)
+		slices.Sort(missing)
+		fmt.Fprintf(talk, "skipping %s: no %s in %s\n", strings.Join(skipped, ", "), strings.Join(slices.Compact(missing), " and no "), bin)
+	}
+	return kept
 }
 
 // choose keeps the named rows, and the stages that have any of them.

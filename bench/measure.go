@@ -67,7 +67,18 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 	if err != nil {
 		return fmt.Errorf("galgo: %w", err)
 	}
-	theirs, err := b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return b.result(r).kept(r.theirs) })
+	jobs := map[string][]job{}
+	for i, r := range s.rows {
+		limit := ours[i][0].limit // the peer gets the load that galgo had
+		if limit > 0 {
+			fmt.Fprintf(b.talk, "%-4s pair %d: both at %.0f MB/s\n", r.id, n+1, float64(limit)/1e6)
+		}
+		for _, j := range b.result(r).kept(r.theirs) {
+			j.limit = limit
+			jobs[r.id] = append(jobs[r.id], j)
+		}
+	}
+	theirs, err := b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return jobs[r.id] })
 	if err != nil {
 		return fmt.Errorf("the peer: %w", err)
 	}

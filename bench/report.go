@@ -135,6 +135,7 @@ var derived = []struct {
 	{"U2", "C1", "processor seconds a GB of the server in C1", 0, 0.2, cost, processor},
 	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes},
 	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes},
+	{"U4", "R2", "processor seconds a GB of the server in R2", 1, 0.7, cost, processor},
 }
 
 func peakOf(s sample) float64 { return float64(s.peak) }
@@ -253,6 +254,8 @@ func mebibytes(v float64) string {
 // figure formats a rate, or a time if less is better.
 func figure(r row, v float64) string {
 	switch {
+	case r.ours.kind == halfLoad:
+		return millis(1000*v) + " ms"
 	case r.less:
 		return fmt.Sprintf("%.2f s", v)
 	case v >= 1e6:

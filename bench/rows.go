@@ -11,14 +11,15 @@ import (
 type kind string
 
 const (
-	publish  kind = "publish"  // store messages
-	steady   kind = "steady"   // store messages in a full topic, while its oldest segments are removed
-	consume  kind = "consume"  // read what is stored, from the memory of the system
-	metadata kind = "metadata" // operations that are ordered by the log of the metadata
-	offsets  kind = "offsets"  // a consumer's offset, through the log of its partition
-	writers  kind = "writers"  // one message at a time by each of many clients, each into a stream or partition of its own
-	failover kind = "failover" // the longest gap of one writer whose leader is killed
-	recovery kind = "recovery" // from a kill to the first right answer
+	publish  kind = "publish"   // store messages
+	steady   kind = "steady"    // store messages in a full topic, while its oldest segments are removed
+	halfLoad kind = "half load" // p99 of sends at half of the rate that galgo reaches
+	consume  kind = "consume"   // read what is stored, from the memory of the system
+	metadata kind = "metadata"  // operations that are ordered by the log of the metadata
+	offsets  kind = "offsets"   // a consumer's offset, through the log of its partition
+	writers  kind = "writers"   // one message at a time by each of many clients, each into a stream or partition of its own
+	failover kind = "failover"  // the longest gap of one writer whose leader is killed
+	recovery kind = "recovery"  // from a kill to the first right answer
 )
 
 // job describes a load. Each system translates it for its own tool.
@@ -31,6 +32,7 @@ type job struct {
 	batch       int    // messages
 	count       int    // messages or operations in all
 	memory      bool   // acknowledged without a sync
+	limit       int    // bytes a second at half load; 0: half of what this system reaches
 }
 
 const messageSize = 1024
@@ -46,6 +48,7 @@ type load struct {
 	p50, p99 float64 // ms; of a batch, or of an operation
 	bytes    float64 // of payload, in total
 	cpu      float64 // processor seconds of the tool
+	limit    int     // bytes a second that the tool was held to; 0: none
 }
 
 // system is a running system that is compared.
@@ -75,9 +78,10 @@ type stage struct {
 	name   string
 	ours   starter
 	theirs starter
-	bare   starter // nil: none
-	warm   job     // run first, and not measured
-	warmed job     // the same for the peer
+	bare   starter  // nil: none
+	warm   job      // run first, and not measured
+	warmed job      // the same for the peer
+	needs  []string // programs in -bin without which the stage is skipped
 	rows   []row
 }
 
@@ -114,6 +118,7 @@ func stages() []stage {
 		failoverStage("F1", "etcd", 0.35, etcdNodes(3)),
 		failoverStage("F1n", "NATS, without a sync", 0.35, natsNodes(3, false)),
 		recoveryStage(), growingStage(), steadyStage(),
+		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
 	for i := range all {
 		for j := range all[i].rows {
@@ -267,4 +272,43 @@ const steadySegments = 8
 func steadySegment(j job) int64 {
 	mib := int64(j.count) * messageSize / (3 * steadySegments) >> 20
 	return min(max(mib<<20, galgo.SegmentSizeMin), galgo.SegmentSizeMax)
+}
+
+// iggyStage puts galgo with a durability beside Apache Iggy. Both run the same jobs, after a twentieth of
+// the first one to warm up.
+func iggyStage(name, durability string, rows ...row) stage {
+	for i := range rows {
+		rows[i].theirs = []job{rows[i].ours}
+	}
+	warm := rows[0].ours.scaled(0.05)
+	warm.kind = publish
+	return stage{
+		name: name + " beside Iggy", ours: galgoForIggyBench(durability), theirs: startIggy,
+		warm: warm, warmed: warm, needs: []string{iggyServer, iggyBench}, rows: rows,
+	}
+}
+
+func iggyBulk(producers, consumers string, clients, count int) stage {
+	send := sends(clients, 1, 1000, count, true)
+	poll := send
+	poll.kind = consume
+	who := "1 client"
+	if clients > 1 {
+		who = fmt.Sprint(clients, " clients")
+	}
+	return iggyStage("batches of "+who, "memory",
+		row{id: producers, what: "publish 1000 bytes in batches of 1000, " + who + ", no sync", beside: "Iggy", must: 1.2, target: 2, ours: send},
+		row{id: consumers, what: fmt.Sprintf("poll %g GB just written in batches of 1000, %s", float64(count)*iggyMessageSize/1e9, who), beside: "Iggy", must: 2, target: 3, ours: poll})
+}
+
+func iggySingle() stage {
+	return iggyStage("single messages", "memory",
+		row{id: "R3", what: "8 clients, one message each at a time, no sync", beside: "Iggy", must: 1.2, target: 2, ours: single(8, 64_000, true)})
+}
+
+func iggyHalfLoad() stage {
+	j := sends(1, 1, 1000, 400_000, false)
+	j.kind = halfLoad
+	return iggyStage("half load", "fsync",
+		row{id: "R6", what: "p99 of one producer of batches at half of what galgo reaches", beside: "Iggy without a sync, galgo with", must: 1, target: 0.5, less: true, ours: j})
 }
