@@ -6,23 +6,25 @@ import (
 	"fmt"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"galgo"
 	"galgo/client"
 )
 
 // benchFlags describe the load.
 type benchFlags struct {
-	stream, topic string
-	clients       int
-	partitions    uint32
-	inFlight      int
-	size          int
-	batch         int
-	count         uint64
-	set           []string
-	reuse, keep   bool
+	stream, topic   string
+	clients         int
+	partitions      uint32
+	inFlight        int
+	size            int
+	batch           int
+	count           uint64
+	set             []string
+	reuse, keep     bool
+	balanced, group bool
+	consumers       int // 0: as many as clients
+	rateText        string
+	rate            uint64 // bytes of payload a second; 0: no limit
 }
 
 func benchCommand() *command {
@@ -30,11 +32,17 @@ func benchCommand() *command {
 		use: "bench", short: "Measure a server", connects: true,
 		long: `Measure a server with clients that keep it busy: each sends or polls batches,
 or makes operations on metadata, one after the other. Reports messages and bytes a
-second and how long a batch took. MB are 10^6 bytes of payload.`,
+second and how long a batch took. MB are 10^6 bytes of payload.
+
+Clients are pinned: each has partitions of its own, if there are enough. With
+--balanced each producer sends to all partitions in turn. With --group the
+consumers are the members of one consumer group, and the server keeps their offsets.
+"send to poll" is the time from the start of a send until a consumer has the batch.`,
 		subs: []*command{
-			benchSubcommand("producer", "Send batches", benchProduce),
-			benchSubcommand("consumer", "Poll batches that a producer left with --keep", benchConsume),
-			benchSubcommand("both", "Send and poll at the same time", benchBoth),
+			benchSubcommand("producer", "Send batches", benchProduce, benchBalancedFlag, benchRateFlag),
+			benchSubcommand("consumer", "Poll batches that a producer left with --keep", benchConsume, benchGroupFlag, benchRateFlag),
+			benchSubcommand("both", "Send and poll at the same time", benchBoth, benchBalancedFlag, benchGroupFlag, benchConsumersFlag, benchRateFlag),
+			benchSubcommand("end-to-end", "Have each client send a batch and then poll, in turn", benchEndToEnd, benchBalancedFlag, benchGroupFlag, benchRateFlag),
 			benchSubcommand("offsets", "Store offsets of consumers", benchOffsets),
 			benchMetadataCommand(),
 		},
@@ -43,13 +51,18 @@ second and how long a batch took. MB are 10^6 bytes of payload.`,
 
 type benchRun func(ctx context.Context, b *bench) ([]*side, error)
 
-func benchSubcommand(use, short string, run benchRun) *command {
+func benchSubcommand(use, short string, run benchRun, more ...func(*benchFlags, *flagSet)) *command {
 	f := benchFlags{}
 	return &command{
 		use: use, short: short, args: exactly(0), connects: true,
-		flags: f.register,
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			for _, register := range more {
+				register(&f, fs)
+			}
+		},
 		run: func(ctx context.Context, e *env, _ []string) error {
-			if err := f.check(); err != nil {
+			if err := f.check(use); err != nil {
 				return err
 			}
 			return runBench(ctx, e, &f, use, run)
@@ -71,13 +84,38 @@ func (f *benchFlags) register(fs *flagSet) {
 	fs.BoolVar(&f.keep, "keep", false, "do not delete the stream in the end")
 }
 
-func (f *benchFlags) check() error {
+func benchBalancedFlag(f *benchFlags, fs *flagSet) {
+	fs.BoolVar(&f.balanced, "balanced", false, "each producer sends to all partitions in turn")
+}
+
+func benchGroupFlag(f *benchFlags, fs *flagSet) {
+	fs.BoolVar(&f.group, "group", false, "poll as the members of a new consumer group")
+}
+
+func benchConsumersFlag(f *benchFlags, fs *flagSet) {
+	fs.IntVar(&f.consumers, "consumers", 0, "connections of consumers (default: as many as clients)")
+}
+
+func benchRateFlag(f *benchFlags, fs *flagSet) {
+	fs.StringVar(&f.rateText, "rate-limit", "", "bytes of payload a second of all clients together, such as 50MB (default: no limit)")
+}
+
+func (f *benchFlags) check(kind string) (err error) {
+	if f.rateText != "" {
+		if f.rate, err = galgo.ParseByteSize(f.rateText); err != nil {
+			return usagef("--rate-limit %q: want bytes a second, such as 50MB, or 0 for no limit", f.rateText)
+		}
+	}
 	if f.partitions == 0 {
 		f.partitions = uint32(min(max(f.clients, 1), 1000))
 	}
 	switch {
 	case f.clients < 1 || f.clients > benchClientsMax:
 		return usagef("--clients %d: want 1..%d", f.clients, benchClientsMax)
+	case f.consumers < 0 || f.consumers > benchClientsMax:
+		return usagef("--consumers %d: want 1..%d", f.consumers, benchClientsMax)
+	case kind == "end-to-end" && f.inFlight != 1:
+		return usagef("--in-flight %d: want 1, as each client polls before it sends again; galgo bench both can have more", f.inFlight)
 	case f.inFlight < 1 || f.inFlight > client.SendsInFlightMax:
 		return usagef("--in-flight %d: want 1..%d", f.inFlight, client.SendsInFlightMax)
 	case f.size < 1 || f.batch < 1 || f.count < 1:
@@ -101,6 +139,7 @@ type bench struct {
 	stream, topic galgo.Identifier
 	admin         *client.Client
 	progress      *progress
+	found         client.TopicDetails // the topic before the run, once lookAtTopic has read it
 }
 
 func runBench(ctx context.Context, e *env, f *benchFlags, kind string, run benchRun) (err error) {
@@ -149,6 +188,21 @@ func (b *bench) prepare(ctx context.Context) (made bool, err error) {
 	return made, nil
 }
 
+// lookAtTopic reads the topic. One that was there before may have other partitions than the flags say, and
+// balanced sends and groups use all of them.
+func (b *bench) lookAtTopic(ctx context.Context) (err error) {
+	if b.found, err = b.admin.Topic(ctx, b.stream, b.topic); err != nil {
+		return err
+	}
+	if b.found.PartitionsCount == 0 {
+		return fmt.Errorf("topic %s of stream %s has no partitions", b.f.topic, b.f.stream)
+	}
+	if b.f.balanced || b.f.group {
+		b.f.partitions = b.found.PartitionsCount
+	}
+	return nil
+}
+
 func (b *bench) tolerates(err error, code galgo.Code) bool {
 	got, ok := galgo.CodeOf(err)
 	return ok && got == code && b.f.reuse
@@ -163,26 +217,21 @@ func (b *bench) cleanUp(ctx context.Context) error {
 // each runs work perClient times at once for each client, until all have ended or one fails. A
 // client has a connection of its own and a number from 0.
 func (b *bench) each(ctx context.Context, clients, perClient int, work func(ctx context.Context, c *client.Client, number int, w *worker) error) (*side, error) {
-	s := &side{workers: make([]worker, clients*perClient)}
 	connections, err := b.connections(ctx, clients)
-	defer func() {
-		for _, c := range connections {
-			c.Close()
-		}
-	}()
+	defer closeClients(connections)
 	if err != nil {
 		return nil, err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	start := time.Now()
-	for i := range s.workers {
-		w := &s.workers[i]
-		w.progress = b.progress
-		g.Go(func() error { return work(ctx, connections[i/perClient], i/perClient, w) })
+	s := b.newSide("", clients*perClient)
+	return s, s.run(ctx, func(ctx context.Context, i int, w *worker) error {
+		return work(ctx, connections[i/perClient], i/perClient, w)
+	})
+}
+
+func closeClients(all []*client.Client) {
+	for _, c := range all {
+		c.Close()
 	}
-	err = g.Wait()
-	s.took = time.Since(start)
-	return s, err
 }
 
 func (b *bench) connections(ctx context.Context, n int) (all []*client.Client, err error) {

@@ -93,8 +93,12 @@ func report(e *env, f *benchFlags, kind string, sides []*side) error {
 		Partitions uint32       `json:"partitions"`
 		Size       int          `json:"message_size_bytes"`
 		Batch      int          `json:"messages_per_batch"`
+		Balanced   bool         `json:"balanced,omitempty"`
+		Group      bool         `json:"group,omitempty"`
+		Consumers  int          `json:"consumers,omitempty"`
+		RateLimit  uint64       `json:"rate_limit_bytes_per_second,omitempty"`
 		Sides      []sideReport `json:"results"`
-	}{kind, f.clients, f.inFlight, f.partitions, f.size, f.batch, nil}
+	}{kind, f.clients, f.inFlight, f.partitions, f.size, f.batch, f.balanced, f.group, f.consumers, f.rate, nil}
 	t := table{{"", "Messages", "Seconds", "Messages/s", "MB/s", "Mean (ms)", "p50", "p90", "p99", "p99.9", "Max"}}
 	for _, s := range sides {
 		r := s.summary(f.size)

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +20,26 @@ type side struct {
 	name    string
 	workers []worker
 	took    time.Duration
+}
+
+func (b *bench) newSide(name string, workers int) *side {
+	s := &side{name: name, workers: make([]worker, workers)}
+	for i := range s.workers {
+		s.workers[i].progress = b.progress
+	}
+	return s
+}
+
+// run runs all workers at once, until all have ended or one fails.
+func (s *side) run(ctx context.Context, work func(ctx context.Context, i int, w *worker) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	start := time.Now()
+	for i := range s.workers {
+		g.Go(func() error { return work(ctx, i, &s.workers[i]) })
+	}
+	err := g.Wait()
+	s.took = time.Since(start)
+	return err
 }
 
 // worker has what one goroutine has measured. Only that goroutine writes to it.
@@ -51,34 +73,115 @@ func (q *quota) take(n int) int {
 	return int(max(0, int64(n)+min(left, 0)))
 }
 
+// pacer holds workers to a rate that they share; nil holds nobody. Its schedule counts from the start, so
+// time that was lost is made up for.
+type pacer struct {
+	start    time.Time
+	interval float64 // ns from one message to the next
+	messages atomic.Int64
+}
+
+func (b *bench) newPacer() *pacer {
+	if b.f.rate == 0 {
+		return nil
+	}
+	return &pacer{start: time.Now(), interval: float64(b.f.size) / float64(b.f.rate) * 1e9}
+}
+
+// due counts n more messages, and returns when the rate allows for them: the zero time without a limit.
+func (p *pacer) due(n int) time.Time {
+	if p == nil {
+		return time.Time{}
+	}
+	return p.start.Add(time.Duration(min(float64(p.messages.Add(int64(n)))*p.interval, 1<<62)))
+}
+
+// awaitTime waits until a time. It sleeps in steps, as a timer would be an allocation for each batch.
+func awaitTime(ctx context.Context, due time.Time) error {
+	for !due.IsZero() && time.Now().Before(due) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		time.Sleep(min(time.Until(due), 50*time.Millisecond))
+	}
+	return nil
+}
+
+// benchSender sends the batches of one worker. All have the same messages, as making new ones would be
+// measured, too.
+type benchSender struct {
+	b        *bench
+	client   *client.Client
+	own      []uint32
+	turn     int
+	messages []galgo.Message
+	stamp    bool // messages tell consumers when they were sent
+}
+
+// senders makes a sender for each batch that the connections have in flight.
+func (b *bench) senders(connections []*client.Client, stamp bool) (all []*benchSender) {
+	messages := b.messages()
+	for number, c := range connections {
+		for range b.f.inFlight {
+			if stamp {
+				messages = slices.Clone(messages)
+			}
+			all = append(all, &benchSender{b: b, client: c, own: b.partitionsOf(number), messages: messages, stamp: stamp})
+		}
+	}
+	return all
+}
+
+// send sends a batch of n messages.
+func (s *benchSender) send(ctx context.Context, w *worker, n int) error {
+	to := galgo.Balanced()
+	if !s.b.f.balanced {
+		to = galgo.ToPartition(s.own[s.turn%len(s.own)])
+		s.turn++
+	}
+	start := time.Now()
+	if s.stamp {
+		now := uint64(start.UnixMicro())
+		for i := range n {
+			s.messages[i].Timestamp = now
+		}
+	}
+	if _, err := s.client.SendMessages(ctx, s.b.stream, s.b.topic, to, s.messages[:n]); err != nil {
+		return err
+	}
+	w.note(start, uint64(n))
+	return nil
+}
+
 func benchProduce(ctx context.Context, b *bench) ([]*side, error) {
-	s, err := b.produce(ctx)
+	if b.f.balanced {
+		if err := b.lookAtTopic(ctx); err != nil {
+			return nil, err
+		}
+	}
+	connections, err := b.connections(ctx, b.f.clients)
+	defer closeClients(connections)
+	if err != nil {
+		return nil, err
+	}
+	s, err := b.produce(ctx, b.senders(connections, false))
 	return []*side{s}, err
 }
 
-// produce sends all messages. All batches have the same messages, as making new ones would be
-// measured, too.
-func (b *bench) produce(ctx context.Context) (*side, error) {
-	quota := newQuota(b.f.count)
-	messages := b.messages()
-	s, err := b.each(ctx, b.f.clients, b.f.inFlight, func(ctx context.Context, c *client.Client, number int, w *worker) error {
-		own := b.partitionsOf(number)
-		for i := 0; ; i++ {
-			n := quota.take(len(messages))
-			if n == 0 {
-				return nil
-			}
-			start := time.Now()
-			if _, err := c.SendMessages(ctx, b.stream, b.topic, galgo.ToPartition(own[i%len(own)]), messages[:n]); err != nil {
+// produce sends all messages.
+func (b *bench) produce(ctx context.Context, senders []*benchSender) (*side, error) {
+	s, quota, pace := b.newSide("producers", len(senders)), newQuota(b.f.count), b.newPacer()
+	return s, s.run(ctx, func(ctx context.Context, i int, w *worker) error {
+		for n := quota.take(b.f.batch); n > 0; n = quota.take(b.f.batch) {
+			if err := awaitTime(ctx, pace.due(n)); err != nil {
 				return err
 			}
-			w.note(start, uint64(n))
+			if err := senders[i].send(ctx, w, n); err != nil {
+				return err
+			}
 		}
+		return nil
 	})
-	if s != nil {
-		s.name = "producers"
-	}
-	return s, err
 }
 
 func (b *bench) messages() []galgo.Message {
@@ -92,84 +195,94 @@ func (b *bench) messages() []galgo.Message {
 	return messages
 }
 
-func benchConsume(ctx context.Context, b *bench) ([]*side, error) {
-	topic, err := b.admin.Topic(ctx, b.stream, b.topic)
-	if err != nil {
+func benchConsume(ctx context.Context, b *bench) (sides []*side, err error) {
+	if err := b.lookAtTopic(ctx); err != nil {
 		return nil, fmt.Errorf("nothing to consume: run galgo bench producer --keep first: %w", err)
 	}
-	b.f.partitions = topic.PartitionsCount
-	b.f.count = min(b.f.count, topic.MessagesCount)
-	s, err := b.consume(ctx, false)
-	return []*side{s}, err
-}
-
-// consume polls until it has all messages. With wait it goes on polling partitions that are empty,
-// as messages are still being sent.
-func (b *bench) consume(ctx context.Context, wait bool) (*side, error) {
-	if b.f.partitions == 0 || b.f.count == 0 {
+	b.f.partitions = b.found.PartitionsCount
+	if b.f.count = min(b.f.count, b.found.MessagesCount); b.f.count == 0 {
 		return nil, fmt.Errorf("topic %s of stream %s is empty: run galgo bench producer --keep first", b.f.topic, b.f.stream)
 	}
-	var got atomic.Uint64
-	clients := min(b.f.clients, int(b.f.partitions))
-	s, err := b.each(ctx, clients, 1, func(ctx context.Context, c *client.Client, number int, w *worker) error {
-		return b.pollAll(ctx, c, w, newPollers(b, number), &got, wait)
+	connections, err := b.connections(ctx, b.consumers())
+	defer closeClients(connections)
+	if err != nil {
+		return nil, err
+	}
+	err = b.withReaders(ctx, connections, false, func(readers *benchReaders) error {
+		sides, readers.pace = []*side{readers.polls}, b.newPacer()
+		return readers.run(ctx)
 	})
-	if s != nil {
-		s.name = "consumers"
+	return sides, err
+}
+
+// consumers is the number of consumers that have a partition to poll.
+func (b *bench) consumers() int { return min(cmp.Or(b.f.consumers, b.f.clients), int(b.f.partitions)) }
+
+// benchBoth has producers and consumers on connections of their own. A rate limit holds the producers.
+func benchBoth(ctx context.Context, b *bench) (sides []*side, err error) {
+	if err := b.lookAtTopic(ctx); err != nil {
+		return nil, err
 	}
-	return s, err
-}
-
-// poller polls one partition. request has the offset of the next poll.
-type poller struct {
-	request client.PollRequest
-	batch   client.Batch
-}
-
-func newPollers(b *bench, number int) []*poller {
-	var all []*poller
-	for _, p := range b.partitionsOf(number) {
-		all = append(all, &poller{request: client.PollRequest{
-			Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)},
-			Stream:   b.stream, Topic: b.topic, Partition: p, Strategy: galgo.FromFirst(), Count: uint32(b.f.batch),
-		}})
+	connections, err := b.connections(ctx, b.f.clients+b.consumers())
+	defer closeClients(connections)
+	if err != nil {
+		return nil, err
 	}
-	return all
-}
-
-// pollPause is how long a consumer waits after a poll without messages.
-const pollPause = 100 * time.Microsecond
-
-func (b *bench) pollAll(ctx context.Context, c *client.Client, w *worker, open []*poller, got *atomic.Uint64, wait bool) error {
-	for i := 0; len(open) > 0 && got.Load() < b.f.count; i++ {
-		at := i % len(open)
-		p := open[at]
-		start := time.Now()
-		if err := c.PollInto(ctx, p.request, &p.batch); err != nil {
+	senders := b.senders(connections[:b.f.clients], true)
+	err = b.withReaders(ctx, connections[b.f.clients:], true, func(readers *benchReaders) error {
+		var sends *side
+		readers.sending.Store(1)
+		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() (err error) {
+			defer readers.sending.Store(0)
+			sends, err = b.produce(ctx, senders)
 			return err
-		}
-		n := uint64(p.batch.Len())
-		switch {
-		case n > 0:
-			w.note(start, n)
-			got.Add(n)
-			p.request.Strategy = galgo.FromOffset(p.batch.LastOffset() + 1)
-		case wait:
-			time.Sleep(pollPause)
-		default:
-			open = append(open[:at:at], open[at+1:]...)
-		}
-	}
-	return nil
+		})
+		g.Go(func() error { return readers.run(ctx) })
+		err := g.Wait()
+		readers.delays.took = readers.polls.took
+		sides = []*side{sends, readers.polls, readers.delays}
+		return err
+	})
+	return sides, err
 }
 
-func benchBoth(ctx context.Context, b *bench) ([]*side, error) {
-	var produced, consumed *side
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() (err error) { produced, err = b.produce(ctx); return err })
-	g.Go(func() (err error) { consumed, err = b.consume(ctx, true); return err })
-	err := g.Wait()
-	return []*side{produced, consumed}, err
+// benchEndToEnd has each client send a batch and poll what its partitions have, in turn. So no backlog
+// grows, and the time from send to poll is that of the way through the server.
+func benchEndToEnd(ctx context.Context, b *bench) (sides []*side, err error) {
+	if err := b.lookAtTopic(ctx); err != nil {
+		return nil, err
+	}
+	connections, err := b.connections(ctx, b.f.clients)
+	defer closeClients(connections)
+	if err != nil {
+		return nil, err
+	}
+	senders := b.senders(connections, true)
+	err = b.withReaders(ctx, connections, true, func(readers *benchReaders) error {
+		sends, quota, pace := b.newSide("producers", len(senders)), newQuota(b.f.count), b.newPacer()
+		readers.sending.Store(int64(len(senders)))
+		err := sends.run(ctx, func(ctx context.Context, i int, w *worker) error {
+			reader := &readers.each[i]
+			for n := quota.take(b.f.batch); n > 0; n = quota.take(b.f.batch) {
+				if err := reader.pollUntil(ctx, pace.due(n)); err != nil {
+					return err
+				}
+				if err := senders[i].send(ctx, w, n); err != nil {
+					return err
+				}
+				if err := reader.catchUp(ctx); err != nil {
+					return err
+				}
+			}
+			readers.sending.Add(-1)
+			return reader.drain(ctx)
+		})
+		readers.polls.took, readers.delays.took = sends.took, sends.took
+		sides = []*side{sends, readers.polls, readers.delays}
+		return err
+	})
+	return sides, err
 }
 
 // benchOffsets stores offsets. Each worker is a consumer, and stores one offset after the other.

@@ -1,0 +1,205 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/client"
+)
+
+// pollPause is how long a consumer waits after polls without messages.
+const pollPause = 100 * time.Microsecond
+
+// benchReaders are the consumers of a benchmark. Each partition is polled by one of them.
+type benchReaders struct {
+	each   []benchReader
+	polls  *side
+	delays *side // from send to poll; nil if the messages are those of an earlier run
+	pace   *pacer
+	want   uint64
+	got    atomic.Uint64
+	// sending counts who may still send. While it is above 0, an empty poll is not the end.
+	sending atomic.Int64
+}
+
+// benchReader is one consumer.
+type benchReader struct {
+	all    *benchReaders
+	number int
+	client *client.Client
+	next   []client.PollRequest // for each of its partitions
+	batch  client.Batch
+}
+
+// withReaders makes a consumer of each connection and calls run. With live they read what is sent from
+// now on, else what the topic has. A group exists until run returns.
+func (b *bench) withReaders(ctx context.Context, connections []*client.Client, live bool, run func(*benchReaders) error) (err error) {
+	n := len(connections)
+	all := &benchReaders{each: make([]benchReader, n), polls: b.newSide("consumers", n), want: b.f.count}
+	ends := map[uint32]uint64{}
+	if live {
+		all.delays = &side{name: "send to poll", workers: make([]worker, n)}
+		for _, p := range b.found.Partitions {
+			if p.MessagesCount > 0 {
+				ends[p.ID] = p.CurrentOffset + 1
+			}
+		}
+	}
+	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
+	shares := make([][]uint32, n)
+	if b.f.group {
+		// A new group has no offsets of earlier runs, and no members of other ones.
+		consumer = galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("bench-" + rand.Text())}
+		if _, err := b.admin.CreateConsumerGroup(ctx, b.stream, b.topic, consumer.ID.Name); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, b.deleteGroup(ctx, consumer.ID)) }()
+		if shares, err = b.join(ctx, connections, consumer.ID); err != nil {
+			return err
+		}
+	} else {
+		for p := range b.f.partitions {
+			shares[int(p)%n] = append(shares[int(p)%n], p)
+		}
+	}
+	for i, c := range connections {
+		all.each[i] = benchReader{all: all, number: i, client: c}
+		for _, p := range shares[i] {
+			from := galgo.FromFirst()
+			if end, ok := ends[p]; ok {
+				from = galgo.FromOffset(end)
+			}
+			all.each[i].next = append(all.each[i].next, client.PollRequest{
+				Consumer: consumer, Stream: b.stream, Topic: b.topic, Partition: p, Strategy: from, Count: uint32(b.f.batch), AutoCommit: b.f.group,
+			})
+		}
+	}
+	return run(all)
+}
+
+// join makes all connections members of a group, and returns their partitions when each partition has
+// an owner. So no rebalancing is measured.
+func (b *bench) join(ctx context.Context, members []*client.Client, group galgo.Identifier) ([][]uint32, error) {
+	for _, c := range members {
+		if err := c.JoinConsumerGroup(ctx, b.stream, b.topic, group); err != nil {
+			return nil, err
+		}
+	}
+	shares := make([][]uint32, len(members))
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		for i, c := range members {
+			a, _, err := c.SyncConsumerGroup(ctx, b.stream, b.topic, group)
+			if err != nil {
+				return nil, err
+			}
+			shares[i] = a.Partitions
+		}
+		owned := len(slices.Concat(shares...))
+		if owned == int(b.f.partitions) {
+			return shares, nil
+		}
+		if time.Since(start) > b.e.globals.timeout {
+			return nil, fmt.Errorf("group %s has assigned %d of %d partitions after %v: try a longer --timeout", group.Name, owned, b.f.partitions, b.e.globals.timeout)
+		}
+	}
+}
+
+func (b *bench) deleteGroup(ctx context.Context, group galgo.Identifier) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.e.globals.timeout)
+	defer cancel()
+	return b.admin.DeleteConsumerGroup(ctx, b.stream, b.topic, group)
+}
+
+// run has all consumers poll to the end.
+func (all *benchReaders) run(ctx context.Context) error {
+	return all.polls.run(ctx, func(ctx context.Context, i int, _ *worker) error { return all.each[i].drain(ctx) })
+}
+
+func (r *benchReader) finished() bool { return len(r.next) == 0 || r.all.got.Load() >= r.all.want }
+
+// drain polls until the consumers have all messages, or no more can come to this one.
+func (r *benchReader) drain(ctx context.Context) error {
+	for !r.finished() {
+		found, _, err := r.round(ctx)
+		if err != nil {
+			return err
+		}
+		if !found && !r.finished() {
+			time.Sleep(pollPause)
+		}
+	}
+	return nil
+}
+
+// catchUp polls until it has seen the last message of each partition.
+func (r *benchReader) catchUp(ctx context.Context) error {
+	for {
+		if _, behind, err := r.round(ctx); err != nil || !behind {
+			return err
+		}
+	}
+}
+
+// pollUntil passes the time until a send is due: messages of other clients must not wait for that.
+func (r *benchReader) pollUntil(ctx context.Context, due time.Time) error {
+	for !r.finished() && time.Now().Before(due) {
+		if err := r.catchUp(ctx); err != nil {
+			return err
+		}
+		time.Sleep(pollPause)
+	}
+	return awaitTime(ctx, due)
+}
+
+// round polls each partition once, and gives up those that are at their end for good. It reports whether
+// any had messages, and whether any of those has more.
+func (r *benchReader) round(ctx context.Context) (found, behind bool, err error) {
+	final := r.all.sending.Load() == 0 // read before the polls, which then see all that was sent
+	for i := 0; i < len(r.next) && !r.finished(); i++ {
+		if err := r.poll(ctx, &r.next[i]); err != nil {
+			return false, false, err
+		}
+		if r.batch.Len() > 0 {
+			found, behind = true, behind || r.batch.LastOffset() < r.batch.CurrentOffset
+		} else if final {
+			r.next = slices.Delete(r.next, i, i+1)
+			i--
+		}
+	}
+	return found, behind, nil
+}
+
+// poll polls one batch, and makes request that of the next one.
+func (r *benchReader) poll(ctx context.Context, request *client.PollRequest) error {
+	start := time.Now()
+	if err := r.client.PollInto(ctx, *request, &r.batch); err != nil {
+		return err
+	}
+	member := request.Consumer.Kind == galgo.ConsumerGroup
+	if member && r.batch.PartitionID != request.Partition {
+		return fmt.Errorf("consumer %d has lost partition %d, as its group changed during the run: run it again", r.number, request.Partition)
+	}
+	n := uint64(r.batch.Len())
+	if n == 0 {
+		return nil
+	}
+	r.all.polls.workers[r.number].note(start, n)
+	r.all.got.Add(n)
+	if r.all.delays != nil {
+		for first := range r.batch.Messages() {
+			r.all.delays.workers[r.number].note(time.UnixMicro(int64(first.Timestamp)), n)
+			break
+		}
+	}
+	request.Strategy = galgo.FromOffset(r.batch.LastOffset() + 1)
+	if member {
+		request.Strategy = galgo.FromNext()
+	}
+	return awaitTime(ctx, r.all.pace.due(int(n)))
+}
