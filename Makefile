@@ -35,13 +35,16 @@ fmt: ## refuse files that gofmt would change
 	@unformatted="$$(gofmt -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "run gofmt -w on:" $$unformatted >&2; exit 1; fi
 
+# bench is a module of its own, which ./... leaves out, and builds for Linux only.
 .PHONY: vet
 vet: ## go vet
 	$(GO) vet ./...
+	GOOS=linux $(GO) -C bench vet ./...
 
 .PHONY: staticcheck
 staticcheck: ## staticcheck, at the version of tools/go.mod
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
+	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux "$$staticcheck" ./...
 
 # vet compiles a package and its tests, so nothing is left that builds on Linux only.
 .PHONY: ports

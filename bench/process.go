@@ -71,16 +71,6 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// ended reports whether the process is gone.
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
-
 // cpu is the processor time that the process has used, in seconds.
 func (p *process) cpu() float64 {
 	s, err := statOf(p.cmd.Process.Pid)
