@@ -18,10 +18,10 @@ type window struct {
 	low      uint64 // lowest number in use; next if there is none
 	next     uint64
 	returned [SendsInFlightMax]bool // whether number n is not in use any more, at n modulo the length
-	moved    chan struct{}          // closed and replaced when low grows
+	moved    chan struct{}          // closed when low grows; nil while nobody waits
 }
 
-func newWindow() *window { return &window{low: 1, next: 1, moved: make(chan struct{})} }
+func newWindow() *window { return &window{low: 1, next: 1} }
 
 // acquire waits for a number. It returns 0 if ctx ends or done is closed first.
 func (w *window) acquire(ctx context.Context, done <-chan struct{}) uint64 {
@@ -44,6 +44,9 @@ func (w *window) try() (number uint64, moved <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.next >= w.low+SendsInFlightMax {
+		if w.moved == nil {
+			w.moved = make(chan struct{})
+		}
 		return 0, w.moved
 	}
 	w.next++
@@ -60,8 +63,8 @@ func (w *window) release(number uint64) {
 		w.returned[w.low%SendsInFlightMax] = false
 		w.low++
 	}
-	if w.low != from {
+	if w.low != from && w.moved != nil {
 		close(w.moved)
-		w.moved = make(chan struct{})
+		w.moved = nil
 	}
 }
