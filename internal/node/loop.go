@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"galgo/internal/engine"
@@ -50,6 +51,9 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 			armed = false
 			d.Tick()
 		case <-l.inbox.wake:
+			// Go runs a woken goroutine before all others that are ready. Those are mostly
+			// connections with further requests, which can share this turn and its write.
+			runtime.Gosched()
 		}
 		batch := l.inbox.take(spare)
 		for _, f := range batch {
