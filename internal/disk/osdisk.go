@@ -25,8 +25,9 @@ const LockName = layout.Lock
 const (
 	dirMode  = 0o700 // the data holds password hashes
 	fileMode = 0o600
-	// zeroChunk bounds one write of Create.
-	zeroChunk = 1 << 20
+	// zeroChunk bounds one write of Create. Linux caches a file in pieces as large as the writes
+	// that made them, and ext4 goes through all blocks of a piece for each later write and sync.
+	zeroChunk = 32 << 10
 	// pidMax bounds what is read of LOCK.
 	pidMax = 32
 )
