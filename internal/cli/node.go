@@ -41,6 +41,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 		return err
 	}
 	tuneGC(c, allowed, in.Env)
+	tuneProcs(in.Env)
 	if !given(in.Env, "GOMEMLIMIT") {
 		defer watchMemory(ctx, memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: logs.Logger()})()
 	}
