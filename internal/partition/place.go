@@ -75,15 +75,15 @@ func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
 	return &PlaceJob{Placement: Placement{s.generation, s.base, pos, uint64(len(body))}, cfg: &m.cfg, name: s.logName, body: body}
 }
 
-// Run writes the batch. With hurry the system begins to take it to the device, for a sync that
-// follows at once. After an error the batch has to go through the log; otherwise the job must
-// be given to SyncPlaced.
+// Run writes the batch. With hurry it gets blocks and is sent on its way to the device, for a sync
+// that follows at once; both may wait for the device. After an error the batch has to go through
+// the log; otherwise the job must be given to SyncPlaced.
 func (j *PlaceJob) Run(hurry bool) error {
 	f, err := j.cfg.Files.acquire(j.name)
 	if err != nil {
 		return err
 	}
-	if !j.cfg.Preallocate {
+	if hurry && !j.cfg.Preallocate {
 		disk.Reserve(f.File, int64(j.Pos+j.Size))
 	}
 	if s := j.cfg.sealer(j.Generation); s != nil {
