@@ -124,7 +124,7 @@ func TestGroupWithoutItsBeginningIsRefused(t *testing.T) {
 	must(t, l.Write([]Record{p.next(1, 10), p.next(2, 3000)}, true))
 	must(t, l.Write([]Record{p.next(2, 3000), p.next(1, 10)}, true))
 	l.neededFrom = 2 // as if everything in the first file had been released and carried
-	must(t, l.writeMark())
+	must(t, l.writeMark(true))
 	must(t, l.Close())
 	d.Delete(fileNamed(1))
 	if e := refused(t, "no floor", d, ErrMissing); !e.HasOp || e.Group != 1 || e.Op != 2 {

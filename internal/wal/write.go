@@ -87,16 +87,14 @@ func (l *Log) append(recs []Record) error {
 // Sync makes everything durable that was written before it was called. It may run at the
 // same time as a Write, whose records are then left to the next Sync. Its errors are
 // those of Write.
-func (l *Log) Sync() error {
-	if err := l.poisoned(); err != nil {
-		return err
-	}
-	return l.syncWritten()
-}
+func (l *Log) Sync() error { return l.syncWritten() }
 
 func (l *Log) syncWritten() error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
+	if err := l.poisoned(); err != nil { // the sync before has failed: this one would succeed, and prove nothing
+		return err
+	}
 	to, release := l.progress.beginSync()
 	if to.file == nil {
 		return nil
