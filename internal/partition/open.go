@@ -155,6 +155,10 @@ func (r *recovery) inspectFile(f namedFile) error {
 				return err
 			}
 		}
+		// Emptied before it is removed. If the removal never becomes durable, the file comes
+		// back when the log of a memory topic has long gone another way.
+		r.trims = append(r.trims, trim{path.Join(r.m.cfg.Dir, f.file), 0})
+	case f.size == 0: // it has come back
 	default:
 		return r.damage(ErrUnexplained, path.Join(r.m.cfg.Dir, f.file), 0,
 			fmt.Sprintf("the checkpoint has offsets %d to %d and no segment at %d", r.m.low, r.m.next, f.Base))

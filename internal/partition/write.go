@@ -77,7 +77,8 @@ func (m *Machine) writeDue(force bool) bool {
 	return force ||
 		m.tail.unwrittenMessages >= uint64(m.cfg.MessagesToSave) ||
 		m.tail.unwrittenBytes >= m.cfg.BytesToSave ||
-		unwritten[0].seg.sealed
+		unwritten[0].seg.sealed ||
+		unwritten[0].seg.placedEnd > unwritten[0].pos // the file has a hole there
 }
 
 // collect takes unwritten batches up to limit bytes, at least one if there is one.

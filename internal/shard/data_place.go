@@ -171,15 +171,21 @@ func (p *placer) synced(n int) {
 	for _, j := range p.unsynced[:n] {
 		j.waits = false
 	}
-	if g := &p.g.group; !g.sync && !g.gone {
-		g.writing++
-		p.append(vouchRecord(g.id, p.unsynced[n-1].op), false, func() {
-			g.writing--
-			g.touch()
-		})
+	if !p.g.group.sync && !p.g.gone {
+		p.vouch(p.unsynced[n-1].op)
 	}
 	p.syncing, p.unsynced = false, slices.Delete(p.unsynced, 0, n)
 	p.advance()
+}
+
+// vouch has the log say that the batches up to op are durable.
+func (p *placer) vouch(op vsr.Op) {
+	g := &p.g.group
+	g.writing++
+	p.append(vouchRecord(g.id, op), false, func() {
+		g.writing--
+		g.touch()
+	})
 }
 
 func vouchRecord(id vsr.GroupID, op vsr.Op) wal.Record {

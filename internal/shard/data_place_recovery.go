@@ -44,7 +44,12 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 	logFrom := d.logFrom(s.ID, checkpoint)
 	first := slices.IndexFunc(placed, func(p wal.Placed) bool { return !p.Synced })
 	if first < 0 {
-		return partition.Open(cfg, c, logFrom)
+		first = len(placed)
+	}
+	for _, p := range placed[:first] { // damage is refused before any file is changed
+		if _, err := d.log.Read(s.ID, p.Op); err != nil {
+			return nil, err
+		}
 	}
 	doubtful := placed[first:]
 	whole, err := d.rewritePlaced(cfg, doubtful, cfg.Placed[first:])
@@ -57,7 +62,7 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 	if err != nil {
 		return nil, err
 	}
-	return machine, d.settlePlaced(s.ID, doubtful, whole)
+	return machine, d.dropTorn(s.ID, doubtful[whole:])
 }
 
 func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partition.Placement) (whole int, err error) {
@@ -70,19 +75,28 @@ func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partit
 	return partition.RewritePlaced(cfg, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
 }
 
-// settlePlaced has the log say that the first ops are whole, and drops the others.
-func (d *Data) settlePlaced(id vsr.GroupID, ops []wal.Placed, whole int) error {
-	var recs []wal.Record
-	if whole > 0 {
-		recs = append(recs, vouchRecord(id, ops[whole-1].Op))
+// dropTorn ends the log of a group before the first of these ops.
+func (d *Data) dropTorn(id vsr.GroupID, ops []wal.Placed) error {
+	if len(ops) == 0 {
+		return nil
 	}
-	if whole < len(ops) {
-		last, _ := d.log.Last(id)
-		d.cfg.Note("the last messages of a topic with durability memory were not synced, and are lost", "group", id, "from op", ops[whole].Op, "to op", last)
-		recs = append(recs, wal.Record{Kind: wal.KindTruncate, Group: id, Op: ops[whole].Op - 1})
-	}
-	if err := d.log.Write(recs, true); err != nil {
-		return fmt.Errorf("group %d: record which batches have outlived the crash: %w", id, err)
+	last, _ := d.log.Last(id)
+	d.cfg.Note("the last messages of a topic with durability memory were not synced, and are lost", "group", id, "from op", ops[0].Op, "to op", last)
+	if err := d.log.Write([]wal.Record{{Kind: wal.KindTruncate, Group: id, Op: ops[0].Op - 1}}, true); err != nil {
+		return fmt.Errorf("group %d: drop the ops that a power loss has torn: %w", id, err)
 	}
 	return nil
+}
+
+// resume goes on from what openMachine has left, all of which is durable. The record that says so
+// comes before any new op, and does not keep a node with a full log from starting.
+func (p *placer) resume(checkpoint vsr.Op) {
+	placed := p.d.log.PlacedAbove(p.g.spec.ID, checkpoint)
+	if len(placed) == 0 {
+		return
+	}
+	last := placed[len(placed)-1]
+	if p.highest = last.Op; !last.Synced {
+		p.vouch(last.Op)
+	}
 }

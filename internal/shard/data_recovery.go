@@ -121,7 +121,8 @@ func (d *Data) recoverGroup(dir string, s GroupSpec, row tableRow, log wal.Recov
 		return err
 	}
 	g := d.addGroup(s, machine, row.groupCheckpoint)
-	g.transfer.used, g.placer.highest = staged, log.Last
+	g.transfer.used = staged
+	g.placer.resume(row.head.Op)
 	if taken {
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
 		d.ckpt.wanted = true

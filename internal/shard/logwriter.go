@@ -44,6 +44,7 @@ type logWriter struct {
 	fileSize         int64        // of the log's files, in bytes
 	sinceSpare       int64        // bytes of bodies written since a spare file was last looked for
 	writesSinceSpare int64        // and in how many writes
+	placedSinceSpare int64        // bytes of bodies that went to segments instead
 	makingSpare      bool
 	noRoomForSpare   bool  // there was no room for another file: a checkpoint would free some
 	unsynced         bool  // something was written that no sync covers
@@ -255,19 +256,24 @@ func (w *logWriter) writeRefused(err error) {
 // makeSpare has the next file of the log made before it is needed, beside the writes. After
 // the first checkpoints it finds one that can be written again. Large writes would fill the
 // current file before the zeros of the next are written, and are not slowed by their lack.
+// Placed batches count too: they fill the disk, and a start on a full one needs the spare.
 func (w *logWriter) makeSpare(n int) {
 	for i := range n {
-		w.sinceSpare += int64(len(w.waiting[i].rec.Body))
+		r := &w.waiting[i].rec
+		w.sinceSpare += int64(len(r.Body))
+		if r.Kind == wal.KindPlaced {
+			w.placedSinceSpare += int64(r.Header.Size)
+		}
 	}
 	w.writesSinceSpare++
-	if w.makingSpare || w.sinceSpare < w.fileSize/4 {
+	if w.makingSpare || w.sinceSpare+w.placedSinceSpare < w.fileSize/4 {
 		return
 	}
 	ensure := w.log.EnsureSpare
-	if w.sinceSpare >= syncApartFrom*w.writesSinceSpare {
+	if w.sinceSpare+w.placedSinceSpare >= syncApartFrom*w.writesSinceSpare {
 		ensure = w.log.ReserveSpare
 	}
-	w.makingSpare, w.sinceSpare, w.writesSinceSpare = true, 0, 0
+	w.makingSpare, w.sinceSpare, w.writesSinceSpare, w.placedSinceSpare = true, 0, 0, 0
 	w.exec.Go(LaneCheckpoint, func() error { return ensure(1) }, func(err error) {
 		w.makingSpare = false
 		w.noRoomForSpare = errors.Is(err, disk.ErrNoSpace) && !errors.Is(err, wal.ErrPoisoned)
