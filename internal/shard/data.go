@@ -87,6 +87,7 @@ type Data struct {
 	paused        []*dataGroup // whose last segment write failed: see resumePaused
 	blockedGroups []*dataGroup // with requests that may not go into the log now: see blocked
 	placers       []*placer    // with batches that are placed and not synced
+	backlog       backlog
 	ckpt          dataCheckpoint
 	retries       retryQueue
 	reports       reportLimit
@@ -230,6 +231,7 @@ func (d *Data) Tick() {
 	for _, p := range d.placers {
 		p.tick()
 	}
+	d.backlog.tick()
 	d.ckpt.tick()
 	d.resumePaused()
 	if d.cfg.Replicas == 1 {

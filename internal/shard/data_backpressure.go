@@ -24,7 +24,9 @@ func (d *Data) tooFarBehind(g *dataGroup) bool {
 func (d *Data) failing() bool { return len(d.paused) > 0 || d.ckpt.failures > 0 }
 
 // blocked reports whether requests to the group may not go into the log now.
-func (d *Data) blocked(g *dataGroup) bool { return d.writer.full() || d.tooFarBehind(g) }
+func (d *Data) blocked(g *dataGroup) bool {
+	return d.writer.full() || d.tooFarBehind(g) || g.placer.late() || !g.group.sync && d.writer.late()
+}
 
 // unblock looks at the blocked groups again, as no other event need ever come to them.
 // Requests that wait for writes that fail are refused: another node may take them.

@@ -35,7 +35,7 @@ type placer struct {
 	unsynced []*linedJob // written, oldest first
 	syncing  bool
 	lane     Lane   // stays while anything is under way, so that writes end in their order
-	ticks    int    // for which the oldest batch has waited for a sync to begin
+	ticks    int    // since the last sync began, or the first write after a rest
 	highest  vsr.Op // no op above it was placed
 }
 
@@ -116,6 +116,9 @@ func (p *placer) written(j *linedJob, err error) {
 		j.rec.Kind, j.rec.Body = wal.KindPlaced, nil
 		j.rec.Place = &wal.Place{Generation: j.place.Generation, Base: j.place.Base, Position: j.place.Pos, Synced: j.sync}
 		p.unsynced = append(p.unsynced, j)
+		if !j.sync {
+			p.d.backlog.bytes += int64(j.place.Size)
+		}
 	}
 	j.waits = err == nil && j.sync
 	p.advance()
@@ -137,6 +140,12 @@ func (p *placer) advance() {
 	p.maybeSync()
 }
 
+// late reports whether a memory topic has to wait for the disk, as its batches would not be
+// synced in time any more.
+func (p *placer) late() bool {
+	return !p.g.group.sync && len(p.unsynced) > 0 && (p.d.backlog.full() || p.ticks > syncAfterTicks)
+}
+
 func (p *placer) tick() {
 	p.ticks++
 	p.maybeSync()
@@ -144,11 +153,14 @@ func (p *placer) tick() {
 
 // maybeSync syncs the batches that are written by now, beside the writes of the next.
 func (p *placer) maybeSync() {
-	if p.syncing || len(p.unsynced) == 0 || !p.g.group.sync && p.ticks < placedSyncTicks {
+	if p.syncing || len(p.unsynced) == 0 || !p.g.group.sync && p.ticks < placedSyncTicks && !p.d.backlog.pressing() {
 		return
 	}
 	jobs := p.unsyncedJobs()
 	p.syncing, p.ticks = true, 0
+	if !p.g.group.sync {
+		p.d.backlog.syncs++
+	}
 	p.d.cfg.Executor.Go(LanePlaceSync+p.lane, func() error { return partition.SyncPlaced(jobs) }, func(err error) {
 		if err != nil {
 			p.d.cfg.Fail(err)
@@ -168,8 +180,13 @@ func (p *placer) unsyncedJobs() []*partition.PlaceJob {
 
 // synced goes on when the first n unsynced batches are durable.
 func (p *placer) synced(n int) {
+	bytes := int64(0)
 	for _, j := range p.unsynced[:n] {
 		j.waits = false
+		bytes += int64(j.place.Size)
+	}
+	if !p.g.group.sync {
+		p.d.backlog.synced(bytes)
 	}
 	if !p.g.group.sync && !p.g.gone {
 		p.vouch(p.unsynced[n-1].op)

@@ -40,6 +40,7 @@ type logWriter struct {
 	busy             bool         // a write is under way
 	pending          []pendingJob // written and not complete, in the order of the log
 	syncing          bool         // a sync beside the writes is under way
+	syncTicks        int          // for so many ticks
 	apart            int          // replaces syncApartFrom if not 0
 	fileSize         int64        // of the log's files, in bytes
 	sinceSpare       int64        // bytes of bodies written since a spare file was last looked for
@@ -97,6 +98,9 @@ func (w *logWriter) whenSynced(done func()) { w.urgent(wal.Record{}, done) }
 // full reports whether the log cannot make its next file, mostly on a full disk. No request
 // should get an op then.
 func (w *logWriter) full() bool { return w.failures > 0 }
+
+// late reports whether a sync takes so long that memory topics must not be answered for more.
+func (w *logWriter) late() bool { return w.syncing && w.syncTicks > syncAfterTicks }
 
 // isIdle reports whether nothing waits for the disk and nothing is under way.
 func (w *logWriter) isIdle() bool {
@@ -227,6 +231,7 @@ func (w *logWriter) sync() {
 		w.pending[i].covered = true
 	}
 	w.syncing, w.unsynced, w.unsyncedTicks, w.unsyncedBytes = true, false, 0, 0
+	w.syncTicks = 0
 	w.exec.Go(LaneSync, w.log.Sync, func(err error) {
 		if err != nil {
 			w.fail(err)
@@ -293,6 +298,9 @@ const markAfterTicks = 2
 func (w *logWriter) tick() {
 	if w.pause > 0 {
 		w.pause--
+	}
+	if w.syncing {
+		w.syncTicks++
 	}
 	if w.hasty > 0 {
 		w.hasty--
