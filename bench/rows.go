@@ -256,7 +256,7 @@ func growingStage() stage {
 }
 
 func steadyStage() stage {
-	j := sends(1, 4, 1000, 800_000, false)
+	j := sends(1, 4, 1000, 2_000_000, false) // several checkpoints: each frees the files of dropped segments
 	j.kind = steady
 	return stage{
 		name: "steady state", ours: galgoNodes(1, "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=100ms"), theirs: startDisk,
