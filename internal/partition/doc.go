@@ -40,6 +40,9 @@
 // Jobs on files, and recovery:
 //
 //	write.go       jobs that write segments and sync them for a checkpoint
+//	place.go       jobs that write a large batch before its operation is in the log
+//	place_read.go  reads such batches for the log
+//	reuse.go       files of dropped segments become new ones
 //	remove.go      jobs that remove segments and deleted groups
 //	checkpoint.go  format of a checkpoint
 //	open.go        recovery at start
@@ -72,7 +75,8 @@
 //
 // The log holds every operation above the checkpoint. So segment files are written late, in
 // large writes, and nothing relies on their bytes behind the recovery point, which the
-// checkpoint names. Open cuts those bytes, and applying the log writes them again.
+// checkpoint names. Open cuts those bytes, and applying the log writes them again. Large batches
+// are the exception: they are in their segments alone, and the log says where (place.go).
 //
 // # Files
 //

@@ -27,6 +27,7 @@ type Machine struct {
 	consumers consumers
 	tenures   tenures
 	producers producers
+	reuse     reuse
 	frontier  frontier
 
 	job      job           // the one write or sync in flight; nil if none
@@ -170,14 +171,15 @@ func (m *Machine) checkSend(e *Entry) recordHead {
 
 // active returns the segment that takes the next batch, a new one if need be.
 func (m *Machine) active(base uint64) *segment {
-	if n := len(m.segments); n > 0 && !m.segments[n-1].sealed {
-		return m.segments[n-1]
+	if s := m.newest(); s != nil && !s.sealed {
+		return s
 	}
 	seg := newSegment(&m.cfg, m.generation, base)
 	if seg.placedEnd = m.cfg.placedEnd(m.generation, base); seg.placedEnd > 0 { // Open has kept its file
 		seg.made, seg.named = true, true
 	}
 	m.segments = append(m.segments, seg)
+	m.reuse.begun++
 	return seg
 }
 
@@ -233,6 +235,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	}
 	m.discard(m.segments)
 	m.segments = nil
+	m.DropSpares()
 	m.tail.clear()
 	m.consumers.clear()
 	m.producers.clear()

@@ -219,10 +219,12 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 }
 
 // mayBeUnlogged reports whether a record of this size may have been placed, and its operation
-// then lost or replaced. Index entries are written only for what is committed.
+// then lost or replaced; or may be a part of what a reused file held before. Index entries are
+// written only for what is committed.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
-	return (size >= PlaceFromMin || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
+	reused := f.size >= r.m.cfg.SegmentSize && !r.m.cfg.Preallocate && r.m.cfg.PlaceFrom > 0
+	return (reused || size >= PlaceFromMin || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
 }
 
 func (r *recovery) damage(kind error, file string, pos uint64, reason string) error {

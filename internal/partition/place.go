@@ -62,9 +62,12 @@ func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
 	if !m.cfg.bulky(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
 		return nil
 	}
-	s := m.segments[len(m.segments)-1]
+	s := m.newest()
 	pos := s.size + ahead
 	if s.sealed || pos >= m.cfg.SegmentSize || !s.named {
+		return nil
+	}
+	if s.cutting {
 		return nil
 	}
 	if pos < s.placedEnd {

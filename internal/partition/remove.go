@@ -14,7 +14,9 @@ import (
 type RemoveJob struct {
 	cfg      *Config
 	segments []*segment
-	whole    bool // the group was deleted: remove its directory too
+	kept     []*segment // those of them whose logs stay, as spares
+	spares   []*segment // whose logs go now
+	whole    bool       // the group was deleted: remove its directory too
 }
 
 // Settled records that the checkpoint at op is durable and that no older one will be
@@ -37,13 +39,13 @@ func (m *Machine) NextRemove() *RemoveJob {
 	for n < len(m.trash) && m.trash[n].removed <= m.settled {
 		n++
 	}
-	if n == 0 {
+	if n == 0 && len(m.reuse.dropped) == 0 {
 		return nil
 	}
 	for _, s := range m.trash[:n] {
 		s.release()
 	}
-	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.trash[:n:n]}
+	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.trash[:n:n], kept: m.worthKeeping(m.trash[:n]), spares: slices.Clone(m.reuse.dropped)}
 	return m.removing
 }
 
@@ -95,9 +97,12 @@ func (j *RemoveJob) Run() error {
 	if j.whole {
 		return RemoveDir(j.cfg.Disk, j.cfg.Dir)
 	}
-	for _, s := range j.segments {
+	for _, s := range slices.Concat(j.spares, j.segments) {
 		for _, name := range []string{s.indexName, s.logName} {
 			j.cfg.Files.drop(name)
+			if name == s.logName && slices.Contains(j.kept, s) {
+				continue
+			}
 			if err := j.cfg.Disk.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
 				return fmt.Errorf("partition: group %d: remove %s: %w", j.cfg.Group, name, err)
 			}
@@ -115,6 +120,8 @@ func (m *Machine) RemoveDone(j *RemoveJob, err error) {
 	m.removing = nil
 	if err == nil && !j.whole {
 		m.trash = slices.Delete(m.trash, 0, len(j.segments))
+		m.reuse.dropped = slices.Delete(m.reuse.dropped, 0, len(j.spares))
+		m.addSpares(j.kept)
 	}
 	m.publish()
 }

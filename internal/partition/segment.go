@@ -44,6 +44,8 @@ type segment struct {
 	dirty     bool   // in Machine.unsynced: written since the last sync
 	named     bool   // the file exists, and its name is durable
 	placedEnd uint64 // no batch was placed behind this position
+	reused    bool   // the file was that of an older segment, and may still have records of it
+	cutting   bool   // the file is to be cut behind its last message: nothing is placed until then
 	removed   uint64 // op that purged or truncated it
 
 	// gone says that the segment was purged, truncated or removed, or its machine

@@ -43,11 +43,12 @@ type chunk struct {
 	bufs     [2]int // range of WriteJob.bufs
 	number   uint32 // of the first index entry
 	entries  []indexEntry
-	done     int    // segment.freshDone after this write
-	last     bool   // it completes the segment
-	cut      bool   // and batches of replaced operations lie behind its end
-	name     bool   // make the name of the file durable, so that batches can be placed
-	passed   uint64 // bytes before pos that were placed: see passPlaced
+	done     int      // segment.freshDone after this write
+	last     bool     // it completes the segment
+	cut      bool     // the file is cut behind it
+	spare    *segment // whose log becomes that of seg; nil if none
+	name     bool     // make the name of the file durable, so that batches can be placed
+	passed   uint64   // bytes before pos that were placed: see passPlaced
 }
 
 // NextWrite returns the next write that is due, nil if there is none or a job is
@@ -67,7 +68,7 @@ func (m *Machine) NextWrite(force bool) *WriteJob {
 func (m *Machine) busy() bool { return m.job != nil || m.failure != nil || m.closed }
 
 func (m *Machine) writeDue(force bool) bool {
-	if len(m.passed) > 0 {
+	if len(m.passed) > 0 || m.cutDue() != nil {
 		return true
 	}
 	unwritten := m.tail.unwritten()
@@ -97,10 +98,14 @@ func (j *WriteJob) collect(m *Machine, limit int) {
 		}
 		j.add(r)
 	}
+	if s := m.cutDue(); s != nil && len(j.chunks) == 0 {
+		j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
+	}
 	for i := range j.chunks {
 		c := &j.chunks[i]
+		c.spare = m.spareFor(c.seg)
 		c.last = c.seg.sealed && c.end == c.seg.size
-		c.cut = c.last && c.seg.placedEnd > c.end
+		c.cut = c.last && c.seg.hasExcess() || c.seg.cutting && c.end == c.seg.size
 		c.takeEntries()
 	}
 }
@@ -158,6 +163,7 @@ func (j *WriteJob) makeDir() error {
 }
 
 func (j *WriteJob) writeChunk(c *chunk) error {
+	j.renameSpare(c)
 	if err := j.openLog(c.seg); err != nil {
 		return err
 	}
@@ -304,6 +310,11 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 	m.dirMade = m.dirMade || j.madeDir
 	m.dirTried = m.dirTried || j.triedDir
 	m.newNames = m.newNames || j.madeFile
+	for i := range j.chunks {
+		if unused := j.chunks[i].spare; unused != nil {
+			m.reuse.dropped = append(m.reuse.dropped, unused)
+		}
+	}
 	if complete {
 		for i := range j.chunks {
 			m.chunkWritten(&j.chunks[i])
@@ -319,6 +330,9 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 func (m *Machine) chunkWritten(c *chunk) {
 	c.seg.freshDone, c.seg.named = c.done, c.seg.named || c.name
 	m.forgetPassed(c.seg, c.end)
+	if c.cut {
+		c.seg.reused, c.seg.cutting, c.seg.placedEnd = false, false, min(c.seg.placedEnd, c.end)
+	}
 	if !c.seg.dirty {
 		c.seg.dirty = true
 		m.unsynced = append(m.unsynced, c.seg)

@@ -88,6 +88,7 @@ type Data struct {
 	blockedGroups []*dataGroup // with requests that may not go into the log now: see blocked
 	placers       []*placer    // with batches that are placed and not synced
 	backlog       backlog
+	placing       []*dataGroup // that have placed a batch lately
 	ckpt          dataCheckpoint
 	retries       retryQueue
 	reports       reportLimit
@@ -103,6 +104,7 @@ type dataGroup struct {
 	machine   *partition.Machine
 	group     group[partition.Result]
 	placer    placer
+	run       placingRun
 	queue     []dataCall
 	active    bool
 	sleeps    bool // it is not looked at with each tick: see tickSchedule
@@ -232,6 +234,7 @@ func (d *Data) Tick() {
 		p.tick()
 	}
 	d.backlog.tick()
+	d.tickPlacing()
 	d.ckpt.tick()
 	d.resumePaused()
 	if d.cfg.Replicas == 1 {
@@ -263,7 +266,7 @@ func (g *dataGroup) hasWork() bool {
 
 // Ticking reports whether the driver needs ticks: an idle one need not be woken.
 func (d *Data) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || len(d.paused) > 0 || len(d.placers) > 0
+	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || len(d.paused) > 0 || len(d.placers) > 0 || len(d.placing) > 0
 }
 
 // Close syncs the placed batches, marks the end of the log and closes it. No job may be running.

@@ -67,6 +67,7 @@ func (p *placer) appendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
 	j := &linedJob{appendJob{prepareRecord(prepare), sync, done}, prepare.Op, place, true}
 	p.line, p.highest = append(p.line, j), max(p.highest, prepare.Op)
 	p.writing++
+	p.d.notePlacing(p.g)
 	p.d.cfg.Executor.Go(LanePlace+p.lane, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
 }
 

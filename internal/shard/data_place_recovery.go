@@ -95,6 +95,7 @@ func (p *placer) resume(checkpoint vsr.Op) {
 	if len(placed) == 0 {
 		return
 	}
+	p.d.notePlacing(p.g)
 	last := placed[len(placed)-1]
 	if p.highest = last.Op; !last.Synced {
 		p.vouch(last.Op)

@@ -11,29 +11,26 @@ import (
 // has the batches.
 const segmentRetryTicks = 50
 
-// startSegmentJob starts what is due on the files of a group: a write, or else a removal.
+// startSegmentJob starts what is due on the files of a group: a removal, and a write. The removal
+// comes first: it makes room, and a busy group has a write due at all times.
 func (d *Data) startSegmentJob(g *dataGroup) {
 	if g.gone || g.pause > 0 || g.install.active {
-		return
-	}
-	if d.writeSegments(g, d.tooFarBehind(g)) {
 		return
 	}
 	if j := g.machine.NextRemove(); j != nil {
 		d.runSegmentJob(g, j.Run, func(err error) { g.machine.RemoveDone(j, err) })
 	}
+	d.writeSegments(g, d.tooFarBehind(g))
 }
 
-// writeSegments starts the next write of a group, if one is due or forced; false if there is
-// none.
-func (d *Data) writeSegments(g *dataGroup, force bool) bool {
+// writeSegments starts the next write of a group, if one is due or forced.
+func (d *Data) writeSegments(g *dataGroup, force bool) {
 	j := g.machine.NextWrite(force)
 	if j == nil {
-		return false
+		return
 	}
 	d.countUnsynced(g, true)
 	d.runAnchored(g, j.Run, func(err error) { g.machine.WriteDone(j, err) })
-	return true
 }
 
 // countUnsynced counts the groups whose segment files stay open until they are synced.

@@ -49,6 +49,8 @@
 //   - data_requests.go, data_backpressure.go: writes, and when they wait or are refused
 //   - data_delete.go: purges, truncations, offsets of deleted consumer groups
 //   - data_segments.go, data_memory.go: batches go to files, and out of memory
+//   - data_place.go, data_place_recovery.go: large batches go to their segments and not to the log
+//   - data_backlog.go, data_rest.go: how far such batches may be ahead of the disk; when they end
 //   - data_schedule.go: which groups a tick looks at
 //   - data_checkpoint.go, data_table.go: the checkpoint of all groups, and its file
 //   - data_recovery.go, data_install.go: state from this disk, and from a peer

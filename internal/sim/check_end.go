@@ -135,21 +135,14 @@ type segmentFile struct {
 	content []byte
 }
 
-// segments returns the segment files of all groups that exist. Behind its last message the newest one
-// of a group may have batches that were placed and then replaced; they are left out.
+// segments returns the segment files of all groups that exist.
 func (w *world) segments(n *node) (files []segmentFile) {
-	before := map[uint64]uint64{} // bytes of the older segments of each group
 	for _, name := range n.disk.Names() {
 		var group uint64
 		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err != nil || !strings.HasSuffix(name, ".log") || !w.model.lives(vsr.GroupID(group)) {
 			continue
 		}
-		stored := n.disk.Bytes(name)
-		if figures, _ := n.engine.Stats(group); before[group] < figures.SizeBytes {
-			stored = stored[:min(uint64(len(stored)), figures.SizeBytes-before[group])]
-		}
-		before[group] += uint64(len(stored))
-		content, err := partition.OpenLog(stored, group, name, n.vault())
+		content, err := partition.OpenLog(n.disk.Bytes(name), group, name, n.vault())
 		if err != nil {
 			w.fail("segments", "node %d: %v", n.id, err)
 		}

@@ -1,0 +1,104 @@
+package partition
+
+import "slices"
+
+// A sync of blocks that were written before is much cheaper than one of new blocks. So while a
+// partition places batches, the files of segments that retention has dropped become its next
+// segments.
+//
+//   - A file is a spare only when it could be removed: a settled checkpoint does not name it. It
+//     keeps its old name until it is used, so a start removes it as any other of its kind.
+//   - It stays in its partition and generation. Its old records have lower offsets than any new
+//     one, so a reader of either segment refuses those of the other.
+//   - What is left of the old records is cut when the segment is full, or the partition rests.
+type reuse struct {
+	on      bool
+	begun   int        // segments since the last removal: as many files are worth keeping, and one more
+	spares  []*segment // whose logs wait to be written again
+	dropped []*segment // spares whose logs are to be removed after all
+}
+
+// KeepSpares has files kept for new segments from now on, until DropSpares or Rest.
+func (m *Machine) KeepSpares() { m.reuse.on = !m.cfg.Preallocate }
+
+// DropSpares makes the removal of the kept files due.
+func (m *Machine) DropSpares() {
+	r := &m.reuse
+	r.on, r.spares, r.dropped = false, nil, append(r.dropped, r.spares...)
+}
+
+// Rest is DropSpares, and makes it due to cut what the newest segment has behind its last message:
+// old records, or batches of replaced operations. Each batch that was placed must be applied, or
+// durably dropped from the log.
+func (m *Machine) Rest() {
+	m.DropSpares()
+	m.reuse.begun = 0
+	if s := m.newest(); s != nil && !s.sealed && s.hasExcess() {
+		s.cutting = true
+	}
+}
+
+// newest returns the last segment; nil if there is none.
+func (m *Machine) newest() *segment {
+	if len(m.segments) == 0 {
+		return nil
+	}
+	return m.segments[len(m.segments)-1]
+}
+
+// cutDue returns the segment that Rest wants cut; nil if there is none.
+func (m *Machine) cutDue() *segment {
+	if s := m.newest(); s != nil && s.cutting {
+		return s
+	}
+	return nil
+}
+
+// hasExcess reports whether the file may have bytes behind the committed ones.
+func (s *segment) hasExcess() bool { return s.reused || s.placedEnd > s.size }
+
+// worthKeeping picks the segments of a removal whose logs become spares.
+func (m *Machine) worthKeeping(due []*segment) (kept []*segment) {
+	for _, s := range due {
+		if m.reuse.on && s.named && len(m.reuse.spares)+len(kept) <= m.reuse.begun {
+			kept = append(kept, s)
+		}
+	}
+	if len(due) > 0 {
+		m.reuse.begun = 0
+	}
+	return kept
+}
+
+// addSpares takes the logs that a removal has left.
+func (m *Machine) addSpares(kept []*segment) {
+	for _, s := range kept {
+		if m.reuse.on && s.generation == m.generation {
+			m.reuse.spares = append(m.reuse.spares, s)
+		} else {
+			m.reuse.dropped = append(m.reuse.dropped, s)
+		}
+	}
+}
+
+// spareFor gives a spare to a segment that has no file yet; nil if it needs none, or there is none.
+func (m *Machine) spareFor(s *segment) *segment {
+	if s.made || s.tried || len(m.reuse.spares) == 0 {
+		return nil
+	}
+	spare := m.reuse.spares[0]
+	m.reuse.spares, s.reused = slices.Delete(m.reuse.spares, 0, 1), true
+	return spare
+}
+
+// renameSpare makes the spare of a chunk the log of its segment. If that fails, openLog makes a
+// file as ever, and the spare is removed later.
+func (j *WriteJob) renameSpare(c *chunk) {
+	if c.spare == nil || c.seg.tried {
+		return
+	}
+	c.seg.tried = true
+	if j.cfg.Disk.Rename(c.spare.logName, c.seg.logName) == nil {
+		c.spare, c.seg.made, j.madeFile = nil, true, true
+	}
+}
