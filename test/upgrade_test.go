@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -28,11 +29,21 @@ import (
 //	sealed    one server with encryption at rest, killed: the log alone
 //	cluster   n0, n1 and n2, killed: the log alone
 //
+// Those in testdata/data-2 are of one server that was killed, with large batches above a checkpoint:
+//
+//	logged    of commit 39548e0, which has them in the log
+//	placed    of the first release that has them in their segments alone
+//
 // Whoever changes a format adds a directory of the release before the change.
 func TestDataOfEarlierReleases(t *testing.T) {
 	synced := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}}
 	single := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}, "memory/0": {"five"}, "plain/0": nil}
 	changed := map[string][]string{"synced/0": {"one", "two", "three", "six", "seven"}, "synced/1": {"four"}, "memory/0": {"five"}, "plain/0": nil, "late/0": {"eight"}}
+	large := func(s string) string { return strings.Repeat(s, 300_000) }
+	bulk := func() map[string][]string {
+		all := []string{large("a"), large("b"), "small", large("c")}
+		return map[string][]string{"synced/0": all, "memory/0": all}
+	}
 	sealed := []string{"GALGO_SYSTEM_ENCRYPTION_ENABLED=true", "GALGO_SYSTEM_ENCRYPTION_KEY=a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="}
 	for _, test := range []struct {
 		archive  string
@@ -45,6 +56,8 @@ func TestDataOfEarlierReleases(t *testing.T) {
 		{"data-1/killed", []string{"."}, changed, singleServer, nil},
 		{"data-1/sealed", []string{"."}, map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": nil}, nil, sealed},
 		{"data-1/cluster", []string{"n0", "n1", "n2"}, synced, readerAndGroup, nil},
+		{"data-2/logged", []string{"."}, bulk(), nil, nil},
+		{"data-2/placed", []string{"."}, bulk(), nil, nil},
 	} {
 		t.Run(test.archive, func(t *testing.T) {
 			f := fleet{newServer(t, "GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy")}
@@ -99,7 +112,7 @@ func sameMessages(t *testing.T, c *client.Client, expected map[string][]string) 
 			got = append(got, string(m.Payload))
 		}
 		if !slices.Equal(got, payloads) {
-			t.Errorf("%s has %q, expected %q", at, got, payloads)
+			t.Errorf("%s has %.20q, expected %.20q", at, got, payloads)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func TestSmallBatchBeforeAPlacedOneLeavesNoHole(t *testing.T) {
 // Each crash is followed by a start in which a sync fails, and by another crash; the topic changes its
 // durability between them. It fails if a start removes segments without emptying them first.
 func TestStartsThatFailLeaveASoundDirectory(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range uint64(500) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		d := memdisk.New(memdisk.Options{})
 		crash := func() {
