@@ -144,6 +144,7 @@ var documented = []struct {
 	{formats, "superblock.State", layout("superblock.State")},
 	{formats, "wal.fileHeader", layout("wal.fileHeader")},
 	{formats, "wal.frame", layout("wal.frame")},
+	{formats, "wal.Place", layout("wal.Place")},
 	{formats, "wal.Kind", values(formats, "wal.Kind", "wal.Kind")},
 	{formats, "vsr.Header", layout("vsr.Header")},
 	{formats, "snapshot.magic", layout("snapshot.magic")},
