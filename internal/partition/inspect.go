@@ -179,7 +179,7 @@ func (r *SegmentReport) checkRest(file disk.File, err error) error {
 			return fmt.Errorf("partition: read %s at byte %d: %w", r.File, pos, err)
 		}
 		if len(bytes.Trim(buf, "\x00")) > 0 {
-			r.Problem = errors.Join(r.Problem, fmt.Errorf("%w, but only if galgo verify names it too: behind the checkpoint a crash or a change of the primary may leave such bytes", err))
+			r.Problem = errors.Join(r.Problem, fmt.Errorf("%w, but only if galgo verify names it too: behind the checkpoint a crash, or a stop while large batches come, may leave such bytes", err))
 			return nil
 		}
 	}

@@ -223,7 +223,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 // written only for what is committed.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
-	reused := f.size >= r.m.cfg.SegmentSize && !r.m.cfg.Preallocate && r.m.cfg.PlaceFrom > 0
+	reused := f.size >= r.m.cfg.SegmentSize && !r.m.cfg.Preallocate
 	return (reused || size >= PlaceFromMin || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
 }
 

@@ -204,6 +204,10 @@ func (p *Plan) window(s *span) int {
 func (p *Plan) open(s *segment, name string) (*openFile, error) {
 	f, err := p.cfg.Files.acquire(name)
 	switch {
+	case err == nil && s.retired.Load(): // a spare: nobody would take it out of the cache again
+		f.release()
+		p.cfg.Files.drop(name)
+		return nil, ErrStale
 	case err == nil:
 		return f, nil
 	case s.gone.Load():

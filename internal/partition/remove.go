@@ -92,6 +92,7 @@ func (m *Machine) end() {
 // a file that a power loss brings back is older than the checkpoint, and Open removes it.
 func (j *RemoveJob) Run() error {
 	for _, s := range j.segments {
+		s.retired.Store(true)
 		s.awaitMending()
 	}
 	if j.whole {

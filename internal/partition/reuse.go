@@ -18,6 +18,9 @@ type reuse struct {
 	dropped []*segment // spares whose logs are to be removed after all
 }
 
+// sparesMax bounds the spares of a partition, so that a large deletion makes room.
+const sparesMax = 8
+
 // KeepSpares has files kept for new segments from now on, until DropSpares or Rest.
 func (m *Machine) KeepSpares() { m.reuse.on = !m.cfg.Preallocate }
 
@@ -60,7 +63,7 @@ func (s *segment) hasExcess() bool { return s.reused || s.placedEnd > s.size }
 // worthKeeping picks the segments of a removal whose logs become spares.
 func (m *Machine) worthKeeping(due []*segment) (kept []*segment) {
 	for _, s := range due {
-		if m.reuse.on && s.named && len(m.reuse.spares)+len(kept) <= m.reuse.begun {
+		if m.reuse.on && s.named && len(m.reuse.spares)+len(kept) < min(m.reuse.begun+1, sparesMax) {
 			kept = append(kept, s)
 		}
 	}

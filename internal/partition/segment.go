@@ -51,6 +51,8 @@ type segment struct {
 	// gone says that the segment was purged, truncated or removed, or its machine
 	// closed: a reader that then misses something in its files has found no damage.
 	gone atomic.Bool
+	// retired says that its removal has begun. Its log may still be there, as a spare.
+	retired atomic.Bool
 
 	// log and index are held open from the first write until a sync, so that the
 	// sync sees the errors of the writes. tried says that the making of the log

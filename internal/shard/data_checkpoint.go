@@ -69,7 +69,7 @@ func (d *Data) Checkpoint(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted = true, nil, k.bytes, false
 	for _, g := range d.sorted {
-		if g.synced.head.Op < g.head.Op && !g.install.active {
+		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // a rest writes without an op
 			k.todo = append(k.todo, g)
 		}
 	}

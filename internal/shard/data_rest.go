@@ -6,7 +6,7 @@ import "slices"
 // spare files, and bytes behind the end of its newest segment.
 const restTicks = 100
 
-// spareTicks bounds how long a group keeps spare files while it goes on placing, five minutes.
+// spareTicks bounds how long a group keeps them while it goes on placing, five minutes.
 // They hold messages that retention has dropped.
 const spareTicks = 30_000
 
@@ -37,7 +37,7 @@ func (d *Data) tickPlacing() {
 		switch {
 		case g.gone:
 			return true
-		case g.run.quiet >= restTicks && g.placer.settled():
+		case (g.run.quiet >= restTicks || g.run.age >= spareTicks) && g.placer.settled():
 			g.machine.Rest()
 			g.run = placingRun{}
 			d.activate(g)

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"errors"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -157,5 +158,31 @@ func (a *anyLane) runOne(rng *rand.Rand) {
 			a[l].run(0)
 			return
 		}
+	}
+}
+
+func TestCheckpointSyncsWhatARestHasCut(t *testing.T) {
+	data, exec, _, _ := steadyShard(t, steadySpec(), 5)
+	passTicks(data, exec, restTicks+1)
+	cut := data.unsynced
+	if err := checkpointed(t, data, exec); err != nil || cut != 1 || data.unsynced != 0 {
+		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, data.unsynced, err)
+	}
+}
+
+func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
+	data, exec, d, _ := steadyShard(t, steadySpec(), 0)
+	for range 200 {
+		stored(t, data, exec, 1, 2000)
+	}
+	data.groups[1].machine.Trim(0)
+	var plan partition.Plan
+	data.Poll(1, partition.PollRequest{Strategy: galgo.FromFirst(), Count: 1}, &plan)
+	retainOneSegment(data, exec)
+	if err := checkpointed(t, data, exec); err != nil || excess(data, d) > 8*4*len(record(2000)) {
+		t.Errorf("%d bytes are left, more than 8 segments: %v", excess(data, d), err)
+	}
+	if err := plan.Read(new(partition.Reply)); !errors.Is(err, partition.ErrStale) {
+		t.Errorf("a poll of a segment that is a spare by now: %v, want a stale plan", err)
 	}
 }

@@ -320,7 +320,7 @@ func (w *logWriter) tick() {
 
 // ticking reports whether the writer needs ticks.
 func (w *logWriter) ticking() bool {
-	return w.pause > 0 || w.hasty > 0 || w.unsynced || w.unmarked && w.isIdle()
+	return w.pause > 0 || w.hasty > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
 }
 
 // mark has the last write witnessed. Both syncs, that of the write and that of the mark, run
