@@ -39,7 +39,16 @@ func wantGolden(t *testing.T, name string) {
 	must(t, l.write([]Record{{Kind: KindFloor, Group: 1, Header: &floor}, {Kind: KindForget, Group: 77}}, true))
 	must(t, l.Mark())
 	h.released[1] = 1
-	got := hex.Dump(d.Bytes(fileNamed(1)))
+	wantBytes(t, name, d.Bytes(fileNamed(1)))
+	if _, err := h.recoverAndCheck(d.Kill(), h.durable, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantBytes compares bytes with a file of testdata.
+func wantBytes(t *testing.T, name string, b []byte) {
+	t.Helper()
+	got := hex.Dump(b)
 	golden := filepath.Join("testdata", name)
 	if *update {
 		must(t, os.WriteFile(golden, []byte(got), 0o644))
@@ -48,9 +57,6 @@ func wantGolden(t *testing.T, name string) {
 	must(t, err)
 	if got != string(want) {
 		t.Fatalf("the format changed; if that is meant, give it a new version (-update writes %s)", golden)
-	}
-	if _, err := h.recoverAndCheck(d.Kill(), h.durable, nil); err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -121,6 +127,8 @@ func TestPayloadFitsItsKind(t *testing.T) {
 		{kind: KindMark, length: 9, head: 9}, {kind: KindMark, length: 8, head: 7},
 		{kind: KindState, length: StateMax + 1, head: StateMax + 1}, {kind: KindState, length: 5, head: 4},
 		{kind: KindForget, length: 1, head: 1}, {kind: KindForget, length: 1},
+		{kind: KindPlaced, length: header, head: header}, {kind: KindPlaced, length: header + placeSize, head: header},
+		{kind: KindPlaced, length: header + placeSize + 1, head: header + placeSize}, {kind: KindVouch, length: 7, head: 7},
 	} {
 		if err := f.checkPayload(); !errors.Is(err, errPayload) {
 			t.Errorf("%v of %d bytes, %d covered: %v, want %v", f.kind, f.length, f.head, err, errPayload)
@@ -130,6 +138,7 @@ func TestPayloadFitsItsKind(t *testing.T) {
 		{kind: KindPrepare, length: header, head: header}, {kind: KindPrepare, length: payloadMax, head: header}, {kind: KindReset, length: header, head: header},
 		{kind: KindFloor, length: header, head: header}, {kind: KindTruncate, length: 8, head: 8}, {kind: KindMark, length: 8, head: 8},
 		{kind: KindState}, {kind: KindState, length: StateMax, head: StateMax}, {kind: KindForget},
+		{kind: KindPlaced, length: header + placeSize, head: header + placeSize}, {kind: KindVouch, length: 8, head: 8},
 	} {
 		if err := f.checkPayload(); err != nil {
 			t.Errorf("%v of %d bytes, %d covered: %v", f.kind, f.length, f.head, err)
@@ -141,6 +150,11 @@ func FuzzParseFrame(f *testing.F) {
 	var b [frameSize]byte
 	(&frame{kind: KindPrepare, pad: 6, file: 3, group: 9, at: 4160, length: 202, head: 192}).put(b[:])
 	f.Add(b[:])
+	for kind, size := range map[Kind]uint32{KindPlaced: vsr.HeaderSize + placeSize, KindVouch: 8} {
+		b := make([]byte, frameSize)
+		(&frame{kind: kind, file: 3, group: 9, at: 4160, length: size, head: size}).put(b)
+		f.Add(b)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := parseFrame(b, 3, 4160, 1<<40)
 		if err != nil {

@@ -149,6 +149,7 @@ func FuzzOpen(f *testing.F) {
 		f.Fatal(err)
 	}
 	p := newPrepares()
+	must(f, l.Write([]Record{p.placed(3, true), p.placed(3, false), vouch(3, 2)}, false))
 	for range 3 {
 		if err := l.Write([]Record{p.next(1, 30), {Kind: KindState, Group: 1, State: []byte("x")}, p.next(2, 300), {Kind: KindTruncate, Group: 2}}, true); err != nil {
 			f.Fatal(err)

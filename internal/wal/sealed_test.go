@@ -37,6 +37,7 @@ func TestSealedLog(t *testing.T) {
 		"reclaim": TestReclaimCarriesStateAndFloor, "front after reclaim": TestFrontAfterReclaim, "carried": TestCarriedRecordsAreWitnessed,
 		"carried is compared": TestCarriedIsCompared, "identity": TestReadComparesIdentity, "two logs": TestRecordsOfTwoLogsDoNotMix,
 		"failed sync": TestFailedSyncPoisons, "no space": TestNoSpaceIsACleanRefusal,
+		"placed index": TestIndexOfPlacedOps, "placed read": TestReadOfAPlacedOp, "retired": TestFreeTakesWhatIsRetired,
 	} {
 		t.Run(name, test)
 	}
