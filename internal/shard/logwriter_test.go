@@ -458,3 +458,85 @@ func TestFailedSyncWhileTheLogIsFreedIsFatal(t *testing.T) {
 		t.Errorf("failure %v, want that of a poisoned log", failure)
 	}
 }
+
+// heldSyncs makes a writer whose syncs beside the writes wait for the test. Its function runs all other work, in
+// which the log must not be synced.
+func heldSyncs(t *testing.T) (w *logWriter, syncs *manual, write func()) {
+	w, _ = newLogWriter(t, memdisk.New(memdisk.Options{}))
+	exec := &holding{holds: func(l Lane) bool { return l == LaneSync }}
+	w.exec = exec
+	return w, &exec.held, func() {
+		t.Helper()
+		before := w.log.Stats().Syncs
+		w.flush()
+		if exec.now.runAll(); w.log.Stats().Syncs != before {
+			t.Fatal("a sync holds up the writes")
+		}
+	}
+}
+
+func stateOf(id vsr.GroupID) wal.Record {
+	return wal.Record{Kind: wal.KindState, Group: id, State: []byte("state")}
+}
+
+// A record that needs no sync passes those of other groups that wait for one, but none of its own group.
+func TestUnsyncedRecordPassesOtherGroups(t *testing.T) {
+	w, syncs, write := heldSyncs(t)
+	w.hasty = 1
+	var done []int
+	for i, id := range []vsr.GroupID{1, 2, 1, 2} {
+		w.append(stateOf(id), i == 0, func() { done = append(done, i) })
+		write()
+	}
+	during := len(done)
+	if syncs.runAll(); during != 2 || !slices.Equal(done, []int{1, 3, 0, 2}) {
+		t.Errorf("completions %v, %d of them during the sync", done, during)
+	}
+}
+
+// For a while after a record that needs no sync, even small writes are synced beside the next.
+func TestNoSyncHoldsUpWritesWhileHasty(t *testing.T) {
+	w, syncs, write := heldSyncs(t)
+	w.append(stateOf(1), false, nil)
+	write()
+	for range syncAfterTicks {
+		w.append(stateOf(2), true, nil)
+		write()
+		syncs.runAll()
+		w.tick()
+	}
+	w.append(stateOf(2), true, nil)
+	exec := &manual{}
+	w.exec = exec
+	w.flush()
+	if exec.run(0); !w.isIdle() {
+		t.Error("the haste is over, and a small write is not synced in the same job")
+	}
+}
+
+// The last write and its mark are both synced, beside the writes.
+func TestMarkHoldsUpNoWrite(t *testing.T) {
+	w, syncs, write := heldSyncs(t)
+	before := w.log.Stats().Syncs
+	w.append(stateOf(1), false, nil)
+	for range 3 * markAfterTicks {
+		write()
+		syncs.runAll()
+		w.tick()
+	}
+	if n := w.log.Stats().Syncs - before; n != 2 || w.unmarked {
+		t.Errorf("%d syncs, want 2; unmarked %v", n, w.unmarked)
+	}
+}
+
+// A file is synced while it fills, with no time passing and nobody waiting.
+func TestLogIsSyncedAsItsFileFills(t *testing.T) {
+	w, syncs, write := heldSyncs(t)
+	for i, p := range chain(4, int(w.fileSize/syncsPerFile/2+1)) {
+		w.appendPrepare(p, false, nil)
+		if write(); len(syncs.jobs) != i%2 {
+			t.Fatalf("%d syncs after write %d, want one after every second", len(syncs.jobs), i+1)
+		}
+		syncs.runAll()
+	}
+}
