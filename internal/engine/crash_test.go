@@ -65,7 +65,7 @@ func TestKillAtEachDiskCall(t *testing.T) {
 // life runs the script on a disk that may crash, and returns how many steps were acknowledged.
 func life(t *testing.T, d *memdisk.Disk) int {
 	t.Helper()
-	w, err := open(t, d, worldConfig(), 1, 1_000_000)
+	w, err := open(t, d, scriptConfig(), 1, 1_000_000)
 	if err != nil {
 		return 0 // the disk crashed during formatting
 	}
@@ -75,7 +75,7 @@ func life(t *testing.T, d *memdisk.Disk) int {
 // survives recovers a disk and compares its content with what may be there after so many steps.
 func survives(t *testing.T, d *memdisk.Disk, want []string, acknowledged, k int) {
 	t.Helper()
-	w, err := open(t, d, worldConfig(), 2, 2_000_000)
+	w, err := open(t, d, scriptConfig(), 2, 2_000_000)
 	if err != nil {
 		t.Fatalf("crash at disk call %d, after step %d: recovery refused: %v", k, acknowledged, err)
 	}
@@ -88,7 +88,7 @@ func survives(t *testing.T, d *memdisk.Disk, want []string, acknowledged, k int)
 		t.Fatalf("crash at disk call %d, in step %q: recovered\n%s\nwant\n%s\nor what the step adds\n%s",
 			k, stepName(acknowledged), got, allowed[0], allowed[len(allowed)-1])
 	}
-	again, err := open(t, d.Kill(), worldConfig(), 3, 3_000_000)
+	again, err := open(t, d.Kill(), scriptConfig(), 3, 3_000_000)
 	if err != nil {
 		t.Fatalf("crash at disk call %d: second recovery refused: %v", k, err)
 	}

@@ -65,7 +65,7 @@ func TestEachFaultIsSurvivedOrNamed(t *testing.T) {
 // lifeWithFaults runs the script, and waits long enough for the retries after a fault.
 func lifeWithFaults(t *testing.T, d *memdisk.Disk) int {
 	t.Helper()
-	w, err := open(t, d, worldConfig(), 1, 1_000_000)
+	w, err := open(t, d, scriptConfig(), 1, 1_000_000)
 	if err != nil {
 		return 0
 	}
@@ -78,7 +78,7 @@ func lifeWithFaults(t *testing.T, d *memdisk.Disk) int {
 func survivedOrNamed(t *testing.T, d *memdisk.Disk, want []string, acknowledged int, what string) string {
 	t.Helper()
 	before := d.Clone()
-	w, err := open(t, d, worldConfig(), 2, 2_000_000)
+	w, err := open(t, d, scriptConfig(), 2, 2_000_000)
 	if err != nil {
 		if !refused(err) {
 			t.Fatalf("%s, after step %d: the start fails without a name for it: %v", what, acknowledged, err)
@@ -108,7 +108,7 @@ func survivedOrNamed(t *testing.T, d *memdisk.Disk, want []string, acknowledged 
 func TestFlippedBitIsHarmlessOrNamed(t *testing.T) {
 	want := expected(t, healthy)
 	d := healthy()
-	w, err := open(t, d, worldConfig(), 1, 1_000_000)
+	w, err := open(t, d, scriptConfig(), 1, 1_000_000)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -38,6 +39,7 @@ var script = []step{
 	}},
 	{"checkpoint", func(w *world, c *scriptClient) bool { return w.checkpoint() }},
 	{"send after checkpoint", sending(0, "d0")},
+	{"place behind a batch that is not written", sending(0, big("p", scriptBulk))},
 	{"fill a segment", sending(1, big("e", 600<<10))},
 	{"roll the segment", sending(1, big("f", 600<<10))},
 	{"send into the new segment", sending(1, "g0", "g1")},
@@ -46,6 +48,7 @@ var script = []step{
 		return c.call(w, schema.OperationDeleteSegments, body)
 	}},
 	{"checkpoint over segments", func(w *world, c *scriptClient) bool { return w.checkpoint() }},
+	{"place right behind the checkpoint", sending(0, big("q", scriptBulk))},
 	{"numbered send", func(w *world, c *scriptClient) bool {
 		r, ok := w.send(w.group("s", "t", 0), galgo.ClientID{9}, 1, "n0")
 		return ok && r.Code == galgo.CodeOK
@@ -74,6 +77,15 @@ var script = []step{
 	{"create it again", func(w *world, c *scriptClient) bool { return c.createTopic(w, "t", 1) }},
 	{"send to the new one", sending(0, "i0")},
 	{"last checkpoint", func(w *world, c *scriptClient) bool { return w.checkpoint() }},
+}
+
+// scriptBulk is the size in bytes from which scriptConfig has batches placed: some sectors, so that they can tear.
+const scriptBulk = 9 << 10
+
+func scriptConfig() config.Config {
+	c := worldConfig()
+	c.Partition.WriteOnceFrom = scriptBulk
+	return c
 }
 
 type step struct {
@@ -137,7 +149,7 @@ func perform(w *world) (acknowledged int) {
 // expected returns what a client sees after each number of steps, from a run without faults.
 func expected(t *testing.T, d diskMaker) []string {
 	t.Helper()
-	w, err := open(t, d(), worldConfig(), 1, 1_000_000)
+	w, err := open(t, d(), scriptConfig(), 1, 1_000_000)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func TestSealedNode(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"power loss": TestPowerLossAtEachDiskCall, "kill": TestKillAtEachDiskCall, "faults": TestEachFaultIsSurvivedOrNamed,
 		"flipped bit": TestFlippedBitIsHarmlessOrNamed, "random lives": TestRandomLives, "checkpoint that fails": TestMetadataCheckpointThatFails,
-		"starts": TestStartsThatMustWork, "segments ahead": TestSegmentsAheadOfAnOlderLogAreNotCut,
+		"starts": TestStartsThatMustWork, "segments ahead": TestSegmentsAheadOfAnOlderLogAreNotCut, "placed": TestWriteOnceDecidesWhatIsPlaced,
 	} {
 		t.Run(name, test)
 	}
