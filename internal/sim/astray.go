@@ -90,7 +90,7 @@ func (s *nemesis) decay() {
 	}
 	var names []string
 	for _, name := range n.disk.Names() {
-		if strings.HasPrefix(name, "groups/") && strings.HasSuffix(name, ".log") && len(n.disk.Bytes(name)) > 0 {
+		if isSegment(name) && len(n.disk.Bytes(name)) > 0 {
 			names = append(names, name)
 		}
 	}

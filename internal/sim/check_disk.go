@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/vsr"
@@ -22,6 +23,10 @@ func logDirs(shards int) []string {
 }
 
 func logDir(shard int) string { return fmt.Sprintf("shards/%d/wal", shard) }
+
+func isSegment(name string) bool {
+	return strings.HasPrefix(name, "groups/") && strings.HasSuffix(name, ".log")
+}
 
 // errNoState means that the log has no state record of the group.
 var errNoState = errors.New("no record of the group's state")

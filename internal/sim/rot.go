@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"galgo/internal/disk/memdisk"
@@ -23,6 +24,7 @@ func (s *nemesis) rot() bool {
 	bit := uint(s.rng.IntN(8))
 	n.disk.FlipBit(name, off, bit)
 	n.rotten, n.had = true, held
+	n.lossy = n.lossy || isSegment(name) // it may look like a torn write: see heads
 	s.w.say("bit %d of byte %d of %s of n%d flips", bit, off, name, n.id)
 	return true
 }
@@ -95,14 +97,16 @@ func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 	return held
 }
 
-// heads reads the last op of each group from the logs of a disk.
+// heads reads the last op of each group from the logs of a disk. A memory topic counts only up to its first
+// placed batch that nothing vouches for: damage there cannot be told from a torn write, and a start cuts it.
 func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
-	held := map[vsr.GroupID]vsr.Op{}
+	held, doubtful := map[vsr.GroupID]vsr.Op{}, unvouched{}
 	for _, dir := range logDirs(w.plan.config.System.Shards) {
 		_ = wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
 			if !i.Record || i.Problem != nil {
 				return nil
 			}
+			doubtful.follow(&i)
 			switch i.Kind {
 			case wal.KindPrepare, wal.KindPlaced, wal.KindReset, wal.KindFloor, wal.KindTruncate:
 				held[i.Group] = i.Op
@@ -112,7 +116,31 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			return nil
 		})
 	}
+	for id, ops := range doubtful { // order-free: each group by itself
+		if len(ops) > 0 {
+			held[id] = ops[0] - 1
+		}
+	}
 	return held
+}
+
+// unvouched has, in order, the ops of each group whose placed batches the log does not know to be durable.
+type unvouched map[vsr.GroupID][]vsr.Op
+
+// follow takes the next record of a log.
+func (u unvouched) follow(i *wal.Item) {
+	switch i.Kind {
+	case wal.KindPlaced:
+		if !i.Place.Synced {
+			u[i.Group] = append(u[i.Group], i.Op)
+		}
+	case wal.KindVouch, wal.KindFloor:
+		u[i.Group] = slices.DeleteFunc(u[i.Group], func(op vsr.Op) bool { return op <= i.Op })
+	case wal.KindTruncate:
+		u[i.Group] = slices.DeleteFunc(u[i.Group], func(op vsr.Op) bool { return op > i.Op })
+	case wal.KindReset, wal.KindForget:
+		delete(u, i.Group)
+	}
 }
 
 // rottenStart checks a node that starts from a damaged disk: it must have all ops that it had before.

@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"testing"
+
+	"galgo/internal/disk/memdisk"
+	"galgo/internal/vsr"
+	"galgo/internal/wal"
+)
+
+// A damaged disk owes no op from the first placed batch on that nothing vouches for.
+func TestHeadsEndBeforeWhatNothingVouchesFor(t *testing.T) {
+	w, d := byHand(t), memdisk.New(memdisk.Options{})
+	log, _, err := wal.Open(d, logDir(0), wal.Options{FileSize: wal.FileSizeMin})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var last vsr.Header
+	placed := func(synced bool) wal.Record {
+		p := &vsr.Prepare{Header: vsr.Header{Group: handGroup, Op: last.Op + 1, Parent: last.Identity}}
+		p.Seal()
+		last = p.Header
+		return wal.Record{Kind: wal.KindPlaced, Group: handGroup, Header: &p.Header, Place: &wal.Place{Synced: synced}}
+	}
+	for i, step := range []struct {
+		rec  wal.Record
+		want vsr.Op
+	}{
+		{placed(true), 1}, {placed(false), 1}, {placed(false), 1},
+		{wal.Record{Kind: wal.KindVouch, Group: handGroup, Op: 2}, 2},
+		{wal.Record{Kind: wal.KindTruncate, Group: handGroup, Op: 1}, 1},
+	} {
+		err := log.Write([]wal.Record{step.rec}, true)
+		if got := w.heads(&node{disk: d}, d)[handGroup]; err != nil || got != step.want {
+			t.Errorf("after record %d: op %d, %v; want op %d", i, got, err, step.want)
+		}
+	}
+}
