@@ -65,8 +65,20 @@ func TestTornPlacedBatchIsCut(t *testing.T) {
 		if size := len(d.Bytes(firstSegment)); size > 2*bulk {
 			t.Errorf("the segment keeps %d bytes", size)
 		}
-		p.wantHarmRefused(d.PowerLoss(nil), 2)
+		d = d.PowerLoss(nil)
+		drive(reopened(t, d, p.specs...))
+		p.wantHarmRefused(d.Kill(), 2)
 	}
+}
+
+// New batches take the place of those that a start has cut, so the log drops their ops durably first.
+func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk)
+	d := p.harmed(p.disk.Kill(), 2)[partition.ErrDamaged]
+	reopened(t, d, p.specs...)
+	p.disk.Disk = d.PowerLoss(nil)
+	p.wantLog("placed truncate")
 }
 
 // Power is lost at each disk call of a start that cuts all that the log has above the checkpoint.

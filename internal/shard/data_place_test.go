@@ -128,7 +128,7 @@ func (p *placing) wantLog(want string) {
 	p.t.Helper()
 	var kinds []string
 	err := wal.Inspect(p.disk, logDir(0), testVault, func(i wal.Item) error {
-		if i.Group == 1 && i.Op != 1 {
+		if i.Group == 1 && (i.Op != 1 || i.Kind != wal.KindPrepare) {
 			kinds = append(kinds, i.Kind.String())
 		}
 		return i.Problem
