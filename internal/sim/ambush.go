@@ -25,7 +25,7 @@ var ambushes = []struct {
 
 // ambushAfter is told of each disk call that was done, and may have the node crash soon after it.
 func (s *nemesis) ambushAfter(t *tap, op memdisk.Op, name string) {
-	if s.w.calm || s.mustNotDisturb() || t.doom != nil || t.dead || !s.w.plan.faults[faultAmbush] {
+	if !s.mayAmbush(t) {
 		return
 	}
 	for i := range ambushes {
@@ -42,10 +42,39 @@ func (s *nemesis) ambushAfter(t *tap, op memdisk.Op, name string) {
 	}
 }
 
+func (s *nemesis) mayAmbush(t *tap) bool {
+	return !s.w.calm && !s.mustNotDisturb() && t.doom == nil && !t.dead && s.w.plan.faults[faultAmbush]
+}
+
+// overwrite is the name of the ambush of ambushOverwrite.
+const overwrite = "overwrite"
+
+// ambushOverwrite is told of each write that was done. If it went over a batch of a segment, the node may
+// crash at its next call: the log must not need the old batch any more.
+func (s *nemesis) ambushOverwrite(t *tap, name string, off int64) {
+	if !isSegment(name) {
+		return
+	}
+	at := extent{name: name, off: off}
+	if t.begun[at] && s.mayAmbush(t) && oneIn(s.ambushRand, 2) {
+		t.doom = &doom{ops: ^memdisk.Op(0), left: 1, rng: s.ambushRand, ambush: overwrite}
+		s.w.nodes[t.node].doomed = pick(s.ambushRand, endKill, endPower, endPower)
+	}
+	t.begun[at] = true
+}
+
+// delayTruncation is told that a group of a loop has dropped ops. The log of a data shard may then be slow to
+// write that, so that the ops which replace them come first.
+func (s *nemesis) delayTruncation(l *loop) {
+	if l.index > 0 && s.mayAmbush(l.node.tap) && oneIn(s.ambushRand, 2) {
+		l.stall = lagging
+	}
+}
+
 // keysOfAmbushes returns the names of all ambushes, for the coverage.
 func keysOfAmbushes() (keys []string) {
 	for i := range ambushes {
 		keys = append(keys, ambushes[i].name)
 	}
-	return keys
+	return append(keys, overwrite)
 }

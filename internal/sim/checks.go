@@ -112,6 +112,7 @@ func (k *checks) turned(n *node, loop int) {
 		}
 		if s.Head < was.Head {
 			k.w.cover.Cuts++
+			k.w.nemesis.delayTruncation(n.loops[loop])
 		}
 		k.w.cover.Truncations += s.Nacked - was.Nacked
 		if s.CommitMin > n.applied[s.Group] { // without having been told op by op

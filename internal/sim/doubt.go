@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"fmt"
 	"path"
 	"strings"
 
 	"galgo/internal/disk/memdisk"
+	"galgo/internal/vsr"
 )
 
 // doubtName makes the directory sync fail that follows the renaming of a log file, from time to time. No
@@ -21,12 +23,30 @@ func (s *nemesis) doubtName(t *tap, name string) {
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: memdisk.Named(path.Dir(name)), KeepCache: true})
 }
 
-// doubted reports whether the node has a file whose name is not durable.
+// doubtBytes is told of a call that is about to happen. From time to time it makes the sync of a segment of a
+// memory topic fail. The next life can read the batches that were placed there, and a power loss takes them
+// unless it writes them again.
+func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
+	if op != memdisk.OpSync || s.w.calm || s.w.plan.replicas > 1 || !s.w.plan.faults[faultDoubt] || !isSegment(name) {
+		return
+	}
+	var id vsr.GroupID
+	n := s.w.nodes[t.node]
+	if _, err := fmt.Sscanf(name, "groups/%d/", &id); err != nil || !s.w.model.group(id).volatile || !oneIn(s.doubtRand, 4) || s.doubted(n) {
+		return
+	}
+	n.doubted = name
+	s.w.cover.deed(faultDoubt)
+	s.w.say("the bytes of %s of n%d will be in doubt", name, n.id)
+	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSync, Match: memdisk.Named(name), KeepCache: true})
+}
+
+// doubted reports whether the node has a file whose name or bytes are in doubt.
 func (s *nemesis) doubted(n *node) bool {
 	return n.doubted != "" && n.disk.Bytes(n.doubted) != nil
 }
 
-// losePowerAfterSync cuts the power soon after a file whose name is not durable was written and synced. All
+// losePowerAfterSync cuts the power soon after a file that is in doubt was written and synced. All
 // that was not synced is lost.
 func (s *nemesis) losePowerAfterSync(t *tap, op memdisk.Op, name string) {
 	n := s.w.nodes[t.node]

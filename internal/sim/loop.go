@@ -17,6 +17,7 @@ type loop struct {
 	armed  bool // a tick is on its way
 	ticks  int  // of this life
 	dead   bool
+	stall  int64 // µs that the next write of the log takes longer
 }
 
 type lane struct {
@@ -104,10 +105,31 @@ func (l *loop) serve(lane shard.Lane) {
 		return
 	}
 	q.busy = true
-	l.node.after(l.node.jobDelay(lane), func() { l.perform(lane) })
+	delay := l.node.jobDelay(lane)
+	if (lane == shard.LaneSync || lane >= shard.LanePlaceSync) && oneIn(l.node.chance[nodeDisk], 2) {
+		l.node.after(0, func() { l.performEarly(lane, delay) })
+		return
+	}
+	l.node.after(delay, func() { l.perform(lane) })
+}
+
+// performEarly runs a job at the beginning of its time. A sync then does not cover what is written while it
+// is under way.
+func (l *loop) performEarly(lane shard.Lane, delay int64) {
+	err := l.lanes[lane].jobs[0].run()
+	if l.node.diedOfDisk() {
+		return
+	}
+	l.lanes[lane].jobs[0].run = func() error { return err }
+	l.node.after(delay, func() { l.perform(lane) })
 }
 
 func (l *loop) perform(lane shard.Lane) {
+	if lane == shard.LaneLog && l.stall > 0 {
+		l.node.after(l.stall, func() { l.perform(lane) })
+		l.stall = 0
+		return
+	}
 	q := &l.lanes[lane]
 	j := q.jobs[0]
 	q.jobs[0] = job{}

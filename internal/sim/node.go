@@ -66,10 +66,10 @@ type node struct {
 	lags    bool  // its disk is slow at everything but the logs
 	failing error // why the node itself decided to stop
 	faulted bool  // its disk failed calls in this life
-	// lossy: what was not synced may have been lost, with power or by a failed sync.
+	// lossy: what was not synced may have been lost, with power, by a failed sync or by rot.
 	lossy   bool
 	doomed  ending
-	doubted string // a name that no sync has made durable; see nemesis.doubt
+	doubted string // a file whose name or bytes no sync has made durable; see doubt.go
 
 	// What its disk may have lost: see world.mayLose.
 	rotten   bool                   // a bit of it has flipped
@@ -162,6 +162,9 @@ func (n *node) jobDelay(lane shard.Lane) int64 {
 	if n.lags && lane != shard.LaneLog && lane != shard.LaneSync && lane < shard.LanePlace {
 		d += lagging
 	}
+	if lane >= shard.LanePlace && !n.w.calm && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
+		d += between(r, 0, second) // the view may change while a batch is being placed
+	}
 	return d
 }
 
@@ -177,7 +180,7 @@ func (n *node) start() {
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
 	w.checks.torn(n.disk)
-	n.tap = &tap{w: w, node: n.id, d: n.disk}
+	n.tap = &tap{w: w, node: n.id, d: n.disk, begun: map[extent]bool{}}
 	w.nemesis.faultsAtStart(n)
 	w.mark(markNode, uint64(n.id), uint64(n.life))
 	p := &w.plan

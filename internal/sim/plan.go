@@ -68,7 +68,7 @@ const (
 	faultForeign   fault = "foreign"    // a disk is started as that of another node
 	faultAstray    fault = "astray"     // writes that never reached the disk, or reached another place of it
 	faultDecay     fault = "decay"      // a bit of a segment flips under a node that runs
-	faultDoubt     fault = "doubt"      // names of log files that no later sync makes durable
+	faultDoubt     fault = "doubt"      // names of log files, and bytes of segments, that no later sync makes durable
 )
 
 // allFaults in the order in which they are drawn and shown.

@@ -18,6 +18,8 @@ type tap struct {
 	dead bool
 	doom *doom
 	last memdisk.Call // the last one that changed something
+
+	begun map[extent]bool // where writes to segments have begun; without sizes
 }
 
 // doom is a call at which a node dies.
@@ -41,6 +43,7 @@ func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 		t.w.nemesis.ambushAfter(t, was.Op, was.Name)
 		t.w.nemesis.losePowerAfterSync(t, was.Op, was.Name)
 	}
+	t.w.nemesis.doubtBytes(t, op, name)
 	t.last = memdisk.Call{Op: op, Name: name}
 	if d := t.doom; d != nil && d.ops&op != 0 && strings.Contains(name, d.part) {
 		if d.left--; d.left <= 0 {
@@ -153,6 +156,7 @@ func (f tapFile) WritevAt(bufs [][]byte, off int64) error {
 	err := f.File.WritevAt(bufs, off)
 	if err == nil {
 		f.t.w.nemesis.rotStaged(f.t, f.Name(), off, sizeOf(bufs))
+		f.t.w.nemesis.ambushOverwrite(f.t, f.Name(), off)
 	}
 	return err
 }
