@@ -65,12 +65,21 @@ func applyName(root *node, c *nameChange) {
 	switch c.kind {
 	case nameCreated:
 	case nameRemoved:
-		unlink(root, c.node, c.dir, c.name)
+		c.vacate(root, c.dir, c.name)
 		return
 	case nameRenamed:
-		unlink(root, c.node, c.oldDir, c.oldName)
+		c.vacate(root, c.oldDir, c.oldName)
 	}
 	c.dir.base[c.name] = c.node
+}
+
+// vacate takes the node from a name. If that was synced the name is gone, even where an earlier
+// rename over it was lost and the base tree has the replaced file there.
+func (c *nameChange) vacate(root, dir *node, name string) {
+	unlink(root, c.node, dir, name)
+	if c.durable() {
+		delete(dir.base, name)
+	}
 }
 
 // unlink removes the one name that n has in the base tree. It looks for name in dir
