@@ -46,6 +46,7 @@ type Engine struct {
 
 	deliveries    *deliveries
 	retention     retention
+	segmentSize   uint64 // see Options
 	handOverAfter uint64 // µs until a partition moves although its owner has not committed
 
 	handOversFrom groupKey // consumer group where the next look for hand-overs begins; metadata loop only

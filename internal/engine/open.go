@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -75,6 +76,8 @@ type Options struct {
 	SegmentFiles, UnsyncedGroups int
 	// SyncApart: see shard.DataConfig.
 	SyncApart int
+	// SegmentSize, unless 0, replaces that of every topic, so that a simulation fills many.
+	SegmentSize uint64
 	// Loop makes a loop. It is called for the metadata first, then for each data shard.
 	Loop func() Loop
 	// Observe, if set, is called with each operation before a group applies it, also when a
@@ -93,7 +96,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, home: o.Home, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
+	e := &Engine{replica: o.Replica, home: o.Home, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
 		deliveries: newDeliveries(), retention: retention{hold: c.DataMaintenance.Messages.Hold, batch: uint64(c.MessageBus.MaxMessageSize)}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
 	vault, err := shard.VaultOf(d, o.Keys)
 	if err != nil {
@@ -209,6 +212,7 @@ func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
 	s, o, ok := shard.SpecOf(v, group)
 	if ok {
 		s.Sync, s.Doubtful = e.syncs(o), e.meta.Doubts(s.Incarnation)
+		s.SegmentSize = cmp.Or(e.segmentSize, s.SegmentSize)
 	}
 	return s, ok
 }

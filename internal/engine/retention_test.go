@@ -169,7 +169,7 @@ func TestRetentionMeetsAPurge(t *testing.T) {
 func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 	c := worldConfig()
 	c.Partition.Durability = config.DurabilityMemory
-	c.WAL.FileSize = 64 << 20
+	c.WAL.FileSize = 128 << 20 // a sixteenth of it is written without a sync
 	d := healthy()
 	w, err := open(t, d, c, 1, 1_000_000)
 	if err != nil {
@@ -222,7 +222,8 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 			acknowledged = append(acknowledged, r.Base)
 		}
 		f, _ := w.engine.Stats(group)
-		if acknowledged[0] >= 6 || f.FirstOffset != acknowledged[0] || f.Messages != uint64(len(acknowledged)) {
+		// A segment has two messages: one from before the power loss may share it with the first new one.
+		if acknowledged[0] >= 6 || f.FirstOffset != acknowledged[0]-acknowledged[0]%2 || f.FirstOffset+f.Messages != acknowledged[0]+uint64(len(acknowledged)) {
 			t.Errorf("life %d: the partition begins at %d and has %d messages, those of offsets %v are acknowledged", life, f.FirstOffset, f.Messages, acknowledged)
 		}
 		d = d.Kill()

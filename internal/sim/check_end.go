@@ -74,8 +74,8 @@ func (w *world) finish() {
 	w.cover.Linearized += len(w.history.ops)
 	w.checkpointAll()
 	w.checkpointAll() // the first call may have joined a checkpoint that had begun before
-	for until := w.now + second; w.now < until && w.step(); {
-		continue // so that files which are not needed any more are removed
+	for until := w.now + 3*second; w.now < until && w.step(); {
+		continue // so that files which are not needed any more are removed, spare ones too
 	}
 	if w.failure == nil {
 		w.compareFiles()

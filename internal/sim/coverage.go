@@ -30,6 +30,7 @@ type Coverage struct {
 	DiedInTable, DiedInFreeing                           int // the partitions'
 	TornTails                                            int
 	Placed, Vouches                                      int // records of these kinds that starts have found
+	Reused                                               int // files of dropped segments that became new ones
 	Forgotten                                            int // ops of topics with durability memory
 	Traps, Dances, Echoes                                int
 	ViewChanges, Repairs, Transfers                      int

@@ -434,7 +434,7 @@ func (s *nemesis) stop() bool {
 func (s *nemesis) waitToStop(n *node, life, patience int) {
 	s.w.after(millisecond, func() {
 		switch {
-		case n.life != life || n.engine == nil:
+		case n.life != life || n.engine == nil || s.w.calm:
 		case n.idle() && !n.paused:
 			n.stop()
 			s.revive(n)

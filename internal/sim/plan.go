@@ -21,10 +21,11 @@ type plan struct {
 	config   config.Config
 	timing   vsr.Timing
 	tails    int64
-	files    int // segment files held open
-	unsynced int // Options.UnsyncedGroups of the engine
-	apart    int // log writes of at least so many bytes are synced by a separate call
-	sealed   int // number of nodes, from the first on, whose disks are encrypted
+	files    int    // segment files held open
+	unsynced int    // Options.UnsyncedGroups of the engine
+	apart    int    // log writes of at least so many bytes are synced by a separate call
+	segments uint64 // their size in bytes; 0: that of the topics
+	sealed   int    // number of nodes, from the first on, whose disks are encrypted
 
 	faults map[fault]bool
 	// every is the mean time between two things that go wrong, in µs.
@@ -149,6 +150,7 @@ func draw(o Options) (plan, error) {
 	p.config = drawConfig(settings)
 	p.apart = pick(settings, 0, 1, 300)
 	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
+	p.segments = pick[uint64](settings, 0, 0, 4<<10, 32<<10)
 	p.timing = drawTiming(rng)
 	if keys := stream(o.Seed, partKeys); oneIn(keys, 3) {
 		p.sealed = 1 + keys.IntN(p.replicas)
@@ -157,6 +159,9 @@ func draw(o Options) (plan, error) {
 	p.network = drawNetwork(rng, p.faults)
 	p.nodes = drawNodes(rng, p.faults)
 	p.work = drawWork(rng)
+	if p.segments == 4<<10 {
+		p.churn()
+	}
 	p.work.memory = pick(aim, 0, 2, 4)
 	p.work.twins = pick(stream(o.Seed, partTwins), 0, 0, 30)
 	if p.faults[faultFork] && p.replicas > 1 && !oneIn(aim, 4) {
@@ -166,6 +171,14 @@ func draw(o Options) (plan, error) {
 		}
 	}
 	return p, nil
+}
+
+// churn has retention drop segments, and checkpoints free their files, all the time.
+func (p *plan) churn() {
+	p.work.expiry, p.work.weights[workRetain] = uint64(100*millisecond), 20
+	p.config.DataMaintenance.Messages.Hold = false
+	p.config.WAL.FileSize, p.config.WAL.Limit = 16<<10, 32<<10
+	p.work.payloadMax, p.work.big = min(p.work.payloadMax, 256), 0
 }
 
 // concentrate leaves few groups and short election timeouts, so that more of the run is about the group

@@ -93,6 +93,9 @@ func (t *tap) file(f disk.File, err error) (disk.File, error) {
 }
 
 func (t *tap) Rename(from, to string) error {
+	if strings.HasSuffix(from, ".log") {
+		t.w.cover.Reused++
+	}
 	if err := t.call(memdisk.OpRename, from, 0); err != nil {
 		return err
 	}
