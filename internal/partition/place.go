@@ -12,9 +12,9 @@ import (
 //
 //  1. A batch is placed only in a segment that committed operations have begun, and whose
 //     name is durable. So placing makes no file, and leaves none behind.
-//  2. No byte is placed twice. A view change may replace an operation, but the log needs the
-//     old batch until its truncation is durable. The new operation goes through the log, and
-//     reaches the segment when it is applied.
+//  2. No batch is placed over another. A view change may replace an operation, but the log
+//     needs the old batch until its truncation is durable. The new operation goes through the
+//     log, and reaches the segment when it is applied.
 //  3. A placed batch is not written again when it is applied: a power loss may tear what is
 //     being written, and there is no other copy.
 //  4. Open and Restore keep the bytes that Config.Placed names.
