@@ -46,7 +46,7 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 	if first < 0 {
 		first = len(placed)
 	}
-	for _, p := range placed[:first] { // damage is refused before any file is changed
+	for _, p := range placed[:first] { // damage is refused before any file of the group is changed
 		if _, err := d.log.Read(s.ID, p.Op); err != nil {
 			return nil, err
 		}
