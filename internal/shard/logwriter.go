@@ -43,9 +43,8 @@ type logWriter struct {
 	syncTicks        int          // for so many ticks
 	apart            int          // replaces syncApartFrom if not 0
 	fileSize         int64        // of the log's files, in bytes
-	sinceSpare       int64        // bytes of bodies written since a spare file was last looked for
+	sinceSpare       int64        // bytes of bodies written or placed since a spare file was last looked for
 	writesSinceSpare int64        // and in how many writes
-	placedSinceSpare int64        // bytes of bodies that went to segments instead
 	makingSpare      bool
 	noRoomForSpare   bool  // there was no room for another file: a checkpoint would free some
 	unsynced         bool  // something was written that no sync covers
@@ -267,18 +266,18 @@ func (w *logWriter) makeSpare(n int) {
 		r := &w.waiting[i].rec
 		w.sinceSpare += int64(len(r.Body))
 		if r.Kind == wal.KindPlaced {
-			w.placedSinceSpare += int64(r.Header.Size)
+			w.sinceSpare += int64(r.Header.Size)
 		}
 	}
 	w.writesSinceSpare++
-	if w.makingSpare || w.sinceSpare+w.placedSinceSpare < w.fileSize/4 {
+	if w.makingSpare || w.sinceSpare < w.fileSize/4 {
 		return
 	}
 	ensure := w.log.EnsureSpare
-	if w.sinceSpare+w.placedSinceSpare >= syncApartFrom*w.writesSinceSpare {
+	if w.sinceSpare >= syncApartFrom*w.writesSinceSpare {
 		ensure = w.log.ReserveSpare
 	}
-	w.makingSpare, w.sinceSpare, w.writesSinceSpare, w.placedSinceSpare = true, 0, 0, 0
+	w.makingSpare, w.sinceSpare, w.writesSinceSpare = true, 0, 0
 	w.exec.Go(LaneCheckpoint, func() error { return ensure(1) }, func(err error) {
 		w.makingSpare = false
 		w.noRoomForSpare = errors.Is(err, disk.ErrNoSpace) && !errors.Is(err, wal.ErrPoisoned)

@@ -55,7 +55,7 @@ func (l *Log) write(recs []Record, sync bool) error {
 		}
 	}
 	if sync {
-		if err := l.syncWritten(); err != nil {
+		if err := l.Sync(); err != nil {
 			return err
 		}
 	}
@@ -87,9 +87,7 @@ func (l *Log) append(recs []Record) error {
 // Sync makes everything durable that was written before it was called. It may run at the
 // same time as a Write, whose records are then left to the next Sync. Its errors are
 // those of Write.
-func (l *Log) Sync() error { return l.syncWritten() }
-
-func (l *Log) syncWritten() error {
+func (l *Log) Sync() error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	if err := l.poisoned(); err != nil { // the sync before has failed: this one would succeed, and prove nothing
@@ -234,7 +232,7 @@ func rolls(spans []span) int {
 // roll goes on to the next file. The current one is synced first: the first record of the
 // next file witnesses that it was.
 func (l *Log) roll() error {
-	if err := l.syncWritten(); err != nil {
+	if err := l.Sync(); err != nil {
 		return err
 	}
 	l.cur, l.end = l.takeSpare(), blockSize
