@@ -171,3 +171,6 @@ func parseBytes(s string, lowest, highest int) ([]byte, error) {
 	}
 	return b, nil
 }
+
+// WellKnown is the user name and the password that stock clients try.
+const WellKnown = "iggy"

@@ -88,7 +88,7 @@ func (c *Conn) leftGroup(s *Session, change *Change) {
 // any: it is kept if it is the same. position is an op of the metadata that the client was told of, perhaps by another node.
 func (c *Conn) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
 	b := c.broker
-	if b.backend.View().Op() < position && !c.refresh(ctx) || b.backend.View().Op() < position {
+	if b.backend.View().Op() < position && !c.Refresh(ctx) || b.backend.View().Op() < position {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	other := former

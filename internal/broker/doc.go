@@ -14,7 +14,7 @@
 //	session.go      what a login opens; registry.go knows which connection has it
 //	detach.go       reports sessions whose connection is lost; silence.go finds members that fall silent
 //	changes.go      changes of streams, topics, groups and users; secrets.go for those with a secret,
-//	                once.go for callers without a session
+//	                once.go for callers without a session, tickets.go for how they prove who they are
 //	sends.go        where a batch goes, and sending it; turns.go spreads batches over partitions
 //	offsets.go      offsets of consumers
 //	polls.go        polls; claims.go and tenures.go for members of consumer groups, waits.go for polls that wait

@@ -47,7 +47,7 @@ var busy = Refusal{Code: galgo.CodeTransientNotAccepted}
 // tokens that were just made there.
 func (c *Conn) Authenticate(ctx context.Context, by Credentials) (Identity, Refusal) {
 	c.link.Flush()
-	if !c.refresh(ctx) {
+	if !c.Refresh(ctx) {
 		return Identity{}, busy
 	}
 	if by.Password == nil {

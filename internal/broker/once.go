@@ -14,6 +14,21 @@ import (
 
 // Some clients have no session: a request over HTTP comes, is answered, and that was all. They act as guests.
 
+// Visit makes a Conn for one request of a guest. Lists of clients do not show it, and it needs no Disconnect.
+func (b *Broker) Visit(transport Transport, address string) *Conn {
+	c := &Conn{Transport: transport, Address: address, broker: b, link: noLink{}, source: sourceOf(address)}
+	c.Begin()
+	return c
+}
+
+// noLink is the link of a visit, which queues no answers and has no session that could end.
+type noLink struct{}
+
+func (noLink) Flush()                         {}
+func (noLink) Writing() bool                  { return false }
+func (noLink) SessionEnded(schema.SessionEnd) {}
+func (noLink) Close()                         {}
+
 // Guest is a session for one request. The log does not know it, and need not: it can read, poll, send and write
 // offsets. With a key, all guests of a user with the same key have the same client id, so that a numbered send that
 // comes again is stored once.
@@ -65,6 +80,11 @@ func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte
 		}
 	}
 	return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: a.Operation, Code: galgo.CodeTransientNotAccepted}
+}
+
+// Forget frees the place that Once took in the client table, when the change will not come again.
+func (c *Conn) Forget(s *Session) {
+	c.broker.detacher.add(farewell{s.Client, s.Epoch, s.Actor.User, schema.OperationLogout})
 }
 
 // sumAbout tells changes with a secret from each other, by what is no secret in them.

@@ -42,6 +42,9 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 	return Destination{b, view, t}, galgo.CodeOK
 }
 
+// Partitions is how many the topic has.
+func (d *Destination) Partitions() uint32 { return d.topic.Partitions }
+
 // Choose picks the partition for a batch. Balanced ones take turns.
 func (d *Destination) Choose(p galgo.Partitioning) (Place, galgo.Code) {
 	var id uint32

@@ -76,8 +76,8 @@ func Ask[T any](ctx context.Context, c *Conn, ask func(done func(T)), late func(
 	return await(ctx, c, q)
 }
 
-// refresh waits until View holds what any node has acknowledged before.
-func (c *Conn) refresh(ctx context.Context) bool {
+// Refresh waits until View holds what any node has acknowledged before.
+func (c *Conn) Refresh(ctx context.Context) bool {
 	q := newCall[bool](nil)
 	c.broker.backend.Fresh(q.done)
 	fresh, answered := await(ctx, c, q)

@@ -37,7 +37,7 @@ func (c Config) Listen() Bound {
 		return net.JoinHostPort(hostOf(t.Address), strconv.Itoa(port))
 	}
 	return Bound{
-		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP, self.Ports.HTTP),
+		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
 	}
 }

@@ -15,7 +15,7 @@ type Config struct {
 	Root            Root
 	Admin           Admin
 	TCP             TCP
-	HTTP            Transport
+	HTTP            HTTP
 	QUIC            QUIC
 	WebSocket       WebSocket
 	System          System

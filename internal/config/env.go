@@ -168,8 +168,7 @@ func (l *loader) applyVariable(name, suffix, text string) {
 		l.setNode(path, text, source, func(p any) error { return setText(p, text) })
 		return
 	}
-	if strings.HasPrefix(suffix, envSuffix(issuersKey)+"_") {
-		l.failIssuers(name)
+	if l.setIssuerFromEnv(suffix, text, source) {
 		return
 	}
 	if key, successor, ok := removedEnv(suffix); ok {

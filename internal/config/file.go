@@ -19,9 +19,6 @@ const DefaultPath = "galgo.toml"
 // fileMax is the largest configuration file in bytes.
 const fileMax = 1 << 20
 
-// issuersKey is an array of tables that belongs to the HTTP interface.
-const issuersKey = "http.jwt.trusted_issuers"
-
 // choosePath returns the file to read, or "" for none. DefaultPath is chosen only if it exists; a
 // file that was named is read in any case.
 func (l *loader) choosePath(in LoadInput, env map[string]string) string {
@@ -116,8 +113,8 @@ func (f *file) visit(name string, value any) {
 	switch k := byName[name]; {
 	case name == rosterKey:
 		f.roster(value)
-	case name == issuersKey && isTables(value):
-		f.failIssuers(f.source(name).Where)
+	case name == issuersKey:
+		f.issuers(value)
 	case k != nil:
 		f.setValue(k, value)
 	case isTable && sections[name]:
@@ -136,21 +133,12 @@ func isRemovedSection(name string) bool {
 	return ok
 }
 
-func isTables(value any) bool {
-	tables, ok := value.([]map[string]any)
-	return ok && len(tables) > 0
-}
-
 func (f *file) setValue(k *key, value any) {
 	source := f.source(k.name)
 	if text, ok := value.(string); ok && k.simplify != nil {
 		value = f.simplified(k, text, source)
 	}
 	f.setKey(k, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
-}
-
-func (l *loader) failIssuers(where string) {
-	l.fail(ErrUnavailable, issuersKey, "…", where, "it belongs to "+partHTTP+"; leave it out")
 }
 
 // roster stores the entries of the roster from the file.

@@ -43,7 +43,7 @@ const rosterKey = "cluster.nodes"
 
 // keys is the table, in the order of the sample file. As TOML needs it, keys without a section
 // come first, and the keys of a section are together.
-var keys = slices.Concat(generalKeys, transportKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, clusterKeys, inactiveKeys)
+var keys = slices.Concat(generalKeys, transportKeys, httpKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, clusterKeys, inactiveKeys)
 
 // byName finds a row; built once, never changed.
 var byName = func() map[string]*key {
@@ -200,5 +200,3 @@ func noInt(*Config) any      { return new(int) }
 func noString(*Config) any   { return new(string) }
 func noSize(*Config) any     { return new(ByteSize) }
 func noDuration(*Config) any { return new(time.Duration) }
-func noExpiry(*Config) any   { return new(Expiry) }
-func noList(*Config) any     { return new([]string) }

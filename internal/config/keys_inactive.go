@@ -5,8 +5,6 @@ package config
 
 // Parts, as errors and tables name them.
 const (
-	partTLS        = "TLS"
-	partHTTP       = "the HTTP interface"
 	partTelemetry  = "telemetry export"
 	partOwnLayout  = "a layout of the data directory that galgo does not use"
 	partOwnMemory  = "a memory pool that galgo does not use; see system.memory_budget"
@@ -17,33 +15,6 @@ const (
 )
 
 var inactiveKeys = []key{
-	{name: "http.max_request_size", def: "2 MB", at: noSize, class: defaultOnly, part: partHTTP},
-	{name: "http.web_ui", def: "false", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.enabled", def: "true", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.allowed_methods", def: "[GET, POST, PUT, DELETE]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.allowed_origins", def: "[*]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.allowed_headers", def: "[content-type, authorization]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.exposed_headers", def: "[iggy-view]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.allow_credentials", def: "false", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.cors.allow_private_network", def: "false", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.algorithm", def: "HS256", at: noString, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.issuer", def: "iggy.apache.org", at: noString, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.audience", def: "iggy.apache.org", at: noString, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.valid_issuers", def: "[iggy.apache.org]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.valid_audiences", def: "[iggy.apache.org]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.access_token_expiry", def: "1h", at: noExpiry, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.clock_skew", def: "5s", at: noDuration, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.not_before", def: "0s", at: noDuration, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.encoding_secret", def: "", at: noString, class: defaultOnly, part: partHTTP, secret: true},
-	{name: "http.jwt.decoding_secret", def: "", at: noString, class: defaultOnly, part: partHTTP, secret: true},
-	{name: "http.jwt.use_base64_secret", def: "false", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.jwt.trusted_issuers", def: "[]", at: noList, class: defaultOnly, part: partHTTP},
-	{name: "http.metrics.enabled", def: "true", at: noBool, class: defaultOnly, part: partHTTP},
-	{name: "http.metrics.endpoint", def: "/metrics", at: noString, class: defaultOnly, part: partHTTP},
-	{name: "http.tls.enabled", def: "false", at: noBool, class: defaultOnly, part: partTLS},
-	{name: "http.tls.cert_file", def: "", at: noString, class: ignored, part: partTLS},
-	{name: "http.tls.key_file", def: "", at: noString, class: ignored, part: partTLS},
-
 	{name: "quic.send_window", def: "64 MiB", at: noSize, class: ignored, part: "a send buffer that galgo's QUIC does not have"},
 
 	{name: "websocket.read_buffer_size", def: "128 KiB", at: noSize, class: ignored, part: partOwnBuffers},

@@ -222,20 +222,9 @@ func TestKeysWithoutEffect(t *testing.T) {
 // TestStrongerLayerHealsUnavailable: a value that a stronger layer replaces is no error.
 func TestStrongerLayerHealsUnavailable(t *testing.T) {
 	mustLoad(t, LoadInput{
-		File: writeFile(t, "[http.tls]\nenabled = true\n"),
-		Env:  []string{"GALGO_HTTP_TLS_ENABLED=false"},
+		File: writeFile(t, "[telemetry]\nenabled = true\n"),
+		Env:  []string{"GALGO_TELEMETRY_ENABLED=false"},
 	})
-}
-
-func TestTrustedIssuersAreRefused(t *testing.T) {
-	for name, in := range map[string]LoadInput{
-		"file":     {File: writeFile(t, "[[http.jwt.trusted_issuers]]\nissuer = 'x'\n")},
-		"variable": {Env: []string{"IGGY_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER=x"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			wantText(t, onlyProblem(t, in), "not available yet: http.jwt.trusted_issuers")
-		})
-	}
 }
 
 // TestSecretsStayHidden sets all secrets, and looks for them in everything that the package makes.

@@ -24,7 +24,7 @@ func Rows(c Config, sources Sources) []Row {
 	for i := range c.Cluster.Nodes {
 		rows = append(rows, nodeRows(i, &c.Cluster.Nodes[i], sources)...)
 	}
-	return rows
+	return append(rows, issuerRows(c.HTTP.JWT.TrustedIssuers, sources)...)
 }
 
 func nodeRows(i int, n *Node, sources Sources) []Row {
@@ -103,6 +103,9 @@ func CurrentTOML(c Config, bound Bound) string {
 			}
 			w.section(name)
 			b.WriteString(leaf(k.name) + " = " + k.currentTOML(&c) + "\n")
+		}
+		if name == section(issuersKey) {
+			writeIssuers(&b, c.HTTP.JWT.TrustedIssuers)
 		}
 	}
 	for i := range c.Cluster.Nodes {

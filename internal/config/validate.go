@@ -31,6 +31,7 @@ func (c *Config) problems() []*Problem {
 	v.metadata(c)
 	v.listeners(c)
 	v.certificates(c)
+	v.http(&c.HTTP)
 	v.cluster(&c.Cluster)
 	if c.Cluster.Enabled {
 		v.roster(c)
@@ -141,7 +142,7 @@ func (v *validation) listeners(c *Config) {
 	for _, t := range []struct {
 		name string
 		Transport
-	}{{"tcp.address", c.TCP.Transport}, {"http.address", c.HTTP}, {"websocket.address", c.WebSocket.Transport}, {"admin.address", Transport{c.Admin.Address != "", c.Admin.Address}}} {
+	}{{"tcp.address", c.TCP.Transport}, {"http.address", c.HTTP.Transport}, {"websocket.address", c.WebSocket.Transport}, {"admin.address", Transport{c.Admin.Address != "", c.Admin.Address}}} {
 		if !t.Enabled {
 			continue
 		}

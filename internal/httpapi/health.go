@@ -1,6 +1,3 @@
-// Package httpapi answers health requests over HTTP: whether the process of a node works, and
-// whether it is ready to serve. Load balancers and supervisors ask this. It has no users and
-// shows no data. Its address should be reachable for operators only.
 package httpapi
 
 import (
@@ -11,6 +8,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Bounds on what clients can make the server hold.
@@ -47,7 +46,8 @@ func Serve(ctx context.Context, l net.Listener, h Health, log *slog.Logger) erro
 	}
 	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()
-	err := server.Serve(&limited{Listener: l, slots: make(chan struct{}, connectionsMax)})
+	places := semaphore.NewWeighted(connectionsMax)
+	err := server.Serve(&limited{l, func(net.Conn) bool { return places.TryAcquire(1) }, func() { places.Release(1) }})
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -73,41 +73,4 @@ func answer(w http.ResponseWriter, s Status) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	_ = json.NewEncoder(w).Encode(s) // the client may be gone
-}
-
-// limited is a listener with a limited number of open connections. Further connections are closed
-// at once, so that they do not wait in a queue.
-type limited struct {
-	net.Listener
-	slots chan struct{}
-}
-
-func (l *limited) Accept() (net.Conn, error) {
-	for {
-		c, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		select {
-		case l.slots <- struct{}{}:
-			return &slot{Conn: c, free: l.slots}, nil
-		default:
-			c.Close()
-		}
-	}
-}
-
-// slot is a connection that frees its place once, when it is closed.
-type slot struct {
-	net.Conn
-	free chan struct{}
-}
-
-// Close is called once by the server of net/http, and may be called again.
-func (s *slot) Close() error {
-	err := s.Conn.Close()
-	if !errors.Is(err, net.ErrClosed) {
-		<-s.free
-	}
-	return err
 }

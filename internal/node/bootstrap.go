@@ -12,9 +12,6 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// wellKnown is the user name and the password that stock clients try.
-const wellKnown = "iggy"
-
 // bootstrap creates the root user at the first start. At every start it brings the replicated
 // settings in line with the configuration. Both are operations of the log.
 func (n *Node) bootstrap(ctx context.Context) error {
@@ -161,13 +158,13 @@ func (n *Node) rootCredentials() (name, password string, generated bool) {
 	case root.Username != "":
 		return root.Username, root.Password, false
 	case !reachable(n.cfg.Listen()):
-		n.log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", wellKnown)
-		return wellKnown, wellKnown, false
+		n.log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", auth.WellKnown)
+		return auth.WellKnown, auth.WellKnown, false
 	}
 	password = rand.Text()
 	// The password is in the text, as the log masks attributes with secrets.
-	n.log.Warn(generatedMark + " " + wellKnown + ", password " + password + " (generated, shown only here)")
-	return wellKnown, password, true
+	n.log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
+	return auth.WellKnown, password, true
 }
 
 // runOperation runs an operation of the node itself through the metadata log.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 
 	"golang.org/x/sync/errgroup"
 
@@ -47,7 +46,7 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 		all = append(all, l)
 		*t.bound = l.Addr().String()
 	}
-	return all, nil
+	return all, n.listenHTTP()
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {
@@ -121,6 +120,7 @@ func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) err
 	for _, l := range listeners {
 		all.Go(func() error { return n.edge.Serve(ctx, l) })
 	}
+	all.Go(func() error { return n.serveHTTP(ctx) })
 	return all.Wait()
 }
 
@@ -136,12 +136,5 @@ func reachable(at config.Bound) bool {
 
 func isLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return false
-	}
-	if host == "localhost" {
-		return true
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
+	return err == nil && config.IsLoopbackHost(host)
 }

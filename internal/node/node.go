@@ -58,8 +58,9 @@ type Node struct {
 	loops   []*loop        // the metadata's, then one for each data shard
 	broker  *broker.Broker
 	edge    *edge.Server
-	addr    net.Addr     // address of the first listener
-	bound   config.Bound // addresses of all listeners
+	http    *httpListener // nil without HTTP
+	addr    net.Addr      // address of the first listener
+	bound   config.Bound  // addresses of all listeners
 
 	files fileShares
 

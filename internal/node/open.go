@@ -119,18 +119,25 @@ func heartbeat(c config.Heartbeat) time.Duration {
 // reached.
 func (n *Node) announce() {
 	n.engine.Announce(func(client netip.Addr) broker.Roster { return n.roster(n.bound, client) }, newHost(n.version, n.owned).stats)
-	if n.owned != nil {
-		path := n.cfg.CurrentPath()
-		if err := config.WriteCurrent(path, config.CurrentTOML(n.cfg, n.bound)); err != nil {
-			// A server on a full disk has to start, so that topics can be deleted. The
-			// file of an earlier run is outdated.
-			n.log.Warn("the current configuration is not written; the server goes on without it", "err", err)
-			os.Remove(path)
-		}
-	}
+	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
-		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "data", n.cfg.System.Path, "took", time.Since(processStart).Round(time.Millisecond),
+		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "data", n.cfg.System.Path, "took", time.Since(processStart).Round(time.Millisecond),
 		"version", n.version)
+}
+
+// writeCurrent writes the file from which programs read the ports that are bound.
+func (n *Node) writeCurrent(bound config.Bound) {
+	if n.owned == nil {
+		return
+	}
+	c := n.cfg
+	c.HTTP.Enabled = bound.HTTP != ""
+	if err := config.WriteCurrent(c.CurrentPath(), config.CurrentTOML(c, bound)); err != nil {
+		// A server on a full disk has to start, so that topics can be deleted. The
+		// file of an earlier run is outdated.
+		n.log.Warn("the current configuration is not written; the server goes on without it", "err", err)
+		os.Remove(c.CurrentPath())
+	}
 }
 
 // displayAddress is an address as the log shows it.

@@ -27,6 +27,8 @@ const (
 	xcrypt = "golang.org/x/crypto"               // argon2id
 	quicgo = "github.com/quic-go/quic-go"        // QUIC
 	wsock  = "github.com/coder/websocket"        // WebSocket
+	jose   = "github.com/go-jose/go-jose/v4"     // JSON Web Tokens and key sets
+	cors   = "github.com/rs/cors"                // requests across origins
 	porcu  = "github.com/anishathalye/porcupine" // linearizability, of histories in the simulator
 )
 
@@ -69,15 +71,17 @@ var table = map[string]row{
 		why: "sessions run over whatever carries frames, and reach the shards through an interface they declare; of the machines they know the immutable views and read plans, since reads do not pass a shard's loop"},
 	"internal/router": {internal: []string{".", "internal/batch", "internal/broker", "internal/peer", "internal/metadata", "internal/partition", "internal/vsr", "internal/metadata/schema"},
 		why: "it stands between the edge and the engine, whose interface it declares, and asks peers"},
-	"internal/httpapi": {internal: []string{".", "internal/wire", "internal/auth", "internal/metadata", "internal/partition"},
-		why: "as the edge, in another language; health is asked through an interface it declares"},
+	"internal/httpapi": {internal: aboveBroker, external: []string{xxh3, xsync, jose, cors},
+		why: "as the edge, in another language; what it needs of the node is asked through interfaces that it declares"},
+	"internal/httpapi/apitest": {internal: []string{"client", "internal/auth", "internal/config", "internal/freeport", "internal/node"},
+		why: "real nodes, for the tests of routes"},
 	"internal/shard": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xxh3},
 		why: "the driver knows the core, the log, the stores and the two machines it drives, and nothing of clients or links"},
 	"internal/verify": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/disk/overlay", "internal/metadata", "internal/partition", "internal/shard", "internal/metadata/schema"}, external: []string{xxh3},
 		why: "it opens data directories as the driver does, on an overlay, and compares what the machines make of them"},
 	"internal/engine": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/superblock", "internal/disk", "internal/metadata", "internal/partition", "internal/config", "internal/broker", "internal/shard", "internal/metadata/schema"},
 		why: "the shards of a node and what the edge is answered: no socket, no goroutine, so that the simulator runs it as it is"},
-	"internal/node": {internal: below, external: []string{xsync, xsys}, why: "one server put together: it knows everything below and is known by few"},
+	"internal/node": {internal: slices.Concat(below, routes), external: []string{xsync, xsys}, why: "one server put together: it knows everything below and is known by few"},
 	"internal/sim": {internal: slices.Concat(below, []string{"internal/disk/memdisk"}), external: []string{porcu},
 		why: "the simulator stands where the node does; porcupine judges what its clients were answered"},
 	"client": {internal: []string{".", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/wire", "internal/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
@@ -96,6 +100,12 @@ var table = map[string]row{
 	"test/corespeed": {internal: []string{"internal/vsr", "internal/wal", "internal/disk"}, external: []string{xsys},
 		why: "a measurement of the core alone; x/sys tells the processor time used"},
 }
+
+// aboveBroker is what routes of HTTP may know.
+var aboveBroker = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/wire"}
+
+// routes are the packages that the node puts on its HTTP listener.
+var routes = []string{"internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/v1"}
 
 // below is everything a node is made of.
 var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/cipher", "internal/codec", "internal/config", "internal/disk", "internal/edge", "internal/engine", "internal/httpapi", "internal/layout", "internal/metadata", "internal/metadata/schema",

@@ -1,0 +1,141 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// issuersKey is the array of tables with the trusted issuers. It has no row in the table of keys.
+const issuersKey = "http.jwt.trusted_issuers"
+
+const issuersMax = 16
+
+// TrustedIssuer is an identity provider. Whoever has one of its tokens for Audience acts as the user UserID.
+type TrustedIssuer struct {
+	Issuer, Audience string
+	JWKSURL          string // of its public keys
+	UserID           int
+}
+
+var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id"}
+
+// values are in the order of issuerFields.
+func (t *TrustedIssuer) values() []any { return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID} }
+
+func issuerKey(index any, field string) string {
+	return fmt.Sprintf("%s.%v.%s", issuersKey, index, field)
+}
+
+func (l *loader) setIssuer(index, field, shown string, source Source, assign func(p any) error) {
+	name, all := issuerKey(index, field), &l.cfg.HTTP.JWT.TrustedIssuers
+	i, err := parseIndex(index, issuersMax)
+	if err != nil {
+		l.fail(ErrUnknown, "key "+name, "", source.Where, err.Error())
+		return
+	}
+	at := slices.Index(issuerFields, field)
+	if at < 0 {
+		l.fail(ErrUnknown, "key "+name, "", source.Where, "want "+orList(issuerFields))
+		return
+	}
+	for len(*all) <= i {
+		*all = append(*all, TrustedIssuer{})
+	}
+	if err := assign((*all)[i].values()[at]); err != nil {
+		l.fail(ErrInvalid, name, shown, source.Where, err.Error())
+		return
+	}
+	l.sources.of[name] = source
+}
+
+// setIssuerFromEnv reports whether the variable is about trusted issuers.
+func (l *loader) setIssuerFromEnv(suffix, text string, source Source) bool {
+	if suffix == envSuffix(issuersKey) {
+		if list, err := parseList(text); err != nil || len(list) > 0 {
+			l.fail(ErrInvalid, issuersKey, text, source.Where, "want a variable for each field, such as "+ownPrefix+suffix+"_0_ISSUER")
+		}
+		return true
+	}
+	rest, ok := strings.CutPrefix(suffix, envSuffix(issuersKey)+"_")
+	if ok {
+		index, field, _ := strings.Cut(rest, "_")
+		l.setIssuer(index, strings.ToLower(field), text, source, func(p any) error { return setText(p, text) })
+	}
+	return ok
+}
+
+func (f *file) issuers(value any) {
+	if list, ok := value.([]any); ok && len(list) == 0 {
+		return
+	}
+	tables, ok := value.([]map[string]any)
+	if !ok {
+		f.fail(ErrInvalid, issuersKey, fmt.Sprint(value), f.source(issuersKey).Where, "want [["+issuersKey+"]], one table an issuer")
+	}
+	for i, table := range tables {
+		for _, field := range slices.Sorted(maps.Keys(table)) {
+			v := table[field]
+			f.setIssuer(strconv.Itoa(i), field, fmt.Sprint(v), f.source(issuerKey(i, field)), func(p any) error { return setTOML(p, v) })
+		}
+	}
+}
+
+func (v *validation) issuers(j *JWT) {
+	for i, t := range j.TrustedIssuers {
+		if t.Issuer == "" {
+			v.add(issuerKey(i, "issuer"), "", "want the iss of its tokens")
+		}
+		if t.Audience == "" {
+			v.add(issuerKey(i, "audience"), "", "want the aud of its tokens for this server")
+		}
+		if !isProtectedURL(t.JWKSURL) {
+			v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address")
+		}
+		if t.UserID == 0 {
+			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root")
+		}
+	}
+}
+
+// isProtectedURL reports whether nobody on the network can change what the address returns.
+func isProtectedURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" || u.User != nil {
+		return false
+	}
+	return u.Scheme == "https" || u.Scheme == "http" && IsLoopbackHost(u.Hostname())
+}
+
+// IsLoopbackHost reports whether a host, without a port, is this machine wherever it is looked up.
+func IsLoopbackHost(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
+}
+
+func issuerRows(all []TrustedIssuer, sources Sources) (rows []Row) {
+	for i := range all {
+		for at, p := range all[i].values() {
+			name := issuerKey(i, issuerFields[at])
+			rows = append(rows, Row{name, valueText(p), sources.Of(name).Where})
+		}
+	}
+	return rows
+}
+
+// writeIssuers ends the section that has the issuers.
+func writeIssuers(b *strings.Builder, all []TrustedIssuer) {
+	if len(all) == 0 {
+		b.WriteString(leaf(issuersKey) + " = []\n")
+	}
+	for i := range all {
+		b.WriteString("\n[[" + issuersKey + "]]\n")
+		for at, p := range all[i].values() {
+			b.WriteString(issuerFields[at] + " = " + valueTOML(p) + "\n")
+		}
+	}
+}

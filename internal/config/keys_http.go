@@ -1,0 +1,160 @@
+package config
+
+import (
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// HTTP is the listener of the HTTP APIs, the metrics and the console.
+type HTTP struct {
+	Transport
+	MaxRequestSize ByteSize
+	Console        string // auto, on or off
+	WebUI          bool   // makes auto mean on
+	CORS           CORS
+	JWT            JWT
+	Metrics        Metrics
+	TLS            TLS // never self-signed
+}
+
+// CORS says what pages of other origins may do.
+type CORS struct {
+	Enabled                            bool
+	Methods, Origins, Headers, Exposed []string
+	Credentials, PrivateNetwork        bool
+}
+
+// JWT describes the tokens that logins over HTTP return, and those of other issuers.
+type JWT struct {
+	Algorithm                      string
+	Issuer, Audience               string
+	ValidIssuers, ValidAudiences   []string
+	Expiry                         Expiry
+	ClockSkew, NotBefore           time.Duration
+	EncodingSecret, DecodingSecret string
+	Base64Secret                   bool
+	TrustedIssuers                 []TrustedIssuer
+}
+
+// Metrics is the route for Prometheus.
+type Metrics struct {
+	Enabled  bool
+	Endpoint string
+}
+
+var httpKeys = []key{
+	{name: "http.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.Enabled },
+		help: "accept clients over HTTP: the APIs, the metrics and the console"},
+	{name: "http.address", def: "127.0.0.1:3000", check: checkAddress, at: func(c *Config) any { return &c.HTTP.Address },
+		help: "host and port to bind for HTTP; port 0 takes a free one. If it is taken, the server runs without HTTP"},
+	{name: "http.max_request_size", def: "2 MB", min: "16 KiB", max: "64 MiB", at: func(c *Config) any { return &c.HTTP.MaxRequestSize },
+		help: "of the body of a request"},
+	{name: "http.console", def: "auto", oneOf: []string{"auto", "on", "off"}, at: func(c *Config) any { return &c.HTTP.Console },
+		help: "serve the console at /; auto: if http.address is a loopback address, or http.web_ui is true"},
+	{name: "http.web_ui", def: "false", at: func(c *Config) any { return &c.HTTP.WebUI },
+		help: "Apache Iggy's way to say http.console = on"},
+	{name: "http.cors.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.CORS.Enabled },
+		help: "let pages of other origins call the APIs"},
+	{name: "http.cors.allowed_methods", def: "[GET, POST, PUT, DELETE]", at: func(c *Config) any { return &c.HTTP.CORS.Methods },
+		help: "methods that such pages may use"},
+	{name: "http.cors.allowed_origins", def: "[*]", at: func(c *Config) any { return &c.HTTP.CORS.Origins },
+		help: "origins of such pages, as https://app.example.com; * is any"},
+	{name: "http.cors.allowed_headers", def: "[content-type, authorization]", at: func(c *Config) any { return &c.HTTP.CORS.Headers },
+		help: "headers that they may send, beside Idempotency-Key and Last-Event-ID"},
+	{name: "http.cors.exposed_headers", def: "[iggy-view]", at: func(c *Config) any { return &c.HTTP.CORS.Exposed },
+		help: "headers of answers that they may read"},
+	{name: "http.cors.allow_credentials", def: "false", at: func(c *Config) any { return &c.HTTP.CORS.Credentials },
+		help: "let browsers send cookies, for a proxy that wants them; not with the origin *"},
+	{name: "http.cors.allow_private_network", def: "false", at: func(c *Config) any { return &c.HTTP.CORS.PrivateNetwork },
+		help: "let public pages call this server in a private network"},
+	{name: "http.jwt.algorithm", def: "HS256", oneOf: []string{"HS256", "HS384", "HS512"}, at: func(c *Config) any { return &c.HTTP.JWT.Algorithm },
+		help: "signature of the tokens that logins return"},
+	{name: "http.jwt.issuer", def: "iggy.apache.org", at: func(c *Config) any { return &c.HTTP.JWT.Issuer },
+		help: "iss of these tokens"},
+	{name: "http.jwt.audience", def: "iggy.apache.org", at: func(c *Config) any { return &c.HTTP.JWT.Audience },
+		help: "aud of these tokens"},
+	{name: "http.jwt.valid_issuers", def: "[iggy.apache.org]", at: func(c *Config) any { return &c.HTTP.JWT.ValidIssuers },
+		help: "accepted beside http.jwt.issuer"},
+	{name: "http.jwt.valid_audiences", def: "[iggy.apache.org]", at: func(c *Config) any { return &c.HTTP.JWT.ValidAudiences },
+		help: "accepted beside http.jwt.audience"},
+	{name: "http.jwt.access_token_expiry", def: "1h", at: func(c *Config) any { return &c.HTTP.JWT.Expiry },
+		help: "how long the token of a login is valid; never_expire is 31 years"},
+	{name: "http.jwt.clock_skew", def: "5s", at: func(c *Config) any { return &c.HTTP.JWT.ClockSkew },
+		help: "by how much the clock that made a token may differ"},
+	{name: "http.jwt.not_before", def: "0s", at: func(c *Config) any { return &c.HTTP.JWT.NotBefore },
+		help: "how long after the login a token becomes valid"},
+	{name: "http.jwt.encoding_secret", def: "", secret: true, at: func(c *Config) any { return &c.HTTP.JWT.EncodingSecret },
+		help: "signs tokens, the same on all nodes; empty: a cluster derives one, and a single node makes one at each start"},
+	{name: "http.jwt.decoding_secret", def: "", secret: true, at: func(c *Config) any { return &c.HTTP.JWT.DecodingSecret },
+		help: "accepted too, as while the secret is replaced; it signs if there is no other"},
+	{name: "http.jwt.use_base64_secret", def: "false", at: func(c *Config) any { return &c.HTTP.JWT.Base64Secret },
+		help: "the two secrets are given in base64"},
+	{name: "http.metrics.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.Metrics.Enabled },
+		help: "serve metrics for Prometheus"},
+	{name: "http.metrics.endpoint", def: "/metrics", check: checkRoute, at: func(c *Config) any { return &c.HTTP.Metrics.Endpoint },
+		help: "path of the metrics"},
+	{name: "http.tls.enabled", def: "false", at: func(c *Config) any { return &c.HTTP.TLS.Enabled },
+		help: "serve HTTPS only, on the same port, with HTTP/2"},
+	{name: "http.tls.cert_file", def: "", at: func(c *Config) any { return &c.HTTP.TLS.CertFile },
+		help: certHelp},
+	{name: "http.tls.key_file", def: "", at: func(c *Config) any { return &c.HTTP.TLS.KeyFile },
+		help: keyHelp},
+}
+
+var routeForm = regexp.MustCompile(`^(/[\w-][\w.-]*)+$`)
+
+func checkRoute(text string) error {
+	if !routeForm.MatchString(text) {
+		return errors.New("want a path of letters, digits, - and _, such as /metrics")
+	}
+	return nil
+}
+
+// Keys returns the secrets that are set. The first one signs.
+func (j *JWT) Keys() (keys [][]byte) {
+	for _, secret := range []string{j.EncodingSecret, j.DecodingSecret} {
+		if key, err := j.key(secret); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// key decodes a secret. RFC 7518, section 3.2, wants a key as long as the hash.
+func (j *JWT) key(secret string) (key []byte, err error) {
+	key = []byte(secret)
+	if j.Base64Secret {
+		if key, err = base64.StdEncoding.DecodeString(secret); err != nil {
+			return nil, errors.New("want base64, as http.jwt.use_base64_secret is true")
+		}
+	}
+	if least := map[string]int{"HS256": 32, "HS384": 48, "HS512": 64}[j.Algorithm]; len(key) < least {
+		return nil, fmt.Errorf("want at least %d bytes for %s, such as openssl rand -hex 64 prints", least, j.Algorithm)
+	}
+	return key, nil
+}
+
+func (v *validation) http(h *HTTP) {
+	if !h.Enabled {
+		return
+	}
+	if h.TLS.Enabled && (h.TLS.CertFile == "" || h.TLS.KeyFile == "") {
+		v.add("http.tls.enabled", "true", "want the PEM files http.tls.cert_file and http.tls.key_file")
+	}
+	if h.CORS.Credentials && slices.Contains(h.CORS.Origins, "*") {
+		v.add("http.cors.allow_credentials", "true", "want named origins in http.cors.allowed_origins, not *")
+	}
+	if h.JWT.Expiry < Expiry(time.Second.Microseconds()) {
+		v.add("http.jwt.access_token_expiry", h.JWT.Expiry.String(), "want at least 1s, or never_expire")
+	}
+	for _, s := range [][2]string{{"http.jwt.encoding_secret", h.JWT.EncodingSecret}, {"http.jwt.decoding_secret", h.JWT.DecodingSecret}} {
+		if _, err := h.JWT.key(s[1]); s[1] != "" && err != nil {
+			v.add(s[0], hidden, err.Error())
+		}
+	}
+	v.issuers(&h.JWT)
+}

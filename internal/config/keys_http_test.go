@@ -1,0 +1,41 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+var issuerVariables = []string{
+	"IGGY_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER=idp", "GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_AUDIENCE=galgo",
+	"IGGY_HTTP_JWT_TRUSTED_ISSUERS_0_JWKS_URL=https://example.com/keys", "IGGY_HTTP_JWT_TRUSTED_ISSUERS_0_USER_ID=7",
+}
+
+func TestTrustedIssuers(t *testing.T) {
+	want := []TrustedIssuer{{"idp", "galgo", "https://example.com/keys", 7}}
+	fromVariables, _ := mustLoad(t, LoadInput{Env: issuerVariables})
+	fromFile, _ := mustLoad(t, LoadInput{File: writeFile(t, CurrentTOML(fromVariables, Bound{}))})
+	if got := fromFile.HTTP.JWT.TrustedIssuers; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	mustLoad(t, LoadInput{Env: []string{"GALGO_HTTP_JWT_TRUSTED_ISSUERS=[]"}, File: writeFile(t, "[http.jwt]\ntrusted_issuers = []\n")})
+}
+
+func TestHTTPSettingsThatAreRefused(t *testing.T) {
+	for variable, want := range map[string]string{
+		"JWT_TRUSTED_ISSUERS_0_USER_ID=0":                        "other than root",
+		"JWT_TRUSTED_ISSUERS_0_JWKS_URL=http://example.com/keys": "https://",
+		"JWT_TRUSTED_ISSUERS_0_URL=x":                            "jwks_url",
+		"JWT_TRUSTED_ISSUERS_16_ISSUER=x":                        "0 to 15",
+		"JWT_ENCODING_SECRET=hunter2":                            "at least 32 bytes",
+		"JWT_ACCESS_TOKEN_EXPIRY=server_default":                 "never_expire",
+		"CORS_ALLOW_CREDENTIALS=true":                            "named origins",
+		"TLS_ENABLED=true":                                       "http.tls.cert_file",
+		"METRICS_ENDPOINT=/{x}":                                  "such as /metrics",
+	} {
+		p := onlyProblem(t, LoadInput{Env: append(slices.Clone(issuerVariables), "GALGO_HTTP_"+variable)})
+		if text := p.Error(); !strings.Contains(text, want) || strings.Contains(text, "hunter2") {
+			t.Errorf("%s: got %s, want %q and no secret", variable, text, want)
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// writePiece is how much of an answer a client has to take in each StallTime. An answer holds a share of the memory budget,
+// which a client must not keep by reading a byte now and then.
+const writePiece = 1 << 20
+
+// Writer is for headers of the answer, and for handlers of libraries. Its writes have no deadline unless the caller sets one.
+func (r *Request) Writer() http.ResponseWriter { return r.w }
+
+// Begin starts an answer whose body follows by Write.
+func (r *Request) Begin(status int, contentType string) {
+	if contentType != "" {
+		r.w.Header().Set("Content-Type", contentType)
+	}
+	r.answering = true
+	r.w.WriteHeader(status)
+}
+
+// Write adds to the answer. It fails if the client is gone or does not read.
+func (r *Request) Write(b []byte) (written int, err error) {
+	defer r.writeUntil(time.Time{})
+	for written < len(b) && err == nil {
+		r.writeUntil(time.Now().Add(StallTime))
+		var n int
+		n, err = r.w.Write(b[written:min(len(b), written+writePiece)])
+		written += n
+	}
+	return written, err
+}
+
+// Flush sends what was written.
+func (r *Request) Flush() error {
+	r.writeUntil(time.Now().Add(StallTime))
+	defer r.writeUntil(time.Time{})
+	if err := http.NewResponseController(r.w).Flush(); !errors.Is(err, http.ErrNotSupported) {
+		return err
+	}
+	return nil
+}
+
+// writeUntil sets the deadline. None may stay set between writes: HTTP/2 ends a stream at its deadline even if it is idle.
+func (r *Request) writeUntil(t time.Time) {
+	_ = http.NewResponseController(r.w).SetWriteDeadline(t) // fails only where there is no connection
+}
+
+// Bytes writes a whole answer.
+func (r *Request) Bytes(status int, contentType string, body []byte) error {
+	r.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	r.Begin(status, contentType)
+	_, err := r.Write(body)
+	return err
+}
+
+// JSON writes v as a whole answer.
+func (r *Request) JSON(status int, v any) error {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return r.Bytes(status, "application/json", append(text, '\n'))
+}
+
+// NoContent answers 204.
+func (r *Request) NoContent() error {
+	r.Begin(http.StatusNoContent, "")
+	return nil
+}

@@ -1,0 +1,196 @@
+// Package apitest runs real nodes in the process of a test, and asks them over HTTP.
+package apitest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"galgo/client"
+	"galgo/internal/auth"
+	"galgo/internal/config"
+	"galgo/internal/freeport"
+	"galgo/internal/node"
+)
+
+// Node is a running node, as one user sees it.
+type Node struct {
+	URL   string // as http://127.0.0.1:41000
+	Token string // that requests carry; root's at first
+	Node  *node.Node
+	// Stop stops the node before the test ends.
+	Stop func()
+
+	t testing.TB
+}
+
+// Start runs a single node until the test ends. Root has the well-known name and password.
+func Start(t testing.TB, change ...func(*config.Config)) *Node {
+	t.Helper()
+	return launch(t, change)().SignIn(auth.WellKnown, auth.WellKnown)
+}
+
+// StartCluster runs three nodes until the test ends. All carry the token of one login.
+func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
+	t.Helper()
+	ports, err := freeport.Take(9)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var roster []config.Node
+	for i := range 3 {
+		p := ports[3*i:]
+		roster = append(roster, config.Node{Name: fmt.Sprint("node-", i), IP: "127.0.0.1", ReplicaID: i, Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2]}})
+	}
+	var starting []func() *Node
+	for i := range roster {
+		member := func(c *config.Config) { c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, roster, i }
+		starting = append(starting, launch(t, append([]func(*config.Config){member}, change...)))
+	}
+	nodes := []*Node{starting[0]().SignIn(auth.WellKnown, auth.WellKnown)}
+	for _, ready := range starting[1:] {
+		nodes = append(nodes, ready().With(nodes[0].Token))
+	}
+	return nodes
+}
+
+// launch starts a node, and returns what waits until it serves.
+func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
+	c := config.Default()
+	c.System.Path = t.TempDir()
+	c.TakeFreePorts()
+	c.QUIC.Enabled, c.WebSocket.Enabled = false, false
+	c.Root.Username, c.Root.Password = auth.WellKnown, auth.WellKnown
+	c.WAL.FileSize, c.WAL.Limit = 4<<20, 32<<20
+	for _, change := range changes {
+		change(&c)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	ready := make(chan *node.Node, 1)
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer close(ready)
+		log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+		if err := node.Run(ctx, node.Options{Config: c, Log: log, Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
+			t.Errorf("the node ended: %v", err)
+		}
+	})
+	stop := func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	return func() *Node {
+		n, ok := <-ready
+		if !ok {
+			t.FailNow()
+		}
+		return &Node{URL: "http://" + n.Bound().HTTP, Node: n, Stop: stop, t: t}
+	}
+}
+
+// With is the node as the holder of another token sees it; "" is nobody.
+func (n *Node) With(token string) *Node {
+	other := *n
+	other.Token = token
+	return &other
+}
+
+// In is the node for a subtest.
+func (n *Node) In(t testing.TB) *Node {
+	other := *n
+	other.t = t
+	return &other
+}
+
+// SignIn is the node as a user sees it.
+func (n *Node) SignIn(name, password string) *Node {
+	n.t.Helper()
+	var out struct {
+		AccessToken struct{ Token string } `json:"access_token"`
+	}
+	n.Do("POST /users/login", fmt.Sprintf(`{"username":%q,"password":%q}`, name, password)).Want(http.StatusOK).Into(&out)
+	return n.With(out.AccessToken.Token)
+}
+
+// Client is a client of the binary protocol that has signed in as root.
+func (n *Node) Client() *client.Client {
+	n.t.Helper()
+	c, err := client.Dial(context.Background(), n.Node.Addr().String(), client.WithPassword(auth.WellKnown, auth.WellKnown))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// Open sends a request such as "GET /ping", and leaves the body of the answer to the caller. Headers are written as
+// "Name: value". A body is JSON unless they say otherwise.
+func (n *Node) Open(line, body string, headers ...string) *http.Response {
+	n.t.Helper()
+	method, path, _ := strings.Cut(line, " ")
+	request, err := http.NewRequestWithContext(n.t.Context(), method, n.URL+path, strings.NewReader(body))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if n.Token != "" {
+		request.Header.Set("Authorization", "Bearer "+n.Token)
+	}
+	for _, h := range headers {
+		name, value, _ := strings.Cut(h, ": ")
+		request.Header.Set(name, value)
+	}
+	request.Host = request.Header.Get("Host")
+	response, err := http.DefaultTransport.RoundTrip(request)
+	if err != nil {
+		n.t.Fatalf("%s: %v", line, err)
+	}
+	return response
+}
+
+// Answer is a whole answer.
+type Answer struct {
+	Status int
+	Header http.Header
+	Body   string
+
+	t    testing.TB
+	line string
+}
+
+// Do is Open, and reads the answer.
+func (n *Node) Do(line, body string, headers ...string) Answer {
+	n.t.Helper()
+	response := n.Open(line, body, headers...)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		n.t.Fatalf("%s: %v", line, err)
+	}
+	return Answer{response.StatusCode, response.Header, string(text), n.t, line}
+}
+
+// Want fails the test unless the answer has the status, and each of the texts in its body.
+func (a Answer) Want(status int, texts ...string) Answer {
+	a.t.Helper()
+	ok := a.Status == status
+	for _, text := range texts {
+		ok = ok && strings.Contains(a.Body, text)
+	}
+	if !ok {
+		a.t.Fatalf("%s: got %d %.2000s\nwant %d with %q", a.line, a.Status, a.Body, status, texts)
+	}
+	return a
+}
+
+// Into decodes the JSON body.
+func (a Answer) Into(v any) {
+	a.t.Helper()
+	if err := json.Unmarshal([]byte(a.Body), v); err != nil {
+		a.t.Fatalf("%s: %v in %.2000s", a.line, err, a.Body)
+	}
+}

@@ -1,0 +1,229 @@
+package httpapi
+
+import (
+	"container/list"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+// HTTP has no request numbers, and clients repeat writes. A write is recognised in two ways:
+//
+//   - by its Idempotency-Key. The key names the write in the replicated state too, so that any node recognises it.
+//   - by its bytes and credentials, at the node that had it, if its client was not told the outcome. Two equal writes that
+//     were both answered are two writes: a guess that they are one could lose a message.
+const (
+	idempotencyHeader = "Idempotency-Key"
+	idempotencyKeyMax = 255
+
+	keyedLife  = 24 * time.Hour
+	untoldLife = time.Minute
+	// shelfWeightMax bounds each of the two kinds, in writes and the partitions that they went to.
+	shelfWeightMax = 1 << 16
+	// openRounds is how often the broker's patience is spent on a write whose outcome is open.
+	openRounds = 3
+)
+
+type digest [16]byte
+
+func digestOf(format string, args ...any) digest {
+	sum := sha256.Sum256(fmt.Appendf(nil, format, args...))
+	return digest(sum[:])
+}
+
+// attempt is what is known of a write, over all the requests that carry it. One of them has it at a time.
+type attempt struct {
+	name  digest // by which a repeat finds it
+	sum   digest // of the request
+	keyed bool
+	open  bool // a try may have taken effect
+
+	send      sending
+	session   *broker.Session // of a change
+	changeKey string
+	polled    *uint64 // first offset of a poll that commits
+
+	expires time.Time
+}
+
+func (a *attempt) weight() int { return 1 + len(a.send.parts) }
+
+// hadEffect reports whether a repeat could do something twice.
+func (a *attempt) hadEffect() bool {
+	return a.open || a.session != nil || a.polled != nil || a.send.storedAny()
+}
+
+// shelf keeps attempts for their repeats, and drops the oldest.
+type shelf struct {
+	order  list.List // of *attempt, oldest first
+	byName map[digest][]*list.Element
+	weight int
+}
+
+func (s *shelf) put(a *attempt, life time.Duration) {
+	if s.byName == nil {
+		s.byName = map[digest][]*list.Element{}
+	}
+	a.expires = time.Now().Add(life)
+	s.byName[a.name] = append(s.byName[a.name], s.order.PushBack(a))
+	s.weight += a.weight()
+	s.trim()
+}
+
+func (s *shelf) trim() {
+	for s.order.Len() > 0 {
+		oldest := s.order.Front().Value.(*attempt)
+		if s.weight <= shelfWeightMax && time.Now().Before(oldest.expires) {
+			return
+		}
+		s.take(oldest.name)
+	}
+}
+
+// take removes the oldest attempt of a name; nil if there is none.
+func (s *shelf) take(name digest) *attempt {
+	same := s.byName[name]
+	if len(same) == 0 {
+		return nil
+	}
+	if s.byName[name] = same[1:]; len(same) == 1 {
+		delete(s.byName, name)
+	}
+	a := s.order.Remove(same[0]).(*attempt)
+	s.weight -= a.weight()
+	return a
+}
+
+// attempts are the writes that this node recognises when they come again.
+type attempts struct {
+	mu            sync.Mutex
+	keyed, untold shelf
+	running       map[digest]chan struct{} // keyed ones that a request has; closed when it ends
+}
+
+// claim returns the earlier attempt that a repeats, or a itself. While another request has the key, it returns what to wait for.
+func (t *attempts) claim(a *attempt) (_ *attempt, taken <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	from := &t.untold
+	if a.keyed {
+		if ended, ok := t.running[a.name]; ok {
+			return nil, ended
+		}
+		from, t.running[a.name] = &t.keyed, make(chan struct{})
+	}
+	from.trim()
+	if earlier := from.take(a.name); earlier != nil {
+		return earlier, nil
+	}
+	return a, nil
+}
+
+// settle ends a claim, and reports whether the attempt is kept.
+func (t *attempts) settle(a *attempt, told bool) (kept bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if a.keyed {
+		close(t.running[a.name])
+		delete(t.running, a.name)
+	}
+	switch {
+	case !a.hadEffect() || told && !a.keyed:
+		return false
+	case a.keyed:
+		t.keyed.put(a, keyedLife)
+	default:
+		t.untold.put(a, untoldLife)
+	}
+	return true
+}
+
+// beginAttempt finds out whether the request repeats a write. The route has read the body by now.
+func (r *Request) beginAttempt() (*attempt, error) {
+	if r.attempt != nil {
+		panic("httpapi: a second write in one request")
+	}
+	a := &attempt{sum: digestOf("%s %s %q %x", r.Method, r.URL.RequestURI(), r.Header.Get("Content-Type"), r.body.sum)}
+	switch key := strings.Trim(r.Header.Get(idempotencyHeader), `"`); {
+	case len(key) > idempotencyKeyMax:
+		return nil, Invalid(idempotencyHeader, "the %s has %d bytes, want at most %d", idempotencyHeader, len(key), idempotencyKeyMax)
+	case key != "":
+		a.keyed, a.name = true, digestOf("%d %d %s", r.Who.Actor.User, r.Who.Actor.Born, key)
+	default:
+		a.name = digestOf("%x %s", a.sum, r.Header.Get("Authorization"))
+	}
+	for {
+		var taken <-chan struct{}
+		if r.attempt, taken = r.Server.attempts.claim(a); taken == nil {
+			break
+		}
+		select {
+		case <-taken:
+		case <-r.Context().Done():
+			return nil, r.Refusal(galgo.CodeTransientNotCommitted)
+		}
+	}
+	if r.attempt.sum != a.sum {
+		return nil, keyReused()
+	}
+	return r.attempt, nil
+}
+
+func keyReused() *Error {
+	e := Refuse(http.StatusUnprocessableEntity, "the %s was used for another request; nothing was done", idempotencyHeader)
+	e.Field = idempotencyHeader
+	return e.Advise("give each write a key of its own, such as a UUID")
+}
+
+// endAttempt keeps the attempt for a repeat, or frees what it holds.
+func (r *Request) endAttempt(told bool) {
+	a := r.attempt
+	if r.Server.attempts.settle(a, told) {
+		return
+	}
+	if a.session != nil {
+		r.Conn.Forget(a.session)
+	}
+	if a.send.sender != nil {
+		r.Server.senders.put(a.send.sender)
+	}
+}
+
+// key names a change in the client table.
+func (a *attempt) key() string {
+	if a.keyed {
+		return string(a.name[:])
+	}
+	if a.changeKey == "" {
+		a.changeKey = rand.Text()
+	}
+	return a.changeKey
+}
+
+// persist runs a write that the node recognises when it is run again. It never says that nothing was done if any try, also of
+// an earlier request, may have done something.
+func (r *Request) persist(write func() galgo.Code) galgo.Code {
+	a := r.attempt
+	for range openRounds {
+		r.Conn.Begin()
+		code := r.Conn.Insist(r.Context(), func() galgo.Code {
+			code := write()
+			a.open = a.open || code == galgo.CodeTransientNotCommitted
+			return code
+		})
+		if !code.Retriable() || !a.hadEffect() {
+			return code
+		}
+		if r.Context().Err() != nil {
+			break
+		}
+	}
+	return galgo.CodeTransientNotCommitted
+}

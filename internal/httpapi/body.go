@@ -1,0 +1,150 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"mime"
+	"net/http"
+	"os"
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo"
+	"galgo/internal/config"
+)
+
+const (
+	// shortBody is what open routes take, and what takes nothing of the memory budget.
+	shortBody = 16 << 10
+	// bodyCopies is what a byte of a body takes of the budget: itself, and what routes make of it.
+	bodyCopies    = 3
+	pooledBodyMax = 4 << 20
+	budgetWait    = 10 * time.Second
+)
+
+type body struct {
+	buffer *bytes.Buffer
+	sum    [16]byte
+	charge int64
+}
+
+var bodyBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func (b *body) recycle() {
+	if b.buffer != nil && b.buffer.Cap() <= pooledBodyMax {
+		b.buffer.Reset()
+		bodyBuffers.Put(b.buffer)
+	}
+}
+
+// ReadBody reads the whole body, once. The route may change the bytes, and must not keep them or hand them to the node.
+func (r *Request) ReadBody() ([]byte, error) {
+	limit := int64(r.Server.Config.HTTP.MaxRequestSize)
+	if r.Session == nil {
+		limit = shortBody
+	}
+	if r.ContentLength > limit {
+		return nil, tooLarge(limit)
+	}
+	if coding := r.Header.Get("Content-Encoding"); coding != "" && coding != "identity" {
+		return nil, Refuse(http.StatusUnsupportedMediaType, "the body has the Content-Encoding %q", coding).Advise("send it uncompressed")
+	}
+	if !r.reserveBody(limit) {
+		return nil, busy()
+	}
+	buffer := bodyBuffers.Get().(*bytes.Buffer)
+	r.body.buffer = buffer
+	buffer.Grow(int(r.ContentLength) + bytes.MinRead)
+	_, err := buffer.ReadFrom(http.MaxBytesReader(r.w, r.Body, limit))
+	switch _, long := errors.AsType[*http.MaxBytesError](err); {
+	case long:
+		return nil, tooLarge(limit)
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return nil, Refuse(http.StatusRequestTimeout, "the body did not arrive within %v", StallTime).Advise("send it again, or in smaller parts")
+	case err != nil:
+		return nil, Refuse(http.StatusBadRequest, "the body broke off after %d bytes", buffer.Len()).Advise("send it again")
+	}
+	r.body.sum = xxh3.Hash128(buffer.Bytes()).Bytes()
+	r.Conn.Begin()
+	return buffer.Bytes(), nil
+}
+
+func (r *Request) reserveBody(limit int64) (ok bool) {
+	size := r.ContentLength
+	if size < 0 {
+		size = limit
+	}
+	if size <= shortBody {
+		return true
+	}
+	r.Unburden()
+	ctx, cancel := context.WithTimeout(r.Context(), budgetWait)
+	defer cancel()
+	r.body.charge, ok = r.Conn.Acquire(ctx, size*bodyCopies)
+	return ok
+}
+
+func tooLarge(limit int64) *Error {
+	e := Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %v", config.ByteSize(limit))
+	e.Word = "payload_too_large"
+	return e.Advise("send less at a time; http.max_request_size sets the limit for those who have signed in")
+}
+
+// MediaType is the Content-Type of the body in lower case, without parameters; empty if there is none.
+func (r *Request) MediaType() string {
+	name, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return name
+}
+
+// ReadJSON is ReadBody for a body that must be declared as JSON. It takes a byte order mark off.
+func (r *Request) ReadJSON() ([]byte, error) {
+	if kind := r.MediaType(); kind != "application/json" {
+		return nil, Refuse(http.StatusUnsupportedMediaType, "the body has the type %q", kind).Advise("send JSON with Content-Type: application/json, as curl --json does")
+	}
+	text, err := r.ReadBody()
+	return bytes.TrimPrefix(text, []byte("\ufeff")), err
+}
+
+// Decode reads a JSON body into v. It passes over members that v does not have.
+func (r *Request) Decode(v any) error {
+	text, err := r.ReadJSON()
+	if err != nil {
+		return err
+	}
+	return JSONError(json.Unmarshal(text, v))
+}
+
+// JSONError is the refusal for an error of encoding/json, or nil.
+func JSONError(err error) error {
+	switch e := err.(type) {
+	case nil, *Error, *galgo.Error: // the last two come from an UnmarshalJSON
+		return err
+	case *json.SyntaxError:
+		return Invalid("", "the body is not JSON: %v at byte %d", e, e.Offset)
+	case *json.UnmarshalTypeError:
+		if e.Field == "" {
+			return Invalid("", "the body is a JSON %s, want %s", e.Value, wanted(e.Type))
+		}
+		return Invalid(e.Field, "%s is a JSON %s, want %s", e.Field, e.Value, wanted(e.Type))
+	}
+	return Invalid("", "the body cannot be read: %v", err)
+}
+
+func wanted(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Struct, reflect.Map:
+		return "an object"
+	case reflect.Slice, reflect.Array:
+		return "an array"
+	case reflect.String:
+		return "a string"
+	case reflect.Bool:
+		return "true or false"
+	}
+	return "a number that fits " + t.Kind().String()
+}

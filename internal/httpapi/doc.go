@@ -1,0 +1,11 @@
+// Package httpapi is HTTP as a protocol above the broker. It has what all routes share. The packages below it have the routes,
+// and add them with [Server.Handle].
+//
+//	server.go    the listener, its bounds, CORS
+//	routes.go    from a request to its route, and from the route's result to the answer
+//	request.go   what a route gets; body.go reads bodies, answer.go writes answers
+//	errors.go    refusals as JSON: the thing, the code, the next step
+//	auth.go      who asks; tokens.go signs and checks own tokens, issuers.go checks those of others
+//	attempts.go  recognises a write that comes again; send.go, change.go and poll.go run such writes once
+//	health.go    the probes at admin.address, a listener without users
+package httpapi

@@ -1,0 +1,191 @@
+package httpapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"galgo"
+)
+
+// Error is a refusal, and the JSON body that tells it. Clients of Apache Iggy read the first four members.
+type Error struct {
+	ID     uint32 `json:"id"`     // Code, or Status if there is none
+	Word   string `json:"code"`   // the same in snake_case
+	Reason string `json:"reason"` // what is wrong, with which thing
+	Field  string `json:"field"`  // of the request; empty if it is about none
+	Next   string `json:"next"`   // what to do
+
+	Status int        `json:"-"`
+	Code   galgo.Code `json:"-"` // 0 for a refusal of HTTP itself
+}
+
+func (e *Error) Error() string { return e.Reason + "; " + e.Next }
+
+// Advise sets the next step, and returns e.
+func (e *Error) Advise(next string) *Error {
+	e.Next = next
+	return e
+}
+
+// reasonMax bounds what a refusal quotes of a request.
+const reasonMax = 1000
+
+// Refuse is a refusal that has no code of the broker.
+func Refuse(status int, format string, args ...any) *Error {
+	word := strings.ReplaceAll(strings.ToLower(http.StatusText(status)), " ", "_")
+	reason := fmt.Sprintf("%.*s", reasonMax, fmt.Sprintf(format, args...))
+	return &Error{ID: uint32(status), Word: word, Reason: reason, Next: "correct the request", Status: status}
+}
+
+// Invalid is the refusal of a field or a parameter.
+func Invalid(field, format string, args ...any) *Error {
+	e := Refuse(http.StatusBadRequest, format, args...)
+	e.Field = field
+	return e
+}
+
+var wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])`)
+
+// Coded is the refusal for a code of the broker.
+func Coded(code galgo.Code, format string, args ...any) *Error {
+	e, m := Refuse(statusOf(code), format, args...), meanings[code]
+	e.Code, e.ID, e.Word = code, uint32(code), strings.ToLower(wordStart.ReplaceAllString(code.String(), "${1}_$2"))
+	e.Field, e.Next = m.field, cmp.Or(m.next, e.Next)
+	return e
+}
+
+// meaning is what a code is over HTTP. Codes without one are 400.
+type meaning struct {
+	status  int
+	field   string
+	missing string // the wildcard that names what does not exist
+	reason  string // in place of the code's own text
+	next    string
+}
+
+func missing(wildcard, field string) meaning {
+	return meaning{status: http.StatusNotFound, field: field, missing: wildcard, next: "check the name or id, or create it first"}
+}
+
+var (
+	signIn    = meaning{status: http.StatusUnauthorized, next: "sign in with POST /users/login, and send Authorization: Bearer with its token or with an access token"}
+	nameTaken = meaning{field: "name", next: "choose another name, or use what exists"}
+)
+
+var meanings = map[galgo.Code]meaning{
+	galgo.CodeUnauthenticated:            signIn,
+	galgo.CodeAccessTokenMissing:         signIn,
+	galgo.CodeInvalidAccessToken:         signIn,
+	galgo.CodeInvalidPersonalAccessToken: signIn,
+	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "make a new one: galgo pat create"},
+	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
+	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user has no right to do this", next: "have the right granted: galgo user permissions"},
+
+	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
+	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),
+	galgo.CodeTopicIDNotFound:             missing("topic", "topic_id"),
+	galgo.CodeTopicNameNotFound:           missing("topic", "topic_id"),
+	galgo.CodePartitionNotFound:           missing("partition", "partition_id"),
+	galgo.CodeConsumerGroupIDNotFound:     missing("group", "consumer_group_id"),
+	galgo.CodeConsumerGroupNameNotFound:   missing("group", "consumer_group_id"),
+	galgo.CodeResourceNotFound:            missing("user", ""),
+	galgo.CodeSegmentNotFound:             missing("", "segment_id"),
+	galgo.CodeClientNotFound:              missing("client", "client_id"),
+	galgo.CodeConsumerGroupMemberNotFound: missing("", ""),
+	galgo.CodeConsumerOffsetNotFound:      missing("", "offset"),
+
+	galgo.CodeStreamNameAlreadyExists:          nameTaken,
+	galgo.CodeTopicNameAlreadyExists:           nameTaken,
+	galgo.CodeConsumerGroupNameAlreadyExists:   nameTaken,
+	galgo.CodePersonalAccessTokenAlreadyExists: nameTaken,
+	galgo.CodeUserAlreadyExists:                {field: "username", next: nameTaken.next},
+	galgo.CodeInvalidStreamName:                {field: "name"},
+	galgo.CodeInvalidTopicName:                 {field: "name"},
+	galgo.CodeInvalidConsumerGroupName:         {field: "name"},
+	galgo.CodeInvalidUsername:                  {field: "username"},
+	galgo.CodeInvalidOffset:                    {field: "offset"},
+
+	galgo.CodeError:             {status: http.StatusInternalServerError, next: "look at the log of the server"},
+	galgo.CodeCannotReadMessage: {status: http.StatusInternalServerError, next: "ask another node; the log of this one names the damaged file"},
+	galgo.CodeCannotFetchJWKS:   {status: http.StatusServiceUnavailable, next: "try again; the log of the server says why"},
+	galgo.CodeTransientNotAccepted: {status: http.StatusServiceUnavailable,
+		reason: "nothing was done: the node has no majority, no room on its disk or no free memory, or it is stopping",
+		next:   "try again, here or at another node; galgo cluster status shows the nodes"},
+	galgo.CodeTransientNotCommitted: {status: http.StatusGatewayTimeout, reason: "the request may or may not have taken effect",
+		next: "send the same request to this node within a minute, or with the same Idempotency-Key to any: it then runs once"},
+}
+
+func statusOf(code galgo.Code) int { return cmp.Or(meanings[code].status, http.StatusBadRequest) }
+
+func busy() *Error {
+	return Coded(galgo.CodeTransientNotAccepted, "%s", meanings[galgo.CodeTransientNotAccepted].reason)
+}
+
+// Refusal is the *Error for a code, with the things of the path; nil for CodeOK.
+func (r *Request) Refusal(code galgo.Code) error {
+	if code == galgo.CodeOK {
+		return nil
+	}
+	return r.refusal(code, "")
+}
+
+func (r *Request) refusal(code galgo.Code, detail string) *Error {
+	m := meanings[code]
+	things := ""
+	for _, wildcard := range []string{"stream", "topic", "partition", "group", "user", "token", "client"} {
+		value := r.PathValue(wildcard)
+		if value == "" {
+			continue
+		}
+		things += wildcard + " " + strconv.Quote(value)
+		if wildcard == m.missing && detail == "" {
+			return Coded(code, "%s does not exist", things)
+		}
+		things += ": "
+	}
+	return Coded(code, "%s%s", things, cmp.Or(detail, m.reason, code.Text()))
+}
+
+// asError is the refusal for what a route returned, or nil.
+func (r *Request) asError(err error) *Error {
+	if e, ok := errors.AsType[*Error](err); ok || err == nil {
+		return e
+	}
+	if e, ok := errors.AsType[*galgo.Error](err); ok {
+		return r.refusal(e.Code, e.Detail)
+	}
+	if r.answering || r.Context().Err() != nil {
+		return r.refusal(galgo.CodeDisconnected, "")
+	}
+	r.Server.Log.Error("a route failed", "route", r.Pattern, "err", err)
+	return r.refusal(galgo.CodeError, "a fault of the server")
+}
+
+// counted is the code under which the counters have the answer. e may be nil.
+func (e *Error) counted() galgo.Code {
+	if e == nil {
+		return galgo.CodeOK
+	}
+	return cmp.Or(e.Code, galgo.CodeInvalidCommand)
+}
+
+func writeError(w http.ResponseWriter, e *Error) {
+	text, _ := json.Marshal(e) // texts and numbers
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("Content-Length", strconv.Itoa(len(text)+1))
+	switch e.Status {
+	case http.StatusUnauthorized:
+		h.Set("WWW-Authenticate", "Bearer") // not Basic: browsers would keep the password, and send it for any page
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
+		h.Set("Retry-After", "1")
+	}
+	w.WriteHeader(e.Status)
+	_, _ = w.Write(append(text, '\n')) // the client may be gone
+}

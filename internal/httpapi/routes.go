@@ -1,0 +1,118 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"path"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+const anyPath = "/"
+
+// Route is a method and a path, and what answers them.
+type Route struct {
+	// Pattern is as for http.ServeMux, with a method. Refusals name the wildcards {stream}, {topic}, {partition}, {group},
+	// {user} and {token}.
+	Pattern string
+	// Kind is what the request is counted as.
+	Kind broker.Kind
+	// Uncounted leaves the request out of the counters: files, probes, and streams whose duration says nothing.
+	Uncounted bool
+	// Open routes need no credentials, and take short bodies only.
+	Open bool
+	// Serve writes the answer, or returns the refusal: an *Error or a *galgo.Error. An error after the answer has begun cuts
+	// the connection, so that the client does not take a part for the whole.
+	Serve func(*Request) error
+}
+
+// Handle adds routes, before Serve. It panics if two have the same pattern.
+func (s *Server) Handle(routes ...Route) {
+	for _, route := range routes {
+		s.patterns = append(s.patterns, route.Pattern)
+		s.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { s.serve(&route, w, r) })
+	}
+}
+
+// Patterns are those of all routes.
+func (s *Server) Patterns() []string { return slices.Clone(s.patterns) }
+
+// ServeHTTP answers a request.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !s.serving.TryRLock() {
+		writeError(w, busy())
+		return
+	}
+	defer s.serving.RUnlock()
+	control := http.NewResponseController(w)
+	if r.ContentLength != 0 {
+		_ = control.SetReadDeadline(time.Now().Add(StallTime)) // fails only where there is no connection
+	}
+	defer func() { _ = control.SetWriteDeadline(time.Now().Add(StallTime)) }() // for what net/http still has to write
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "no-store")
+	// The mux would redirect such a path, and a DELETE of the topic ".." would reach its stream.
+	if p := r.URL.EscapedPath(); p != path.Clean(p) || p[0] != '/' {
+		writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", p).Advise("leave out empty parts and a / at the end; write a dot that is a name as %2E"))
+		return
+	}
+	s.mux.ServeHTTP(w, r)
+}
+
+func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
+	var allowed []string
+	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
+		if _, pattern := s.mux.Handler(&http.Request{Method: method, URL: r.URL}); pattern != anyPath {
+			allowed = append(allowed, method)
+		}
+	}
+	if len(allowed) == 0 {
+		writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", r.URL.EscapedPath()).Advise("GET /v1/openapi.json lists routes; write a / in a name as %2F"))
+		return
+	}
+	w.Header().Set("Allow", strings.Join(allowed, ", "))
+	writeError(w, Refuse(http.StatusMethodNotAllowed, "the path %q takes no %s", r.URL.EscapedPath(), r.Method).Advise("use "+strings.Join(allowed, " or ")))
+}
+
+func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
+	r := &Request{Request: req, Server: s, Conn: s.Broker.Visit(broker.TransportHTTP, req.RemoteAddr), w: w}
+	defer r.release()
+	begun := r.Conn.Begun()
+	refusal := r.asError(r.run(route))
+	if !route.Uncounted {
+		s.Broker.Counters().Answered(route.Kind, begun, refusal.counted())
+	}
+	cut := refusal != nil && r.answering
+	if refusal != nil && !cut {
+		writeError(w, r.Client.adapt(refusal))
+	}
+	if r.attempt != nil {
+		// The context is read first: after the flush a client may close because it has its answer.
+		told := !cut && r.Context().Err() == nil && r.Flush() == nil
+		r.endAttempt(told && (refusal == nil || refusal.Status < http.StatusInternalServerError))
+	}
+	if cut {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// run turns a panic of a route into an error: routes own no state of the node, and its other clients can go on.
+func (r *Request) run(route *Route) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = galgo.Errorf(galgo.CodeError, "a fault of the server")
+			r.Server.Log.Error("a route panicked", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+		}
+	}()
+	if !route.Open {
+		if err := r.authenticate(); err != nil {
+			return err
+		}
+	}
+	return route.Serve(r)
+}

@@ -1,0 +1,134 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/rs/cors"
+
+	"galgo/internal/broker"
+	"galgo/internal/config"
+)
+
+// Bounds of a connection.
+const (
+	requestHeaderMax  = 32 << 10
+	requestHeaderTime = 10 * time.Second
+	// keepAliveTime is above the 60 to 90 s after which usual proxies and clients close an idle connection. If the server
+	// closed first, a write could be on its way.
+	keepAliveTime = 2 * time.Minute
+	streamsMax    = 64 // requests at a time on a connection of HTTP/2
+	stopGrace     = 2 * time.Second
+
+	// StallTime is how long a client may take for its body, and for each piece of an answer.
+	StallTime = 30 * time.Second
+)
+
+// Server serves the HTTP clients of a broker.
+type Server struct {
+	Broker *broker.Broker
+	Config *config.Config // not to be changed
+	Log    *slog.Logger
+
+	mux      http.ServeMux
+	patterns []string
+	tokens   *tokens
+	issuers  []*issuer
+	attempts attempts
+	senders  senders
+	loopback bool // only this machine can connect
+	open     atomic.Int64
+
+	stopping context.Context
+	stop     context.CancelFunc
+	serving  sync.RWMutex // each request holds it for reading, so that Serve can wait for all
+}
+
+// New returns a server without routes.
+func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
+	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: newIssuers(c.HTTP.JWT.TrustedIssuers)}
+	s.attempts.running = map[digest]chan struct{}{}
+	s.loopback = isLocal("//" + c.HTTP.Address)
+	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.mux.HandleFunc(anyPath, s.noRoute)
+	return s
+}
+
+// Stopping ends when the server begins to stop. Routes that wait or stream end their answers then.
+func (s *Server) Stopping() context.Context { return s.stopping }
+
+// Open is how many connections are open.
+func (s *Server) Open() int { return int(s.open.Load()) }
+
+// ServesConsole reports whether the configuration asks for the console.
+func (s *Server) ServesConsole() bool {
+	h := &s.Config.HTTP
+	return h.Console == "on" || h.Console == "auto" && (s.loopback || h.WebUI)
+}
+
+// Serve answers requests until ctx ends or the listener fails, and returns when no route runs any more. It closes the
+// listener. secure is nil for plain HTTP.
+func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) error {
+	defer s.Broker.Serve()()
+	requests, abort := context.WithCancel(context.WithoutCancel(ctx))
+	server := &http.Server{
+		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: requestHeaderMax, ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,
+		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: streamsMax, WriteByteTimeout: StallTime},
+		ErrorLog:    slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
+		BaseContext: func(net.Listener) context.Context { return requests },
+		ConnContext: func(ctx context.Context, _ net.Conn) context.Context { return withTokenCache(ctx) },
+	}
+	defer context.AfterFunc(ctx, func() { l.Close() })()
+	var err error
+	if counted := (&limited{l, s.enter, s.leave}); secure == nil {
+		err = server.Serve(counted)
+	} else {
+		err = server.ServeTLS(counted, "", "")
+	}
+	s.stop()
+	grace, cancel := context.WithTimeout(requests, stopGrace)
+	defer cancel()
+	_ = server.Shutdown(grace) // what has not ended by then is cut off
+	server.Close()
+	abort()
+	s.serving.Lock() // for good: no route begins any more
+	if ctx.Err() != nil && errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+// enter takes one of the places that all protocols share.
+func (s *Server) enter(c net.Conn) bool {
+	if !s.Broker.Enter(s.Config.MessageBus.HandshakeGrace) {
+		s.Broker.Fault("connection refused: as many are open as may be", slog.String("address", c.RemoteAddr().String()), slog.Int("limit", s.Broker.Connections()))
+		return false
+	}
+	s.open.Add(1)
+	return true
+}
+
+func (s *Server) leave() {
+	s.open.Add(-1)
+	s.Broker.Leave()
+}
+
+func (s *Server) withCORS() http.Handler {
+	c := &s.Config.HTTP.CORS
+	if !c.Enabled || len(c.Origins) == 0 { // the library takes an empty list for *
+		return s
+	}
+	return cors.New(cors.Options{
+		AllowedOrigins: c.Origins, AllowedMethods: c.Methods, ExposedHeaders: c.Exposed,
+		AllowedHeaders:   slices.Concat(c.Headers, []string{idempotencyHeader, "Last-Event-ID"}),
+		AllowCredentials: c.Credentials, AllowPrivateNetwork: c.PrivateNetwork,
+	}).Handler(s)
+}

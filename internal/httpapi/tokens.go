@@ -1,0 +1,177 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha512"
+	"crypto/subtle"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+)
+
+// longestLife is the life of a token that is never to expire.
+const longestLife = 1e9 * time.Second
+
+// tokens has the keys for the tokens of logins.
+type tokens struct {
+	*config.JWT
+	algorithm jose.SignatureAlgorithm
+	// keys are all accepted, and the first one signs. A cluster without any secret has none: its nodes derive a key for each user
+	// from what they replicate. That is the last resort, since it lets whoever reads a data directory make tokens.
+	keys [][]byte
+}
+
+func newTokens(c *config.Config) *tokens {
+	t := &tokens{JWT: &c.HTTP.JWT, algorithm: jose.SignatureAlgorithm(c.HTTP.JWT.Algorithm), keys: c.HTTP.JWT.Keys()}
+	switch shared := c.Cluster.Auth; {
+	case len(t.keys) > 0:
+	case !c.Cluster.Enabled:
+		t.keys = deriveKeys(rand.Text())
+	case shared.Enabled:
+		t.keys = deriveKeys(shared.SharedSecret, shared.PreviousSharedSecret)
+	}
+	return t
+}
+
+func deriveKeys(secrets ...string) (keys [][]byte) {
+	for _, secret := range secrets {
+		if secret != "" {
+			mac := hmac.New(sha512.New, []byte(secret))
+			mac.Write([]byte("galgo http token 1"))
+			keys = append(keys, mac.Sum(nil))
+		}
+	}
+	return keys
+}
+
+func (r *Request) keysOf(user uint32) [][]byte {
+	if keys := r.Server.tokens.keys; len(keys) > 0 {
+		return keys
+	}
+	return deriveKeys(r.Conn.UserSecret(user))
+}
+
+// claims are the content of a token. sub is the id of the user, and jti that of the ticket.
+type claims struct {
+	jwt.Claims
+	Login struct {
+		Born    uint64 `json:"born"`
+		Op      uint64 `json:"op"`
+		TokenOp uint64 `json:"token_op,omitempty"`
+		Client
+	} `json:"galgo"`
+
+	text   string
+	ticket broker.Ticket
+	issuer *issuer // nil for the token of a login
+}
+
+func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
+	t, now := r.Server.tokens, time.Now()
+	life := time.Duration(min(t.Expiry, config.Expiry(longestLife.Microseconds()))) * time.Microsecond
+	c := claims{Claims: jwt.Claims{
+		ID: ticket.ID, Subject: strconv.FormatUint(uint64(ticket.Actor.User), 10), Issuer: t.Issuer, Audience: jwt.Audience{t.Audience},
+		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(life)),
+	}}
+	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = ticket.Actor.Born, ticket.Op, ticket.TokenOp, r.Client
+	keys := r.keysOf(ticket.Actor.User)
+	if len(keys) == 0 {
+		return Login{}, loginEnded()
+	}
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: t.algorithm, Key: keys[0]}, new(jose.SignerOptions).WithType("JWT"))
+	if err != nil {
+		return Login{}, err
+	}
+	text, err := jwt.Signed(signer).Claims(c).Serialize()
+	return Login{ticket.Actor.User, text, c.Expiry.Time()}, err
+}
+
+// tokenCache is the key of a connection's last token of a login whose signature was right. Parsing a token costs as much as
+// the rest of a short request.
+type tokenCache struct{}
+
+func withTokenCache(ctx context.Context) context.Context {
+	return context.WithValue(ctx, tokenCache{}, new(atomic.Pointer[claims]))
+}
+
+func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
+	c, err := r.signedClaims(text)
+	if err != nil {
+		return who, err
+	}
+	if c.Expiry == nil {
+		return who, invalidToken("has no expiry")
+	}
+	if c.ValidateWithLeeway(jwt.Expected{}, r.Server.tokens.ClockSkew) != nil {
+		return who, invalidToken("has expired or is not valid yet; it ends at " + c.Expiry.Time().UTC().Format(time.RFC3339))
+	}
+	if c.issuer != nil {
+		return c.issuer.identity(r)
+	}
+	r.token, r.Client = c, c.Login.Client
+	code := r.Try(func() (code galgo.Code) {
+		who, code = r.Conn.Redeem(r.Context(), &c.ticket)
+		return code
+	})
+	if code == galgo.CodeUnauthenticated {
+		return who, loginEnded()
+	}
+	return who, r.Refusal(code)
+}
+
+func invalidToken(why string) *Error { return Coded(galgo.CodeInvalidAccessToken, "the token %s", why) }
+
+// signedClaims checks what does not change with time: signature, issuer and audience.
+func (r *Request) signedClaims(text string) (*claims, error) {
+	cache, ok := r.Context().Value(tokenCache{}).(*atomic.Pointer[claims])
+	if !ok {
+		cache = new(atomic.Pointer[claims])
+	}
+	// A proxy sends the requests of several users over one connection, so the time must not tell how much is equal.
+	if c := cache.Load(); c != nil && subtle.ConstantTimeCompare([]byte(c.text), []byte(text)) == 1 {
+		return c, nil
+	}
+	own := r.Server.tokens.algorithm
+	c := &claims{text: text}
+	token, err := jwt.ParseSigned(text, append(slices.Clip(issuerAlgorithms), own))
+	if err != nil || token.UnsafeClaimsWithoutVerification(c) != nil {
+		return nil, invalidToken("is no JWT with an accepted algorithm")
+	}
+	if token.Headers[0].Algorithm != string(own) {
+		return c, r.verifyForeign(token, c)
+	}
+	if err := r.verifyOwn(token, c); err != nil {
+		return nil, err
+	}
+	cache.Store(c)
+	return c, nil
+}
+
+func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
+	t := r.Server.tokens
+	user, err := strconv.ParseUint(c.Subject, 10, 32)
+	switch {
+	case err != nil || c.ID == "":
+		return invalidToken("is not of a login")
+	case c.Issuer != t.Issuer && !slices.Contains(t.ValidIssuers, c.Issuer),
+		!c.Audience.Contains(t.Audience) && !slices.ContainsFunc(t.ValidAudiences, c.Audience.Contains):
+		return invalidToken("has another issuer or audience than http.jwt accepts")
+	case len(t.keys) == 0 && r.Server.Broker.AppliedOp() < c.Login.Op && !r.Conn.Refresh(r.Context()):
+		return busy() // this node may not know the key yet
+	case !slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
+		return invalidToken("was not signed by this server; without http.jwt.encoding_secret a restart of a single node ends its tokens")
+	}
+	c.ticket = broker.Ticket{ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp}
+	return nil
+}

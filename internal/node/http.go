@@ -1,0 +1,91 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"time"
+
+	"galgo/internal/config"
+	"galgo/internal/httpapi"
+	"galgo/internal/httpapi/iggy"
+)
+
+// httpRetry is the pause between attempts to bind an address for HTTP that was taken.
+const httpRetry = time.Second
+
+// httpListener is the node's listener for HTTP.
+type httpListener struct {
+	server   *httpapi.Server
+	secure   *tls.Config
+	listener net.Listener // nil if the address was taken at the start
+}
+
+// listenHTTP opens the listener for HTTP. An address that is taken does not stop the start: many programs have port 3000, and
+// servers that were set up beside them before galgo spoke HTTP have to keep starting.
+func (n *Node) listenHTTP() error {
+	address := n.cfg.Listen().HTTP
+	if address == "" {
+		return nil
+	}
+	secure, err := n.secured("http.tls", n.cfg.HTTP.TLS, address)
+	if err != nil {
+		return err
+	}
+	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.log), secure: secure}
+	if err := n.addRoutes(h.server); err != nil {
+		return err
+	}
+	if secure == nil && !isLoopback(address) {
+		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read on the way", "setting", "http.tls.enabled")
+	}
+	switch h.listener, err = n.listenStream(address); {
+	case err == nil:
+		n.http, n.bound.HTTP = h, h.listener.Addr().String()
+	case address == config.Default().HTTP.Address: // waiting would take the port from its owner at that one's next restart
+		n.log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
+	default:
+		n.http = h
+		n.log.Warn("the server runs without HTTP until http.address is free", "err", err)
+	}
+	return nil
+}
+
+func (n *Node) addRoutes(s *httpapi.Server) error {
+	s.Handle(iggy.Routes()...)
+	return nil
+}
+
+// serveHTTP serves until ctx ends or the listener fails.
+func (n *Node) serveHTTP(ctx context.Context) error {
+	if n.http == nil {
+		return nil
+	}
+	l := n.http.listener
+	for l == nil {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(httpRetry):
+		}
+		if free, err := n.listenStream(n.cfg.Listen().HTTP); err == nil {
+			l = free
+			bound := n.bound
+			bound.HTTP = l.Addr().String()
+			n.writeCurrent(bound)
+			n.log.Info("HTTP is served now", "http", n.httpURL(bound.HTTP))
+		}
+	}
+	return n.http.server.Serve(ctx, l, n.http.secure)
+}
+
+// httpURL is a bound address as people open it.
+func (n *Node) httpURL(address string) string {
+	switch {
+	case address == "":
+		return "off"
+	case n.cfg.HTTP.TLS.Enabled:
+		return "https://" + address
+	}
+	return "http://" + address
+}
