@@ -44,11 +44,11 @@ func (s *Server) Patterns() []string { return slices.Clone(s.patterns) }
 
 // ServeHTTP answers a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !s.serving.TryRLock() {
+	if !s.serving.TryAcquire(1) {
 		writeError(w, busy())
 		return
 	}
-	defer s.serving.RUnlock()
+	defer s.serving.Release(1)
 	control := http.NewResponseController(w)
 	if r.ContentLength != 0 {
 		_ = control.SetReadDeadline(time.Now().Add(StallTime)) // fails only where there is no connection

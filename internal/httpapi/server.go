@@ -5,14 +5,15 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rs/cors"
+	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
@@ -49,13 +50,14 @@ type Server struct {
 
 	stopping context.Context
 	stop     context.CancelFunc
-	serving  sync.RWMutex // each request holds it for reading, so that Serve can wait for all
+	serving  *semaphore.Weighted // each request holds one, so that Serve can wait for all
 }
 
 // New returns a server without routes.
 func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
 	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: newIssuers(c.HTTP.JWT.TrustedIssuers)}
 	s.attempts.running = map[digest]chan struct{}{}
+	s.serving = semaphore.NewWeighted(math.MaxInt64)
 	s.loopback = isLocal("//" + c.HTTP.Address)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.mux.HandleFunc(anyPath, s.noRoute)
@@ -99,7 +101,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	_ = server.Shutdown(grace) // what has not ended by then is cut off
 	server.Close()
 	abort()
-	s.serving.Lock() // for good: no route begins any more
+	_ = s.serving.Acquire(context.Background(), math.MaxInt64) // for good: no route begins any more
 	if ctx.Err() != nil && errors.Is(err, net.ErrClosed) {
 		return nil
 	}
