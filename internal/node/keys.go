@@ -39,7 +39,8 @@ func Keys(c config.Encryption) (*cipher.Ring, error) {
 	return ring, nil
 }
 
-// readKeyFile reads a file that nobody but its owner may read.
+// readKeyFile reads a file that only its owner may change, and only owner and group may read. In
+// Kubernetes a secret belongs to root, and a process gets at it by its group (fsGroup).
 func readKeyFile(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -50,8 +51,9 @@ func readKeyFile(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: %w", ErrKeyFile, err)
 	}
-	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return "", fmt.Errorf("%w: %s may be read by others than its owner (%v); chmod 600 %s", ErrKeyFile, name, mode, name)
+	if mode := info.Mode().Perm(); mode&0o027 != 0 {
+		return "", fmt.Errorf("%w: %s is open to all users, or its group may change it (%v); chmod 600 %s, or 440 for a group; "+
+			"in Kubernetes set defaultMode: 0440 on the volume and fsGroup on the pod", ErrKeyFile, name, mode, name)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, keyFileMax+1))
 	switch {
