@@ -51,7 +51,7 @@ const (
 func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) error {
 	begun := time.Now()
 	for first := true; ; first = false {
-		err := markOccupied(look())
+		err := markOccupied(unlessStopped(ctx, look))
 		if _, occupied := errors.AsType[*occupiedError](err); !occupied {
 			return nil
 		}
@@ -69,6 +69,18 @@ func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) err
 	}
 }
 
+// unlessStopped returns the result of look, or nil as soon as ctx ends: look may hang on a disk.
+func unlessStopped(ctx context.Context, look func() error) error {
+	result := make(chan error, 1)
+	go func() { result <- look() }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return nil
+	}
+}
+
 // findOccupied takes the data directory and each address of the server, and gives them back.
 func findOccupied(c config.Config) error {
 	d, err := disk.OpenOS(c.System.Path)
@@ -78,19 +90,9 @@ func findOccupied(c config.Config) error {
 	if err := d.Close(); err != nil {
 		return err
 	}
-	at, peers := c.Listen(), ""
-	if self, ok := c.Cluster.Self(); ok {
-		peers = self.PeerBind()
-	}
-	for _, l := range []struct{ setting, network, address string }{
-		{"tcp.address", "tcp", at.TCP}, {"websocket.address", "tcp", at.WebSocket}, {"quic.address", "udp", at.QUIC},
-		{"admin.address", "tcp", c.Admin.Address}, {"cluster.nodes: ip and ports.tcp_replica", "tcp", peers},
-	} {
-		if l.address == "" {
-			continue
-		}
-		if err := bindOnce(l.network, l.address); err != nil {
-			return fmt.Errorf("%s: %w; is another server running?", l.setting, err)
+	for _, l := range c.Listeners() {
+		if err := bindOnce(l.Network, l.Address); err != nil {
+			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -75,6 +76,7 @@ func TestFindOccupied(t *testing.T) {
 	for setting, take := range map[string]func(*config.Config){
 		"tcp.address":       func(c *config.Config) { c.TCP.Address = tcp.Addr().String() },
 		"websocket.address": func(c *config.Config) { c.WebSocket.Address = tcp.Addr().String() },
+		"http.address":      func(c *config.Config) { c.HTTP.Address = tcp.Addr().String() },
 		"admin.address":     func(c *config.Config) { c.Admin.Address = tcp.Addr().String() },
 		"quic.address":      func(c *config.Config) { c.QUIC.Address = udp.LocalAddr().String() },
 	} {
@@ -92,4 +94,14 @@ func TestFindOccupied(t *testing.T) {
 	if err := findOccupied(c); !errors.Is(err, disk.ErrLocked) {
 		t.Errorf("the directory is held: %v", err)
 	}
+}
+
+func TestStopWhileTheDataDirectoryHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		hang := func() error { stop(); <-t.Context().Done(); return nil }
+		if err := waitUntilFree(ctx, slog.New(slog.DiscardHandler), hang); err != nil {
+			t.Error(err)
+		}
+	})
 }

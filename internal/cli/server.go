@@ -33,6 +33,7 @@ func (s *serverInput) register(fs *flagSet) {
 
 func (s *serverInput) load(e *env) config.LoadInput {
 	in := config.LoadInput{Env: e.program.Environ, Flags: make(map[string]string), Set: s.set, OtherEnv: otherEnv}
+	in.Hostname, _ = os.Hostname() // without one, a node of a cluster is asked for its replica_id
 	described := make(map[string]config.Flag)
 	for _, f := range config.ServerFlags() {
 		described[f.Name] = f

@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 )
 
@@ -40,6 +41,31 @@ func (c Config) Listen() Bound {
 		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
 	}
+}
+
+// Listener is an address that a server binds.
+type Listener struct {
+	Setting string // where it is configured
+	Network string // tcp or udp
+	Address string
+}
+
+const adminSetting = "admin.address"
+
+// Listeners returns everything that a server binds: for clients, other nodes and operators.
+func (c Config) Listeners() []Listener {
+	at, peers := c.Listen(), ""
+	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {
+		peers = self.PeerBind()
+	}
+	return slices.DeleteFunc([]Listener{
+		{"tcp.address", "tcp", at.TCP},
+		{"http.address", "tcp", at.HTTP},
+		{"websocket.address", "tcp", at.WebSocket},
+		{"quic.address", "udp", at.QUIC},
+		{"cluster.nodes: ip and ports.tcp_replica", "tcp", peers},
+		{adminSetting, "tcp", c.Admin.Address}, // last, as validation compares it with those before
+	}, func(l Listener) bool { return l.Address == "" })
 }
 
 // ClusterName returns the name of the cluster that clients are told.

@@ -32,5 +32,5 @@
 //   - checking: validate.go, problem.go, nearest.go ("did you mean");
 //   - values as text: value.go, size.go, duration.go;
 //   - what is written: display.go, text.go, current.go;
-//   - addresses.go: what a server binds, and what clients are told.
+//   - addresses.go: what a server binds, and what clients are told; hostname.go: nodes by name.
 package config

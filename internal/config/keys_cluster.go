@@ -41,11 +41,11 @@ var clusterKeys = []key{
 	{name: "cluster.tls.self_signed", def: "false", at: func(c *Config) any { return &c.Cluster.TLS.SelfSigned },
 		help: "make a certificate at each start and accept any: the shared secret proves who the other node is"},
 	{name: "cluster.tls.cert_file", def: "", at: func(c *Config) any { return &c.Cluster.TLS.CertFile },
-		help: "PEM file of this node's certificate, for the ip or the name of its entry in cluster.nodes"},
+		help: "PEM file of this node's certificate, for the ip or the name of its entry in cluster.nodes; read again when it changes"},
 	{name: "cluster.tls.key_file", def: "", at: func(c *Config) any { return &c.Cluster.TLS.KeyFile },
 		help: "PEM file of the certificate's private key"},
 	{name: "cluster.tls.ca_file", def: "", at: func(c *Config) any { return &c.Cluster.TLS.CAFile },
-		help: "PEM file of the authorities that sign the certificates of the other nodes; empty: those of the system"},
+		help: "PEM file of the authorities that sign the certificates of the other nodes, read again when it changes; empty: those of the system"},
 	{name: "cluster.coordinator.skip_shard_zero_for_replicas", def: "true", at: noBool, class: ignored, part: partOwnShards},
 	{name: "cluster.coordinator.skip_shard_zero_for_clients", def: "false", at: noBool, class: ignored, part: partOwnShards},
 }

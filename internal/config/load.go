@@ -21,6 +21,8 @@ type LoadInput struct {
 	// OtherEnv has the names of GALGO_ variables that other parts of the program read. They
 	// are not taken for misspelt keys.
 	OtherEnv []string
+	// Hostname is the name of this machine; empty if it is not known.
+	Hostname string
 }
 
 // Layer is where a value came from.
@@ -78,6 +80,7 @@ func applyLayers(in LoadInput) *loader {
 	l.applyFile(l.choosePath(in, env))
 	l.applyEnvironment(env)
 	l.applyFlags(in)
+	l.replicaByHostname(in.Hostname)
 	return l
 }
 
@@ -184,7 +187,7 @@ func (l *loader) checkReplica() {
 	const name = "replica_id"
 	switch source := l.sources.Of(name); {
 	case l.cfg.Cluster.Enabled && source.Layer == LayerDefault:
-		l.fail(ErrInvalid, name, "", "", "say which entry of cluster.nodes this process is, such as --replica-id 0")
+		l.fail(ErrInvalid, name, "", "", "say which entry of cluster.nodes this process is, such as --replica-id 0, or give exactly one entry the host name of this machine")
 	case l.cfg.Replace && len(l.cfg.Cluster.Nodes) < 2:
 		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to fill an empty disk; restore a copy of the data directory instead")
 	}

@@ -179,6 +179,10 @@ In variables a number takes the place of the table: ^GALGO_CLUSTER_NODES_0_PORTS
 configuration; addresses may differ, as they do while a node moves. The ports for clients are bound at the host of ^tcp.address^,
 ^ports.tcp_replica^ at ^ip^. [Operations](operations.md#a-cluster) shows how to start a cluster.
 
+^ip^ may be a host name. The other nodes look it up each time they dial, and keep trying while it does not exist. The node
+itself then binds ^ports.tcp_replica^ on all interfaces, unless the name is ^localhost^. Without ^replica_id^ a process is the
+entry whose ^name^ or ^ip^ is the host name of its machine, with or without a domain, if there is exactly one.
+
 | Key | Meaning |
 | --- | --- |
 `

@@ -23,7 +23,7 @@ const (
 // Node is an entry of the roster.
 type Node struct {
 	Name                string
-	IP                  string              // bound for other replicas
+	IP                  string              // IP address or host name at which other replicas reach it
 	AdvertisedAddress   string              // host that clients are told; empty: IP
 	AdvertisedAddresses []AdvertisedAddress // for clients of some networks
 	ReplicaID           int                 // unique, less than the number of nodes
@@ -55,7 +55,7 @@ type nodeField struct {
 
 var nodeFields = []nodeField{
 	{"name", func(n *Node) any { return &n.Name }, "unique name"},
-	{"ip", func(n *Node) any { return &n.IP }, "IP address that is bound for other replicas and told to clients"},
+	{"ip", func(n *Node) any { return &n.IP }, "IP address or host name that other replicas dial and clients are told"},
 	{"advertised_address", func(n *Node) any { return &n.AdvertisedAddress }, "host told to clients instead of ip"},
 	{"replica_id", func(n *Node) any { return &n.ReplicaID }, "number of the replica, counted from 0 without gaps"},
 	{"ports.tcp", func(n *Node) any { return &n.Ports.TCP }, "port for clients over TCP"},
@@ -188,16 +188,26 @@ func (c Cluster) Self() (Node, bool) {
 	return c.Nodes[i], true
 }
 
-// PeerBind returns the address that this node binds for the other nodes.
-func (n Node) PeerBind() string { return net.JoinHostPort(n.IP, strconv.Itoa(n.Ports.TCPReplica)) }
+// PeerBind returns the address that this node binds for the other nodes. A node with a host name
+// binds all interfaces: at its start the name may not exist yet, or still have an earlier address.
+func (n Node) PeerBind() string {
+	host := n.IP
+	if isHostName(host) && !isLoopback(host) {
+		host = "0.0.0.0" // package net binds IPv6 as well
+	}
+	return net.JoinHostPort(host, strconv.Itoa(n.Ports.TCPReplica))
+}
 
 // PeerAddress returns the address at which the other nodes dial this one.
 func (n Node) PeerAddress() string {
-	host := n.IP
+	return net.JoinHostPort(n.peerHost(), strconv.Itoa(n.Ports.TCPReplica))
+}
+
+func (n Node) peerHost() string {
 	if ip, err := netip.ParseAddr(n.IP); err == nil && ip.IsUnspecified() {
-		host = n.AdvertisedAddress
+		return n.AdvertisedAddress
 	}
-	return net.JoinHostPort(host, strconv.Itoa(n.Ports.TCPReplica))
+	return n.IP
 }
 
 // HostFor returns the host that a client with the address client is told.

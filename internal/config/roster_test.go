@@ -121,7 +121,7 @@ func TestRosterValidation(t *testing.T) {
 		{"name twice", func(c *Config) { c.Cluster.Nodes[1].Name = "node-0" }, []string{"cluster.nodes.1.name", "another name than cluster.nodes.0"}},
 		{"id twice", func(c *Config) { c.Cluster.Nodes[2].ReplicaID = 1 }, []string{"cluster.nodes.2.replica_id", "cluster.nodes.1"}},
 		{"id too large", func(c *Config) { c.Cluster.Nodes[2].ReplicaID = 3 }, []string{"cluster.nodes.2.replica_id", "0 to 2"}},
-		{"ip a name", func(c *Config) { c.Cluster.Nodes[0].IP = "localhost" }, []string{"cluster.nodes.0.ip", "advertised_address"}},
+		{"admin at a port of the roster", func(c *Config) { c.Admin.Address = "0.0.0.0:9090" }, []string{"admin.address", "tcp_replica"}},
 		{"wildcard without another", func(c *Config) { c.Cluster.Nodes[0].IP = "0.0.0.0" }, []string{"cluster.nodes.0.ip", "advertised_address"}},
 		{"advertised wildcard", func(c *Config) { c.Cluster.Nodes[0].AdvertisedAddress = "::" }, []string{"cluster.nodes.0.advertised_address"}},
 		{"bad network", func(c *Config) {

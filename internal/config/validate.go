@@ -138,20 +138,16 @@ func (v *validation) listeners(c *Config) {
 	if !c.TCP.Enabled && !c.QUIC.Enabled && !c.WebSocket.Enabled {
 		v.add("tcp.enabled", "false", "want one of tcp.enabled, quic.enabled and websocket.enabled")
 	}
-	taken := map[string]string{}
-	for _, t := range []struct {
-		name string
-		Transport
-	}{{"tcp.address", c.TCP.Transport}, {"http.address", c.HTTP.Transport}, {"websocket.address", c.WebSocket.Transport}, {"admin.address", Transport{c.Admin.Address != "", c.Admin.Address}}} {
-		if !t.Enabled {
-			continue
+	all := c.Listeners()
+	for i, l := range all {
+		if c.Cluster.Enabled && l.Setting != adminSetting {
+			continue // its port is in the roster, and is checked there
 		}
-		for _, other := range []string{"tcp.address", "http.address", "websocket.address"} {
-			if address, ok := taken[other]; ok && samePort(address, t.Address) {
-				v.add(t.name, t.Address, "want another port than "+other+" has, "+address)
+		for _, other := range all[:i] {
+			if l.Network == other.Network && samePort(l.Address, other.Address) {
+				v.add(l.Setting, l.Address, "want another port than "+other.Setting+" has, "+other.Address)
 			}
 		}
-		taken[t.name] = t.Address
 	}
 	if q := &c.QUIC; q.StreamReceiveWindow > q.ReceiveWindow {
 		v.add("quic.stream_receive_window", q.StreamReceiveWindow.String(), "want at most quic.receive_window, "+q.ReceiveWindow.String())
@@ -276,7 +272,7 @@ func mask(secret string) string {
 
 func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return canonicalHost(host) == "localhost" || err == nil && ip.IsLoopback()
 }
 
 type rosterCheck struct {
@@ -310,8 +306,8 @@ func (r *rosterCheck) identity(n *Node, count int) {
 func (r *rosterCheck) addresses(n *Node) {
 	ip, err := netip.ParseAddr(n.IP)
 	switch {
-	case err != nil:
-		r.add(r.at+".ip", n.IP, "want an IP address; a name goes into advertised_address")
+	case err != nil && !isHostName(n.IP):
+		r.add(r.at+".ip", n.IP, "want an IP address or a host name, without a port")
 	case ip.IsUnspecified() && n.AdvertisedAddress == "":
 		r.add(r.at+".ip", n.IP, "want an address that clients can dial, or an advertised_address beside it")
 	}
@@ -341,7 +337,7 @@ func dialable(host string) bool {
 
 const portMax = 65535
 
-// ports checks that each listener has a port, and that no port is used twice at one address.
+// ports checks that each listener has a port, and that no port is used twice at one host.
 func (r *rosterCheck) ports(c *Config, n *Node) {
 	for _, p := range []struct {
 		field    string
@@ -359,7 +355,7 @@ func (r *rosterCheck) ports(c *Config, n *Node) {
 		case p.port > portMax || p.port == 0 && p.needed:
 			r.add(r.at+"."+p.field, strconv.Itoa(p.port), "want a port of 1 to 65535")
 		case p.port != 0:
-			r.unique(p.field, p.protocol+" port", net.JoinHostPort(n.IP, strconv.Itoa(p.port)))
+			r.unique(p.field, p.protocol+" port", net.JoinHostPort(canonicalHost(n.peerHost()), strconv.Itoa(p.port)))
 		}
 	}
 }
