@@ -83,20 +83,10 @@ func (c *cluster) makeLinks() (err error) {
 	if cfg.Auth.Enabled {
 		o.Secret, o.Previous = []byte(cfg.Auth.SharedSecret), []byte(cfg.Auth.PreviousSharedSecret)
 	}
-	if o.TLS, err = linkTLS(&cfg.TLS); err == nil {
+	if o.TLS, err = c.node.linkTLS(); err == nil {
 		c.links, err = peer.New(o, c)
 	}
 	return err
-}
-
-func linkTLS(t *config.ClusterTLS) (*peer.TLS, error) {
-	switch {
-	case !t.Enabled:
-		return nil, nil
-	case t.SelfSigned:
-		return peer.SelfSigned()
-	}
-	return peer.LoadTLS(t.CertFile, t.KeyFile, t.CAFile)
 }
 
 // setOptions sets the options of the engine that only a node of a cluster needs.

@@ -55,11 +55,15 @@ type running struct {
 
 func begin(t *testing.T, c config.Config, d *memdisk.Disk) *running {
 	t.Helper()
+	return beginWith(t, Options{Config: c, Log: slog.New(slog.DiscardHandler)}, d)
+}
+
+func beginWith(t *testing.T, o Options, d *memdisk.Disk) *running {
+	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	p := &running{disk: d, stop: stop, ready: make(chan struct{}), ended: make(chan error, 1)}
-	go func() {
-		p.ended <- Run(ctx, Options{Config: c, Log: slog.New(slog.DiscardHandler), Disk: d, Version: "1.0.0", Ready: func(n *Node) { p.node = n; close(p.ready) }})
-	}()
+	o.Disk, o.Version, o.Ready = d, "1.0.0", func(n *Node) { p.node = n; close(p.ready) }
+	go func() { p.ended <- Run(ctx, o) }()
 	t.Cleanup(func() {
 		stop()
 		<-p.ended

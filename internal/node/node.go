@@ -62,7 +62,8 @@ type Node struct {
 	addr    net.Addr      // address of the first listener
 	bound   config.Bound  // addresses of all listeners
 
-	files fileShares
+	files        fileShares
+	certificates certificateWatch
 
 	root   *rootUser // root user that this node tries to create, if any
 	health health
@@ -87,16 +88,25 @@ func randomUint64() uint64 {
 // Run recovers the node from its data directory, serves clients until ctx ends, and stops in
 // order. It returns nil after an orderly stop, a refusal if the data must not be served, or an
 // error that wraps ErrFailed if the node gave up.
-func Run(ctx context.Context, o Options) (err error) {
+//
+// Run returns at most shutdown_timeout after the stop began. What hangs then is left behind with
+// the lock of the data directory, and the caller should end the process.
+func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
+	return n.boundStop(ctx, work, func(patience context.Context) error { return n.run(ctx, work, patience, o) })
+}
+
+// run is the life of a node. Clients are served until ctx ends, the last checkpoints are waited for
+// until patience ends, and everything else runs until work ends.
+func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	closed, err := n.openAdmin(work)
 	if err != nil {
 		return err
 	}
 	defer closed()
-	defer fatal(nil)
+	defer n.fatal(nil)
 	d := o.Disk
 	if d == nil {
 		opened, err := openDirectory(o.Config)
@@ -110,7 +120,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		defer o.Opened()()
 	}
 	if err := n.recover(ctx, work, d); err != nil {
-		fatal(nil)
+		n.fatal(nil)
 		n.cluster.wait()
 		if ctx.Err() != nil { // it was stopped while it waited for the other nodes
 			return nil
@@ -120,7 +130,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	}
 	lanes, loops := n.start(work)
 	err = n.serve(ctx, work, o.Ready)
-	return errors.Join(err, n.stop(work, fatal, lanes, loops))
+	return errors.Join(err, n.stop(work, patience, lanes, loops))
 }
 
 // start runs the loops of the shards, their lanes and the periodic jobs. When the node stops, a
@@ -140,6 +150,7 @@ func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 	loops.Go(func() error { n.applyRetention(work, n.engine.Retain); return nil })
 	loops.Go(func() error { n.balance(work, n.engine.Balance); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
+	loops.Go(func() error { n.certificates.run(work); return nil })
 	return lanes, loops
 }
 
@@ -209,16 +220,16 @@ func (n *Node) fail(err error) {
 func (n *Node) note(msg string, args ...any) { n.log.Warn(msg, args...) }
 
 // stop ends what serve has left running. The shards finish their work, take a checkpoint so that
-// the next start is short, and close their logs, all within the configured time. What is cut short
-// is recovered at the next start.
-func (n *Node) stop(work context.Context, fatal context.CancelCauseFunc, lanes, loops *errgroup.Group) error {
+// the next start is short, and close their logs. What is cut short is recovered
+// at the next start.
+func (n *Node) stop(work, patience context.Context, lanes, loops *errgroup.Group) error {
 	failed := context.Cause(work)
 	if failed == nil {
-		ctx, cancel := context.WithTimeout(work, n.cfg.ShutdownTimeout)
+		ctx, cancel := context.WithTimeout(patience, n.cfg.ShutdownTimeout) // also if nobody asked for the stop
 		n.drain(ctx)
 		cancel()
 	}
-	fatal(nil)
+	n.fatal(nil)
 	err := errors.Join(loops.Wait(), lanes.Wait())
 	n.cluster.wait()
 	if failed == nil {

@@ -3,7 +3,9 @@ package peer
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -14,6 +16,7 @@ import (
 
 const (
 	dialTimeout      = 3 * time.Second
+	lookupTimeout    = 15 * time.Second // a resolver waits 5 s for each of up to three name servers
 	handshakeTimeout = 10 * time.Second
 	writeTimeout     = 15 * time.Second // for a batch, and a second more for each MiB
 	pingInterval     = time.Second
@@ -86,12 +89,50 @@ func (o *outgoing) retryNow() {
 
 // logFailure logs why there is no connection, once for each reason.
 func (o *outgoing) logFailure(err error) {
-	if err.Error() == o.logged || errors.Is(err, context.Canceled) {
+	kind := failureKind(err)
+	if kind == o.logged || errors.Is(err, context.Canceled) {
 		return
 	}
-	o.logged = err.Error()
+	o.logged = kind
 	n := o.link.node()
 	o.link.links.log.Warn("no connection to a node; it is dialed again and again", "node", n.Name, "address", n.Address, "lane", o.lane.String(), "err", err)
+}
+
+// failureKind is the same for failures with the same reason. Their texts may have a local port or
+// the present time in them.
+func failureKind(err error) string {
+	if e, ok := errors.AsType[*net.DNSError](err); ok {
+		return fmt.Sprint("lookup ", e.IsNotFound, e.IsTimeout)
+	}
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
+		return fmt.Sprint("certificate ", e.Reason)
+	}
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		return fmt.Sprint(e.Op, e.Addr, e.Err)
+	}
+	return err.Error()
+}
+
+// dial connects to the first address of a host that answers. It looks the host up each time, as
+// a node may come back at another address.
+func (l *Links) dial(ctx context.Context, address string) (conn net.Conn, err error) {
+	host, port, err := net.SplitHostPort(address)
+	hosts := []string{host}
+	if err == nil && l.o.lookup != nil {
+		waiting, cancel := context.WithTimeout(ctx, lookupTimeout)
+		hosts, err = l.o.lookup(waiting, host)
+		cancel()
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = &net.DNSError{Err: "no address", Name: host, IsNotFound: true}
+	for i := 0; i < len(hosts) && err != nil; i++ {
+		waiting, cancel := context.WithTimeout(ctx, dialTimeout)
+		conn, err = l.o.Dial(waiting, net.JoinHostPort(hosts[i], port))
+		cancel()
+	}
+	return conn, err
 }
 
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {
@@ -107,14 +148,13 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 // other end.
 func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err error) {
 	l := o.link.links
-	waiting, cancel := context.WithTimeout(ctx, dialTimeout)
-	conn, err := l.o.Dial(waiting, o.link.node().Address)
-	cancel()
+	socket, err := l.dial(ctx, o.link.node().Address)
 	if err != nil {
 		return nil, 0, err
 	}
+	conn := socket
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	closed := context.AfterFunc(ctx, func() { conn.Close() })
+	closed := context.AfterFunc(ctx, func() { socket.Close() })
 	defer closed()
 	if l.o.TLS != nil {
 		t := tls.Client(conn, l.o.TLS.client(o.link.node()))

@@ -7,13 +7,10 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"io"
 	"math/big"
 	"net"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 )
@@ -317,11 +314,8 @@ func (l *listening) Write(b []byte) (int, error) {
 
 func secured(t *testing.T) *TLS {
 	t.Helper()
-	s, err := SelfSigned()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	_, nodes := authority(t, "anybody")
+	return nodes[0]
 }
 
 // TLS without a shared secret is refused: the secret is what says who the other end is.
@@ -380,16 +374,9 @@ func TestManInTheMiddle(t *testing.T) {
 	}
 }
 
-// authority signs certificates for names.
-func authority(t *testing.T, dir string, names ...string) (caFile string, certFiles, keyFiles []string) {
+// authority signs a certificate for each name.
+func authority(t *testing.T, names ...string) (roots *x509.CertPool, nodes []*TLS) {
 	t.Helper()
-	write := func(name, kind string, der []byte) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
 	now := time.Now()
 	caKey, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	ca := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
@@ -397,7 +384,11 @@ func authority(t *testing.T, dir string, names ...string) (caFile string, certFi
 	if err != nil {
 		t.Fatal(err)
 	}
-	caFile = write("ca.pem", "CERTIFICATE", der)
+	if ca, err = x509.ParseCertificate(der); err != nil {
+		t.Fatal(err)
+	}
+	roots = x509.NewCertPool()
+	roots.AddCert(ca)
 	for i, name := range names {
 		key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 		c := &x509.Certificate{SerialNumber: big.NewInt(int64(i) + 2), NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour)}
@@ -410,50 +401,35 @@ func authority(t *testing.T, dir string, names ...string) (caFile string, certFi
 		if err != nil {
 			t.Fatal(err)
 		}
-		certFiles = append(certFiles, write(name+".pem", "CERTIFICATE", der))
-		keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		keyFiles = append(keyFiles, write(name+".key", "PRIVATE KEY", keyDER))
+		pair := &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+		nodes = append(nodes, &TLS{Certificate: func() *tls.Certificate { return pair }})
 	}
-	return caFile, certFiles, keyFiles
+	return roots, nodes
 }
 
 // A certificate must be for the host that is dialed or for the name of the node.
 func TestCertificates(t *testing.T) {
-	dir := t.TempDir()
-	ca, certs, keys := authority(t, dir, "127.0.0.1", "n1", "elsewhere")
-	otherDir := t.TempDir()
-	otherCA, _, _ := authority(t, otherDir)
+	ca, nodes := authority(t, "127.0.0.1", "n1", "elsewhere", "*.nodes.test")
+	otherCA, _ := authority(t)
 	for _, c := range []struct {
-		name string
-		cert int
-		ca   string
-		ok   bool
+		name, host string
+		cert       int
+		ca         *x509.CertPool
+		ok         bool
 	}{
-		{"for the address", 0, ca, true},
-		{"for the name of the node", 1, ca, true},
-		{"for somebody else", 2, ca, false},
-		{"of another authority", 0, otherCA, false},
+		{"for the address", "127.0.0.1", 0, ca, true},
+		{"for the name of the node", "127.0.0.1", 1, ca, true},
+		{"for somebody else", "127.0.0.1", 2, ca, false},
+		{"of another authority", "127.0.0.1", 0, otherCA, false},
+		{"for the host name", "b.nodes.test", 3, ca, true},
+		{"for the absolute host name", "b.nodes.test.", 3, ca, true},
+		{"for another domain", "b.others.test", 3, ca, false},
 	} {
-		oa, ob := options(0, "127.0.0.1:1", "127.0.0.1:2"), options(1, "127.0.0.1:1", "127.0.0.1:2")
+		oa, ob := options(0, "127.0.0.1:1", c.host+":2"), options(1, "127.0.0.1:1", c.host+":2")
 		oa.Secret, ob.Secret = oldSecret, oldSecret
-		var err error
-		if oa.TLS, err = LoadTLS(certs[0], keys[0], c.ca); err != nil {
-			t.Fatal(err)
-		}
-		if ob.TLS, err = LoadTLS(certs[c.cert], keys[c.cert], ca); err != nil {
-			t.Fatal(err)
-		}
+		oa.TLS, ob.TLS = &TLS{Roots: func() *x509.CertPool { return c.ca }}, nodes[c.cert]
 		if _, dialed, _ := shake(t, oa, ob, Control); (dialed == nil) != c.ok {
 			t.Errorf("%s: %v", c.name, dialed)
 		}
-	}
-	if _, err := LoadTLS(certs[0], keys[1], ca); err == nil {
-		t.Error("a key of another certificate is taken")
-	}
-	if _, err := LoadTLS(certs[0], keys[0], keys[0]); err == nil {
-		t.Error("a key is taken for an authority")
 	}
 }

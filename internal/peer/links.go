@@ -31,6 +31,9 @@ type Options struct {
 	// Dial connects to an address; nil for TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	Log  *slog.Logger
+
+	// lookup returns the addresses of a host; nil if Dial takes names.
+	lookup func(ctx context.Context, host string) ([]string, error)
 }
 
 // Handler takes what comes from peers. Its methods are called from the goroutines of the
@@ -75,7 +78,7 @@ func New(o Options, h Handler) (*Links, error) {
 		return nil, err
 	}
 	if o.Dial == nil {
-		o.Dial = dialTCP
+		o.Dial, o.lookup = dialTCP, net.DefaultResolver.LookupHost
 	}
 	if o.TLS != nil && !k.prove() {
 		return nil, fmt.Errorf("peer: TLS between nodes wants a shared secret, which proves who the other end is")

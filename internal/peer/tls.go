@@ -1,17 +1,11 @@
 package peer
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
-	"os"
-	"time"
 )
 
 // protocolName is the name of the protocol in TLS (ALPN).
@@ -21,56 +15,16 @@ const protocolName = "galgo-links"
 // dials has none: its proof of the shared secret, which is bound to the TLS session, says who it
 // is.
 type TLS struct {
-	certificate tls.Certificate
-	roots       *x509.CertPool // nil: the certificate is not checked
-}
-
-// SelfSigned returns TLS with a new certificate for this process. It accepts any certificate of
-// a peer. What it trusts is the proof of the shared secret, which is bound to the TLS session, so
-// nobody between the two nodes can pass it on.
-func SelfSigned() (*TLS, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
-	now := time.Now()
-	template := x509.Certificate{
-		SerialNumber: big.NewInt(now.UnixNano()), NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(10, 0, 0), DNSNames: []string{"localhost"},
-	}
-	der, err := x509.CreateCertificate(rand.Reader, &template, &template, &key.PublicKey, key)
-	if err != nil {
-		return nil, err
-	}
-	return &TLS{certificate: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}, nil
-}
-
-// LoadTLS reads the certificate and the key of this node, and the authorities that certificates of
-// peers are checked with. Without a caFile, the authorities of the system are used.
-func LoadTLS(certFile, keyFile, caFile string) (*TLS, error) {
-	cert, err := tls.LoadX509KeyPair(certFile, keyFile)
-	if err != nil {
-		return nil, fmt.Errorf("cluster.tls.cert_file, cluster.tls.key_file: %w", err)
-	}
-	t := &TLS{certificate: cert}
-	if caFile == "" {
-		if t.roots, err = x509.SystemCertPool(); err != nil {
-			return nil, fmt.Errorf("cluster.tls.ca_file is not set, and the authorities of the system cannot be read: %w", err)
-		}
-		return t, nil
-	}
-	pem, err := os.ReadFile(caFile)
-	if err != nil {
-		return nil, fmt.Errorf("cluster.tls.ca_file: %w", err)
-	}
-	t.roots = x509.NewCertPool()
-	if !t.roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("cluster.tls.ca_file: %s holds no certificate in PEM", caFile)
-	}
-	return t, nil
+	// Certificate returns the certificate of this node. It is called for each connection.
+	Certificate func() *tls.Certificate
+	// Roots returns the authorities for the certificates of peers, also for each connection. If
+	// it is nil, any certificate is accepted. The proof of the shared secret is trusted then:
+	// nobody between two nodes can pass it on from one TLS session to another.
+	Roots func() *x509.CertPool
 }
 
 func (t *TLS) server() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, Certificates: []tls.Certificate{t.certificate}, SessionTicketsDisabled: true}
+	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, Certificates: []tls.Certificate{*t.Certificate()}, SessionTicketsDisabled: true}
 }
 
 // client is the configuration to dial a node with. The node's certificate must be for the host
@@ -84,7 +38,7 @@ func (t *TLS) client(n Node) *tls.Config {
 			if s.NegotiatedProtocol != protocolName {
 				return fmt.Errorf("%w: over TLS it speaks %q", ErrHandshake, s.NegotiatedProtocol)
 			}
-			if t.roots == nil {
+			if t.Roots == nil {
 				return nil
 			}
 			return t.verify(s.PeerCertificates, host, n.Name)
@@ -96,7 +50,7 @@ func (t *TLS) verify(chain []*x509.Certificate, names ...string) error {
 	if len(chain) == 0 {
 		return errors.New("peer: the other node shows no certificate")
 	}
-	o := x509.VerifyOptions{Roots: t.roots, Intermediates: x509.NewCertPool()}
+	o := x509.VerifyOptions{Roots: t.Roots(), Intermediates: x509.NewCertPool()}
 	for _, c := range chain[1:] {
 		o.Intermediates.AddCert(c)
 	}

@@ -5,11 +5,9 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,11 +15,10 @@ import (
 	"math/big"
 	"net"
 	"os"
-	"sync"
 	"time"
 )
 
-// CertificateSource says where the certificate of a listener comes from.
+// CertificateSource says where the certificate of a listener or a node comes from.
 type CertificateSource struct {
 	// Setting is the section of the configuration. Errors and log lines name it.
 	Setting string
@@ -34,54 +31,29 @@ type CertificateSource struct {
 	Exposed bool
 }
 
-const (
-	// checkInterval is the least time between two checks of the files.
-	checkInterval = time.Second
-	// expirySoon is how long before its end a certificate is warned of.
-	expirySoon = 14 * 24 * time.Hour
-	// selfSignedLife is longer than the process that made the certificate will run.
-	selfSignedLife = 10 * 365 * 24 * time.Hour
-)
+// selfSignedLife is longer than the process that made the certificate will run.
+const selfSignedLife = 10 * 365 * 24 * time.Hour
 
 // Certificate is a server's certificate. When its files change, new handshakes soon use the new
 // certificate. If that cannot be used, the log says so once and the old one stays in use.
 type Certificate struct {
 	source CertificateSource
-	log    *slog.Logger
-
-	mu      sync.Mutex
-	current *tls.Certificate
-	files   bool         // current was read from the files
-	seen    fileVersions // of the files when they were tried last
-	checked time.Time    // when the files were checked last
+	followed[*tls.Certificate]
 }
-
-// fileVersion tells whether a file was changed or replaced. A nil info means that it is missing.
-type fileVersion struct{ info os.FileInfo }
-
-func (s fileVersion) same(o fileVersion) bool {
-	if s.info == nil || o.info == nil {
-		return s.info == o.info
-	}
-	return os.SameFile(s.info, o.info) && s.info.ModTime().Equal(o.info.ModTime()) && s.info.Size() == o.info.Size()
-}
-
-type fileVersions struct{ cert, key fileVersion }
-
-func (s fileVersions) same(o fileVersions) bool { return s.cert.same(o.cert) && s.key.same(o.key) }
 
 // ErrCertificate: a server cannot start, as it has no usable certificate.
 var ErrCertificate = errors.New("transport: no certificate")
 
 // OpenCertificate reads or makes the certificate.
 func OpenCertificate(source CertificateSource, log *slog.Logger) (*Certificate, error) {
-	c := &Certificate{source: source, log: log}
+	c := &Certificate{source: source}
+	c.what, c.setting, c.log = "certificate", source.Setting, log
 	made, err := c.useSelfSigned()
 	switch {
 	case err != nil:
 		return nil, err
 	case !made:
-		err = c.load()
+		err = c.follow(c.readPair, source.CertFile, source.KeyFile)
 	default:
 		err = c.selfSign()
 	}
@@ -120,66 +92,14 @@ func (c *Certificate) failed(err error) error {
 	return fmt.Errorf("%w: %s: %w; name a PEM certificate and its key in cert_file and key_file", ErrCertificate, c.source.Setting, err)
 }
 
-func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if now := time.Now(); c.files && now.Sub(c.checked) >= checkInterval {
-		c.checked = now
-		c.refresh()
-	}
-	return c.current, nil
-}
+func (c *Certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) { return c.Current(), nil }
 
-// refresh loads the files if they have changed since they were tried last.
-func (c *Certificate) refresh() {
-	seen, err := c.versions()
-	if seen.same(c.seen) {
-		return
-	}
-	if err == nil {
-		err = c.load()
-	}
-	if err != nil {
-		c.seen = seen // so that the error is logged once for each change of the files
-		c.log.Error("the new certificate cannot be used; the one before stays in use", "setting", c.source.Setting, "err", err)
-	}
-}
-
-func (c *Certificate) versions() (s fileVersions, err error) {
-	if s.cert.info, err = os.Stat(c.source.CertFile); err != nil {
-		return s, err
-	}
-	s.key.info, err = os.Stat(c.source.KeyFile)
-	return s, err
-}
-
-// load reads the files. It notes their versions first, so that a change meanwhile is noticed later.
-func (c *Certificate) load() error {
-	seen, err := c.versions()
-	if err != nil {
-		return c.failed(err)
-	}
+func (c *Certificate) readPair() (*tls.Certificate, []*x509.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.source.CertFile, c.source.KeyFile)
 	if err != nil {
-		return c.failed(err)
+		return nil, nil, c.failed(err)
 	}
-	c.files, c.seen, c.checked, c.current = true, seen, time.Now(), &pair
-	c.logInUse()
-	return nil
-}
-
-// logInUse logs which certificate is in use, and warns if it ends soon.
-func (c *Certificate) logInUse() {
-	c.log.Info("certificate in use", c.logAttrs()...)
-	if left := time.Until(c.current.Leaf.NotAfter); left < expirySoon {
-		c.log.Warn("the certificate ends soon or has ended; clients that check it will refuse the server", c.logAttrs()...)
-	}
-}
-
-func (c *Certificate) logAttrs() []any {
-	sum := sha256.Sum256(c.current.Leaf.Raw)
-	return []any{"setting", c.source.Setting, "file", c.source.CertFile, "subject", c.current.Leaf.Subject.String(),
-		"not_after", c.current.Leaf.NotAfter.UTC().Format(time.RFC3339), "sha256", hex.EncodeToString(sum[:])}
+	return &pair, []*x509.Certificate{pair.Leaf}, nil
 }
 
 // selfSign makes a certificate that is signed with its own key.
@@ -193,7 +113,7 @@ func (c *Certificate) selfSign() error {
 	if c.source.Exposed {
 		level = slog.LevelWarn
 	}
-	c.log.Log(context.Background(), level, "the certificate is signed by itself and made anew at each start: for development; clients cannot tell this server from another", c.logAttrs()...)
+	c.log.Log(context.Background(), level, "the certificate is signed by itself and made anew at each start: for development; clients cannot tell this server from another", certificateAttrs(c.setting, c.source.CertFile, pair.Leaf)...)
 	return nil
 }
 

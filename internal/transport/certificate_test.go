@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -139,22 +140,80 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	}
 }
 
-// A certificate that ends soon, or has ended, is warned of when it is loaded.
+// A certificate that ends soon, or has ended, is warned of when it is loaded, and then once a day.
 func TestCertificateThatEnds(t *testing.T) {
-	var log bytes.Buffer
-	c := &Certificate{log: slog.New(slog.NewTextHandler(&log, nil))}
-	pair, err := SelfSigned("localhost")
-	if err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		source := CertificateSource{CertFile: filepath.Join(t.TempDir(), "cert.pem"), KeyFile: filepath.Join(t.TempDir(), "key.pem")}
+		certFiles(t, source.CertFile, source.KeyFile)
+		var log bytes.Buffer
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		c, err := OpenCertificate(source, logger)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, step := range []struct {
+			after    time.Duration
+			warnings int
+		}{{selfSignedLife - expirySoon - time.Hour, 0}, {2 * time.Hour, 1}, {time.Hour, 1}, {warnInterval, 2}, {expirySoon, 3}} {
+			time.Sleep(step.after)
+			c.Check()
+			if got := strings.Count(log.String(), "WARN"); got != step.warnings {
+				t.Fatalf("%v later: %d warnings, want %d\n%s", step.after, got, step.warnings, &log)
+			}
+		}
+		log.Reset()
+		if _, err := OpenCertificate(source, logger); err != nil || !strings.Contains(log.String(), "WARN") {
+			t.Errorf("no warning at the start: %v\n%s", err, &log)
+		}
+	})
+}
+
+// A file without an authority is refused at the start, and changes nothing later. An authority that has
+// ended is not warned of while its successor is in the file.
+func TestAuthorities(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file, key := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "key.pem")
+		ended := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certFiles(t, file, key)})
+		time.Sleep(selfSignedLife + time.Hour)
+		successor := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certFiles(t, file, key)})
+		if err := os.WriteFile(file, append(successor, ended...), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log bytes.Buffer
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		if _, err := OpenAuthorities("ca_file", key, logger); err == nil || !strings.Contains(err.Error(), "ca_file: "+key) {
+			t.Errorf("a key as authority: %v", err)
+		}
+		a, err := OpenAuthorities("ca_file", file, logger)
+		if err != nil || strings.Contains(log.String(), "WARN") {
+			t.Fatalf("%v\n%s", err, &log)
+		}
+		before := a.Current()
+		if err := os.Truncate(file, 0); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(checkInterval)
+		if a.Current() != before || !strings.Contains(log.String(), "cannot be used") {
+			t.Errorf("an empty file is used, or not told\n%s", &log)
+		}
+	})
+}
+
+// Files that could not be read are tried again although they are the same, as after chown.
+func TestUnreadableFilesAreTriedAgain(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "cert.pem")
+	f := followed[string]{log: slog.New(slog.DiscardHandler)}
+	value, denied := "old", error(nil)
+	read := func() (string, []*x509.Certificate, error) { return value, []*x509.Certificate{{}}, denied }
+	if err := errors.Join(f.follow(read, file), os.WriteFile(file, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	for left, want := range map[time.Duration]bool{-time.Hour: true, time.Hour: true, 30 * 24 * time.Hour: false} {
-		log.Reset()
-		pair.Leaf.NotAfter = time.Now().Add(left)
-		c.current = &pair
-		c.logInUse()
-		if got := strings.Contains(log.String(), "WARN"); got != want {
-			t.Errorf("%v left: warned %v\n%s", left, got, &log)
-		}
+	value, denied = "new", os.ErrPermission
+	f.refresh()
+	denied = nil
+	f.refresh()
+	if got := f.Current(); got != "new" {
+		t.Errorf("the %s value is in use", got)
 	}
 }
 

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"sync"
+	"time"
+
+	"galgo/internal/peer"
+	"galgo/internal/transport"
+)
+
+// certificateInterval is how often the files of certificates are checked without a handshake.
+const certificateInterval = time.Minute
+
+// certificateWatch checks the certificates and authorities of a node. Connections may stay for
+// months, and without it nobody would learn that the next one will fail.
+type certificateWatch struct {
+	mu     sync.Mutex
+	checks []func()
+}
+
+func (w *certificateWatch) add(check func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.checks = append(w.checks, check)
+}
+
+func (w *certificateWatch) run(work context.Context) {
+	every(work, certificateInterval, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for _, check := range w.checks {
+			check()
+		}
+	})
+}
+
+// openCertificate opens a certificate that is watched for as long as the node runs.
+func (n *Node) openCertificate(source transport.CertificateSource) (*transport.Certificate, error) {
+	c, err := transport.OpenCertificate(source, n.log)
+	if err == nil {
+		n.certificates.add(c.Check)
+	}
+	return c, err
+}
+
+// linkTLS returns what secures the links to other nodes; nil if TLS is off.
+func (n *Node) linkTLS() (*peer.TLS, error) {
+	t := n.cfg.Cluster.TLS
+	if !t.Enabled {
+		return nil, nil
+	}
+	if t.SelfSigned {
+		pair, err := transport.SelfSigned("localhost")
+		return &peer.TLS{Certificate: func() *tls.Certificate { return &pair }}, err
+	}
+	own, err := n.openCertificate(transport.CertificateSource{Setting: "cluster.tls", CertFile: t.CertFile, KeyFile: t.KeyFile})
+	if err != nil {
+		return nil, err
+	}
+	roots, err := transport.OpenAuthorities("cluster.tls.ca_file", t.CAFile, n.log)
+	if err != nil {
+		return nil, err
+	}
+	n.certificates.add(roots.Check)
+	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
+}

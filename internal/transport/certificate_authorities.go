@@ -1,0 +1,49 @@
+package transport
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"log/slog"
+	"os"
+)
+
+// Authorities are what the certificates of others are checked with. They follow their file as a
+// Certificate does.
+type Authorities struct{ followed[*x509.CertPool] }
+
+// OpenAuthorities reads a PEM file. Without a file it takes the authorities of the system, once.
+func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, err error) {
+	a := &Authorities{}
+	a.what, a.setting, a.log = "certificate authority", setting, log
+	if file == "" {
+		if a.current, err = x509.SystemCertPool(); err != nil {
+			return nil, fmt.Errorf("%s is not set, and the authorities of the system cannot be read: %w", setting, err)
+		}
+		return a, nil
+	}
+	if err := a.follow(a.readPool, file); err != nil {
+		return nil, fmt.Errorf("%s: %w", setting, err)
+	}
+	return a, nil
+}
+
+// readPool passes over what is no certificate, as x509.CertPool.AppendCertsFromPEM does.
+func (a *Authorities) readPool() (*x509.CertPool, []*x509.Certificate, error) {
+	text, err := os.ReadFile(a.files[0])
+	if err != nil {
+		return nil, nil, err
+	}
+	pool := x509.NewCertPool()
+	var all []*x509.Certificate
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
+			pool.AddCert(c)
+			all = append(all, c)
+		}
+	}
+	if len(all) == 0 {
+		return nil, nil, fmt.Errorf("%s holds no certificate in PEM", a.files[0])
+	}
+	return pool, all, nil
+}
