@@ -92,6 +92,25 @@ func (s namespace) inside(do func() error) error {
 	return inOtherNamespace(func() error { return unix.Setns(int(s.f.Fd()), unix.CLONE_NEWNET) }, do)
 }
 
+// start starts a process in the namespace, or in that of the test if s is nil.
+func (s *namespace) start(cmd *exec.Cmd) error {
+	if s == nil {
+		return cmd.Start()
+	}
+	return s.inside(cmd.Start)
+}
+
+// output runs a process to its end, and returns all that it printed.
+func (s *namespace) output(cmd *exec.Cmd) (string, error) {
+	var out strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &out
+	err := s.start(cmd)
+	if err == nil {
+		err = cmd.Wait()
+	}
+	return out.String(), err
+}
+
 // threadNamespace is the network namespace of the thread that opens this file.
 const threadNamespace = "/proc/thread-self/ns/net"
 
@@ -124,14 +143,8 @@ func (s namespace) ip(commands ...string) error { return s.tool("ip", commands..
 
 func (s namespace) tool(name string, commands ...string) error {
 	for _, c := range commands {
-		cmd := exec.Command(name, strings.Fields(c)...)
-		var out strings.Builder
-		cmd.Stdout, cmd.Stderr = &out, &out
-		if err := s.inside(cmd.Start); err != nil {
-			return fmt.Errorf("%s %s: %w", name, c, err)
-		}
-		if err := cmd.Wait(); err != nil {
-			return fmt.Errorf("%s %s: %w: %s", name, c, err, strings.TrimSpace(out.String()))
+		if out, err := s.output(exec.Command(name, strings.Fields(c)...)); err != nil {
+			return fmt.Errorf("%s %s: %w: %s", name, c, err, strings.TrimSpace(out))
 		}
 	}
 	return nil
@@ -179,10 +192,7 @@ func (h *host) fast() error { return h.tool("tc", "qdisc del dev eth0 root") }
 // A link that is cut in one direction still works in the other, and works again when it is healed.
 // Packets over a cut link are lost without an error.
 func TestNetworkOfNamespaces(t *testing.T) {
-	n := mustNetwork(t, 2)
-	if n == nil {
-		t.Skip("no network namespaces here")
-	}
+	n := networkOrSkip(t, 2)
 	a, b := n.hosts[0], n.hosts[1]
 	var heard net.PacketConn
 	listen := func(h *host) net.PacketConn {
@@ -258,4 +268,14 @@ func mustNetwork(t *testing.T, size int) *network {
 	fmt.Fprintf(os.Stderr, "%s: links are not cut: %v\n", t.Name(), err)
 	t.Logf("links are not cut: %v", err)
 	return nil
+}
+
+// networkOrSkip is mustNetwork for a test that cannot do without one.
+func networkOrSkip(t *testing.T, size int) *network {
+	t.Helper()
+	n := mustNetwork(t, size)
+	if n == nil {
+		t.Skip("no network namespaces here")
+	}
+	return n
 }

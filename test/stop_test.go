@@ -5,13 +5,16 @@ package test
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/wire"
 )
 
 // SIGTERM stops the server in order: it exits with status 0, and the next start finds a checkpoint and
@@ -48,6 +51,35 @@ func TestStopsInOrder(t *testing.T) {
 	})
 	if next != 100 {
 		t.Fatalf("%d messages after the restart, want 100", next)
+	}
+}
+
+// Clients that say nothing, stop within a request, or read no answers do not hold up the stop.
+func TestStopWithStuckClients(t *testing.T) {
+	admin, websocket := freeAddress(t), freeAddress(t)
+	s := newServer(t, "GALGO_ADMIN_ADDRESS="+admin, "GALGO_WEBSOCKET_ADDRESS="+websocket, "GALGO_MESSAGE_BUS_HANDSHAKE_GRACE=1m")
+	s.start()
+	deaf, err := dialRaw(s.address)
+	failOnAny(t, err)
+	defer deaf.conn.Close()
+	request := string(deaf.frame(wire.OperationNonReplicated, 1, nil))
+	requests := []byte(strings.Repeat(request, 1000))
+	for err == nil { // until the server, whose answers pile up, reads no more
+		deaf.conn.SetWriteDeadline(time.Now().Add(time.Second))
+		_, err = deaf.conn.Write(requests)
+	}
+	if !os.IsTimeout(err) {
+		t.Fatal(err)
+	}
+	for _, c := range [][2]string{{s.address, ""}, {s.address, request[:100]}, {websocket, "GET /"}, {admin, "GET /"}} {
+		conn, err := net.Dial("tcp", c[0])
+		failOnAny(t, err)
+		defer conn.Close()
+		fmt.Fprint(conn, c[1])
+	}
+	s.dial() // by now the others are accepted
+	if status, log := s.stop(), s.output.String(); status != 0 || strings.Contains(log, "shutdown_timeout") {
+		t.Errorf("exit status %d\n%s", status, log)
 	}
 }
 

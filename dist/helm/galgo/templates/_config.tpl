@@ -1,0 +1,56 @@
+{{/* galgo.toml, the same for all nodes. */}}
+{{- define "galgo.config" -}}
+{{- $listeners := include "galgo.listeners" . | fromYaml -}}
+[system]
+path = "/var/lib/galgo"
+logging.file_enabled = false
+{{- if .Values.encryption.secretName }}
+encryption.enabled = true
+encryption.key_file = "/run/galgo/encryption/disk.key"
+{{- end }}
+
+[admin]
+address = "0.0.0.0:9600"
+{{- range $name := list "tcp" "http" "websocket" "quic" }}
+
+[{{ $name }}]
+enabled = {{ hasKey $listeners $name }}
+{{- with get $listeners $name }}
+address = "0.0.0.0:{{ .port }}"
+{{- if $.Values.tls.clientsSecretName }}
+{{- if eq $name "quic" }}
+[quic.certificate]
+{{- else }}
+[{{ $name }}.tls]
+enabled = true
+{{- end }}
+{{- if ne $name "http" }}
+self_signed = false
+{{- end }}
+cert_file = "/run/galgo/clients-tls/tls.crt"
+key_file = "/run/galgo/clients-tls/tls.key"
+{{- end }}
+{{- end }}
+{{- end }}
+
+[cluster]
+enabled = true
+name = {{ include "galgo.name" . | quote }}
+auth.enabled = true
+tls.enabled = true
+{{- if .Values.tls.nodesSecretName }}
+tls.cert_file = "/run/galgo/nodes-tls/tls.crt"
+tls.key_file = "/run/galgo/nodes-tls/tls.key"
+tls.ca_file = "/run/galgo/nodes-tls/ca.crt"
+{{- else }}
+tls.self_signed = true
+{{- end }}
+
+# The host names depend on the namespace, so they are variables of the StatefulSet.
+{{- range until (int .Values.nodes) }}
+[[cluster.nodes]]
+name = "{{ include "galgo.name" $ }}-{{ . }}"
+replica_id = {{ . }}
+ports = { {{ range $name, $l := $listeners }}{{ $name }} = {{ $l.port }}, {{ end }}tcp_replica = 9090 }
+{{- end }}
+{{- end -}}

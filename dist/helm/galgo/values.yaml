@@ -1,0 +1,73 @@
+# 1, 3 or 5. It cannot change after the first start.
+nodes: 3
+
+# The image is on no public registry: push it to yours.
+image:
+  repository: galgo
+  tag: latest
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The Secret with root-username, root-password and shared-secret, which you create.
+# Empty: the name of the StatefulSet.
+secretName: ""
+
+tls:
+  # A Secret with tls.crt and tls.key for all listeners of clients. Empty: no TLS for clients.
+  clientsSecretName: ""
+  # A Secret with tls.crt, tls.key and ca.crt for the links between nodes.
+  # Empty: they are encrypted all the same, and only the shared secret proves who the other node is.
+  nodesSecretName: ""
+
+encryption:
+  # A Secret with disk.key, to encrypt the volumes from their first start on.
+  secretName: ""
+
+# Listeners beside TCP.
+http:
+  enabled: true
+websocket:
+  enabled: false
+quic:
+  enabled: false
+
+storage:
+  size: 20Gi
+  # Empty: the default class. It must give block storage, not a network filesystem.
+  className: ""
+
+# While true, a node that starts with an empty volume fills it from the others. Changing it restarts no pod.
+replaceLostVolume: false
+
+# The server fits its budgets to the limit of memory.
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+# required: never two nodes on one machine; use it in production.
+# preferred: also starts where there are fewer machines than nodes.
+antiAffinity: preferred
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# At least 5 more than the setting shutdown_timeout.
+terminationGracePeriodSeconds: 30
+
+clusterDomain: cluster.local
+
+# Any other setting, as a variable: [{name: GALGO_SYSTEM_LOGGING_LEVEL, value: debug}].
+env: []

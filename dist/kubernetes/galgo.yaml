@@ -1,0 +1,245 @@
+# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/kubernetes.md.
+# Written by: go test ./test -run 'TestChart$' -update-manifests
+---
+# Source: galgo/templates/poddisruptionbudget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: galgo
+  labels:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: galgo
+      app.kubernetes.io/instance: "galgo"
+---
+# Source: galgo/templates/configmap.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: galgo
+  labels:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+data:
+  # The number cannot change after the first start.
+  nodes: "3"
+  # This is not in the pod template: a change there would restart healthy nodes while one is missing.
+  replace-lost-volume: "false"
+  galgo.toml: |
+    [system]
+    path = "/var/lib/galgo"
+    logging.file_enabled = false
+
+    [admin]
+    address = "0.0.0.0:9600"
+
+    [tcp]
+    enabled = true
+    address = "0.0.0.0:8090"
+
+    [http]
+    enabled = true
+    address = "0.0.0.0:3000"
+
+    [websocket]
+    enabled = false
+
+    [quic]
+    enabled = false
+
+    [cluster]
+    enabled = true
+    name = "galgo"
+    auth.enabled = true
+    tls.enabled = true
+    tls.self_signed = true
+
+    # The host names depend on the namespace, so they are variables of the StatefulSet.
+    [[cluster.nodes]]
+    name = "galgo-0"
+    replica_id = 0
+    ports = { http = 3000, tcp = 8090, tcp_replica = 9090 }
+    [[cluster.nodes]]
+    name = "galgo-1"
+    replica_id = 1
+    ports = { http = 3000, tcp = 8090, tcp_replica = 9090 }
+    [[cluster.nodes]]
+    name = "galgo-2"
+    replica_id = 2
+    ports = { http = 3000, tcp = 8090, tcp_replica = 9090 }
+---
+# Source: galgo/templates/services.yaml
+# For clients: any node that is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: galgo
+  labels:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+spec:
+  selector:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+  ports:
+    - {name: http, port: 3000, protocol: TCP}
+    - {name: tcp, port: 8090, protocol: TCP}
+---
+# Source: galgo/templates/services.yaml
+# Gives each pod a host name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: galgo-nodes
+  labels:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+spec:
+  clusterIP: None
+  # A node becomes ready only after the others have reached it by its name.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+  ports:
+    - {name: http, port: 3000, protocol: TCP}
+    - {name: tcp, port: 8090, protocol: TCP}
+    - {name: replica, port: 9090, protocol: TCP}
+    - {name: admin, port: 9600, protocol: TCP}
+---
+# Source: galgo/templates/statefulset.yaml
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: galgo
+  labels:
+    app.kubernetes.io/name: galgo
+    app.kubernetes.io/instance: "galgo"
+spec:
+  replicas: 3
+  serviceName: galgo-nodes
+  # No node is ready alone, so none may wait for the one before it. Updates still go one by one.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: galgo
+      app.kubernetes.io/instance: "galgo"
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: galgo
+        app.kubernetes.io/instance: "galgo"
+      annotations:
+        checksum/config: "3fc2178336046ef689b1d727cf3a132bf8763c5d460cf79feb8f1abe6d4b81a1"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: galgo
+                    app.kubernetes.io/instance: "galgo"
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: galgo
+                    app.kubernetes.io/instance: "galgo"
+      containers:
+        - name: galgo
+          image: "galgo:latest"
+          imagePullPolicy: IfNotPresent
+          args: ["server", "--replace=$(REPLACE_LOST_VOLUME)"]
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: REPLACE_LOST_VOLUME
+              valueFrom: {configMapKeyRef: {name: galgo, key: replace-lost-volume}}
+            - name: GALGO_CONFIG_PATH
+              value: /etc/galgo/galgo.toml
+            # Where pods have no such label, the node finds its entry by its host name.
+            - name: GALGO_REPLICA_ID
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
+            - name: GALGO_CLUSTER_NODES_0_IP
+              value: galgo-0.galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
+            - name: GALGO_CLUSTER_NODES_1_IP
+              value: galgo-1.galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
+            - name: GALGO_CLUSTER_NODES_2_IP
+              value: galgo-2.galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
+            - name: GALGO_CLUSTER_AUTH_SHARED_SECRET
+              valueFrom: {secretKeyRef: {name: "galgo", key: shared-secret}}
+            - name: GALGO_CLUSTER_AUTH_PREVIOUS_SHARED_SECRET
+              valueFrom: {secretKeyRef: {name: "galgo", key: previous-shared-secret, optional: true}}
+            - name: GALGO_ROOT_USERNAME
+              valueFrom: {secretKeyRef: {name: "galgo", key: root-username}}
+            - name: GALGO_ROOT_PASSWORD
+              valueFrom: {secretKeyRef: {name: "galgo", key: root-password}}
+            # For commands that are run by kubectl exec.
+            - name: GALGO_ADDRESS
+              value: $(POD_NAME).galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
+            - name: GALGO_USERNAME
+              value: $(GALGO_ROOT_USERNAME)
+            - name: GALGO_PASSWORD
+              value: $(GALGO_ROOT_PASSWORD)
+          ports:
+            - {name: http, containerPort: 3000, protocol: TCP}
+            - {name: tcp, containerPort: 8090, protocol: TCP}
+            - {name: replica, containerPort: 9090, protocol: TCP}
+            - {name: admin, containerPort: 9600, protocol: TCP}
+          # /livez is 200 during a long recovery too, so there is no startup probe.
+          livenessProbe:
+            httpGet: {path: /livez, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 3
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/galgo}
+            - {name: config, mountPath: /etc/galgo, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: galgo}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 20Gi

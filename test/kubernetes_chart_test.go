@@ -1,0 +1,76 @@
+//go:build linux
+
+package test
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var updateManifests = flag.Bool("update-manifests", false, "write dist/kubernetes/galgo.yaml from the chart")
+
+const (
+	chartDir       = "../dist/helm/galgo"
+	plainManifests = "../dist/kubernetes/galgo.yaml"
+	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/kubernetes.md.\n" +
+		"# Written by: go test ./test -run 'TestChart$' -update-manifests\n"
+
+	securedValues = " --set tls.clientsSecretName=tls,tls.nodesSecretName=tls,encryption.secretName=disk,websocket.enabled=true,quic.enabled=true"
+	placedValues  = " --set nodes=5,antiAffinity=required,storage.className=fast,nodeSelector.disk=ssd,tolerations[0].operator=Exists" +
+		",priorityClassName=high,imagePullSecrets[0].name=pull,podAnnotations.a=b,secretName=other,env[0].name=A,env[0].value=b"
+)
+
+var chartVariants = []string{"", " --set nodes=1,http.enabled=false", securedValues + placedValues}
+
+func TestChart(t *testing.T) {
+	needOnPath(t, "TEST_KUBERNETES", "helm")
+	k := newKubeTools(t, nil)
+	for _, values := range chartVariants {
+		k.run("helm lint --strict " + chartDir + values)
+	}
+	for values, says := range map[string]string{
+		"nodes=2": "nodes", "replicas=3": "replicas", "storage.size=20GB": "size", "nodes=1,replaceLostVolume=true": "single node",
+	} {
+		k.refuses("helm template galgo "+chartDir+" --set "+values, says)
+	}
+	k.refuses("helm template a.b "+chartDir, "release name")
+
+	// Releases of Helm differ in the empty lines between documents.
+	rendered := strings.TrimSpace(k.run("helm template galgo " + chartDir))
+	want := manifestsHead + regexp.MustCompile(`\n+---\n`).ReplaceAllString(rendered, "\n---\n") + "\n"
+	if *updateManifests {
+		failOnAny(t, os.WriteFile(plainManifests, []byte(want), 0o644))
+	}
+	if got, err := os.ReadFile(plainManifests); err != nil || string(got) != want {
+		t.Errorf("%s differs from the chart (%v); run this test with -update-manifests", plainManifests, err)
+	}
+}
+
+// An API server takes the manifests without an unknown field or a warning. Replacing a volume restarts no
+// pod, and the number of nodes cannot change.
+func TestChartOnAnAPIServer(t *testing.T) {
+	t.Parallel()
+	needOnPath(t, "TEST_KUBERNETES", append([]string{"helm"}, apiServerPrograms...)...)
+	k := startAPIServer(t, &networkOrSkip(t, 0).clients)
+	k.run("kubectl create namespace shop")
+	k.run("kubectl label namespace shop pod-security.kubernetes.io/warn=restricted")
+	k.refuses("kubectl -n shop create deployment unrestricted --image=galgo --dry-run=server --warnings-as-errors", "PodSecurity")
+	const apply = "kubectl -n shop apply --server-side --validate=strict --warnings-as-errors"
+	k.run(apply + " -k ../dist/kubernetes")
+	for i, values := range chartVariants {
+		k.feed(k.run("helm template "+strings.Repeat("x", 46-i)+" "+chartDir+values), apply+" -f -")
+	}
+
+	const upgrade = "helm -n shop upgrade orders " + chartDir + " --reuse-values --set "
+	const template = "kubectl -n shop get statefulset orders-galgo -o jsonpath={.spec.template}"
+	k.run("helm -n shop install orders " + chartDir)
+	before := k.run(template)
+	k.run(upgrade + "replaceLostVolume=true")
+	if got := k.run("kubectl -n shop get configmap orders-galgo -o jsonpath={.data.replace-lost-volume}"); got != "true" || k.run(template) != before {
+		t.Errorf("replace-lost-volume is %q, want true and the same pod template", got)
+	}
+	k.refuses(upgrade+"nodes=5", "cannot change")
+}

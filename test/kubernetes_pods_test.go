@@ -1,0 +1,136 @@
+//go:build linux
+
+package test
+
+import (
+	"encoding/base64"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+// podSecrets has line ends, as Secrets have that were made from files.
+func podSecrets() map[string]map[string]string {
+	return map[string]map[string]string{
+		"galgo": {"root-username": "admin", "root-password": "a password\n", "shared-secret": strings.Repeat("s", 64) + "\n"},
+		"disk":  {"disk.key": base64.StdEncoding.EncodeToString([]byte(strings.Repeat("k", 32))) + "\n"},
+	}
+}
+
+// The pods of the plain manifests start before their names exist. One is deleted and comes back at another
+// address, one loses its volume, and no message is lost.
+func TestPods(t *testing.T) {
+	t.Parallel()
+	manifests, err := os.ReadFile(plainManifests)
+	failOnAny(t, err)
+	k := newKubelet(t, string(manifests), podSecrets())
+	k.create(k.pods...)
+	k.start(k.pods...)
+	for _, p := range k.pods {
+		until(t, p.name+" lives without names", func() bool { return k.live(p) && strings.Contains(p.log(), "lookup galgo-") })
+		if k.ready(p) {
+			t.Fatalf("%s is ready alone", p.name)
+		}
+	}
+	k.publish()
+	k.awaitWell()
+	a, b, c := k.pods[0], k.pods[1], k.pods[2]
+	k.exec(a, "stream create s", "topic create s t 1", "message send s t message-1")
+
+	k.delete(a)
+	k.exec(b, "message send s t message-2")
+	k.create(a)
+	k.start(a)
+	k.publish()
+	k.awaitWell()
+	k.wantMessages(a, 2)
+
+	k.delete(b)
+	k.exec(c, "message send s t message-3") // needs the pod that has moved
+	b.claim = k.newClaim()
+	k.create(b)
+	k.publish()
+	k.start(b)
+	until(t, "an empty volume is refused", b.ended)
+	if !strings.Contains(b.log(), "the data directory is empty") {
+		t.Fatal("the pod has ended for another reason")
+	}
+	k.configMaps["galgo"]["replace-lost-volume"] = "true"
+	k.start(b)
+	k.awaitWell()
+	k.wantMessages(b, 3)
+
+	k.delete(k.pods...)
+	if out, status := run(t, nil, "verify", a.claim, b.claim, c.claim); status != 0 {
+		t.Errorf("verify: status %d\n%s", status, out)
+	}
+}
+
+// Pods with certificates and a key from Secrets, which know their replica by their host name alone. After a
+// renewal of certificate and authority, a pod that restarts joins those that kept running.
+func TestPodsOfTheChart(t *testing.T) {
+	t.Parallel()
+	needOnPath(t, "TEST_KUBERNETES", "helm")
+	for _, nodes := range []string{"1", "5"} {
+		t.Run(nodes, func(t *testing.T) {
+			const names = "*.galgo-nodes." + podNamespace + ".svc.cluster.local"
+			secrets := podSecrets()
+			secrets["tls"] = tlsSecret(t, names)
+			k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+chartDir+securedValues+",http.enabled=false,nodes="+nodes), secrets)
+			k.noIndexLabel = true
+			k.create(k.pods...)
+			k.publish()
+			k.start(k.pods...)
+			k.awaitWell()
+			p := k.pods[len(k.pods)-1]
+			k.exec(p, "stream create s", "--transport ws topic create s t 1", "--transport quic message send s t message-1")
+
+			secrets["tls"] = tlsSecret(t, names)
+			k.project()
+			k.delete(p)
+			k.create(p)
+			k.publish()
+			k.start(p)
+			k.awaitWell()
+			k.wantMessages(p, 1)
+			k.delete(k.pods...)
+		})
+	}
+}
+
+// awaitWell waits until all pods are ready, and a client reaches each by the name that it is told.
+func (k *kubelet) awaitWell() {
+	k.t.Helper()
+	const period = 100 * time.Millisecond // Go reads a hosts file again only after 5 s
+	for _, p := range k.pods {
+		until(k.t, p.name+" is ready", func() bool { time.Sleep(period); return k.ready(p) })
+	}
+	until(k.t, "the cluster is well", func() bool {
+		out, err := k.pods[0].exec("cluster status")
+		if err != nil {
+			k.t.Log(out)
+			time.Sleep(10 * period)
+		}
+		return err == nil && strings.Count(out, k.domain()) == len(k.pods)
+	})
+}
+
+// exec runs commands in a pod, and returns what the last one printed.
+func (k *kubelet) exec(p *pod, lines ...string) (out string) {
+	k.t.Helper()
+	for _, line := range lines {
+		var err error
+		if out, err = p.exec(line); err != nil {
+			k.t.Fatalf("%s: galgo %s: %v\n%s", p.name, line, err, out)
+		}
+	}
+	return out
+}
+
+func (k *kubelet) wantMessages(p *pod, want int) {
+	k.t.Helper()
+	if out := k.exec(p, "message poll s t 0 --first --message-count 10"); strings.Count(out, "message-") != want {
+		k.t.Fatalf("%s: want %d messages\n%s", p.name, want, out)
+	}
+}
