@@ -38,6 +38,12 @@ func TestPods(t *testing.T) {
 	a, b, c := k.pods[0], k.pods[1], k.pods[2]
 	k.exec(a, "stream create s", "topic create s t 1", "message send s t message-1")
 
+	var ping podProbe
+	ping.HTTPGet.Path, ping.HTTPGet.Port = "/ping", "http"
+	if !k.probe(a, ping) {
+		t.Error("nothing answers at the port of HTTP")
+	}
+
 	k.delete(a)
 	k.exec(b, "message send s t message-2")
 	k.create(a)
@@ -77,7 +83,7 @@ func TestPodsOfTheChart(t *testing.T) {
 			const names = "*.galgo-nodes." + podNamespace + ".svc.cluster.local"
 			secrets := podSecrets()
 			secrets["tls"] = tlsSecret(t, names)
-			k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+chartDir+securedValues+",http.enabled=false,nodes="+nodes), secrets)
+			k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+chartDir+securedValues+",nodes="+nodes), secrets)
 			k.noIndexLabel = true
 			k.create(k.pods...)
 			k.publish()

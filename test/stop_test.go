@@ -56,8 +56,8 @@ func TestStopsInOrder(t *testing.T) {
 
 // Clients that say nothing, stop within a request, or read no answers do not hold up the stop.
 func TestStopWithStuckClients(t *testing.T) {
-	admin, websocket := freeAddress(t), freeAddress(t)
-	s := newServer(t, "GALGO_ADMIN_ADDRESS="+admin, "GALGO_WEBSOCKET_ADDRESS="+websocket, "GALGO_MESSAGE_BUS_HANDSHAKE_GRACE=1m")
+	admin, http, websocket := freeAddress(t), freeAddress(t), freeAddress(t)
+	s := newServer(t, "GALGO_ADMIN_ADDRESS="+admin, "GALGO_HTTP_ADDRESS="+http, "GALGO_WEBSOCKET_ADDRESS="+websocket, "GALGO_MESSAGE_BUS_HANDSHAKE_GRACE=1m")
 	s.start()
 	deaf, err := dialRaw(s.address)
 	failOnAny(t, err)
@@ -71,7 +71,8 @@ func TestStopWithStuckClients(t *testing.T) {
 	if !os.IsTimeout(err) {
 		t.Fatal(err)
 	}
-	for _, c := range [][2]string{{s.address, ""}, {s.address, request[:100]}, {websocket, "GET /"}, {admin, "GET /"}} {
+	for _, c := range [][2]string{{s.address, ""}, {s.address, request[:100]}, {websocket, "GET /"}, {admin, "GET /"},
+		{http, "POST /users/login HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"}} {
 		conn, err := net.Dial("tcp", c[0])
 		failOnAny(t, err)
 		defer conn.Close()

@@ -81,7 +81,7 @@ func unlessStopped(ctx context.Context, look func() error) error {
 	}
 }
 
-// findOccupied takes the data directory and each address of the server, and gives them back.
+// findOccupied takes the data directory and each address that the server needs, and gives them back.
 func findOccupied(c config.Config) error {
 	d, err := disk.OpenOS(c.System.Path)
 	if err != nil {
@@ -91,6 +91,9 @@ func findOccupied(c config.Config) error {
 		return err
 	}
 	for _, l := range c.Listeners() {
+		if l.Optional {
+			continue
+		}
 		if err := bindOnce(l.Network, l.Address); err != nil {
 			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
 		}

@@ -45,9 +45,10 @@ func (c Config) Listen() Bound {
 
 // Listener is an address that a server binds.
 type Listener struct {
-	Setting string // where it is configured
-	Network string // tcp or udp
-	Address string
+	Setting  string // where it is configured
+	Network  string // tcp or udp
+	Address  string
+	Optional bool // the server starts without it if the address is taken
 }
 
 const adminSetting = "admin.address"
@@ -59,12 +60,12 @@ func (c Config) Listeners() []Listener {
 		peers = self.PeerBind()
 	}
 	return slices.DeleteFunc([]Listener{
-		{"tcp.address", "tcp", at.TCP},
-		{"http.address", "tcp", at.HTTP},
-		{"websocket.address", "tcp", at.WebSocket},
-		{"quic.address", "udp", at.QUIC},
-		{"cluster.nodes: ip and ports.tcp_replica", "tcp", peers},
-		{adminSetting, "tcp", c.Admin.Address}, // last, as validation compares it with those before
+		{Setting: "tcp.address", Network: "tcp", Address: at.TCP},
+		{Setting: "http.address", Network: "tcp", Address: at.HTTP, Optional: true},
+		{Setting: "websocket.address", Network: "tcp", Address: at.WebSocket},
+		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
+		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
+		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, as validation compares it with those before
 	}, func(l Listener) bool { return l.Address == "" })
 }
 

@@ -144,6 +144,9 @@ func (v *validation) listeners(c *Config) {
 			continue // its port is in the roster, and is checked there
 		}
 		for _, other := range all[:i] {
+			if c.Cluster.Enabled && other.Optional {
+				continue // the node starts all the same, and says what it lacks
+			}
 			if l.Network == other.Network && samePort(l.Address, other.Address) {
 				v.add(l.Setting, l.Address, "want another port than "+other.Setting+" has, "+other.Address)
 			}
