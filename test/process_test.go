@@ -34,6 +34,8 @@
 //	stop_test.go          an orderly stop, a locked directory, a port in use
 //	many_test.go          memory and stop with thousands of partitions
 //	dist_test.go          the files in dist
+//	kubernetes_*_test.go  the chart, the manifests and their pods
+//	first_hour_test.go    docs/first-hour.md; pages_test.go runs the commands of any page
 //	ratio_test.go         benchmarks against the bare machine
 package test
 
@@ -47,7 +49,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -187,9 +188,7 @@ func (s *server) connect(ctx context.Context, address string) (net.Conn, error) 
 
 // environment configures a server for this directory and address.
 func (s *server) environment() []string {
-	own := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "GALGO_CHAOS_")
-	})
+	own := os.Environ()
 	if s.device != nil {
 		own = append(own, s.device.environment(s.dir)...)
 	}

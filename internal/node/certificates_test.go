@@ -45,7 +45,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		c.Cluster.TLS = config.ClusterTLS{Enabled: true, CertFile: file, KeyFile: file, CAFile: file}
 		c.TCP.TLS = config.TLS{Enabled: true, Certificate: config.Certificate{CertFile: file, KeyFile: file}}
 	}
-	const watched = 2 // cluster.tls and its ca_file
+	const watched = 3 // tcp.tls, cluster.tls and its ca_file
 	synctest.Test(t, func(t *testing.T) {
 		var warnings atomic.Int32
 		log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {

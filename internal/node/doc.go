@@ -3,7 +3,8 @@
 //
 // Start with [Run] in node.go. The files:
 //
-//   - node.go: start, serving, stop
+//   - node.go, stop.go: start, serving, stop, and its time limit
+//   - certificates.go: TLS between nodes, and the periodic check of all certificates
 //   - open.go: data directory, recovery, the client edge
 //   - cluster.go, roster.go: how the node begins among others, and what clients are told of them
 //   - bootstrap.go: the root user and the replicated settings

@@ -83,10 +83,10 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 
 func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 	q := n.cfg.QUIC
-	certificate, err := transport.OpenCertificate(transport.CertificateSource{
+	certificate, err := n.openCertificate(transport.CertificateSource{
 		Setting: "quic.certificate", CertFile: q.Certificate.CertFile, KeyFile: q.Certificate.KeyFile,
 		SelfSigned: q.Certificate.SelfSigned, Always: q.Certificate.SelfSigned, Exposed: !isLoopback(address),
-	}, n.log)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -105,9 +105,9 @@ func (n *Node) secured(setting string, t config.TLS, address string) (*tls.Confi
 	if !t.Enabled {
 		return nil, nil
 	}
-	certificate, err := transport.OpenCertificate(transport.CertificateSource{
+	certificate, err := n.openCertificate(transport.CertificateSource{
 		Setting: setting, CertFile: t.CertFile, KeyFile: t.KeyFile, SelfSigned: t.SelfSigned, Exposed: !isLoopback(address),
-	}, n.log)
+	})
 	if err != nil {
 		return nil, err
 	}

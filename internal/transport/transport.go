@@ -14,7 +14,7 @@
 //	quic_client.go    QUIC connections at the client
 //	frame.go          checks that a message holds exactly one frame; splits what is written
 //	foreign.go        what else than frames somebody may send
-//	certificate.go    the server's certificate, read again when its file changes
+//	certificate*.go   certificates and authorities, read again when their files change
 //	dial.go           connects a client, over each transport
 package transport
 
