@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/bookmark"
 )
 
 // Defaults of a Consumer.
@@ -38,6 +39,11 @@ type ConsumerSpec struct {
 
 // Consumer reads the messages of one partition in order. It outlasts any outage of the
 // servers. Only one goroutine may use it.
+//
+// If the partition is purged, or it or its topic is made anew, the consumer goes on with the
+// first new message. If it has lost only some of what was read, as after a restore, or ends
+// before Start for 10 s, calls return [ErrPartitionChanged]. To notice this the consumer polls
+// its last message again: after a batch, before a commit, and once a second while it waits.
 type Consumer struct {
 	client      *Client
 	spec        ConsumerSpec
@@ -46,6 +52,8 @@ type Consumer struct {
 	batch       Batch
 	position    position
 	beforeBatch position // position before the batch
+	mark        bookmark.Bookmark
+	stores      bool // it may have stored an offset
 }
 
 // NewConsumer makes a consumer. It asks the server for nothing until Next or Run.
@@ -54,7 +62,9 @@ func (c *Client) NewConsumer(spec ConsumerSpec) *Consumer {
 		spec.Start = galgo.FromNext()
 	}
 	pollDefaults(&spec.Count, &spec.PollInterval)
-	return &Consumer{client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start}
+	return &Consumer{
+		client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start, stores: spec.Commit == CommitOnPoll,
+	}
 }
 
 func pollDefaults(count *uint32, interval *time.Duration) {
@@ -89,10 +99,44 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 }
 
 func (k *Consumer) poll(ctx context.Context) error {
-	return k.client.PollInto(ctx, PollRequest{
+	err := k.client.PollInto(ctx, PollRequest{
 		Consumer: k.spec.Consumer, Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: k.spec.Partition,
 		Strategy: k.strategy, Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
 	}, &k.batch)
+	if err != nil {
+		return err
+	}
+	v, err := k.batch.judge(&k.mark, k.peek(ctx), k.strategy)
+	if err != nil {
+		return err
+	}
+	return k.follow(ctx, v)
+}
+
+func (k *Consumer) peek(ctx context.Context) bookmark.Peek {
+	return k.client.peek(ctx, k.spec.Stream, k.spec.Topic, k.spec.Partition)
+}
+
+// follow moves the consumer to the start of a partition that has begun anew.
+func (k *Consumer) follow(ctx context.Context, v bookmark.Verdict) error {
+	switch v {
+	case bookmark.Changed:
+		return k.changed()
+	case bookmark.Anew:
+		// A poll or a commit may have stored an offset there, behind messages that nobody has read.
+		if k.stores {
+			err := k.client.DeleteOffset(ctx, k.spec.Consumer, k.spec.Stream, k.spec.Topic, k.spec.Partition)
+			if err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) {
+				return err
+			}
+		}
+		k.strategy, k.position, k.mark = galgo.FromFirst(), position{}, bookmark.Bookmark{}
+	}
+	return nil
+}
+
+func (k *Consumer) changed() error {
+	return &Error{Call: describe("consume", k.spec.Stream, "/", k.spec.Topic, "/", k.spec.Partition), Err: ErrPartitionChanged}
 }
 
 // advance moves the consumer behind the batch. Next polls continue by offset, so they do
@@ -116,8 +160,21 @@ func (k *Consumer) Commit(ctx context.Context) error {
 }
 
 // CommitOffset stores an offset, for example when only a part of a batch was processed.
+// It stores nothing if the partition has begun anew since the last batch.
 func (k *Consumer) CommitOffset(ctx context.Context, offset uint64) error {
-	return k.client.StoreOffset(ctx, k.spec.Consumer, k.spec.Stream, k.spec.Topic, k.spec.Partition, offset)
+	v, err := k.mark.Check(k.peek(ctx))
+	switch {
+	case err != nil || v == bookmark.Anew:
+		return err
+	case v == bookmark.Changed:
+		return k.changed()
+	}
+	k.stores = true
+	err = k.client.StoreOffset(ctx, k.spec.Consumer, k.spec.Stream, k.spec.Topic, k.spec.Partition, offset)
+	if refused(err, galgo.CodeInvalidOffset) && k.mark.Covers(offset) {
+		return nil // the message was there: the next poll finds out what has happened
+	}
+	return err
 }
 
 // Run calls handle for each message, until handle returns an error or ctx ends, and returns

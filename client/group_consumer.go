@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/bookmark"
 )
 
 const (
@@ -55,15 +56,22 @@ type GroupConsumer struct {
 	generation  uint64
 	syncedAt    time.Time // zero: the assignment is not known
 	turn        int       // index in assigned of the next partition to poll
-	positions   map[uint32]*position
+	positions   map[uint32]*markedPosition
 	beforeBatch position // position in the batch's partition before the batch
+}
+
+// markedPosition is a position, and what tells whether the partition is still the same. Only a
+// position that is not stored needs that: the server drops stored offsets with their messages.
+type markedPosition struct {
+	position
+	read bookmark.Bookmark
 }
 
 // NewGroupConsumer makes a consumer. It joins the group with the first Next or Run.
 func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &GroupConsumer{
-		client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*position{},
+		client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*markedPosition{},
 	}
 }
 
@@ -112,7 +120,7 @@ func (k *GroupConsumer) round(ctx context.Context) (found bool, err error) {
 		if k.batch.Len() > 0 {
 			if k.spec.Commit != CommitOnPoll {
 				p := k.positionOf(partition)
-				k.beforeBatch = *p
+				k.beforeBatch = p.position
 				p.mark(k.batch.LastOffset())
 			}
 			return true, nil
@@ -122,24 +130,38 @@ func (k *GroupConsumer) round(ctx context.Context) (found bool, err error) {
 }
 
 func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
-	strategy := galgo.FromNext()
-	if p := k.positions[partition]; p != nil && p.dirty {
+	p, strategy := k.positionOf(partition), galgo.FromNext()
+	if p.dirty {
 		strategy = p.next()
+	} else {
+		p.read = bookmark.Bookmark{}
 	}
-	return k.client.PollInto(ctx, PollRequest{
+	err := k.client.PollInto(ctx, PollRequest{
 		Consumer: k.consumer(), Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: partition,
 		Strategy: strategy, Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
 	}, &k.batch)
+	if err != nil || k.batch.PartitionID != partition {
+		return err
+	}
+	v, err := k.batch.judge(&p.read, k.peek(ctx, partition), strategy)
+	if v.Lost() {
+		p.dirty = false // it goes on behind the stored offset
+	}
+	return err
+}
+
+func (k *GroupConsumer) peek(ctx context.Context, partition uint32) bookmark.Peek {
+	return k.client.peek(ctx, k.spec.Stream, k.spec.Topic, partition)
 }
 
 func (k *GroupConsumer) consumer() galgo.Consumer {
 	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: k.spec.Group}
 }
 
-func (k *GroupConsumer) positionOf(partition uint32) *position {
+func (k *GroupConsumer) positionOf(partition uint32) *markedPosition {
 	p := k.positions[partition]
 	if p == nil {
-		p = new(position)
+		p = new(markedPosition)
 		k.positions[partition] = p
 	}
 	return p
@@ -203,7 +225,7 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 	if a.Generation != k.generation {
 		k.turn = 0
 	}
-	maps.DeleteFunc(k.positions, func(partition uint32, _ *position) bool {
+	maps.DeleteFunc(k.positions, func(partition uint32, _ *markedPosition) bool {
 		return slices.Contains(a.Partitions, partition) && !slices.Contains(k.assigned, partition)
 	})
 	k.assigned, k.generation, k.syncedAt = a.Partitions, a.Generation, time.Now()
@@ -241,13 +263,20 @@ func (k *GroupConsumer) commit(ctx context.Context, partition uint32) error {
 	if !p.dirty {
 		return nil
 	}
+	// Where the look is refused, as in a deleted partition, the store gives the answer that counts.
+	if v, err := p.read.Check(k.peek(ctx, partition)); isOutage(err) {
+		return err
+	} else if v.Lost() {
+		p.dirty = false
+		return nil
+	}
 	err := k.client.StoreOffset(ctx, k.consumer(), k.spec.Stream, k.spec.Topic, partition, p.last)
 	switch {
 	case err == nil:
 		p.dirty = false
 		return nil
 	case refused(err, galgo.CodeResourceNotFound), refused(err, galgo.CodeInvalidOffset): // lost, or purged
-		delete(k.positions, partition)
+		p.dirty = false // the bookmark stays, for the rest of the batch
 		k.syncedAt = time.Time{}
 		return nil
 	}
@@ -273,7 +302,7 @@ func (k *GroupConsumer) Run(ctx context.Context, handle func(ctx context.Context
 func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(context.Context, uint32, galgo.Message) error) error {
 	keeps := k.spec.Commit != CommitOnPoll
 	if keeps {
-		*k.positionOf(b.PartitionID) = k.beforeBatch
+		k.positionOf(b.PartitionID).position = k.beforeBatch
 	}
 	for m := range b.Messages() {
 		if err := handle(ctx, b.PartitionID, m); err != nil {

@@ -54,6 +54,9 @@ func (q *seat) install(s *clienttest.Server) {
 	})
 	s.Handle(wire.CommandPollMessages, func(r *clienttest.Request) clienttest.Answer {
 		p, err := wire.DecodePollMessagesRequest(r.Body)
+		if err == nil && p.Consumer.Kind == galgo.ConsumerSingle && p.Count == 1 && !p.AutoCommit { // a peek
+			return q.shelves[p.Partition.ID].poll(r)
+		}
 		if err != nil || p.Consumer.Kind != galgo.ConsumerGroup {
 			return clienttest.Deny(galgo.CodeInvalidCommand)
 		}

@@ -31,7 +31,7 @@ type Batch struct {
 	CurrentOffset uint64 // of the last message of the partition, 0 if there is none
 
 	count   uint32
-	last    uint64
+	last    galgo.Message
 	records []byte // well formed: decode has checked them
 	buffer  []byte
 }
@@ -40,7 +40,7 @@ type Batch struct {
 func (b *Batch) Len() int { return int(b.count) }
 
 // LastOffset is the offset of the last message. It means nothing if there is no message.
-func (b *Batch) LastOffset() uint64 { return b.last }
+func (b *Batch) LastOffset() uint64 { return b.last.Offset }
 
 // Messages yields the messages in the order of their offsets. Their payloads and user
 // headers are parts of the Batch's buffer, and valid until the next PollInto with it.
@@ -130,7 +130,7 @@ func (b *Batch) decode(a answer) error {
 	if err != nil {
 		return err
 	}
-	count, last := uint64(0), uint64(0)
+	count, last := uint64(0), batch.Batch(nil)
 	for rest := records; len(rest) > 0; {
 		var record batch.Batch
 		if record, rest, err = batch.Split(rest); err != nil {
@@ -140,23 +140,28 @@ func (b *Batch) decode(a answer) error {
 			return err
 		}
 		count += uint64(record.MessageCount())
-		last = lastOffset(record)
+		last = record
 	}
 	if count != uint64(p.Count) {
 		return fmt.Errorf("%w: the poll announces %d messages and has %d", ErrProtocol, p.Count, count)
 	}
 	*b = Batch{
 		PartitionID: p.PartitionID, CurrentOffset: p.CurrentOffset,
-		count: p.Count, last: last, records: records, buffer: a.frame,
+		count: p.Count, last: lastMessage(last), records: records, buffer: a.frame,
 	}
 	return nil
 }
 
-func lastOffset(record batch.Batch) (offset uint64) {
-	for it := record.Frames(); it.Next(); {
-		offset = record.BaseOffset() + uint64(it.Frame().OffsetDelta())
+// lastMessage returns the last message of a record, which may be nil.
+func lastMessage(record batch.Batch) galgo.Message {
+	if record == nil || record.MessageCount() == 0 {
+		return galgo.Message{}
 	}
-	return offset
+	var last batch.Frame
+	for it := record.Frames(); it.Next(); {
+		last = it.Frame()
+	}
+	return messageOf(record, last)
 }
 
 // Verify checks the checksums of all messages. The server has checked them when it stored

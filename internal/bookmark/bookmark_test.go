@@ -1,0 +1,75 @@
+package bookmark
+
+import (
+	"iter"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+)
+
+// partition has a message for each of the times, from an offset on.
+func partition(base uint64, times ...uint64) Peek {
+	return func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
+		var found []galgo.Message
+		for i, at := range times {
+			if offset := base + uint64(i); offset >= from.Value && (from.Kind != galgo.PollLast || i == len(times)-1) {
+				found = append(found, galgo.Message{Offset: offset, ServerTimestamp: at})
+			}
+		}
+		return slices.Values(found), nil
+	}
+}
+
+// The reader has read messages of the times 10, 20 and 30.
+func TestCheck(t *testing.T) {
+	for name, tt := range map[string]struct {
+		peek       Peek
+		now, later Verdict
+	}{
+		"grown":                       {partition(0, 10, 20, 30, 40), Same, Same},
+		"expired, and grown":          {partition(4, 50), Same, Same},
+		"empty":                       {partition(0), Unsure, Unsure},
+		"anew, shorter":               {partition(0, 40), Anew, Anew},
+		"anew, longer":                {partition(0, 40, 50, 60, 70), Anew, Anew},
+		"anew with an earlier clock":  {partition(0, 1, 2, 3, 4), Changed, Changed},
+		"restored, or behind":         {partition(0, 10), Unsure, Changed},
+		"restored, and a message new": {partition(0, 10, 40), Changed, Changed},
+		"restored, and grown beyond":  {partition(0, 10, 40, 50, 60), Changed, Changed},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := Bookmark{last: mark{there: true, offset: 2, time: 30}}
+			for _, want := range []Verdict{tt.now, tt.later} {
+				if got, err := b.Check(tt.peek); got != want || err != nil {
+					t.Errorf("%s: verdict %d, %v; want %d", name, got, err, want)
+				}
+				time.Sleep(patience)
+			}
+		})
+	}
+}
+
+func TestNodeThatCatchesUpIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := Bookmark{last: mark{there: true, offset: 2, time: 30}}
+		for _, peek := range []Peek{partition(0, 10), partition(0, 10, 20)} {
+			if got, _ := b.Check(peek); got != Unsure {
+				t.Errorf("verdict %d", got)
+			}
+			time.Sleep(patience)
+		}
+	})
+}
+
+func TestReaderThatBeginsAtTheEnd(t *testing.T) {
+	var b Bookmark
+	if got, _ := b.GotNone(partition(0, 10), galgo.FromOffset(1), 0); got != Same {
+		t.Errorf("verdict %d at the end", got)
+	}
+	m := galgo.Message{Offset: 1, ServerTimestamp: 30}
+	if got, _ := b.Got(partition(0, 20, 30), m, m); got != Anew {
+		t.Errorf("verdict %d after a purge", got)
+	}
+}
