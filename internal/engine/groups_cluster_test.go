@@ -128,7 +128,8 @@ func TestSegmentsGoOnEveryNode(t *testing.T) {
 	}
 	first(2)
 	for _, w := range c.nodes {
-		w.engine.Retain()
+		w.retain(false) // sees the messages
+		w.retain(false)
 	}
 	first(6)
 	var plan partition.Plan

@@ -21,11 +21,27 @@ type retention struct {
 	batch uint64 // bytes by which a segment may exceed its configured size
 }
 
+// Pass is what a pass of retention needs to know of clocks and of the other nodes.
+type Pass struct {
+	// Now is the time with which timestamps are compared, in µs; 0 while no clock is believed.
+	Now uint64
+	// Uptime reads a monotonic clock, in µs. The loops call it: a reading from before they take
+	// up the pass would make the messages that came in between older than they are.
+	Uptime func() uint64
+	// Seal says that every node can apply partition.OpSeal.
+	Seal bool
+}
+
 // Retain applies the retention of their topics to the partitions that this node leads. The primary
 // decides which segments go, and that decision is committed in the log.
-func (e *Engine) Retain() {
+func (e *Engine) Retain(p Pass) {
+	rule := func(id vsr.GroupID) partition.Retention {
+		r := e.retentionOf(id)
+		r.Now, r.Uptime, r.Seal = p.Now, p.Uptime(), p.Seal
+		return r
+	}
 	for i, d := range e.data {
-		e.dataLoops[i].Post(func() { d.Retain(e.retentionOf) })
+		e.dataLoops[i].Post(func() { d.Retain(rule) })
 	}
 }
 

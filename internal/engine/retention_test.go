@@ -56,8 +56,10 @@ func TestRetention(t *testing.T) {
 			if tt.prepare != nil {
 				tt.prepare(g)
 			}
+			g.retain(false)
+			g.settle()
 			g.pass(tt.pass)
-			g.engine.Retain()
+			g.retain(false)
 			g.settle()
 			for _, when := range []string{"after it", "after a restart"} {
 				f, _ := g.engine.Stats(group)
@@ -242,7 +244,7 @@ func TestRewindMeetsADeletion(t *testing.T) {
 	back := func(g *grouped, group uint64) {
 		code := galgo.CodeError
 		g.engine.StoreOffset(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
-		g.engine.Retain()
+		g.retain(false)
 		g.settle()
 		if code != galgo.CodeOK {
 			g.t.Fatalf("store: %v", code)
@@ -279,6 +281,8 @@ func TestRewindMeetsADeletion(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.must(0, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Name: "t", Options: options}.Append(nil))
+		g.retain(false)
+		g.settle()
 		g.now += 1000
 		back(g, group)
 		begins(g, group, 0)

@@ -26,7 +26,7 @@ func (n *Node) sweepTokens(ctx context.Context) {
 
 func (n *Node) tokenExpired() bool {
 	at, ok := n.engine.View().NextExpiry()
-	return ok && at <= wallClock{}.Now() && n.leads()
+	return ok && n.clock.reached(at) && n.leads()
 }
 
 // leads reports whether this node leads the metadata. A single node always does.

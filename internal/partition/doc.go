@@ -20,6 +20,8 @@
 //	tenures.go     which member of a consumer group may store them
 //	producers.go   which numbered sends are recognised when they are repeated
 //	retention.go   which segments may be dropped
+//	age.go         how old a segment is, whatever the wall clock does
+//	early_seal.go  ends a segment that is not full, so that it can expire
 //	stats.go       figures for other goroutines
 //	errors.go      errors that callers look for
 //
@@ -97,7 +99,8 @@
 //
 // # Words
 //
-// A segment is sealed when it is full. A batch is sealed when it is encrypted.
+// A segment is sealed when it is full, or early by OpSeal. A batch is sealed
+// when it is encrypted.
 //
 // The log of a segment is its file of batches. The log of the group, which has the operations
 // above the checkpoint, is the write-ahead log of the shard.

@@ -247,6 +247,9 @@ func FuzzDecodeBodies(f *testing.F) {
 		if g, err := DecodePurge(b); err == nil && !bytes.Equal(AppendPurge(nil, g), b) {
 			t.Fatalf("%x decodes to %d", b, g)
 		}
+		if s, err := DecodeSeal(b); err == nil && !bytes.Equal(AppendSeal(nil, s), b) {
+			t.Fatalf("%x decodes to %d", b, s)
+		}
 		if u, err := DecodeTruncate(b); err == nil && !bytes.Equal(AppendTruncate(nil, u), b) {
 			t.Fatalf("%x decodes to %d", b, u)
 		}

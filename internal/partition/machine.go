@@ -34,6 +34,7 @@ type Machine struct {
 	write    WriteJob      // reused
 	placing  int           // PlaceJobs in flight
 	passed   []passedRange // oldest first
+	uncut    []*segment    // sealed early, see nextUncut
 	unsynced []*segment    // written since the last sync, oldest first
 	dirMade  bool          // the directory exists, and its name is durable
 	dirTried bool          // the directory may exist, but its name may not be durable
@@ -121,6 +122,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyClaim(e)
 	case OpPurge:
 		return m.applyPurge(e)
+	case OpSeal:
+		return m.applySeal(e)
 	case OpTruncate:
 		return m.applyTruncate(e)
 	}
@@ -134,6 +137,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	seg := m.active(r.base)
 	pos := seg.append(r.length, r.base, r.count, r.time, m.cfg.IndexInterval)
 	seg.sealed = seg.size >= m.cfg.SegmentSize
+	seg.age.witnessed = true
 	placed := e.Placed.Size > 0
 	if placed {
 		m.checkPlaced(e, seg, pos)

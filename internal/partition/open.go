@@ -74,6 +74,7 @@ func (m *Machine) load(c *Checkpoint) error {
 		m.bytes += s.size
 		m.messages += s.last - s.base + 1
 	}
+	m.Recovered()
 	m.tail.before = c.Time
 	m.consumers.sorted = append([]storedOffset(nil), c.consumers...)
 	m.tenures.sorted = append([]tenure(nil), c.tenures...)

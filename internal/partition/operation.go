@@ -18,12 +18,14 @@ const (
 	OpStoreOffset  uint8 = 161 // body: StoreOffset
 	OpDeleteOffset uint8 = 162 // body: DeleteOffset
 	OpClaim        uint8 = 163 // body: Claim
+	OpSeal         uint8 = 164 // body: AppendSeal
 )
 
 // Lengths in bytes of the bodies below.
 const (
 	TruncateSize     = 8
 	PurgeSize        = 8
+	SealSize         = 8
 	StoreOffsetSize  = 22
 	DeleteOffsetSize = 13
 	ClaimSize        = 12
@@ -158,6 +160,20 @@ func AppendTruncate(b []byte, upTo uint64) []byte {
 func DecodeTruncate(b []byte) (upTo uint64, err error) {
 	if len(b) != TruncateSize {
 		return 0, fmt.Errorf("partition: truncate body has %d bytes, want %d", len(b), TruncateSize)
+	}
+	return binary.LittleEndian.Uint64(b), nil
+}
+
+// AppendSeal appends the body of OpSeal: a base offset, u64. It seals the open
+// segment if that begins there, so a seal that is proposed several times acts once.
+func AppendSeal(b []byte, base uint64) []byte {
+	return binary.LittleEndian.AppendUint64(b, base)
+}
+
+// DecodeSeal reads the body of OpSeal.
+func DecodeSeal(b []byte) (base uint64, err error) {
+	if len(b) != SealSize {
+		return 0, fmt.Errorf("partition: seal body has %d bytes, want %d", len(b), SealSize)
 	}
 	return binary.LittleEndian.Uint64(b), nil
 }

@@ -45,7 +45,8 @@ func (m *Machine) NextRemove() *RemoveJob {
 	for _, s := range m.trash[:n] {
 		s.release()
 	}
-	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.trash[:n:n], kept: m.worthKeeping(m.trash[:n]), spares: slices.Clone(m.reuse.dropped)}
+	full := slices.DeleteFunc(slices.Clone(m.trash[:n]), m.short) // a start knows a reused file by its length
+	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.trash[:n:n], kept: m.worthKeeping(full), spares: slices.Clone(m.reuse.dropped)}
 	return m.removing
 }
 

@@ -8,7 +8,9 @@ import (
 // primary applies them. It puts the result into the log as OpTruncate, so that all replicas
 // drop the same segments, whatever their clocks say.
 type Retention struct {
-	Now    uint64 // µs
+	Now    uint64 // µs, to compare timestamps with; 0: the time is not known
+	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
+	Seal   bool   // every replica can apply OpSeal
 	Expiry uint64 // µs: drop segments whose last batch is older than this; 0: never
 	Bytes  uint64 // that all sealed segments together may have; 0: no limit
 	Hold   bool   // keep messages that a consumer with a stored offset has not processed yet
@@ -91,11 +93,8 @@ func (m *Machine) within(b Bound, barrier uint64) (below uint64) {
 // expired counts the oldest segments that are past Expiry. It stops at the first one that
 // is not, so that there is never a gap between the segments that stay.
 func (m *Machine) expired(r Retention) (n int) {
-	if r.Expiry == 0 || r.Expiry > r.Now {
-		return 0
-	}
 	for _, s := range m.segments {
-		if !s.sealed || s.time > r.Now-r.Expiry {
+		if !s.sealed || !s.expired(r) {
 			break
 		}
 		n++

@@ -18,9 +18,9 @@ const (
 )
 
 // segment is a file of consecutive batches, and the index beside it. The batch that
-// reaches or passes the segment size is the last one. So the place of each batch
-// follows from the committed operations alone: it is known before any byte is
-// written, and is the same on every replica.
+// reaches or passes the segment size is the last one, unless OpSeal ends the segment
+// before. So the place of each batch follows from the committed operations alone:
+// it is known before any byte is written, and is the same on every replica.
 type segment struct {
 	group      uint64
 	generation uint64
@@ -33,7 +33,7 @@ type segment struct {
 	size    uint64 // of committed records, written or not
 	last    uint64 // offset of the last message
 	time    uint64 // µs, of the last batch: the highest
-	sealed  bool   // full: takes no more batches
+	sealed  bool   // takes no more batches
 	indexed uint64 // position of the last indexed record
 	// The index has onDisk entries that are only in its file, followed by those in
 	// fresh. The first freshDone of fresh are in the file too. fresh is only
@@ -46,6 +46,7 @@ type segment struct {
 	placedEnd uint64 // no batch was placed behind this position
 	reused    bool   // the file was that of an older segment, and may still have records of it
 	cutting   bool   // the file is to be cut behind its last message: nothing is placed until then
+	age       age
 	removed   uint64 // op that purged or truncated it
 
 	// gone says that the segment was purged, truncated or removed, or its machine

@@ -20,6 +20,7 @@ type workPlan struct {
 	payloadMax int   // bytes of a message
 	big        int   // one message in so many has up to 300 KiB
 	saved      uint32
+	seals      bool   // retention seals segments early; few of them get full then
 	expiry     uint64 // µs, of all topics; 0: never
 	streams    int
 	topics     int

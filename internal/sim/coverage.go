@@ -44,6 +44,7 @@ type Coverage struct {
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
 	GroupsChecked, HandOvers, SegmentsDeleted            int
+	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied
 	Changes, ChangesAcked, Recreated, Purges             int
 	AnsweredFromTable, Evictions, Fenced, Logins         int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost int

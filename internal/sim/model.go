@@ -68,6 +68,7 @@ type storedSend struct {
 	op         vsr.Op
 	generation uint64
 	base       uint64
+	taken      int64 // see takenAt
 	send       *sendRecord
 }
 
@@ -173,6 +174,9 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		if generation, err = partition.DecodePurge(p.Body); err == nil {
 			g.purge(p.Op, generation)
 		}
+	case partition.OpSeal:
+		m.w.cover.Seals++
+		_, err = partition.DecodeSeal(p.Body)
 	case partition.OpTruncate:
 		var upTo uint64
 		if upTo, err = partition.DecodeTruncate(p.Body); err == nil {
@@ -243,7 +247,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 		m.w.fail("offsets", "op %d of group %d is stamped %d, the batch before %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
-	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, send: s})
+	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), send: s})
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

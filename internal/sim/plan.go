@@ -159,6 +159,7 @@ func draw(o Options) (plan, error) {
 	p.network = drawNetwork(rng, p.faults)
 	p.nodes = drawNodes(rng, p.faults)
 	p.work = drawWork(rng)
+	p.work.seals = !oneIn(settings, 3)
 	if p.segments == 4<<10 {
 		p.churn()
 	}

@@ -192,13 +192,6 @@ func (c *client) commitAsMember(group uint64, key uint32, offset, since uint64, 
 	})
 }
 
-// retain has the client's node apply the retention of topics, as its maintenance job does.
-func (c *client) retain() {
-	if e := c.node.engine; e != nil {
-		e.Retain()
-	}
-}
-
 // groups checks all consumer groups after an operation of the metadata. Each partition has at most
 // one owner, which is connected, and shares are even once no partition is being handed over.
 func (k *checks) groups(v *metadata.View) {
@@ -304,6 +297,7 @@ func (m *model) truncate(g *groupModel, op vsr.Op, upTo uint64) {
 		m.w.fail("truncated", "op %d of group %d drops offsets up to %d, the next is %d", op, g.id, upTo, g.next)
 		return
 	}
+	m.checkExpired(g, op, upTo)
 	m.w.cover.SegmentsDeleted++
 	g.truncations = append(g.truncations, storedTruncation{op, g.generation(), max(upTo+1, g.lowAt(op))})
 }

@@ -1,0 +1,51 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"galgo/internal/peer"
+	"galgo/internal/router"
+)
+
+// oddPeer answers as the test says for replica 1, and with the time for the others.
+type oddPeer func(done func([]byte, error))
+
+func (p oddPeer) Ask(to uint8, _ peer.Lane, _ uint8, _, _ []byte, done func([]byte, error)) func() {
+	if to == 1 {
+		p(done)
+	} else {
+		done(router.AppendSurvey(nil, fromNow(0)), nil)
+	}
+	return func() {}
+}
+
+func TestSurveyWantsAllNodes(t *testing.T) {
+	for name, odd := range map[string]oddPeer{
+		"of an earlier release": func(done func([]byte, error)) { done(nil, nil) },
+		"down":                  func(done func([]byte, error)) { done(nil, peer.ErrNotAsked) },
+		"silent":                func(func([]byte, error)) {},
+	} {
+		watching(t, 24*time.Hour, func(clock *settable) {
+			c := cluster{node: &Node{clock: clock.clockWatch}, replicas: 3}
+			if c.survey(clock.t.Context(), odd) {
+				clock.t.Errorf("a node that is %s counts", name)
+			}
+			clock.wantTold("another node differs")
+		})
+	}
+}
+
+func TestSurveyIsAnswered(t *testing.T) {
+	c := roster(t, 2)
+	a, b := begin(t, c[0], empty()), begin(t, c[1], empty())
+	a.serves(t)
+	b.serves(t)
+	for range 600 {
+		if a.node.cluster.survey(t.Context(), a.node.cluster.links) {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	t.Error("no answer")
+}
