@@ -374,7 +374,9 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 
 // Asked implements peer.Handler.
 func (c *cluster) Asked(from, subject uint8, question []byte, answer func([]byte)) {
-	if r := c.router.Load(); r != nil {
+	if subject == router.SubjectSurvey {
+		answer(router.AppendSurvey(nil, c.node.clock.wall()))
+	} else if r := c.router.Load(); r != nil {
 		r.Asked(from, subject, question, answer)
 	} else {
 		answer(nil)

@@ -68,6 +68,8 @@ type Node struct {
 	root   *rootUser // root user that this node tries to create, if any
 	health health
 
+	clock *clockWatch
+
 	stopping atomic.Bool
 	fatal    context.CancelCauseFunc
 }
@@ -95,6 +97,7 @@ func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
+	n.clock = newClockWatch(n.log, wallClock{}.Now)
 	return n.boundStop(ctx, work, func(patience context.Context) error { return n.run(ctx, work, patience, o) })
 }
 
@@ -147,7 +150,7 @@ func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 		run(n.loops[i], d)
 	}
 	n.health.running.Store(&loopSet{n.engine, n.loops})
-	loops.Go(func() error { n.applyRetention(work, n.engine.Retain); return nil })
+	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.balance(work, n.engine.Balance); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })

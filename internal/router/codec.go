@@ -19,6 +19,7 @@ const (
 	subjectDeleteOffset
 	subjectFresh
 	subjectClaim
+	subjectSurvey
 )
 
 // errMalformed: a question or an answer has a length that it cannot have.

@@ -198,6 +198,7 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	}
 	result := g.machine.Apply(entry)
 	d.noteWritten(g, p)
+	d.noteDropped(g, p)
 	return result
 }
 

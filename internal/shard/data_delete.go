@@ -79,24 +79,6 @@ func (d *Data) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bou
 	return g.machine.Generation(), g.machine.Oldest(n), true
 }
 
-// Retain applies a retention rule to every partition that this node leads, except where a
-// truncation is still under way.
-func (d *Data) Retain(rule func(vsr.GroupID) partition.Retention) {
-	for _, id := range d.Groups() {
-		g := d.groups[id]
-		if g.truncated > 0 || !g.group.core().Serving() || d.writer.full() {
-			continue
-		}
-		r := rule(id)
-		r.Now = d.cfg.Clock.Now()
-		if below := g.machine.Disposable(r); below > 0 {
-			g.takeOver()
-			d.queueTruncation(g, g.machine.Generation(), below, r.Hold)
-			d.activate(g)
-		}
-	}
-}
-
 // ForgetGroup removes the offsets of a consumer group that the metadata has deleted; done
 // runs when that is applied here.
 func (d *Data) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
