@@ -31,7 +31,9 @@ var (
 	ErrNotExist = fs.ErrNotExist
 	// ErrExist: Create of a name that is taken.
 	ErrExist = fs.ErrExist
-	// ErrNoSpace: the device is full. What was written before stays.
+	// ErrNoSpace: the device is full, or a quota is used up. Any call that changes something may say so, also a
+	// write over bytes that exist. What was written before stays, and a write may be done in part. A Sync
+	// or SyncDir that says so has failed as any other.
 	ErrNoSpace = errors.New("disk: no space left")
 	// ErrName: a name that is absolute, empty, not clean or leaves the root.
 	ErrName = errors.New("disk: name is not a clean path below the data directory")

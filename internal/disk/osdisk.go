@@ -105,10 +105,11 @@ func lockRoot(root *os.Root, dir string) (*os.File, error) {
 		return nil, fmt.Errorf("disk: open %s: %w", filepath.Join(dir, LockName), reason(err))
 	}
 	err = retry(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
-	if err == nil {
+	locked := err == nil
+	if locked {
 		err = writePid(f)
 	}
-	if err == nil {
+	if err == nil || locked && errors.Is(reason(err), ErrNoSpace) { // the number is only for people
 		return f, nil
 	}
 	defer f.Close()

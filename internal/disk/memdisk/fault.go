@@ -30,6 +30,10 @@ const (
 	// same file if empty), at once, and are cut at its end. Readers see them where they
 	// should be, as with LostWrite.
 	MisdirectedWrite
+	// FullCopyOnWrite is a full btrfs, or XFS with shared blocks: each written byte takes room, also over
+	// bytes that exist, and there is room for Keep bytes in all. The write that does not fit is done in part.
+	// It fails with disk.ErrNoSpace, as do create, truncate, mkdirall, rename and remove.
+	FullCopyOnWrite
 )
 
 // Forever as Fault.Times: every matching call from At on.
@@ -96,6 +100,8 @@ func (c Class) ops() Op {
 	switch c {
 	case NoSpace:
 		return OpCreate | OpWrite | OpTruncate | OpMkdirAll
+	case FullCopyOnWrite:
+		return NoSpace.ops() | OpRename | OpRemove
 	case ShortWrite, LostWrite, MisdirectedWrite:
 		return OpWrite
 	case SyncFailure:
@@ -122,7 +128,7 @@ func (d *Disk) meetFault(op Op, name string) verdict {
 	v := verdict{fault: &met.Fault}
 	switch met.Class {
 	case LostWrite, MisdirectedWrite:
-	case NoSpace:
+	case NoSpace, FullCopyOnWrite:
 		v.err = wrap(op, name, disk.ErrNoSpace)
 	default:
 		v.err = wrap(op, name, ErrIO)

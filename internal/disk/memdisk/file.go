@@ -64,7 +64,13 @@ func (f *file) write(p []byte, off int64) error {
 		return wrap(OpWrite, f.name, errNegative)
 	}
 	if v.err != nil {
-		f.put(p[:v.part(int64(len(p)))], off)
+		n := v.part(int64(len(p)))
+		f.put(p[:n], off)
+		if v.fault != nil && v.fault.Class == FullCopyOnWrite {
+			if v.fault.Keep -= n; n == int64(len(p)) {
+				return nil
+			}
+		}
 		return v.err
 	}
 	if room := f.d.room() - max(0, off+int64(len(p))-f.n.cache.size); room < 0 {
