@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/disk"
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
@@ -164,9 +165,7 @@ func kindOf(name string) string {
 // The disk reports a fault at one call, whichever it is. The next start finds everything that was
 // acknowledged, and refuses nothing.
 //
-// It fails without any of these:
-//   - a full disk that left the log unusable stops the node
-//   - after a start a group continues from the last op that was replayed
+// It fails unless after a start a group continues from the last op that was replayed.
 func TestReportedFaultsAreSurvived(t *testing.T) {
 	want := expected(t, healthy)
 	for name, class := range map[string]memdisk.Class{
@@ -188,5 +187,57 @@ func TestReportedFaultsAreSurvived(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A disk that copies on write is full for some calls, from every other call on. The node goes on by itself: every step of
+// the script is acknowledged. If power is lost while the disk is full, nothing acknowledged is lost, although
+// the next starts find it full too.
+func TestFullDiskThatCopiesOnWrite(t *testing.T) {
+	want := expected(t, healthy)
+	for k := 1; ; k += 2 {
+		what, rng := fmt.Sprint("full from call ", k), rand.New(rand.NewPCG(uint64(k), 8))
+		var d, lost *memdisk.Disk
+		acknowledged, lostAfter := 0, 0
+		d = memdisk.New(memdisk.Options{OnCall: func(memdisk.Call) {
+			if lost == nil && d.Fired() > 2 {
+				lost, lostAfter = d.Clone().PowerLoss(rng), acknowledged
+			}
+		}})
+		d.Inject(memdisk.Fault{Class: memdisk.FullCopyOnWrite, At: k, Times: 6, Keep: rng.Int64N(700)})
+		w, c := startWithRoom(t, d, 1_000_000), &scriptClient{}
+		for ; acknowledged < len(script); acknowledged++ {
+			if !script[acknowledged].run(w, c) {
+				t.Fatalf("%s: step %q is not acknowledged: %v", what, stepName(acknowledged), w.failed)
+			}
+		}
+		if lost == nil {
+			return
+		}
+		lost.Inject(memdisk.Fault{Class: memdisk.FullCopyOnWrite, At: rng.IntN(20), Times: 6, Keep: rng.Int64N(5000)})
+		startWithRoom(t, lost, 1_500_000)
+		for _, got := range []string{
+			survivedOrNamed(t, d.PowerLoss(rng), want, acknowledged, what), survivedOrNamed(t, lost.PowerLoss(rng), want, lostAfter, what),
+		} {
+			if got != "recovered" {
+				t.Fatalf("%s: %s", what, got)
+			}
+		}
+	}
+}
+
+// startWithRoom starts a node again and again while its disk is full.
+func startWithRoom(t *testing.T, d disk.Disk, now uint64) *world {
+	t.Helper()
+	for {
+		w, err := start(t, d, scriptConfig(), 1, now)
+		if err == nil {
+			w.patience = 2 * 128
+			w.settle()
+			return w
+		}
+		if !errors.Is(err, disk.ErrNoSpace) {
+			t.Fatal(err)
+		}
 	}
 }

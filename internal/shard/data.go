@@ -93,7 +93,8 @@ type Data struct {
 	retries       retryQueue
 	reports       reportLimit
 
-	unsynced int // groups with segments written since their last sync
+	unsynced int  // groups with segments written since their last sync
+	noRoom   bool // the last segment job or checkpoint that failed had no room
 
 	memory memoryUse
 }

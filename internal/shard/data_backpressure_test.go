@@ -56,6 +56,9 @@ func TestSendsThatWaitAreRefusedWhenSegmentsFail(t *testing.T) {
 	if *answer != galgo.CodeTransientNotAccepted {
 		t.Errorf("answer %v, want it refused for now", *answer)
 	}
+	if !d.Statuses()[0].DiskFull {
+		t.Error("the status does not say that the disk is full")
+	}
 }
 
 // Requests that wait are answered when their group is removed.

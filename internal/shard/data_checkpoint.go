@@ -1,8 +1,10 @@
 package shard
 
 import (
+	"errors"
 	"fmt"
 
+	"galgo/internal/disk"
 	"galgo/internal/snapshot"
 	"galgo/internal/vsr"
 	"galgo/internal/wal"
@@ -200,6 +202,7 @@ func (d *Data) checkpointDone(err error) {
 	k := &d.ckpt
 	k.running, k.writing = false, false
 	if err != nil {
+		d.noRoom = errors.Is(err, disk.ErrNoSpace)
 		wedged := k.failed(err)
 		if rare(k.failures) {
 			d.cfg.Note("checkpoint failed; the log grows until one succeeds", "shard", d.cfg.Shard, "attempt", k.failures, "err", err)

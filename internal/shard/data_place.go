@@ -106,7 +106,7 @@ func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
 }
 
 // written takes the outcome of the write of a batch. One that was not written goes through the
-// log, which has room set aside. If the fault lasts, the next write of the segment reports it.
+// log, which may still have room. If the fault lasts, the next write of the segment reports it.
 func (p *placer) written(j *linedJob, err error) {
 	p.writing--
 	p.g.machine.PlaceDone(j.place)
@@ -215,5 +215,8 @@ func (p *placer) close() error {
 	if err := partition.SyncPlaced(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.group.sync || p.g.gone {
 		return err
 	}
-	return p.d.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false)
+	if err := p.d.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {
+		return err
+	}
+	return nil // the next start verifies the batches, as after a crash
 }

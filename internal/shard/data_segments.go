@@ -83,11 +83,11 @@ func (d *Data) jobFailed(g *dataGroup, err error) {
 		if g.pause == 0 {
 			d.paused = append(d.paused, g)
 		}
-		g.pause = segmentRetryTicks
+		g.pause, d.noRoom = segmentRetryTicks, errors.Is(err, disk.ErrNoSpace)
 		if g.failures++; !rare(g.failures) {
 			return
 		}
-		d.cfg.Note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", errors.Is(err, disk.ErrNoSpace), "err", err)
+		d.cfg.Note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", d.noRoom, "err", err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"galgo/internal/disk"
 	"galgo/internal/vsr"
 	"galgo/internal/wal"
 )
@@ -46,16 +45,21 @@ type logWriter struct {
 	sinceSpare       int64        // bytes of bodies written or placed since a spare file was last looked for
 	writesSinceSpare int64        // and in how many writes
 	makingSpare      bool
-	noRoomForSpare   bool  // there was no room for another file: a checkpoint would free some
-	unsynced         bool  // something was written that no sync covers
-	unsyncedTicks    int   // for how many ticks
-	unsyncedBytes    int64 // and how many bytes of bodies
-	hasty            int   // ticks for which no sync may hold up writes, as somebody writes who waits for none
-	unmarked         bool  // something was written that no later record witnesses
-	idleTicks        int   // ticks since the last write
-	failures         int   // writes in a row that failed, as the next file could not be made
-	pause            int   // ticks until the next attempt
+	noRoomForSpare   bool      // there was no room for another file: a checkpoint would free some
+	unsynced         bool      // something was written that no sync covers
+	unsyncedTicks    int       // for how many ticks
+	unsyncedBytes    int64     // and how many bytes of bodies
+	hasty            int       // ticks for which no sync may hold up writes, as somebody writes who waits for none
+	unmarked         bool      // something was written that no later record witnesses
+	idleTicks        int       // ticks since the last write
+	failures         int       // writes in a row that failed, and are tried again
+	noRoom           bool      // the last of them failed for want of room
+	unfinished       batchSize // of a write that the log has begun and kept; zero if there is none
+	pause            int       // ticks until the next attempt
 }
+
+// batchSize says how many of the first urgent jobs, and of the first others, are in a write.
+type batchSize struct{ urgent, n int }
 
 type appendJob struct {
 	rec  wal.Record
@@ -94,7 +98,7 @@ func (w *logWriter) urgent(rec wal.Record, done func()) {
 // as it needs no room, and what makes room may wait for it.
 func (w *logWriter) whenSynced(done func()) { w.urgent(wal.Record{}, done) }
 
-// full reports whether the log cannot make its next file, mostly on a full disk. No request
+// full reports whether the log takes nothing, mostly on a full disk. No request
 // should get an op then.
 func (w *logWriter) full() bool { return w.failures > 0 }
 
@@ -109,6 +113,11 @@ func (w *logWriter) isIdle() bool {
 // flush starts a write if something waits and none is under way.
 func (w *logWriter) flush() {
 	if w.busy || w.pause > 0 || len(w.waiting) == 0 && len(w.urgentJobs) == 0 {
+		return
+	}
+	if u := w.unfinished; u != (batchSize{}) {
+		w.busy, w.idleTicks = true, 0
+		w.exec.Go(LaneLog, func() error { return w.log.Write(nil, false) }, func(err error) { w.writeDone(u.urgent, u.n, false, err) })
 		return
 	}
 	urgent := len(w.urgentJobs)
@@ -147,21 +156,25 @@ func (w *logWriter) batch() (n, bytes int, sync bool) {
 }
 
 // writeDone takes the outcome of a write of so many urgent and n other records. The write is
-// tried again only if the next file could not be made, as nothing was written then. Any other
+// tried again only if the next file could not be made, or the disk had no room for it. Any other
 // failure stops the node: no later sync could prove that what failed is on the disk.
 func (w *logWriter) writeDone(urgent, n int, synced bool, err error) {
 	w.busy = false
 	switch {
 	case err == nil:
 		if n > 0 || len(w.waiting) == 0 {
-			w.failures = 0
+			w.failures, w.noRoom = 0, false
 		}
+		w.unfinished = batchSize{}
 		w.unmarked, w.unsynced = true, !synced
 		w.makeSpare(n)
 	case errors.Is(err, wal.ErrPoisoned):
 		w.fail(err)
 		return
 	default:
+		if errors.Is(err, wal.ErrUnfinished) {
+			w.unfinished = batchSize{urgent, n}
+		}
 		w.writeRefused(err)
 		return
 	}
@@ -246,13 +259,13 @@ func (w *logWriter) sync() {
 
 // writeRefused has the same records tried again after a pause.
 func (w *logWriter) writeRefused(err error) {
-	full := errors.Is(err, disk.ErrNoSpace)
-	if w.failures++; w.failures > failuresMax && !full {
+	w.noRoom = wal.Full(err)
+	if w.failures++; w.failures > failuresMax && !w.noRoom {
 		w.fail(err)
 		return
 	}
 	if w.failures == 1 {
-		w.note("the log takes nothing until it can make its next file", "full", full, "err", err)
+		w.note("the log takes nothing until it can make its next file, or write to the present one", "full", w.noRoom, "err", err)
 	}
 	w.pause = min(1<<min(w.failures, 7), retryTicksMax)
 }
@@ -280,7 +293,7 @@ func (w *logWriter) makeSpare(n int) {
 	w.makingSpare, w.sinceSpare, w.writesSinceSpare = true, 0, 0
 	w.exec.Go(LaneCheckpoint, func() error { return ensure(1) }, func(err error) {
 		w.makingSpare = false
-		w.noRoomForSpare = errors.Is(err, disk.ErrNoSpace) && !errors.Is(err, wal.ErrPoisoned)
+		w.noRoomForSpare = wal.Full(err)
 		w.checkPoisoned(err)
 	})
 }
@@ -334,6 +347,8 @@ func (w *logWriter) mark() {
 		w.busy = false
 		if w.checkPoisoned(err); err == nil {
 			w.sync()
+		} else if wal.Full(err) {
+			w.unmarked, w.idleTicks = true, -retryTicksMax
 		}
 	})
 }

@@ -540,3 +540,48 @@ func TestLogIsSyncedAsItsFileFills(t *testing.T) {
 		syncs.runAll()
 	}
 }
+
+// A write that the disk had no room for is finished once, before what came later, and is complete only when
+// it is synced. A mark without room is written when there is room.
+func TestUnfinishedWriteComesFirst(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	f, exec := newLogWriter(t, d)
+	run := func() {
+		for range 3 * retryTicksMax {
+			f.flush()
+			exec.runAll()
+			f.tick()
+		}
+	}
+	full := memdisk.Fault{Class: memdisk.FullCopyOnWrite, Keep: 30, Times: memdisk.Forever}
+	var done []vsr.Op
+	d.Inject(full)
+	f.apart = 1
+	for _, p := range chain(2, 100) {
+		f.appendPrepare(p, true, func() {
+			log, _, err := wal.Open(d.Clone().PowerLoss(nil), "wal", wal.Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			durable, _ := log.Last(p.Group)
+			if done = append(done, min(durable, p.Op)); len(done) == 2 {
+				d.Inject(full)
+			}
+		})
+		run()
+		f.whenSynced(nil)
+	}
+	if len(done) > 0 || !f.noRoom {
+		t.Fatalf("on a full disk: complete %v, no room %v", done, f.noRoom)
+	}
+	d.ClearFaults()
+	run()
+	if !slices.Equal(done, []vsr.Op{1, 2}) || f.noRoom || f.log.Stats().Records != 2 {
+		t.Fatalf("with room: complete and durable %v, no room %v, %d records", done, f.noRoom, f.log.Stats().Records)
+	}
+	d.ClearFaults()
+	run()
+	if n := f.log.Stats().Records; n != 3 || f.ticking() {
+		t.Errorf("%d records, ticking %v; want the mark too, and rest", n, f.ticking())
+	}
+}

@@ -19,6 +19,7 @@ type Status struct {
 	Led          bool   // Leader leads, as far as is known here
 	Readable     bool   // what is applied here is not of the past
 	Barrier      vsr.Op // that reads wait for after a start; 0: none
+	DiskFull     bool   // writes to the group are refused for want of room
 }
 
 func statusOf(group vsr.GroupID, incarnation uint64, c *vsr.Core) Status {
@@ -34,6 +35,7 @@ func (m *Metadata) Status() Status {
 	s := statusOf(vsr.MetadataGroup, 0, m.group.core())
 	s.Leader, s.Led = m.Primary()
 	s.Readable = m.Readable()
+	s.DiskFull = m.writer.noRoom
 	return s
 }
 
@@ -44,6 +46,7 @@ func (d *Data) Statuses() []Status {
 		all[i] = statusOf(g.spec.ID, g.spec.Incarnation, g.group.core())
 		all[i].Leader, all[i].Led = d.Primary(g.spec.ID)
 		all[i].Readable = g.readable()
+		all[i].DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
 	}
 	return all
 }

@@ -275,15 +275,19 @@ func (s *nemesis) inject(n *node, f memdisk.Fault) {
 	s.w.say("the disk of n%d will fail: class %d, %v, call %d", n.id, f.Class, f.Ops, f.At)
 }
 
-// fill makes a disk full for a while. Space that was allocated before can still be written.
+// fill makes a disk full for a while. Every other time even space that was allocated before cannot be written.
 func (s *nemesis) fill() bool {
 	n := s.any(true)
 	if n == nil {
 		return false
 	}
+	keep := s.rng.Int64N(2000)
+	if keep%2 == 0 {
+		s.inject(n, memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever, Keep: keep})
+	}
 	s.inject(n, memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate | memdisk.OpMkdirAll, Times: memdisk.Forever})
 	s.inject(n, memdisk.Fault{
-		Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Times: memdisk.Forever, Keep: s.rng.Int64N(2000),
+		Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Times: memdisk.Forever, Keep: keep,
 		Match: func(name string) bool { return strings.HasPrefix(name, "groups/") },
 	})
 	d := n.disk

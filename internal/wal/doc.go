@@ -78,6 +78,18 @@
 // a new file, syncs it, renames it over the old one, and adds a mark. The old bytes
 // stay whole until the new ones are durable.
 //
+// # A full disk
+//
+// A file has its blocks from the start. But btrfs needs new ones for each write, and so does XFS
+// where a copy shares them. There a write can fail for want of room, after any part of it.
+//
+// The log does not take such a write back: its remains could later pass for records, or for
+// damage. It keeps the encoded bytes, and writes nothing else until the same bytes are written
+// whole at the same place. Until then no reader sees the records, and no sync counts for them. So the
+// disk goes through the states of one slow write, and a crash leaves an ordinary torn tail.
+//
+// A sync is never tried again: if it fails for want of room, it poisons the log as any other.
+//
 // # Freeing
 //
 // Ops at or below a group's checkpoint are released. Whole files below the lowest op

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"galgo/internal/disk"
 	"galgo/internal/vsr"
 )
 
@@ -13,6 +14,8 @@ var (
 	// ErrPoisoned: a write or a sync failed before. Nothing more is written,
 	// since no later success could prove what that one lost. Reads still work.
 	ErrPoisoned = errors.New("wal: poisoned by a failed write or sync")
+	// ErrUnfinished: the disk had no room for a write that was begun. The log finishes it: see Write.
+	ErrUnfinished = errors.New("wal: a write waits for room")
 	// ErrDamaged: bytes that were durable are not what was written.
 	ErrDamaged = errors.New("damaged")
 	// ErrMissing: a file that is needed, or the beginning of a group, is not there.
@@ -26,6 +29,9 @@ var (
 	// truncated, or was released.
 	ErrNotFound = errors.New("wal: op is not in the log")
 )
+
+// Full reports whether an error of a log says only that the disk is full: the log goes on when there is room.
+func Full(err error) bool { return errors.Is(err, disk.ErrNoSpace) && !errors.Is(err, ErrPoisoned) }
 
 // What errors tell the operator to do next.
 const (

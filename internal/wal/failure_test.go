@@ -23,7 +23,7 @@ func TestFailedSyncPoisons(t *testing.T) {
 		{Class: memdisk.SyncFailure, KeepCache: true},
 		{Class: memdisk.ShortWrite, Keep: 100},
 		{Class: memdisk.Fail, Ops: memdisk.OpWrite},
-		{Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Keep: 600},
+		{Class: memdisk.NoSpace, Ops: memdisk.OpSync, KeepCache: true},
 	} {
 		d := memdisk.New(memdisk.Options{})
 		l, _ := mustOpen(t, d)

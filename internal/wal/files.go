@@ -81,7 +81,8 @@ func (l *Log) createTemp(temp string, size int64, create creator) (disk.File, er
 }
 
 // adopt makes a temporary file part of the log: it writes the header, syncs it, and only
-// then gives the file its name. Any failure poisons the log.
+// then gives the file its name. Without room for header or name the file is removed. Any other
+// failure poisons the log.
 func (l *Log) adopt(f disk.File, temp string, sequence uint64, size int64) (*file, error) {
 	h := fileHeader{
 		cluster: l.o.Cluster, replica: l.o.Replica, shard: l.o.Shard,
@@ -90,6 +91,9 @@ func (l *Log) adopt(f disk.File, temp string, sequence uint64, size int64) (*fil
 	var block [blockSize]byte
 	h.put(block[:])
 	err := f.WriteAt(block[:], 0)
+	if Full(err) {
+		return nil, errors.Join(err, f.Close(), l.d.Remove(temp))
+	}
 	if err == nil {
 		err = f.Sync()
 	}
@@ -97,15 +101,19 @@ func (l *Log) adopt(f disk.File, temp string, sequence uint64, size int64) (*fil
 	if err != nil {
 		return nil, l.poison(fmt.Errorf("write the header of %s: %w", temp, err))
 	}
-	return l.place(temp, h)
+	placed, err := l.place(temp, h)
+	if Full(err) {
+		err = errors.Join(err, l.d.Remove(temp))
+	}
+	return placed, err
 }
 
 // place gives a temporary file, whose content is durable, its name in the log. The name
-// is durable when place returns. Any failure poisons the log.
+// is durable when place returns. Any failure poisons the log, but for want of room for the name.
 func (l *Log) place(temp string, h fileHeader) (*file, error) {
 	name := l.fileName(h.sequence, fileSuffix)
 	if err := l.d.Rename(temp, name); err != nil {
-		return nil, l.poison(err)
+		return nil, l.poisonUnlessFull(err)
 	}
 	if err := l.d.SyncDir(l.dir); err != nil {
 		return nil, l.poison(err)

@@ -68,9 +68,9 @@ type Record struct {
 	Group  vsr.GroupID
 	Header *vsr.Header // KindPrepare, KindPlaced, KindReset: sealed
 	Place  *Place      // KindPlaced
-	Body   []byte      // KindPrepare; not changed, and not kept after Write
+	Body   []byte      // KindPrepare; not changed, and not kept once it is written
 	Op     vsr.Op      // KindTruncate: the last op that stays; KindVouch: the last op that it covers
-	State  []byte      // KindState: not changed, and not kept after Write
+	State  []byte      // KindState: not changed, and not kept once it is written
 }
 
 // Log is an open log. Write, Mark, Witness, Reclaim, Retire and Close belong to the writer: one
@@ -96,6 +96,7 @@ type Log struct {
 
 	freeing      sync.Mutex // held by Retire and Free; lock order: before syncing
 	retiredBelow uint64     // a durable mark says that no file below it is needed
+	leftover     string     // name of a freed file that is not removed yet
 
 	failure atomic.Pointer[poisonError]
 
@@ -105,6 +106,7 @@ type Log struct {
 	chain      uint64   // checksum of the last record
 	dataEnd    Position // end of the last record that is not a mark
 	neededFrom uint64   // lowest file that is needed, as the last mark said
+	unfinished unfinished
 	batch      batch
 
 	syncing  sync.Mutex // held during a sync; lock order: before all but freeing
@@ -119,6 +121,15 @@ func (l *Log) poison(cause error) error {
 	return l.poisoned()
 }
 
+// poisonUnlessFull takes the error of a call that can be made again when there is room: a write, a rename or a
+// removal, and never a sync.
+func (l *Log) poisonUnlessFull(err error) error {
+	if Full(err) {
+		return err
+	}
+	return l.poison(err)
+}
+
 // poisoned returns nil while the log may be written.
 func (l *Log) poisoned() error {
 	if p := l.failure.Load(); p != nil {
@@ -128,11 +139,15 @@ func (l *Log) poisoned() error {
 }
 
 // Close marks the log, so that the next Open has a witness for all of it, and
-// closes its files. A poisoned log takes no mark: it is closed as it is.
+// closes its files. A poisoned log takes no mark: it is closed as it is. Without room for the
+// mark it is only synced, and the next Open finds it as after a crash.
 func (l *Log) Close() error {
 	var err error
 	if l.poisoned() == nil {
 		err = l.Mark()
+	}
+	if Full(err) {
+		err = l.Sync()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

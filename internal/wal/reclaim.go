@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,7 +16,7 @@ const carryBatch = 1024
 // files is first written again at the end of the log. Reclaim does nothing while the
 // oldest file is needed.
 //
-// After an error that is not ErrPoisoned nothing was freed, and Reclaim can be tried again.
+// After an error that is not ErrPoisoned, Reclaim can be tried again.
 func (l *Log) Reclaim() error {
 	if err := l.Retire(); err != nil {
 		return err
@@ -30,7 +29,7 @@ func (l *Log) Reclaim() error {
 func (l *Log) Retire() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
-	if err := l.poisoned(); err != nil {
+	if err := l.finish(); err != nil { // or an old state would be carried behind a newer one
 		return err
 	}
 	low := l.lowest()
@@ -66,7 +65,7 @@ func (l *Log) Retire() error {
 func (l *Log) Free() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
-	for l.oldest() < l.retiredBelow {
+	for l.leftover != "" || l.oldest() < l.retiredBelow {
 		if err := l.poisoned(); err != nil {
 			return err
 		}
@@ -216,6 +215,9 @@ func (l *Log) dropPendingForgets(n int) {
 // freeOldest recycles or removes the first file. The change of its name is durable before
 // the next file is freed, so that a crash never leaves a gap.
 func (l *Log) freeOldest() error {
+	if l.leftover != "" {
+		return l.remove(l.leftover)
+	}
 	l.mu.Lock()
 	f := l.files[0]
 	l.files = l.files[1:]
@@ -225,27 +227,43 @@ func (l *Log) freeOldest() error {
 	if l.spareCount() < l.o.FilesSpare && f.size == l.o.FileSize {
 		return l.recycle(f)
 	}
-	err := errors.Join(f.f.Close(), l.d.Remove(f.name))
-	if err == nil {
-		err = l.d.SyncDir(l.dir)
+	if err := f.f.Close(); err != nil {
+		return l.poison(err)
 	}
-	if err != nil {
+	return l.remove(f.name)
+}
+
+// remove removes a freed file durably. On btrfs even that may need room: then the next Free begins with it.
+func (l *Log) remove(name string) error {
+	l.leftover = name
+	if err := l.d.Remove(name); err != nil {
+		return l.poisonUnlessFull(err)
+	}
+	l.leftover = ""
+	if err := l.d.SyncDir(l.dir); err != nil {
 		return l.poison(err)
 	}
 	return nil
 }
 
 // recycle makes a freed file the last spare. Its old records stay in it, but carry the old
-// sequence number, so that nobody takes them for records of the new file.
+// sequence number, so that nobody takes them for records of the new file. Where that
+// takes room and there is none, the file is removed.
 func (l *Log) recycle(f *file) error {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
 	temp := l.fileName(l.nextSequence, tempSuffix)
 	raw, err := l.renameToTemp(f, temp)
+	if Full(err) {
+		return l.remove(f.name)
+	}
 	if err != nil {
 		return l.poison(err)
 	}
 	s, err := l.adopt(raw, temp, l.nextSequence, f.size)
+	if Full(err) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -113,6 +113,9 @@ func (l *Log) replaceTail(s *scanner, v verdict) (witness Position, err error) {
 		return witness, err
 	}
 	l.cur, l.files[v.index] = placed, placed
+	if err := old.f.Close(); err != nil {
+		return witness, err
+	}
 	if marked {
 		witness = Position{placed.sequence, l.end}
 		if err := l.markCopy(placed, witness); err != nil {
@@ -122,7 +125,7 @@ func (l *Log) replaceTail(s *scanner, v verdict) (witness Position, err error) {
 			return witness, fmt.Errorf("wal: %w", err)
 		}
 	}
-	return witness, old.f.Close()
+	return witness, nil
 }
 
 // writeTrace writes a frame without a checksum at an offset, as a torn write might leave
@@ -146,7 +149,7 @@ func (l *Log) takeTemp(temp string, size int64) (disk.File, error) {
 	if n < 0 || l.spares[n].size != size {
 		f, err := l.createTemp(temp, size, disk.Disk.Create)
 		if err != nil {
-			return nil, fmt.Errorf("%w; the tail of %s has to be copied before the log can be used: make room for %d bytes and start again", err, l.cur.name, size)
+			return nil, fmt.Errorf("%w; the tail of %s has to be copied before the log can be used: make room for %d bytes", err, l.cur.name, size)
 		}
 		return f, nil
 	}
@@ -167,7 +170,7 @@ func (l *Log) renameToTemp(f *file, temp string) (disk.File, error) {
 		return nil, fmt.Errorf("wal: %w", err)
 	}
 	if err := l.d.SyncDir(l.dir); err != nil {
-		return nil, fmt.Errorf("wal: %w", err)
+		return nil, l.poison(err)
 	}
 	opened, err := l.d.Open(temp)
 	if err != nil {

@@ -36,7 +36,7 @@ func TestSealedLog(t *testing.T) {
 		"rot at the front": TestRotAtTheFrontOfAFile, "rot before its witness": TestRotFarBeforeItsWitness, "torn": TestInspectTornTail,
 		"reclaim": TestReclaimCarriesStateAndFloor, "front after reclaim": TestFrontAfterReclaim, "carried": TestCarriedRecordsAreWitnessed,
 		"carried is compared": TestCarriedIsCompared, "identity": TestReadComparesIdentity, "two logs": TestRecordsOfTwoLogsDoNotMix,
-		"failed sync": TestFailedSyncPoisons, "no space": TestNoSpaceIsACleanRefusal,
+		"failed sync": TestFailedSyncPoisons, "no space": TestNoSpaceIsACleanRefusal, "copy on write": TestFullDiskThatCopiesOnWrite,
 		"placed index": TestIndexOfPlacedOps, "placed read": TestReadOfAPlacedOp, "retired": TestFreeTakesWhatIsRetired,
 	} {
 		t.Run(name, test)

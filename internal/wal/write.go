@@ -22,6 +22,17 @@ type batch struct {
 	mark    [1]Record
 }
 
+// unfinished is a batch that the log has accepted, and how far it has come. It outlasts its
+// Write only on a full disk.
+type unfinished struct {
+	recs    []Record // nil if there is no such batch
+	sync    bool
+	spans   []span   // that are still to be written
+	encoded bool     // batch.bufs has the bytes of the first of them,
+	start   int64    // for this offset,
+	synced  Position // and they witness the log up to here
+}
+
 // span is the part of a batch that goes into one file.
 type span struct {
 	from, to int   // records
@@ -33,9 +44,10 @@ type span struct {
 // readable at once, and durable after the next Write with sync, Sync or Mark.
 //
 // After an ErrPoisoned it is unknown which records are durable, and the log can only be
-// closed. After any other error (disk.ErrNoSpace if the next file could not be made)
-// nothing of the batch was written, and the log can be used. A record that does not
-// continue its group is a bug, and panics.
+// closed. After ErrUnfinished the log keeps recs and what they point at: the caller must neither
+// change them nor give them again. The next Write that succeeds has written them, also one without
+// records. After any other error (disk.ErrNoSpace on a full disk) nothing of the batch was
+// written, and the log can be used. A record that does not continue its group is a bug, and panics.
 func (l *Log) Write(recs []Record, sync bool) error {
 	for i := range recs {
 		if k := recs[i].Kind; k == 0 || k > KindVouch || k.own() {
@@ -46,47 +58,57 @@ func (l *Log) Write(recs []Record, sync bool) error {
 }
 
 func (l *Log) write(recs []Record, sync bool) error {
-	if err := l.poisoned(); err != nil {
+	if err := l.finish(); err != nil {
 		return err
 	}
-	if len(recs) > 0 {
-		if err := l.append(recs); err != nil {
-			return err
-		}
+	if len(recs) == 0 {
+		return l.syncIf(sync)
 	}
-	if sync {
-		if err := l.Sync(); err != nil {
-			return err
-		}
-	}
-	l.publish(recs)
-	return nil
-}
-
-// append writes records without a sync. Readers do not see them yet: see publish.
-func (l *Log) append(recs []Record) error {
 	l.stage(recs)
 	if err := l.plan(recs); err != nil {
 		l.unstage(recs)
 		return err
 	}
 	l.batch.places = l.batch.places[:0]
-	for _, s := range l.batch.spans {
-		if s.size > 0 {
-			if err := l.roll(); err != nil {
-				return err
-			}
-		}
-		if err := l.writeSpan(recs[s.from:s.to]); err != nil {
+	l.unfinished = unfinished{recs: recs, sync: sync, spans: l.batch.spans}
+	err := l.finish()
+	if Full(err) {
+		return fmt.Errorf("%w: %w", ErrUnfinished, err)
+	}
+	return err
+}
+
+// finish writes what is left of the accepted batch, if there is one, and shows it to readers. It comes
+// before all else that the writer does: see "A full disk" in the package documentation.
+func (l *Log) finish() error {
+	u := &l.unfinished
+	if err := l.poisoned(); err != nil || u.recs == nil {
+		return err
+	}
+	for ; len(u.spans) > 0; u.spans, u.encoded = u.spans[1:], false {
+		if err := l.writeSpan(u); err != nil {
 			return err
 		}
 	}
+	recs, sync := u.recs, u.sync
+	*u = unfinished{}
+	if err := l.syncIf(sync); err != nil {
+		return err
+	}
+	l.publish(recs)
 	return nil
 }
 
+func (l *Log) syncIf(wanted bool) error {
+	if !wanted {
+		return nil
+	}
+	return l.Sync()
+}
+
 // Sync makes everything durable that was written before it was called. It may run at the
-// same time as a Write, whose records are then left to the next Sync. Its errors are
-// those of Write.
+// same time as a Write, whose records are then left to the next Sync, as are those of an
+// unfinished one. Any failure poisons the log, also for want of room.
 func (l *Log) Sync() error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -120,6 +142,9 @@ func (l *Log) Mark() error {
 
 // Witness is Mark without the sync of the record. Behind a Sync it does not wait for the device.
 func (l *Log) Witness() error {
+	if err := l.finish(); err != nil {
+		return err
+	}
 	if err := l.Sync(); err != nil {
 		return err
 	}
@@ -242,18 +267,27 @@ func (l *Log) roll() error {
 	return nil
 }
 
-// writeSpan writes records to the current file.
-func (l *Log) writeSpan(recs []Record) error {
-	start, synced := l.end, l.progress.durableEnd()
-	l.encode(recs, synced)
-	if err := l.cur.f.WritevAt(l.batch.bufs, start); err != nil {
-		return l.poison(err)
+// writeSpan writes the next span. It is encoded once, so that each attempt writes the same bytes.
+func (l *Log) writeSpan(u *unfinished) error {
+	s := u.spans[0]
+	recs := u.recs[s.from:s.to]
+	if !u.encoded {
+		if s.size > 0 {
+			if err := l.roll(); err != nil {
+				return err
+			}
+		}
+		u.start, u.synced, u.encoded = l.end, l.progress.durableEnd(), true
+		l.encode(recs, u.synced)
+	}
+	if err := l.cur.f.WritevAt(l.batch.bufs, u.start); err != nil {
+		return l.poisonUnlessFull(err)
 	}
 	clear(l.batch.bufs) // frees the bodies
 	if l.o.Vault != nil && cap(l.batch.scratch) > scratchKeep {
 		l.batch.scratch = nil
 	}
-	l.progress.wrote(written{file: l.cur, end: l.end, witnesses: synced})
+	l.progress.wrote(written{file: l.cur, end: l.end, witnesses: u.synced})
 	for i := range recs {
 		if recs[i].Kind != KindMark {
 			l.dataEnd = Position{l.cur.sequence, l.end}
@@ -350,9 +384,6 @@ func (r *Record) putHeader(b []byte) {
 
 // publish adds a batch to the index, where readers see it.
 func (l *Log) publish(recs []Record) {
-	if len(recs) == 0 {
-		return
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range recs {
