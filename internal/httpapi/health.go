@@ -27,6 +27,8 @@ type Status struct {
 	OK       bool     `json:"ok"`
 	Phase    string   `json:"phase"`
 	WaitsFor []string `json:"waits_for,omitempty"`
+	// Warnings need a person, and are no reason to send clients elsewhere.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Health is implemented by the node. Any goroutine may call it. ctx ends after a bounded time.

@@ -22,8 +22,21 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	if n.cluster != nil {
 		return n.bootstrapTogether(ctx, settings)
 	}
-	view := n.engine.View()
-	if !view.Bootstrapped() {
+	for {
+		// A log on a full disk keeps the first operation, and refuses those behind it.
+		if err := n.bootstrapAlone(ctx, settings); !retriable(err) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(bootstrapRetry):
+		}
+	}
+}
+
+func (n *Node) bootstrapAlone(ctx context.Context, settings metadata.Settings) error {
+	if !n.engine.View().Bootstrapped() {
 		return n.makeRoot(ctx, settings)
 	}
 	if err := n.configure(ctx, settings); err != nil {
@@ -102,7 +115,7 @@ func (n *Node) configureTogether(ctx context.Context, settings metadata.Settings
 	}
 }
 
-// bootstrapRetry is the pause between attempts at an operation that another node has to decide.
+// bootstrapRetry is the pause between attempts at an operation that cannot be decided yet.
 const bootstrapRetry = 20 * time.Millisecond
 
 func retriable(err error) bool {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -72,7 +73,12 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 	if failure := n.health.failure.Load(); failure != nil {
 		s.WaitsFor = append(s.WaitsFor, "the end of the process: "+*failure)
 	} else if r := n.health.running.Load(); r != nil {
-		_, s.WaitsFor = r.statuses(ctx)
+		groups, silent := r.statuses(ctx)
+		s.WaitsFor = silent
+		// The node stays ready: it serves polls, and who deletes a topic to make room must reach it.
+		if diskFull(groups) {
+			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, changes and logins may be refused with code 58 until there is room")
+		}
 	}
 	s.OK = len(s.WaitsFor) == 0
 	return s
@@ -98,6 +104,11 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 	}
 	s.OK = len(s.WaitsFor) == 0
 	return s
+}
+
+// diskFull reports whether any of the groups refuses writes for want of room.
+func diskFull(groups []shard.Status) bool {
+	return slices.ContainsFunc(groups, func(g shard.Status) bool { return g.DiskFull })
 }
 
 // statuses asks every loop for the state of its groups. silent names the loops that do not answer

@@ -70,7 +70,12 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		return n.inDirectory(err)
 	}
 	n.cluster.setOptions(&o)
-	e, err := engine.Open(d, o)
+	var e *engine.Engine
+	err = n.withRoom(ctx, work, func() (err error) {
+		n.loops = nil // those of a failed attempt have never run, so nothing was sent or answered
+		e, err = engine.Open(d, o)
+		return err
+	})
 	if err != nil {
 		return n.inDirectory(err)
 	}

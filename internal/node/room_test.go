@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"galgo/internal/disk/memdisk"
+)
+
+var noRoom = memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever}
+
+// A start on a full disk waits and says so. It can be stopped, and goes on when there is room.
+func TestStartWaitsForRoom(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	for _, room := range []bool{false, true, false, true} { // an empty disk, then one with data
+		d.Inject(noRoom)
+		ctx, cancel := context.WithCancel(t.Context())
+		waited, served := false, false
+		log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {
+			if !strings.Contains(msg, "waits for room") {
+				return
+			}
+			if waited = true; room {
+				d.ClearFaults()
+			} else {
+				cancel()
+			}
+		}})
+		err := Run(ctx, Options{Config: runConfig(), Log: log, Disk: d, Ready: func(*Node) { served = true; cancel() }})
+		cancel()
+		if err != nil || !waited || served != room {
+			t.Fatalf("room comes %v: waited %v, served %v, %v", room, waited, served, err)
+		}
+	}
+}
+
+// A node whose log takes nothing stays ready and warns. Its own operations wait, and it stops without an error.
+func TestFullDiskIsAWarning(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	ctx, cancel := context.WithCancel(t.Context())
+	err := Run(ctx, Options{Config: runConfig(), Log: slog.New(slog.DiscardHandler), Disk: d, Ready: func(n *Node) {
+		defer cancel()
+		d.Inject(noRoom)
+		n.cfg.Tokens.MaxPerUser++
+		for warned := false; !warned; {
+			s := n.Ready(ctx)
+			warned = len(s.Warnings) > 0
+			short, stop := context.WithTimeout(ctx, 5*bootstrapRetry)
+			err := n.bootstrap(short)
+			stop()
+			if !s.OK || !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("ready: %+v; new settings: %v, want them to wait", s, err)
+				return
+			}
+		}
+	}})
+	if err != nil {
+		t.Errorf("the stop ends with %v", err)
+	}
+}
