@@ -128,7 +128,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 		return err
 	}
 	if phase == peer.Begun {
-		err = c.takePart(number, last)
+		err = c.node.withRoom(ctx, work, func() error { return c.takePart(number, last) })
 	} else {
 		c.links.SetState(number, last, phase)
 	}
@@ -138,11 +138,11 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if err := c.listen(work); err != nil || phase == peer.Begun {
 		return err
 	}
-	if err := c.awaitOthers(ctx, phase, number, o); err != nil {
+	if err := c.node.withRoom(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
 		return err
 	}
 	number = max(number, c.latestLife()+1)
-	return c.takePart(number, number-1)
+	return c.node.withRoom(ctx, work, func() error { return c.takePart(number, number-1) })
 }
 
 func (c *cluster) listen(work context.Context) error {

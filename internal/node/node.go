@@ -112,8 +112,11 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	defer n.fatal(nil)
 	d := o.Disk
 	if d == nil {
-		opened, err := openDirectory(o.Config)
-		if err != nil {
+		var opened *disk.OS
+		if err := n.withRoom(ctx, work, func() (err error) { opened, err = openDirectory(o.Config); return err }); err != nil {
+			if ctx.Err() != nil { // it was stopped while it waited for room
+				return nil
+			}
 			return err
 		}
 		n.owned, d = opened, opened
