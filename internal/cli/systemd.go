@@ -45,10 +45,14 @@ func newSupervisor(getenv func(string) string, log *slog.Logger) *supervisor {
 	return s
 }
 
+// tellTimeout is how long a full socket may hold up the start or the stop of the server.
+const tellTimeout = time.Second
+
 func (s *supervisor) tell(state string) {
 	if s.socket == nil {
 		return
 	}
+	_ = s.socket.SetWriteDeadline(time.Now().Add(tellTimeout)) // Write has the same error
 	if _, err := s.socket.Write([]byte(state)); err != nil {
 		s.log.Warn("systemd is not told how the server is", "state", state, "err", err)
 	}

@@ -125,3 +125,14 @@ func TestUnitTellsPanicsFromMistakes(t *testing.T) {
 		t.Errorf("a panic ends with %v, want a signal:\n%s", cmd.ProcessState, out)
 	}
 }
+
+func TestSystemdThatDoesNotRead(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	e := env{program: Program{Environ: []string{"NOTIFY_SOCKET=" + newSystemd(t).name}}}
+	s := newSupervisor(e.getenv, slog.New(slog.NewTextHandler(&log, nil)))
+	defer s.socket.Close()
+	for !strings.Contains(log.String(), "systemd is not told") {
+		s.tell("WATCHDOG=1")
+	}
+}
