@@ -54,7 +54,7 @@ var codeTable = []codeInfo{
 	{CodeUsersLimitReached, "UsersLimitReached", "user limit reached"},
 	{CodeInvalidPersonalAccessTokenExpiry, "InvalidPersonalAccessTokenExpiry", "token expiry not in the future"},
 	{CodeTransientNotCommitted, "TransientNotCommitted", "outcome unknown, replay the same request on the same session"},
-	{CodeTransientNotAccepted, "TransientNotAccepted", "not accepted here, replay anywhere"},
+	{CodeTransientNotAccepted, "TransientNotAccepted", "not accepted now, as with a full disk, no majority or too much load; may be repeated at any node"},
 	{CodeRequestAlreadyApplied, "RequestAlreadyApplied", "already executed, reply no longer stored"},
 	{CodeNotConnected, "NotConnected", "client not connected"},
 	{CodeClientShutdown, "ClientShutdown", "client was shut down"},

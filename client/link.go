@@ -109,7 +109,13 @@ func (c *Client) connect(ctx context.Context, addr string) (*link, error) {
 }
 
 // signIn signs in on a new connection. It repeats that as long as the server asks for it.
-func (c *Client) signIn(ctx context.Context, l *link) error {
+func (c *Client) signIn(ctx context.Context, l *link) (err error) {
+	var refused error // why the server asked for that last
+	defer func() {
+		if err != nil && refused != nil && ctx.Err() != nil {
+			err = fmt.Errorf("%w: %w", err, refused)
+		}
+	}()
 	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
 	defer stop()
 	frame := c.registerFrame()
@@ -123,6 +129,7 @@ func (c *Client) signIn(ctx context.Context, l *link) error {
 		}
 		payload, err := parseRegister(reply)
 		if code, _ := galgo.CodeOf(err); code.Retriable() {
+			refused = err
 			if err := sleep(ctx, loginRetryDelay); err != nil {
 				return err
 			}

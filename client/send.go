@@ -49,6 +49,15 @@ func (c *Client) SendMessages(ctx context.Context, stream, topic galgo.Identifie
 	}
 }
 
+// CopyMessages is SendMessages for messages that were polled elsewhere: it stores their ids and
+// timestamps as they are, also those that are zero.
+func (c *Client) CopyMessages(ctx context.Context, stream, topic galgo.Identifier, partition uint32, messages []galgo.Message) (Placement, error) {
+	if err := checkSend(stream, topic, galgo.ToPartition(partition)); err != nil {
+		return Placement{}, err
+	}
+	return c.sendTo(ctx, topicKey{stream, topic}, partition, messages)
+}
+
 func checkSend(stream, topic galgo.Identifier, p galgo.Partitioning) error {
 	err := errors.Join(stream.Validate(), topic.Validate())
 	switch {
@@ -72,8 +81,7 @@ func (c *Client) sendTo(ctx context.Context, key topicKey, partition uint32, mes
 	return placement(key, partition, a, err)
 }
 
-// newSend makes the call that stores messages in a partition. Each message has an id and a
-// timestamp.
+// newSend makes the call that stores messages in a partition, as they are.
 func (c *Client) newSend(key topicKey, partition uint32, messages []galgo.Message) (*call, error) {
 	frame := c.frames.get()[:wire.HeaderSize]
 	target := galgo.ToPartition(partition)
