@@ -33,17 +33,47 @@ func areLoopback(list string) bool {
 	return !slices.ContainsFunc(strings.Split(list, ","), func(address string) bool { return !isLoopback(address) })
 }
 
-// tellAddress says, once, where a command goes if the context in use and the environment differ.
+// addressSource is a place that gives an address.
+type addressSource struct{ name, address string }
+
+// addressSources returns the places that give an address for a transport. The first one counts.
+func (e *env) addressSources(t client.Transport) []addressSource {
+	p, _ := e.profile() // login reports the error
+	all := []addressSource{
+		{"the command line", e.flagAddress()}, {"--tcp-server-address", e.globals.address},
+		{"context " + p.Active, p.context().Address}, {"GALGO_ADDRESS", e.getenv("GALGO_ADDRESS")},
+	}
+	for i := range all {
+		all[i].address = withPorts(all[i].address, defaultPorts[t])
+	}
+	return slices.DeleteFunc(all, func(s addressSource) bool { return s.address == "" })
+}
+
+// tellAddress says, once, where a command goes if two sources differ.
 func (e *env) tellAddress() {
-	if e.flagAddress() != "" {
-		return
-	}
-	p, err := e.profile()
-	given, other := p.context().Address, e.getenv("GALGO_ADDRESS")
-	if err != nil || given == "" || other == "" || given == other {
-		return
-	}
 	e.told.Do(func() {
-		e.say("At %s, as context %s says; GALGO_ADDRESS is %s.", e.serverAddress(), p.Active, printable(other))
+		t, _ := e.transport()
+		sources, others := e.addressSources(t), ""
+		for _, s := range sources {
+			if s.address != sources[0].address {
+				others += "; " + s.name + " is " + s.address
+			}
+		}
+		if others != "" {
+			e.say("At %s, as %s says%s.", printable(sources[0].address), sources[0].name, printable(others))
+		}
 	})
+}
+
+// checkAddress refuses what cannot be an address, without repeating it: a URL may have a password in it. Else it
+// calls tellAddress.
+func (e *env) checkAddress() error {
+	for address := range strings.SplitSeq(e.serverAddress(), ",") {
+		host, port, _ := net.SplitHostPort(address)
+		if _, err := net.LookupPort("tcp", port); err != nil || strings.ContainsAny(host, "/@ ") || len(host) > 1 && isID(host) {
+			return usagef("the address of the server: want host or host:port, such as %s, or several with commas between; no URL", defaultAddress)
+		}
+	}
+	e.tellAddress()
+	return nil
 }

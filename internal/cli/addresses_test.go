@@ -80,3 +80,24 @@ func TestServerThatHangsUp(t *testing.T) {
 	l.Close()
 	wantExit(t, environ, "me -a "+l.Addr().String(), ExitUnreachable, "Is a server running there?")
 }
+
+func TestAnyTwoAddressesThatDifferAreNamed(t *testing.T) {
+	addr, other := galgotest.Start(t).Addr(), closedPort(t)
+	home := "GALGO_HOME=" + t.TempDir()
+	wantExit(t, []string{home, "GALGO_ADDRESS=" + other}, "ping -a "+addr, ExitOK, "At "+addr+", as the command line says; GALGO_ADDRESS is "+other)
+	if r := must(t, []string{home, "GALGO_ADDRESS=" + addr + ","}, "ping -a "+addr); r.stderr != "" {
+		t.Errorf("the same address in two spellings: %s", r.stderr)
+	}
+	must(t, []string{home}, "context create prod -a "+other)
+	must(t, []string{home}, "context use prod")
+	wantExit(t, []string{home}, "me -a "+addr, ExitOK, "At "+addr+", as the command line says; context prod is "+other)
+}
+
+func TestWhatIsNoAddress(t *testing.T) {
+	for _, address := range []string{"tcp://127.0.0.1:8090", "127.0.0.1:80900", "8090"} {
+		e := env{globals: globals{address: address}}
+		if err := e.checkAddress(); exitOf(err) != ExitUsage {
+			t.Errorf("%s: %v, want the forms of an address", address, err)
+		}
+	}
+}

@@ -92,7 +92,12 @@ func furnish(s *clienttest.Server) {
 	script(wire.CommandCreateTopic, topic.Append(nil))
 	script(wire.CommandGetTopic, topic.Append(nil))
 	script(wire.CommandGetTopics, schema.AppendTopics(nil, []schema.TopicInfo{topic.TopicInfo}))
-	script(wire.CommandGetConsumerOffset, wire.ConsumerOffset{PartitionID: 1, CurrentOffset: 9, StoredOffset: 4}.Append(nil))
+	s.Handle(wire.CommandGetConsumerOffset, func(r *clienttest.Request) clienttest.Answer {
+		if asked, _ := wire.DecodeGetOffsetRequest(r.Body); asked.Consumer.ID == galgo.NamedID("1") {
+			return clienttest.OK(nil)
+		}
+		return clienttest.OK(wire.ConsumerOffset{PartitionID: 1, CurrentOffset: 9, StoredOffset: 4}.Append(nil))
+	})
 	for _, c := range []wire.Command{
 		wire.CommandUpdateStream, wire.CommandDeleteStream, wire.CommandPurgeStream,
 		wire.CommandUpdateTopic, wire.CommandDeleteTopic, wire.CommandPurgeTopic,

@@ -109,8 +109,8 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		}
 		return err
 	})
-	if exitOf(err) == ExitUnreachable {
-		return e.whoAnswers(ctx, err)
+	if silent, ok := errors.AsType[*noSignIn](err); ok {
+		return e.showWhoAnswers(silent.answers)
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (f *statusFilter) table(answers []nodeAnswer) table {
 	t := table{{"Group", "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
 	for _, a := range answers {
 		for _, g := range a.Groups {
-			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, g.Lag, g.Head)
+			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, grouped(g.Lag), g.Head)
 		}
 	}
 	return t
@@ -138,17 +138,21 @@ func nodeTable(answers []nodeAnswer) table {
 	t := table{{"Name", "Address", "Answers", "Sees as leader", "Nodes it reaches", "View", "Log view", "Commit", "Lag", "Leads", "Not well", "Error"}}
 	for i := range answers {
 		a := &answers[i]
-		took := "no"
-		if a.Answers {
-			took = strconv.FormatFloat(a.Millis, 'f', 1, 64) + " ms"
-		}
 		var meta groupAnswer
 		if len(a.Groups) > 0 && a.Groups[0].Group == 0 {
 			meta = a.Groups[0]
 		}
-		t.add(a.Name, a.Address, took, a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, meta.Lag, a.Leads, a.Unwell, a.Error)
+		t.add(a.Name, a.Address, a.took(), a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, grouped(meta.Lag), a.Leads, a.Unwell, a.Error)
 	}
 	return t
+}
+
+// took is how long the node took to answer, or "no".
+func (a *nodeAnswer) took() string {
+	if !a.Answers {
+		return "no"
+	}
+	return strconv.FormatFloat(a.Millis, 'f', 1, 64) + " ms"
 }
 
 // askTimeout is how long a node may take to sign a client in and answer.

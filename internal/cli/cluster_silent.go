@@ -10,24 +10,54 @@ import (
 	"galgo/client"
 )
 
-var errNoSignIn = errors.New("nodes answer, but none signs a client in: most nodes of the cluster must be up and reach each other. Start those that are missing; give all addresses with -a to see which they are")
+// noSignIn is the error of connecting to nodes that answer, but sign nobody in. Only a client that is signed in
+// gets the roster and the stats, so all that is known is which of the given addresses answer.
+type noSignIn struct {
+	error
+	answers []nodeAnswer
+}
 
-// whoAnswers shows which of the addresses that the command was given answer at all. Without a majority a
-// cluster signs nobody in, and only then can a node tell of the others. cause is returned if none answers.
-func (e *env) whoAnswers(ctx context.Context, cause error) error {
-	carried, err := e.transportOptions()
-	if err != nil {
-		return err
-	}
-	var answers []nodeAnswer
-	for _, address := range strings.Split(e.serverAddress(), ",") {
+func (n *noSignIn) Unwrap() error { return n.error }
+
+// pingAll asks each address of the command for a sign of life.
+func (e *env) pingAll(ctx context.Context) (answers []nodeAnswer) {
+	carried, _ := e.transportOptions() // connecting has checked them
+	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		answers = append(answers, nodeAnswer{Address: address})
 	}
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+	defer cancel()
 	askNodes(ctx, answers, carried, askLife)
-	if !slices.ContainsFunc(answers, func(a nodeAnswer) bool { return a.Answers }) {
-		return cause
+	return answers
+}
+
+func someAnswer(answers []nodeAnswer) bool {
+	return slices.ContainsFunc(answers, func(a nodeAnswer) bool { return a.Answers })
+}
+
+func whyNoSignIn(answers []nodeAnswer) string {
+	var silent []string
+	for _, a := range answers {
+		if !a.Answers {
+			silent = append(silent, a.Address)
+		}
 	}
-	return errors.Join(e.print(answers, nodeTable(answers)), errNoSignIn)
+	switch {
+	case len(answers) < 3: // not a whole cluster
+		return "The server answers, but has not stored the sign-in in time. " + hintStalled
+	case 2*len(silent) >= len(answers):
+		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not answer. Start these nodes."
+	}
+	return "Most nodes answer, but have not stored the sign-in in time. Their disks may be full, or they do not reach each other: galgo health on each, and its log, say what it waits for."
+}
+
+// showWhoAnswers is the status of a cluster that signs nobody in.
+func (e *env) showWhoAnswers(answers []nodeAnswer) error {
+	t := table{{"Address", "Answers", "Error"}}
+	for _, a := range answers {
+		t.add(a.Address, a.took(), a.Error)
+	}
+	return errors.Join(e.print(answers, t), withHint(errors.New("no node signs a client in"), whyNoSignIn(answers)))
 }
 
 // askLife sends the one request that needs no sign-in.

@@ -27,8 +27,12 @@ type command struct {
 	// plain: the command prints no data and has no --output.
 	plain  bool
 	hidden bool
-	run    func(ctx context.Context, e *env, args []string) error
-	subs   []*command
+	// oldLetters has the flags of the command that the letter of a global flag stands for; see oldLetter.
+	oldLetters map[string]string
+	// meansOutput reports whether -o with this value is --output, in a command with an old -o of its own.
+	meansOutput func(value string) bool
+	run         func(ctx context.Context, e *env, args []string) error
+	subs        []*command
 }
 
 // argRange is how many arguments a command takes; max -1 is any number.
@@ -81,11 +85,8 @@ func build(c *command, e *env) *cobra.Command {
 		Use: c.use, Aliases: c.aliases, Short: c.short, Long: c.long, Example: c.example, Hidden: c.hidden,
 		DisableFlagsInUseLine: true, SuggestionsMinimumDistance: 2,
 	}
-	if c.flags != nil {
-		c.flags(cc.Flags())
-	}
-	addGlobals(cc.Flags(), e, c)
-	cc.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usagef("%v", err) })
+	addFlags(cc.Flags(), e, c)
+	cc.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
 	for _, sub := range c.subs {
 		cc.AddCommand(build(sub, e))
 	}
@@ -126,9 +127,12 @@ func (r argRange) check(use string, n int) error {
 // globalMark marks a flag as one that is the same for all commands.
 const globalMark = "global"
 
-// addGlobals adds the global flags to a command. If the command uses the letter of one for another
+// addFlags adds the flags of a command, and the global ones. If the command uses the letter of one for another
 // flag, the global flag has only its long name. Before the command all letters work.
-func addGlobals(fs *flagSet, e *env, c *command) {
+func addFlags(fs *flagSet, e *env, c *command) {
+	if c.flags != nil {
+		c.flags(fs)
+	}
 	global := pflag.NewFlagSet("global", pflag.ContinueOnError)
 	root := c.use == rootUse
 	if root || !c.plain {
@@ -141,8 +145,8 @@ func addGlobals(fs *flagSet, e *env, c *command) {
 		if fs.Lookup(f.Name) != nil {
 			return
 		}
-		if f.Shorthand != "" && fs.ShorthandLookup(f.Shorthand) != nil {
-			f.Shorthand = ""
+		if name, old := c.oldLetters[f.Shorthand]; old {
+			fs.AddFlag(keepOldLetter(e, c, fs.Lookup(name), f))
 		}
 		f.Annotations = map[string][]string{globalMark: nil}
 		fs.AddFlag(f)
@@ -186,7 +190,11 @@ func flagUsages(c *cobra.Command, global bool) string {
 	fs := pflag.NewFlagSet(c.Name(), pflag.ContinueOnError)
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if _, marked := f.Annotations[globalMark]; marked == global {
-			fs.AddFlag(f)
+			shown := *f
+			if f.Value.Type() == "bool" { // without IsBoolFlag, or pflag writes [=true|false] behind every switch
+				shown.Value = struct{ pflag.Value }{f.Value}
+			}
+			fs.AddFlag(&shown)
 		}
 	})
 	return strings.TrimRight(fs.FlagUsages(), "\n")

@@ -10,13 +10,15 @@
 //
 //   - the frame of all commands: run.go, root.go, cobra.go, exit.go (exit statuses and hints),
 //     output.go, parse.go, identify.go (which stream, topic, group or user an argument names), lose.go
-//     (questions before something is deleted);
+//     (questions before something is deleted), missing.go and diagnose.go (the reason for a refusal), words.go
+//     (amounts for people), letters.go and flag_values.go;
 //   - the connection to the server: globals.go (flags, sign-in), transport.go, profile.go (what is
 //     remembered between commands), login.go, context.go, terminal_*.go;
 //   - the server itself: server.go, node.go, gc.go;
 //   - what a server has: stream.go, topic.go, option.go, partition.go, message.go, send.go, poll.go, offset.go,
 //     group.go, user.go, permissions.go, token.go;
-//   - what a server says of itself: system.go, stats.go, snapshot.go, cluster.go, stepdown.go;
+//   - data out and in: export*.go, import*.go, lines.go, progress.go;
+//   - what a server says of itself: health.go, system.go, stats.go, snapshot.go, cluster.go, stepdown.go;
 //   - data directories: inspect.go, inspect_files.go, verify.go, readonly.go;
 //   - load and faults: bench*.go with histogram.go, demo*.go with parent_*.go, sim*.go.
 package cli

@@ -46,6 +46,7 @@ var exitCodes = map[galgo.Code]Exit{
 	galgo.CodePartitionNotFound:              ExitNotFound,
 	galgo.CodeConsumerOffsetNotFound:         ExitNotFound,
 	galgo.CodeConsumerGroupIDNotFound:        ExitNotFound,
+	galgo.CodeConsumerGroupNameNotFound:      ExitNotFound,
 	galgo.CodeUnauthenticated:                ExitDenied,
 	galgo.CodeUnauthorized:                   ExitDenied,
 	galgo.CodeInvalidCredentials:             ExitDenied,
@@ -105,9 +106,31 @@ func isCertificate(err error) bool {
 // reportError prints the error, and what to do next if that is known.
 func (e *env) reportError(err error) {
 	fmt.Fprintf(e.program.Stderr, "galgo: %v\n", err)
-	if hint := hintFor(err); hint != "" {
+	for _, hint := range hintsFor(err) {
 		fmt.Fprintln(e.program.Stderr, hint)
 	}
+}
+
+// hinted is an error whose next step is known.
+type hinted struct {
+	error
+	hint string
+}
+
+func (h *hinted) Unwrap() error { return h.error }
+
+func withHint(err error, hint string) error { return &hinted{err, hint} }
+
+// hintsFor returns the hint that err carries, or else the one for its kind. An unknown outcome is always told.
+func hintsFor(err error) (hints []string) {
+	h, carried := errors.AsType[*hinted](err)
+	if carried {
+		hints = append(hints, h.hint)
+	}
+	if hint := hintFor(err); hint != "" && (!carried || exitOf(err) == ExitUnknown) {
+		hints = append(hints, hint)
+	}
+	return hints
 }
 
 func hintFor(err error) string {
@@ -119,12 +142,16 @@ func hintFor(err error) string {
 		return "Give --username and --password, or set GALGO_USERNAME and GALGO_PASSWORD."
 	case isCall(err) && client.OutcomeOf(err) == client.Unknown:
 		return "It may have been done or not: look at the state before doing it again."
+	case code == galgo.CodeUnauthorized:
+		return "This user lacks the right: galgo user get USER shows its rights, and galgo user permissions replaces them."
+	case isTransient(err):
+		return "The server takes no requests of this kind now. " + hintStalled
 	case isCertificate(err):
 		return "The server's certificate is not accepted: give --tls-ca-file with who vouches for it, or --tls-domain with its name. Of a server for development on this machine any is good: --tls-insecure."
 	case errors.Is(err, client.ErrDisconnected) && errors.Is(err, context.DeadlineExceeded):
 		return "There was no answer in time. If the server is one of a cluster, galgo cluster status shows which nodes answer."
 	case errors.Is(err, client.ErrDisconnected) && !isDial(err):
-		return "A server is there, but has ended the connection. Does it want TLS? Then add --tls. Does it not? Then leave that away."
+		return "A server is there, but has ended the connection. Is this its port for clients, and do --transport and --tls fit that port? Its log has the reason."
 	case errors.Is(err, client.ErrDisconnected):
 		return "Is a server running there? Start one with: galgo server"
 	}

@@ -62,7 +62,7 @@ func orElse(s, otherwise string) string {
 
 func (g *globals) check() error {
 	switch {
-	case g.output != "" && g.output != outputTable && g.output != outputJSON:
+	case g.output != "" && !isOutputFormat(g.output):
 		return usagef("--output %s: want table or json", g.output)
 	case g.timeout <= 0:
 		return usagef("--timeout %v: want more than 0", g.timeout)
@@ -86,13 +86,15 @@ func (e *env) connect(ctx context.Context, opts ...client.Option) (*client.Clien
 }
 
 func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
+	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
 	carried, err := e.transportOptions()
 	if err != nil {
 		return nil, err
 	}
-	e.tellAddress()
+	if err := e.checkAddress(); err != nil {
+		return nil, err
+	}
 	addresses := strings.Split(e.serverAddress(), ",")
 	opts = append([]client.Option{
 		client.WithName("galgo-cli", Version),
@@ -100,7 +102,8 @@ func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, 
 		client.WithConnectTimeout(e.globals.timeout / time.Duration(len(addresses))), // one that is silent leaves time for the others
 		client.WithRetryBudget(e.globals.timeout),
 	}, append(carried, opts...)...)
-	return client.Dial(ctx, addresses[0], opts...)
+	c, err := client.Dial(limited, addresses[0], opts...)
+	return c, e.explainConnect(ctx, err)
 }
 
 // with connects, signs in and calls do, within the timeout.
@@ -118,9 +121,9 @@ func (e *env) withLogin(ctx context.Context, login client.Option, do func(contex
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
+	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
-	return do(ctx, c)
+	return explainStall(ctx, c, do(limited, c))
 }
 
 // login returns the credentials: a token, or a user name and a password. It takes them from the first
@@ -132,6 +135,9 @@ func (e *env) withLogin(ctx context.Context, login client.Option, do func(contex
 //   - the environment
 //   - the defaults, if the server is on this machine
 func (e *env) login() (client.Option, error) {
+	if err := e.checkAddress(); err != nil { // before a password is asked for
+		return nil, err
+	}
 	g := &e.globals
 	p, err := e.profile()
 	if err != nil {

@@ -23,6 +23,7 @@ has all messages before it; what retention has removed does not count.`,
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&over, "over", over, "exit with status 1 if a group is more messages behind, in all its partitions together")
+			takeGrouped(fs, "over")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			if over < -1 {
@@ -45,20 +46,17 @@ type lagView struct {
 }
 
 func groupLag(ctx context.Context, e *env, over int64, args []string) error {
-	var ids [3]*galgo.Identifier
-	for i, arg := range args {
-		id, err := parseID([]string{"STREAM", "TOPIC", "GROUP"}[i], arg)
+	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		ids, err := resolvePath(ctx, c, args)
 		if err != nil {
 			return err
 		}
-		ids[i] = &id
-	}
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		views, slow := []lagView{}, []error(nil)
-		err := eachGroup(ctx, c, ids, func(g groupPlace) error {
+		err = eachGroup(ctx, c, ids, func(g groupPlace) error {
 			lags, total, err := g.lag(ctx, c, time.Now())
 			if over >= 0 && total > uint64(over) {
-				slow = append(slow, fmt.Errorf("group %s of topic %s of stream %s is %d messages behind, more than %d", g.group.Name, g.topic.Name, g.stream.Name, total, over))
+				slow = append(slow, fmt.Errorf("group %s of topic %s of stream %s is %s behind, more than %s",
+					printable(g.group.Name), printable(g.topic.Name), printable(g.stream.Name), count(total, "message"), grouped(uint64(over))))
 			}
 			views = append(views, lags...)
 			return err
@@ -75,9 +73,9 @@ func lagTable(views []lagView) table {
 	for _, v := range views {
 		age := "-"
 		if v.Age != nil {
-			age = (time.Duration(*v.Age) * time.Second).String() + " ago"
+			age = ageInWords(uint64(*v.Age)) + " ago"
 		}
-		t.add(v.Stream, v.Topic, v.Group, v.Partition, v.Lag, age)
+		t.add(v.Stream, v.Topic, v.Group, v.Partition, grouped(v.Lag), age)
 	}
 	return t
 }

@@ -12,6 +12,7 @@ import (
 )
 
 type seekFlags struct {
+	to                    string
 	first, end            bool
 	offset, timestamp, by string
 	partitions            []string
@@ -21,20 +22,22 @@ type seekFlags struct {
 func groupSeekCommand() *command {
 	var f seekFlags
 	return &command{
-		use: "seek STREAM TOPIC GROUP", aliases: []string{"s"}, short: "Have a consumer group go on from elsewhere",
+		use: "seek [STREAM TOPIC] GROUP", aliases: []string{"s"}, short: "Have a consumer group go on from elsewhere",
 		long: `Have a consumer group go on from elsewhere, in all partitions or in those of
---partition: from where exactly one of --first, --end, --offset, --timestamp and
---by says. Where a partition does not reach that far, from its first message or
+--partition: from where exactly one of --to, --first, --end, --offset, --timestamp
+and --by says. Where a partition does not reach that far, from its first message or
 its end. Prints from where to where, and how many messages the group gets again
-or passes over.
+or passes over. The name of the group is enough if no other topic has one of that
+name; with --to it may also stand before STREAM and TOPIC.
 
 The group must have no members: they would go on from where they are. The command
 is a member itself for a moment. A group that is sent to offset 0 has no offset
 stored, like a new one, and retention does not wait for it.`,
-		example:  "  galgo group seek orders events workers --first --dry-run\n  galgo group seek orders events workers --timestamp \"1h ago\"\n  galgo group seek orders events workers --by -100 --partition 0",
-		args:     exactly(3),
+		example:  "  galgo group seek orders events workers --to start --dry-run\n  galgo group seek workers --to \"1h ago\"\n  galgo group seek orders events workers --by -100 --partition 0",
+		args:     between(1, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
+			fs.StringVar(&f.to, "to", "", `start, end, an offset (17), a time (yesterday, "1h ago", -1h), or messages from here (-100, +100)`)
 			fs.BoolVar(&f.first, "first", false, "to the first message that there is")
 			fs.BoolVar(&f.end, "end", false, "behind the last message")
 			fs.StringVar(&f.offset, "offset", "", "to this offset: it is the next one to be read")
@@ -54,6 +57,17 @@ func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(s galgo.PollingStrategy) {
 		given = append(given, func(ctx context.Context, p place, _ uint64) (spot, error) { return p.find(ctx, s) })
+	}
+	if f.to != "" {
+		meant, err := parseSeekTo(f.to)
+		if err != nil {
+			return nil, err
+		}
+		to, err := meant.target()
+		if err != nil {
+			return nil, err
+		}
+		given = append(given, to)
 	}
 	if f.first {
 		at(galgo.FromFirst())
@@ -79,7 +93,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		at(galgo.FromTimestamp(µs))
 	}
 	if f.by != "" {
-		n, err := strconv.ParseInt(f.by, 10, 64)
+		n, err := strconv.ParseInt(ungrouped(f.by), 10, 64)
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
@@ -88,7 +102,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		})
 	}
 	if len(given) != 1 {
-		return nil, usagef("want exactly one of --first, --end, --offset, --timestamp and --by")
+		return nil, usagef("want exactly one of --to, --first, --end, --offset, --timestamp and --by")
 	}
 	return given[0], nil
 }
@@ -126,7 +140,19 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		}
 		only = append(only, p)
 	}
-	return e.onGroup(ctx, args, func(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier) error {
+	if len(args) == 2 {
+		return usagef("2 arguments: want STREAM TOPIC GROUP, or GROUP alone")
+	}
+	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		args, err := e.seekArguments(ctx, c, f, args)
+		if err != nil {
+			return err
+		}
+		ids, err := resolvePath(ctx, c, args)
+		if err != nil {
+			return err
+		}
+		stream, topic, group := *ids[0], *ids[1], *ids[2]
 		seek := func() error {
 			steps, err := planSeek(ctx, place{client: c, stream: stream, topic: topic}, group, only, target)
 			if err != nil {
@@ -165,9 +191,9 @@ func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint3
 	for _, partition := range d.Partitions {
 		all = append(all, partition.ID)
 	}
-	for _, partition := range only {
-		if !slices.Contains(all, partition) {
-			return nil, galgo.Errorf(galgo.CodePartitionNotFound, "topic %v of stream %v has no partition %d, but %v", p.topic, p.stream, partition, all)
+	for _, p.partition = range only {
+		if !slices.Contains(all, p.partition) {
+			return nil, p.noPartition(d.PartitionsCount)
 		}
 	}
 	steps := []seekStep{}
@@ -211,9 +237,9 @@ func seekTable(steps []seekStep) table {
 		what := "-"
 		switch {
 		case s.Again > 0:
-			what = fmt.Sprint(s.Again, " come again")
+			what = grouped(s.Again) + " come again"
 		case s.Passed > 0:
-			what = fmt.Sprint(s.Passed, " are passed over")
+			what = grouped(s.Passed) + " are passed over"
 		}
 		t.add(s.Partition, s.From, s.To, what)
 	}

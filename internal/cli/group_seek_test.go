@@ -32,6 +32,14 @@ func TestGroupSeek(t *testing.T) {
 		{"--by 99", "", `"from_offset":0,"to_offset":5,`, `"from_offset":0,"to_offset":1,`},
 		{"--timestamp 1h", "a", `"from_offset":5,"to_offset":0,`, `"from_offset":1,"to_offset":0,`},
 		{"--timestamp 2100-01-01", "", `"from_offset":0,"to_offset":5,`, `"from_offset":0,"to_offset":1,`},
+		{"--to start", "a", `"to_offset":0,`, ""},
+		{"--to 3", "d", `"to_offset":3,`, ""},
+		{"--to -2", "b", `"to_offset":1,`, ""},
+		{"--to +1", "c", `"to_offset":2,`, ""},
+		{"--to yesterday", "a", `"from_offset":2,"to_offset":0,`, ""},
+		{"--to +1,000", "", `"to_offset":5,`, ""},
+		{"--to -1h", "a", `"from_offset":5,"to_offset":0,`, ""},
+		{"--to end", "", `"to_offset":5,`, ""},
 	}
 	for _, tc := range cases {
 		line := "group seek orders events workers -o json " + tc.to
@@ -110,4 +118,25 @@ func readFile(t *testing.T, name string) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+func TestGroupSeekWithTheGroupFirst(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "message send orders events a b c")
+	for line, want := range map[string]string{"workers --to 1": "b", "workers orders events --to 2": "c"} {
+		must(t, environ, "group seek "+line)
+		if got := nextOf(t, environ); got != want {
+			t.Errorf("%s: the group goes on at %q, want %q", line, got, want)
+		}
+	}
+	wantExit(t, environ, "group seek nobody --to end", ExitNotFound, "no consumer group nobody")
+	wantExit(t, environ, "group seek workers --to soon", ExitUsage, "want start, end")
+	wantExit(t, environ, "group seek workers --to end --first", ExitUsage, "exactly one")
+	wantExit(t, environ, "group seek workers --to 1769860800", ExitUsage, "--offset 1769860800 or --timestamp")
+	for _, line := range []string{"stream create workers", "topic create workers orders 1", "group create workers orders events", "group create workers orders workers"} {
+		must(t, environ, line)
+	}
+	wantExit(t, environ, "group seek workers --to end", ExitUsage, "of stream orders", "of stream workers")
+	wantExit(t, environ, "group seek workers orders events --to end", ExitUsage, "write name:STREAM")
+	must(t, environ, "group seek name:workers orders events --to end")
 }

@@ -157,6 +157,48 @@ func resolveGroup(ctx context.Context, c *client.Client, stream, topic galgo.Ide
 	})
 }
 
+// resolvePath returns what [STREAM [TOPIC [GROUP]]] name, which must exist; nil for those that are not given.
+func resolvePath(ctx context.Context, c *client.Client, args []string) (given [3]*galgo.Identifier, err error) {
+	var ids [3]galgo.Identifier
+	for i := range args {
+		given[i] = &ids[i]
+	}
+	switch len(args) {
+	case 0:
+	case 1:
+		if ids[0], err = resolveStream(ctx, c, args[0]); err == nil {
+			_, err = c.Stream(ctx, ids[0])
+		}
+	default:
+		if ids[0], ids[1], err = resolveTopic(ctx, c, args); err == nil {
+			_, err = c.Topic(ctx, ids[0], ids[1])
+		}
+	}
+	if err == nil && len(args) == 3 {
+		if ids[2], err = resolveGroup(ctx, c, ids[0], ids[1], args[2]); err == nil {
+			_, err = c.ConsumerGroup(ctx, ids[0], ids[1], ids[2])
+		}
+	}
+	return given, nameMissing(ctx, c, err, ids[:]...)
+}
+
+// resolveConsumer returns the consumer or group that arg names; who is arg as it was parsed. A single consumer is
+// known only by its stored offset. Digits are its id, and are refused if a consumer of that name has an offset.
+func (p place) resolveConsumer(ctx context.Context, who galgo.Consumer, arg string) (_ galgo.Consumer, err error) {
+	if who.Kind == galgo.ConsumerGroup {
+		who.ID, err = resolveGroup(ctx, p.client, p.stream, p.topic, arg)
+		return who, err
+	}
+	if !isID(arg) {
+		return who, nil
+	}
+	_, found, err := p.client.Offset(ctx, galgo.Consumer{Kind: who.Kind, ID: galgo.NamedID(arg)}, p.stream, p.topic, p.partition)
+	if found {
+		return who, usagef("CONSUMER %s is the id of one and the name of another: write %s%[1]s for the first, or %[3]s%[1]s for the second", arg, idPrefix, namePrefix)
+	}
+	return who, err
+}
+
 func resolveUser(ctx context.Context, c *client.Client, arg string) (galgo.Identifier, error) {
 	return resolve("USER", arg, func(id galgo.Identifier) (uint32, string, error) {
 		u, err := c.User(ctx, id)
@@ -225,44 +267,4 @@ func (e *env) onUser(ctx context.Context, arg string, do func(ctx context.Contex
 		}
 		return err
 	})
-}
-
-// nameMissing returns err, or an error that names what is missing if that is the reason. path is a stream,
-// perhaps a topic of it, and perhaps a group of that. A server that is asked for a thing answers the same if
-// the thing is missing and if what it belongs to is; so nameMissing looks for that too.
-func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo.Identifier) error {
-	code, _ := galgo.CodeOf(err)
-	switch {
-	case code == galgo.CodeStreamIDNotFound:
-		return missing(code, "stream", path[0])
-	case code == galgo.CodeTopicIDNotFound && len(path) > 1:
-		if _, err := c.Stream(ctx, path[0]); isMissing(err) {
-			return missing(galgo.CodeStreamIDNotFound, "stream", path[0])
-		}
-		return missing(code, "topic", path[1], "stream", path[0])
-	case code == galgo.CodeConsumerGroupIDNotFound && len(path) > 2:
-		if _, err := c.Topic(ctx, path[0], path[1]); isMissing(err) {
-			return nameMissing(ctx, c, err, path[:2]...)
-		}
-		return missing(code, "consumer group", path[2], "topic", path[1], "stream", path[0])
-	}
-	return err
-}
-
-// missing is the error for a thing that does not exist. path has its kind and identifier, then those of what
-// it would be in.
-func missing(code galgo.Code, path ...any) error {
-	var b strings.Builder
-	for i, part := range path {
-		switch part := part.(type) {
-		case galgo.Identifier:
-			b.WriteString(" " + spelled(part))
-		case string:
-			if i > 0 {
-				b.WriteString(" of ")
-			}
-			b.WriteString(part)
-		}
-	}
-	return galgo.Errorf(code, "there is no %s", b.String())
 }

@@ -66,6 +66,7 @@ func TestDigitsThatNameTwoThings(t *testing.T) {
 		"partition delete shop 0 1", "segment delete shop 0 0 1", "group list shop 0", "group create shop 0 x", "message send shop 0 hello", "message poll shop 0 0 --first",
 		"offset set c shop 0 0 0", "offset delete -k group 0 shop invoices 0", "message poll shop invoices -g 0", "group seek shop invoices 0 --first",
 		"group get shop invoices 0", "group delete shop invoices 0",
+		"group lag 0", "group lag shop 0", "group lag shop invoices 0", "topic export shop 0", "topic import shop 0", "tail 0 x", "tail shop 0",
 	} {
 		wantExit(t, environ, line, ExitUsage, "id:0 for ", "name:0 for the one with id 1")
 	}
@@ -146,33 +147,48 @@ func TestMissingThingsAreNamed(t *testing.T) {
 	must(t, environ, "stream create shop")
 	must(t, environ, "topic create shop invoices 1")
 	for line, says := range map[string]string{
-		"topic list ordres -o json":        "there is no stream ordres",
-		"topic list 7":                     "there is no stream 7",
-		"topic get ordres x":               "there is no stream ordres",
-		"topic get shop x":                 "there is no topic x of stream shop",
-		"topic create ordres x 1":          "there is no stream ordres",
-		"topic delete ordres x":            "there is no stream ordres",
-		"topic purge shop name:7":          "there is no topic name:7 of stream shop",
-		"partition list ordres x -o json":  "there is no stream ordres",
-		"partition list shop x -o json":    "there is no topic x of stream shop",
-		"group list ordres x -o json":      "there is no stream ordres",
-		"group list shop x -o json":        "there is no topic x of stream shop",
-		"group get ordres x y":             "there is no stream ordres",
-		"group get shop x y":               "there is no topic x of stream shop",
-		"group get shop invoices y":        "there is no consumer group y of topic invoices of stream shop",
-		"group delete shop invoices y":     "there is no consumer group y of topic invoices of stream shop",
-		"stream get ordres":                "there is no stream ordres",
-		"user get nobody":                  "there is no user nobody",
-		"user delete nobody":               "there is no user nobody",
-		"segment delete shop x 0 1":        "there is no topic x of stream shop",
-		"segment delete shop invoices 9 1": "shop/invoices/9",
-		"pat delete name:x":                "there is no token name:x",
+		"topic list ordres -o json":             "there is no stream ordres",
+		"topic list 7":                          "there is no stream 7",
+		"topic get ordres x":                    "there is no stream ordres",
+		"topic get shop x":                      "there is no topic x of stream shop",
+		"topic create ordres x 1":               "there is no stream ordres",
+		"topic delete ordres x":                 "there is no stream ordres",
+		"topic purge shop name:7":               "there is no topic name:7 of stream shop",
+		"partition list ordres x -o json":       "there is no stream ordres",
+		"partition list shop x -o json":         "there is no topic x of stream shop",
+		"group list ordres x -o json":           "there is no stream ordres",
+		"group list shop x -o json":             "there is no topic x of stream shop",
+		"group get ordres x y":                  "there is no stream ordres",
+		"group get shop x y":                    "there is no topic x of stream shop",
+		"group get shop invoices y":             "there is no consumer group y of topic invoices of stream shop",
+		"group delete shop invoices y":          "there is no consumer group y of topic invoices of stream shop",
+		"stream get ordres":                     "there is no stream ordres",
+		"user get nobody":                       "there is no user nobody",
+		"user delete nobody":                    "there is no user nobody",
+		"segment delete shop x 0 1":             "there is no topic x of stream shop",
+		"segment delete shop invoices 9 1":      "there is no partition 9 of topic invoices of stream shop, which has partition 0",
+		"tail ordres x":                         "there is no stream ordres",
+		"group lag ordres x":                    "there is no stream ordres",
+		"group lag shop invoices y":             "there is no consumer group y of",
+		"message poll ordres x 0 -f":            "there is no stream ordres",
+		"message poll shop invoices 9 -f":       "there is no partition 9",
+		"message poll shop invoices -g y":       "there is no consumer group y of",
+		"offset get c ordres x 0":               "there is no stream ordres",
+		"offset set c shop x 0 0":               "there is no topic x of stream shop",
+		"offset get -k group y shop invoices 0": "there is no consumer group y of",
+		"topic export ordres x":                 "there is no stream ordres",
+		"topic import shop x --resume":          "there is no topic x of stream shop",
+		"pat delete name:x":                     "there is no token name:x",
 	} {
 		r := run(strings.Fields(line), environ, "")
 		if r.status != int(ExitNotFound) || !strings.Contains(r.stderr, says) || r.stdout != "" {
 			t.Errorf("galgo %s: exit %d, %q, %q, want %d and %q", line, r.status, r.stdout, r.stderr, ExitNotFound, says)
 		}
 	}
+	wantExit(t, environ, "partition delete shop invoices 9", ExitError, "COUNT is how many")
+	wantExit(t, environ, "message send ordres x hello", ExitNotFound, "there is no stream ordres")
+	wantExit(t, environ, "message send shop x --partition-id 0 hello", ExitNotFound, "there is no topic x of")
+	wantExit(t, environ, "message send shop invoices --partition-id 9 hello", ExitNotFound, "there is no partition 9")
 	if r := must(t, environ, "group list shop invoices -o json"); r.stdout != "[]\n" {
 		t.Errorf("a topic without groups lists %q", r.stdout)
 	}
@@ -180,4 +196,16 @@ func TestMissingThingsAreNamed(t *testing.T) {
 	if r := must(t, environ, "topic list empty -o json"); r.stdout != "[]\n" {
 		t.Errorf("an empty stream lists %q", r.stdout)
 	}
+}
+
+func TestDigitsThatNameTwoConsumers(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "message send orders events a b")
+	must(t, environ, "offset set 7 orders events 0 0")
+	must(t, environ, "offset set name:7 orders events 0 1")
+	for _, line := range []string{"offset delete 7 orders events 0", "message poll orders events 0 -n -c 7"} {
+		wantExit(t, environ, line, ExitUsage, "id:7 for", "name:7 for")
+	}
+	must(t, environ, "offset delete id:7 orders events 0")
+	must(t, environ, "offset get name:7 orders events 0")
 }

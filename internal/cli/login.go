@@ -84,7 +84,7 @@ func (s *profileSession) until() string {
 	if s.Expires.IsZero() {
 		return ""
 	}
-	return " until " + s.Expires.Format(time.RFC3339)
+	return " until " + s.Expires.UTC().Format(dateLayout)
 }
 
 func logout(ctx context.Context, e *env, _ []string) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"galgo"
@@ -110,28 +109,4 @@ func topicIn(ctx context.Context, c *client.Client, stream galgo.Identifier, d c
 		name = printable(s.Name)
 	}
 	return fmt.Sprintf("topic %s of stream %s", printable(d.Name), name)
-}
-
-// count is a number of things, as "1 topic" or "10,000 messages".
-func count(n uint64, thing string) string {
-	digits := strconv.FormatUint(n, 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	if n != 1 {
-		thing += "s"
-	}
-	return digits + " " + thing
-}
-
-// sizeOf is a number of bytes as people read it, such as "1.2 MB".
-func sizeOf(bytes uint64) string {
-	if bytes < 1000 {
-		return strconv.FormatUint(bytes, 10) + " B"
-	}
-	size, unit := float64(bytes)/1000, 0
-	for ; size >= 999.95; unit++ {
-		size /= 1000
-	}
-	return fmt.Sprintf("%.1f %cB", size, "kMGTPE"[unit])
 }

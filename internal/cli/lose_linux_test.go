@@ -124,3 +124,13 @@ func TestAmountsInWords(t *testing.T) {
 		}
 	}
 }
+
+func TestOldLetterIsExplainedAtATerminal(t *testing.T) {
+	_, environ := start(t)
+	for flag, told := range map[string]bool{"-p": true, "--partition-id": false} {
+		status, shown := atTerminal(t, t.Context(), environ, "message send orders events hello "+flag+" 0", nil)
+		if status != 0 || strings.Contains(shown, "--password") != told {
+			t.Errorf("%s: exit %d, %q", flag, status, shown)
+		}
+	}
+}

@@ -59,20 +59,20 @@ func parseOffsetTarget(kind string, args []string) (p offsetTarget, err error) {
 	return p, err
 }
 
-// resolve finds what the arguments name: digits may be the id of one and the name of another.
-func (p *offsetTarget) resolve(ctx context.Context, c *client.Client, args []string) (err error) {
-	p.stream, p.topic, err = resolveTopic(ctx, c, args[1:])
-	if err == nil && p.consumer.Kind == galgo.ConsumerGroup {
-		p.consumer.ID, err = resolveGroup(ctx, c, p.stream, p.topic, args[0])
-	}
-	return err
+// with connects, finds what the arguments name and calls do.
+func (p *offsetTarget) with(ctx context.Context, e *env, args []string, do func(context.Context, *client.Client) error) error {
+	return e.inTopic(ctx, args[1:], func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
+		p.stream, p.topic = stream, topic
+		at := place{c, stream, topic, p.partition}
+		if p.consumer, err = at.resolveConsumer(ctx, p.consumer, args[0]); err == nil {
+			err = do(ctx, c)
+		}
+		return at.nameMissing(ctx, err, p.consumer)
+	})
 }
 
 func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error {
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		if err := p.resolve(ctx, c, args); err != nil {
-			return err
-		}
+	return p.with(ctx, e, args, func(ctx context.Context, c *client.Client) error {
 		next, o, found, err := place{c, p.stream, p.topic, p.partition}.next(ctx, p.consumer)
 		if err != nil {
 			return err
@@ -88,7 +88,7 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			Lag       uint64 `json:"lag"`
 		}{p.consumer.ID.String(), o.PartitionID, max(next.end, 1) - 1, o.Stored, next.unread()}
 		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
-		t.add(v.Consumer, v.Partition, v.Current, v.Stored, v.Lag)
+		t.add(v.Consumer, v.Partition, v.Current, v.Stored, grouped(v.Lag))
 		return e.print(v, t)
 	})
 }
@@ -106,10 +106,7 @@ func offsetSet(ctx context.Context, e *env, p offsetTarget, args []string) error
 	if err != nil {
 		return err
 	}
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		if err := p.resolve(ctx, c, args); err != nil {
-			return err
-		}
+	return p.with(ctx, e, args, func(ctx context.Context, c *client.Client) error {
 		err := p.write(ctx, c, func() error {
 			return c.StoreOffset(ctx, p.consumer, p.stream, p.topic, p.partition, offset)
 		})
@@ -122,10 +119,7 @@ func offsetSet(ctx context.Context, e *env, p offsetTarget, args []string) error
 }
 
 func offsetDelete(ctx context.Context, e *env, p offsetTarget, args []string) error {
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		if err := p.resolve(ctx, c, args); err != nil {
-			return err
-		}
+	return p.with(ctx, e, args, func(ctx context.Context, c *client.Client) error {
 		err := p.write(ctx, c, func() error {
 			return c.DeleteOffset(ctx, p.consumer, p.stream, p.topic, p.partition)
 		})

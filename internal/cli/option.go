@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -43,10 +44,12 @@ func printedExpiry(text string) (µs uint64, ok bool) {
 func shownOption(o galgo.Header) string {
 	n, err := o.Value.Uint64()
 	switch key := o.Key.String(); {
+	case err == nil && n == galgo.ServerDefault && (key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize):
+		return "server_default"
 	case err == nil && key == galgo.OptionMessageExpiry:
-		return durationOf(n)
-	case err == nil && key == galgo.OptionMaxTopicSize:
-		return limitOf(n)
+		return durationInWords(n)
+	case err == nil && (key == galgo.OptionMaxTopicSize || key == galgo.OptionSegmentSize || key == galgo.OptionSizeOfMessagesRequiredToSave):
+		return limitInWords(n)
 	}
 	return o.Value.String()
 }
@@ -59,17 +62,30 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	default:
 		return err
 	}
+	// Some options are wrong only beside others, and some only without: the one to name is the one that is refused
+	// alone as all are together.
+	together := checkOptions(options, check)
 	for _, o := range options {
-		block, wrong := codec.NewOptions([]galgo.Header{o})
-		if wrong == nil {
-			wrong = check(block)
-		}
-		if wrong != nil {
+		if wrong := checkOptions([]galgo.Header{o}, check); wrong != nil && errors.Is(together, wrong) {
 			code, _ := galgo.CodeOf(wrong)
-			return fmt.Errorf("%w: %s=%s: %s", err, printable(o.Key.String()), printable(o.Value.String()), whyRefused(o.Key.String(), code))
+			return fmt.Errorf("%w: %s=%s: %s", err, printable(o.Key.String()), printable(shownOption(o)), whyRefused(o.Key.String(), code))
 		}
 	}
+	if wrong, ok := errors.AsType[*galgo.Error](together); ok {
+		return fmt.Errorf("%w: %s", err, wrong.Detail)
+	}
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidTopicSize { // an update; only the server has the segment size
+		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
+	}
 	return err
+}
+
+func checkOptions(options []galgo.Header, check func(codec.Options) error) error {
+	block, err := codec.NewOptions(options)
+	if err != nil {
+		return err
+	}
+	return check(block)
 }
 
 // optionForms has the values that each option takes.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,19 +34,22 @@ func TestPrintedOptionsCanBeGivenBack(t *testing.T) {
 		if first.Expiry != second.Expiry || first.MaxSize != second.MaxSize || first.Compression != second.Compression {
 			t.Errorf("%s: %+v, and given back %+v", expiry, first, second)
 		}
-		var set string
+		line := strings.Fields("topic create shop third 1")
 		rows := strings.Split(must(t, environ, "topic get shop first").stdout, "\n")
 		for _, row := range rows[7:] { // behind the header and what is no option
 			if key, value, found := strings.Cut(strings.TrimSuffix(row, " (default)"), " "); found {
-				set += " --set " + key + "=" + strings.TrimSpace(value)
+				line = append(line, "--set", key+"="+strings.TrimSpace(value))
 			}
 		}
-		must(t, environ, "topic create shop third 1"+set)
+		if r := run(line, environ, ""); r.status != 0 || slices.Contains(line, "enforce_fsync=false") {
+			t.Fatalf("galgo %q: exit %d, %s; want a topic that is synced like the first", line, r.status, r.stderr)
+		}
 		must(t, environ, "topic delete shop third")
 		must(t, environ, "topic delete shop first")
 		must(t, environ, "topic delete shop second")
 	}
 	must(t, environ, "pat create ci never")
+	must(t, environ, "pat create until 2100-01-31 12:00:00 UTC")
 	r := run([]string{"user", "create", "ann", "secret", "-g", "read_streams poll_messages"}, environ, "")
 	if r.status != 0 || !strings.Contains(r.stdout, "read_streams poll_messages") {
 		t.Errorf("exit %d, %q, %q, want both rights", r.status, r.stdout, r.stderr)
@@ -57,15 +61,19 @@ func TestRefusedOptionsAreNamed(t *testing.T) {
 	must(t, environ, "stream create shop")
 	must(t, environ, "topic create shop invoices 1")
 	for line, says := range map[string]string{
-		"topic create shop x 1 zip":                                   "compression_algorithm=zip: want none or gzip",
-		"topic create shop x 1 none soon":                             "message_expiry=soon: want a time with its unit",
-		"topic create shop x 1 none 7":                                "message_expiry=7: want a time with its unit", // not 7 µs
-		"topic create shop x 1 -m lots":                               "max_topic_size=lots: want bytes or a size",
-		"topic create shop x 1 -m 5":                                  "max_topic_size=5: want bytes or a size such as \"10 GiB\", at least segment_size",
-		"topic create shop x 1 --set enforce_fsync=maybe":             "enforce_fsync=maybe: want true or false",
-		"topic create shop x 1 none never --set colour=red":           "colour=red: there is no such option",
-		"topic update shop invoices invoices none soon":               "message_expiry=soon: want a time with its unit",
-		"topic update shop invoices invoices --set segment_size=1MiB": "segment_size=1MiB: it is set when a topic is created",
+		"topic create shop x 1 none 0":                                               "message_expiry=0: want a time with its unit",
+		"topic create shop x 1 -m 2MiB --set segment_size=1MiB --set colour=red":     "colour=red: there is no such option",
+		"topic create shop x 1 --set durability=persisted --set enforce_fsync=false": "enforce_fsync",
+		"topic update shop invoices invoices -m 5":                                   "max_topic_size: want bytes or a size",
+		"topic create shop x 1 zip":                                                  "compression_algorithm=zip: want none or gzip",
+		"topic create shop x 1 none soon":                                            "message_expiry=soon: want a time with its unit",
+		"topic create shop x 1 none 7":                                               "message_expiry=7: want a time with its unit", // not 7 µs
+		"topic create shop x 1 -m lots":                                              "max_topic_size=lots: want bytes or a size",
+		"topic create shop x 1 -m 5":                                                 "max_topic_size=5: want bytes or a size such as \"10 GiB\", at least segment_size",
+		"topic create shop x 1 --set enforce_fsync=maybe":                            "enforce_fsync=maybe: want true or false",
+		"topic create shop x 1 none never --set colour=red":                          "colour=red: there is no such option",
+		"topic update shop invoices invoices none soon":                              "message_expiry=soon: want a time with its unit",
+		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1MiB: it is set when a topic is created",
 	} {
 		wantExit(t, environ, line, ExitError, says)
 	}

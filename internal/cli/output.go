@@ -73,14 +73,19 @@ func printable(s string) string {
 }
 
 // timeOf returns a time, given in µs since the epoch, as text.
-func timeOf(µs uint64) string {
+func timeOf(µs uint64) string { return formatTime(µs, "2006-01-02T15:04:05.000000Z") }
+
+// noTime is printed for a time that is not set.
+const noTime = "-"
+
+func formatTime(µs uint64, layout string) string {
 	if µs == 0 || µs > 1<<62 {
-		return "-"
+		return noTime
 	}
-	return time.UnixMicro(int64(µs)).UTC().Format("2006-01-02T15:04:05.000000Z")
+	return time.UnixMicro(int64(µs)).UTC().Format(layout)
 }
 
-// durationOf returns a duration, given in µs, as text.
+// durationOf returns a duration, given in µs, as JSON has it.
 func durationOf(µs uint64) string {
 	if µs == galgo.Never {
 		return "never"
@@ -91,7 +96,7 @@ func durationOf(µs uint64) string {
 	return (time.Duration(µs) * time.Microsecond).String()
 }
 
-// limitOf returns a size in bytes as text.
+// limitOf returns a size in bytes as JSON has it.
 func limitOf(size uint64) string {
 	if size == galgo.Never {
 		return "unlimited"

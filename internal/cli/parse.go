@@ -7,10 +7,15 @@ import (
 	"galgo"
 )
 
+const (
+	uint32Forms = "a whole number from 0 to about 4 billion"
+	uint64Forms = "a whole number, 0 or more"
+)
+
 func parseUint32(what, s string) (uint32, error) {
 	n, err := strconv.ParseUint(s, 10, 32)
 	if err != nil {
-		return 0, usagef("%s %q: want a number of 0..4294967295", what, s)
+		return 0, usagef("%s %q: want %s", what, s, uint32Forms)
 	}
 	return uint32(n), nil
 }
@@ -18,7 +23,7 @@ func parseUint32(what, s string) (uint32, error) {
 func parseUint64(what, s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
-		return 0, usagef("%s %q: want a number of 0..18446744073709551615", what, s)
+		return 0, usagef("%s %q: want %s", what, s, uint64Forms)
 	}
 	return n, nil
 }
@@ -82,5 +87,8 @@ func parseValue(kind, s string) (v galgo.Value, err error) {
 	default:
 		return v, usagef("kind %q: want raw, string, bool, int8..int64, uint8..uint64, float32 or float64", kind)
 	}
-	return v, err
+	if err != nil {
+		return v, usagef("%q is no value of kind %s", s, kind)
+	}
+	return v, nil
 }

@@ -46,9 +46,9 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		t := table{{"ID", "Created", "Segments", "Current Offset", "Size (B)", "Messages"}}
+		t := table{{"ID", "Created", "Segments", "Current Offset", "Size", "Messages"}}
 		for _, p := range d.Partitions {
-			t.add(p.ID, timeOf(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount)
+			t.add(p.ID, dateOf(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeOf(p.Size), grouped(p.MessagesCount))
 		}
 		return e.print(partitionsOf(d.Partitions), t)
 	})
@@ -73,6 +73,9 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 		loss := func(ctx context.Context) (string, error) { return lastPartitions(ctx, c, stream, topic, n) }
 		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeletePartitions(ctx, stream, topic, n); err != nil {
+				if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidPartitionsCount || code == galgo.CodeTooManyPartitions {
+					return withHint(err, "COUNT is how many of the last partitions to delete, not which one; galgo partition list shows them.")
+				}
 				return err
 			}
 			which := ""
@@ -136,7 +139,7 @@ func segmentDelete(ctx context.Context, e *env, yes bool, args []string) error {
 		loss := func(ctx context.Context) (string, error) { return oldestSegments(ctx, c, stream, topic, partition, n) }
 		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeleteSegments(ctx, stream, topic, partition, n); err != nil {
-				return err
+				return place{c, stream, topic, partition}.nameMissing(ctx, err, galgo.Consumer{})
 			}
 			e.say("Up to %d segments of partition %d of topic %s of stream %s are deleted.", n, partition, spelled(topic), spelled(stream))
 			return nil
@@ -157,5 +160,5 @@ func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.I
 				topicIn(ctx, c, stream, d), count(uint64(p.SegmentsCount), "segment"), count(p.MessagesCount, "message"), sizeOf(p.Size)), nil
 		}
 	}
-	return "", galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s", partition, spelled(topic), spelled(stream))
+	return "", place{c, stream, topic, partition}.noPartition(d.PartitionsCount)
 }

@@ -14,6 +14,12 @@ type place struct {
 	partition     uint32
 }
 
+// in returns another partition of the same topic.
+func (p place) in(partition uint32) place {
+	p.partition = partition
+	return p
+}
+
 // spot is where a poll would begin.
 type spot struct {
 	offset uint64 // of the first message; end if there is none

@@ -38,18 +38,21 @@ number of seconds, ms, µs or ns since 1970, told apart by its size.
 With --group it joins a consumer group, polls its share behind what the group has
 committed, and leaves: other members give up partitions meanwhile. PARTITION is
 needed without it only.`,
-		example:  "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
-		args:     between(2, 3),
-		connects: true,
+		example:     "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
+		args:        between(2, 3),
+		connects:    true,
+		oldLetters:  map[string]string{"o": "offset", "a": "auto-commit"},
+		meansOutput: isOutputFormat,
 		flags: func(fs *flagSet) {
-			fs.StringVarP(&f.offset, "offset", "o", "", "from this offset on")
+			fs.StringVar(&f.offset, "offset", "", "from this offset on")
 			fs.BoolVarP(&f.first, "first", "f", false, "from the first message on")
 			fs.BoolVarP(&f.last, "last", "l", false, "the last messages")
 			fs.BoolVarP(&f.next, "next", "n", false, "behind the consumer's stored offset")
 			fs.StringVar(&f.timestamp, "timestamp", "", "from the first batch stored then or later")
 			fs.Uint32VarP(&f.count, "message-count", "m", 1, "the most messages to poll")
-			fs.BoolVarP(&f.commit, "auto-commit", "a", false, "store the offset of the last one for the consumer, once all are written")
-			fs.StringVarP(&f.consumer, "consumer", "c", "1", "consumer, a number or a name")
+			takeGrouped(fs, "message-count")
+			fs.BoolVar(&f.commit, "auto-commit", false, "store the offset of the last one for the consumer, once all are written")
+			fs.StringVarP(&f.consumer, "consumer", "c", idPrefix+"1", "consumer, a number or a name")
 			fs.StringVarP(&f.group, "group", "g", "", "poll as a member of this consumer group, a number or a name")
 			fs.BoolVarP(&f.headers, "show-headers", "s", false, "print user headers, a column each")
 			fs.StringVar(&f.file, "output-file", "", "write the payloads here, back to back, instead of printing")
@@ -81,10 +84,10 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 		if r.Stream, r.Topic, err = resolveTopic(limited, c, args); err != nil {
 			return err
 		}
-		if f.group != "" {
-			if r.Consumer.ID, err = resolveGroup(limited, c, r.Stream, r.Topic, f.group); err != nil {
-				return err
-			}
+		p := place{c, r.Stream, r.Topic, r.Partition}
+		defer func() { err = p.nameMissing(limited, err, r.Consumer) }()
+		if r.Consumer, err = p.resolveConsumer(limited, r.Consumer, orElse(f.group, f.consumer)); err != nil {
+			return err
 		}
 		if f.commit {
 			return pollAs(limited, c, r, only, func(batches []*client.Batch) error { return f.writeAndCommit(ctx, e, c, r, batches) })
@@ -118,7 +121,7 @@ func (f *pollFlags) write(e *env, batches []*client.Batch) error {
 		if err := b.Verify(); err != nil {
 			return err
 		}
-		e.say("%d messages of partition %d, whose current offset is %d", b.Len(), b.PartitionID, b.CurrentOffset)
+		e.say("%s of partition %d, whose current offset is %d", count(uint64(b.Len()), "message"), b.PartitionID, b.CurrentOffset)
 	}
 	if f.file != "" {
 		return writePayloads(f.file, batches)
@@ -217,6 +220,9 @@ type header struct {
 	Value string `json:"value"`
 }
 
+// undecodableKey is the key of the one header that is printed for bytes that are no headers.
+const undecodableKey = "(undecodable)"
+
 func polledOf(m galgo.Message) polled {
 	p := polled{
 		Offset: m.Offset, Timestamp: timeOf(m.ServerTimestamp), Origin: timeOf(m.Timestamp),
@@ -224,7 +230,7 @@ func polledOf(m galgo.Message) polled {
 	}
 	headers, err := client.Headers(m)
 	if err != nil { // the producer has not encoded them as headers
-		p.Headers = []header{{"(undecodable)", "raw", fmt.Sprintf("%x", m.UserHeaders)}}
+		p.Headers = []header{{undecodableKey, "raw", fmt.Sprintf("%x", m.UserHeaders)}}
 		return p
 	}
 	for _, h := range headers {
@@ -271,7 +277,7 @@ func messageTable(all []polled, withHeaders bool) table {
 	}
 	t := table{append([]string{"Offset", "Timestamp", "ID", "Length", "Payload"}, keys...)}
 	for _, p := range all {
-		row := []any{p.Offset, p.Timestamp, p.ID, p.Length, p.Payload.Text}
+		row := []any{p.Offset, p.Timestamp, p.ID, sizeOf(uint64(p.Length)), p.Payload.Text}
 		for _, key := range keys {
 			row = append(row, p.header(key))
 		}

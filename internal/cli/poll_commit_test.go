@@ -17,6 +17,8 @@ import (
 func live(t *testing.T, partitions int) (environ []string) {
 	t.Helper()
 	environ = []string{"GALGO_ADDRESS=" + galgotest.Start(t).Addr(), "GALGO_HOME=" + t.TempDir()}
+	token := must(t, environ, "pat create test").stdout // spares a password hash for each command
+	environ = append(environ, "GALGO_TOKEN="+token)
 	must(t, environ, "stream create orders")
 	must(t, environ, fmt.Sprint("topic create orders events ", partitions))
 	must(t, environ, "group create orders events workers")

@@ -49,6 +49,7 @@ func Run(ctx context.Context, p Program) int {
 	if err != nil {
 		e.reportError(err)
 	}
+	e.tellLetters(err)
 	return int(statusOf(err))
 }
 
@@ -59,6 +60,7 @@ type env struct {
 	// ignoreLogin has the command sign in without the remembered login.
 	ignoreLogin bool
 	told        sync.Once // where the command goes
+	letterNotes []string  // see oldLetter
 }
 
 // getenv returns the value of a variable; the last one if there are several. Those of galgo are read as

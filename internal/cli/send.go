@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -36,11 +37,12 @@ batches go to the partitions in turn. Prints where the messages were stored.
 
 Every line of stdin is a message, a blank one too: its payload is empty. The end of
 the line is no part of it, be it that of Unix or of Windows.`,
-		example:  "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
-		args:     atLeast(2),
-		connects: true,
+		example:    "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
+		args:       atLeast(2),
+		connects:   true,
+		oldLetters: map[string]string{"p": "partition-id"},
 		flags: func(fs *flagSet) {
-			fs.Int64VarP(&f.partition, "partition-id", "p", -1, "partition to send to")
+			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
 			fs.StringVarP(&f.key, "message-key", "m", "", "key whose hash picks the partition")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY:KIND:VALUE, a user header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
@@ -65,17 +67,11 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	if err != nil {
 		return err
 	}
-	c, err := e.connect(ctx) // without a deadline: stdin may take its time
-	if err != nil {
-		return err
-	}
-	stream, topic, err := resolveTopic(ctx, c, args)
-	if err != nil {
-		return errors.Join(err, c.Close())
-	}
-	s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
-	err = s.run(ctx, source)
-	return errors.Join(err, c.Close(), s.report())
+	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
+		err := s.run(ctx, source) // without a deadline: stdin may take its time
+		return errors.Join(place{c, stream, topic, to.PartitionID}.nameMissing(ctx, err, galgo.Consumer{}), s.report())
+	})
 }
 
 func (f *sendFlags) partitioning() (galgo.Partitioning, error) {
@@ -83,7 +79,7 @@ func (f *sendFlags) partitioning() (galgo.Partitioning, error) {
 	case f.partition >= 0 && f.key != "":
 		return galgo.Partitioning{}, usagef("--partition-id and --message-key exclude each other")
 	case f.partition > 1<<32-1 || f.partition < -1:
-		return galgo.Partitioning{}, usagef("--partition-id %d: want a number of 0..4294967295", f.partition)
+		return galgo.Partitioning{}, usagef("--partition-id %d: want %s", f.partition, uint32Forms)
 	case f.partition >= 0:
 		return galgo.ToPartition(uint32(f.partition)), nil
 	case f.key != "":
@@ -137,7 +133,7 @@ func readFileMax(name string, limit int64) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s is larger than %d bytes, the most for one message", name, limit)
+		err = fmt.Errorf("%s is larger than %s, the most for one message", name, limitInWords(uint64(limit)))
 	}
 	return b, err
 }
@@ -161,26 +157,15 @@ func (p *payloads) next() ([]byte, error) {
 	return p.line()
 }
 
-func (p *payloads) line() (line []byte, err error) {
-	for {
-		part, err := p.lines.ReadSlice('\n')
-		line = append(line, part...)
-		switch {
-		case len(line) > sendInputMax:
-			return nil, fmt.Errorf("a line of stdin is longer than %d bytes", sendInputMax)
-		case errors.Is(err, bufio.ErrBufferFull):
-			continue
-		case err == io.EOF && len(line) > 0:
-			return line, nil
-		case err != nil:
-			return nil, err
-		}
-		line = line[:len(line)-1]
-		if n := len(line); n > 0 && line[n-1] == '\r' {
-			line = line[:n-1]
-		}
+func (p *payloads) line() ([]byte, error) {
+	line, err := readLine(p.lines, sendInputMax)
+	switch {
+	case err == io.EOF && len(line) > 0:
 		return line, nil
+	case err != nil:
+		return nil, err
 	}
+	return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
 }
 
 // more reports whether next returns without waiting for input. If not, what was read is sent first.
@@ -263,7 +248,7 @@ func (s *sender) note(p placed) {
 func (s *sender) report() error {
 	t := table{{"Stream", "Topic", "Partition", "Base Offset", "Messages"}}
 	for _, p := range s.placed {
-		t.add(p.Stream, p.Topic, p.Partition, p.Base, p.Count)
+		t.add(p.Stream, p.Topic, p.Partition, p.Base, grouped(uint64(p.Count)))
 	}
 	if s.placed == nil {
 		s.placed = []placed{}

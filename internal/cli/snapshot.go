@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,11 +28,16 @@ func snapshotCommand() *command {
 		long: `Save what somebody who looks for a fault wants to see: the files of the data
 directory, processes by name, resources, the newest of the log, the configuration.
 Passwords and keys are left out. The file is named for the time.`,
-		example: "  galgo snapshot -s server_logs,server_config",
+		example:    "  galgo snapshot -s server_logs,server_config",
+		oldLetters: map[string]string{"o": "out-dir"},
+		meansOutput: func(value string) bool {
+			info, err := os.Stat(value)
+			return isOutputFormat(value) && (err != nil || !info.IsDir())
+		},
 		flags: func(fs *flagSet) {
 			fs.StringVarP(&method, "compression", "c", "deflated", "stored or deflated")
 			fs.StringSliceVarP(&sections, "snapshot-types", "s", []string{"all"}, "filesystem_overview, process_list, resource_usage, test, server_logs, server_config; or all")
-			fs.StringVarP(&dir, "out-dir", "o", ".", "directory of the file")
+			fs.StringVar(&dir, "out-dir", ".", "directory of the file")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			return saveSnapshot(ctx, e, method, sections, dir)
@@ -66,7 +70,7 @@ func saveSnapshot(ctx context.Context, e *env, method string, sections []string,
 		if err := writeNew(name, archive); err != nil {
 			return err
 		}
-		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", "Bytes"}, {name, strconv.Itoa(len(archive))}})
+		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", "Size"}, {name, sizeOf(uint64(len(archive)))}})
 	})
 }
 

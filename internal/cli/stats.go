@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"galgo/client"
 )
@@ -70,25 +71,25 @@ func statsTable(s client.Stats) table {
 	t.add("OS", s.OSName+" "+s.OSVersion)
 	t.add("Kernel", s.KernelVersion)
 	t.add("Process ID", s.ProcessID)
-	t.add("Started", timeOf(s.StartTime))
-	t.add("Run time", durationOf(s.RunTime))
-	t.add("Threads", s.ThreadsCount)
-	t.add("CPU usage (%)", s.CPUUsage)
-	t.add("CPU usage of the machine (%)", s.TotalCPUUsage)
-	t.add("Memory usage (B)", s.MemoryUsage)
-	t.add("Memory of the machine (B)", s.TotalMemory)
-	t.add("Memory available (B)", s.AvailableMemory)
-	t.add("Read (B)", s.ReadBytes)
-	t.add("Written (B)", s.WrittenBytes)
-	t.add("Disk free (B)", s.FreeDiskSpace)
-	t.add("Disk (B)", s.TotalDiskSpace)
-	t.add("Clients", s.ClientsCount)
-	t.add("Consumer groups", s.ConsumerGroupsCount)
-	t.add("Streams", s.StreamsCount)
-	t.add("Topics", s.TopicsCount)
-	t.add("Partitions", s.PartitionsCount)
-	t.add("Segments", s.SegmentsCount)
-	t.add("Messages", s.MessagesCount)
-	t.add("Size of messages (B)", s.MessagesSize)
+	t.add("Started", dateOf(s.StartTime))
+	t.add("Run time", ageInWords(s.RunTime/1e6))
+	t.add("Threads", grouped(uint64(s.ThreadsCount)))
+	t.add("CPU usage", fmt.Sprintf("%.1f %%", s.CPUUsage))
+	t.add("CPU usage of the machine", fmt.Sprintf("%.1f %%", s.TotalCPUUsage))
+	t.add("Memory usage", sizeOf(s.MemoryUsage))
+	t.add("Memory of the machine", sizeOf(s.TotalMemory))
+	t.add("Memory available", sizeOf(s.AvailableMemory))
+	t.add("Read", sizeOf(s.ReadBytes))
+	t.add("Written", sizeOf(s.WrittenBytes))
+	t.add("Disk free", sizeOf(s.FreeDiskSpace))
+	t.add("Disk", sizeOf(s.TotalDiskSpace))
+	t.add("Clients", grouped(uint64(s.ClientsCount)))
+	t.add("Consumer groups", grouped(uint64(s.ConsumerGroupsCount)))
+	t.add("Streams", grouped(uint64(s.StreamsCount)))
+	t.add("Topics", grouped(uint64(s.TopicsCount)))
+	t.add("Partitions", grouped(uint64(s.PartitionsCount)))
+	t.add("Segments", grouped(uint64(s.SegmentsCount)))
+	t.add("Messages", grouped(s.MessagesCount))
+	t.add("Size of messages", sizeOf(s.MessagesSize))
 	return t
 }

@@ -36,9 +36,9 @@ func streamOf(s client.Stream) stream {
 }
 
 func streamTable(streams ...client.Stream) table {
-	t := table{{"ID", "Created", "Name", "Size (B)", "Messages", "Topics"}}
+	t := table{{"ID", "Created", "Name", "Size", "Messages", "Topics"}}
 	for _, s := range streams {
-		t.add(s.ID, timeOf(s.CreatedAt), s.Name, s.Size, s.MessagesCount, s.TopicsCount)
+		t.add(s.ID, dateOf(s.CreatedAt), s.Name, sizeOf(s.Size), grouped(s.MessagesCount), s.TopicsCount)
 	}
 	return t
 }

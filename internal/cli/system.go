@@ -66,9 +66,20 @@ func (r *pingReport) add(took time.Duration) {
 	r.MeanMillis += ms
 }
 
+// pingDoubt is the time without an answer after which ping looks for the reason.
+const pingDoubt = 500 * time.Millisecond
+
 func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
+	// Without a sign-in, connecting succeeds at a port for TLS, too, and the client would try until the timeout.
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	defer time.AfterFunc(min(pingDoubt, e.globals.timeout/2), func() {
+		if hint := e.wrongTLS(ctx); hint != "" {
+			fail(withHint(client.ErrDisconnected, hint))
+		}
+	}).Stop()
 	start := time.Now()
 	err := c.Ping(ctx)
 	return time.Since(start), err
@@ -251,7 +262,7 @@ func describeOptions(ctx context.Context, e *env, args []string) error {
 		all, t := []optionDescription{}, table{{"Key", "Kind", "Default", "Description"}}
 		for _, o := range options {
 			all = append(all, optionDescription{o.Key, o.Default.Kind.String(), o.Default.String(), o.Description})
-			t.add(o.Key, o.Default.Kind, o.Default, o.Description)
+			t.add(o.Key, o.Default.Kind, shownOption(client.TopicOption(o.Key, o.Default)), o.Description)
 		}
 		return e.print(all, t)
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/client"
 )
 
 const (
@@ -40,22 +41,19 @@ stores no offsets and joins no group, so nobody else gets fewer messages. With
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.since, "since", "", "begin with the messages stored then or later; times as for message poll")
 			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with so many of the last messages")
+			takeGrouped(fs, "lines")
 			fs.StringVar(&f.grep, "grep", "", "print only messages whose payload has this text")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return tail(ctx, e, &f, args) },
 	}
 }
 
-func tail(ctx context.Context, e *env, f *tailFlags, args []string) error {
-	stream, topic, err := parseStreamTopic(args)
-	if err != nil {
-		return err
-	}
+func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) {
 	if f.since != "" && f.last > 0 {
 		return usagef("--since and --lines exclude each other")
 	}
 	if f.last > tailLastMax {
-		return usagef("--lines %d: want %d at most; --since has no limit", f.last, tailLastMax)
+		return usagef("--lines %d: want %s at most; --since has no limit", f.last, grouped(tailLastMax))
 	}
 	var since uint64
 	if f.since != "" {
@@ -63,12 +61,14 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) error {
 			return err
 		}
 	}
-	c, err := e.connect(ctx)
-	if err != nil {
-		return err
-	}
+	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		return f.follow(ctx, e, place{client: c, stream: stream, topic: topic}, since) // without a deadline
+	})
+}
+
+func (f *tailFlags) follow(ctx context.Context, e *env, topic place, since uint64) (err error) {
 	out := &tailPrinter{json: e.globals.output == outputJSON, grep: []byte(f.grep), out: bufio.NewWriter(e.program.Stdout)}
-	m := merger{place: place{client: c, stream: stream, topic: topic}}
+	m := merger{place: topic}
 	switch {
 	case f.since != "":
 		err = m.open(ctx, func(place) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
@@ -81,7 +81,7 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) error {
 	if ctx.Err() != nil {
 		err = nil // it ends only by an interrupt
 	}
-	return errors.Join(err, out.out.Flush(), c.Close())
+	return errors.Join(err, out.out.Flush())
 }
 
 // tailPrinter prints a message a line.

@@ -15,7 +15,7 @@ var localLayouts = []string{
 	"2006-01-02", "2006-01-02 15:04", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05",
 }
 
-var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00"}
+var zonedLayouts = []string{time.RFC3339, dateLayout, "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00"}
 
 // parseWhen reads a time that a person has typed, as µs since the epoch. The location of now is the time zone of
 // times without one.
@@ -34,11 +34,19 @@ func parseWhen(what, s string, now time.Time) (uint64, error) {
 	return uint64(t.UnixMicro()), nil
 }
 
-func parseMoment(s string, now time.Time) (time.Time, bool) {
+// parseZoned reads a time that has its zone.
+func parseZoned(s string) (time.Time, bool) {
 	for _, layout := range zonedLayouts {
 		if t, err := time.Parse(layout, s); err == nil {
 			return t, true
 		}
+	}
+	return time.Time{}, false
+}
+
+func parseMoment(s string, now time.Time) (time.Time, bool) {
+	if t, ok := parseZoned(s); ok {
+		return t, true
 	}
 	for _, layout := range localLayouts {
 		if t, err := time.ParseInLocation(layout, s, now.Location()); err == nil {

@@ -35,6 +35,12 @@ func parseLife(words []string) (time.Duration, error) {
 	if strings.EqualFold(text, "never") { // as the list says it
 		return 0, nil
 	}
+	if end, ok := parseZoned(text); ok { // as the list says it, too
+		if life := time.Until(end).Truncate(time.Microsecond); life > 0 {
+			return life, nil
+		}
+		return 0, usagef("EXPIRY %q: that time has passed", text)
+	}
 	life, err := config.ParseExpiry(text)
 	switch {
 	case err != nil:
@@ -76,12 +82,12 @@ func tokenList(ctx context.Context, e *env, _ []string) error {
 		}
 		all, t := []tokenView{}, table{{"Name", "Token Expiry Time"}}
 		for _, token := range tokens {
-			v := tokenView{token.Name, "never"}
+			v, shown := tokenView{token.Name, "never"}, "never"
 			if token.ExpiresAt != 0 {
-				v.Expires = timeOf(token.ExpiresAt)
+				v.Expires, shown = timeOf(token.ExpiresAt), dateOf(token.ExpiresAt)
 			}
 			all = append(all, v)
-			t.add(v.Name, v.Expires)
+			t.add(v.Name, shown)
 		}
 		return e.print(all, t)
 	})

@@ -15,7 +15,7 @@ func topicCommand() *command {
 		use: "topic", aliases: []string{"t"}, short: "Topics of a stream", connects: true,
 		long: "Topics of a stream.\n\n" + identifierHelp,
 		subs: []*command{
-			topicCreateCommand(), topicUpdateCommand(),
+			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
 			{use: "list STREAM", aliases: []string{"l"}, short: "List the topics of a stream", args: exactly(1), connects: true, run: topicList},
 			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
 			losing(&command{use: "delete STREAM TOPIC", aliases: []string{"d"}, short: "Delete a topic and everything in it", args: exactly(2)}, topicDelete),
@@ -143,9 +143,9 @@ func topicOf(t client.Topic) topic {
 }
 
 func topicTable(topics ...client.Topic) table {
-	t := table{{"ID", "Created", "Name", "Size (B)", "Max Topic Size (B)", "Compression", "Message Expiry", "Messages", "Partitions"}}
+	t := table{{"ID", "Created", "Name", "Size", "Max Topic Size", "Compression", "Message Expiry", "Messages", "Partitions"}}
 	for _, v := range topics {
-		t.add(v.ID, timeOf(v.CreatedAt), v.Name, v.Size, limitOf(v.MaxSize), v.Compression, durationOf(v.MessageExpiry), v.MessagesCount, v.PartitionsCount)
+		t.add(v.ID, dateOf(v.CreatedAt), v.Name, sizeOf(v.Size), limitInWords(v.MaxSize), v.Compression, durationInWords(v.MessageExpiry), grouped(v.MessagesCount), v.PartitionsCount)
 	}
 	return t
 }
@@ -179,16 +179,19 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		v.Partitions = partitionsOf(d.Partitions)
 		t := table{{"Property", "Value"}}
 		t.add("ID", d.ID)
-		t.add("Created", timeOf(d.CreatedAt))
+		t.add("Created", dateOf(d.CreatedAt))
 		t.add("Name", d.Name)
-		t.add("Size (B)", d.Size)
-		t.add("Messages", d.MessagesCount)
+		t.add("Size", sizeOf(d.Size))
+		t.add("Messages", grouped(d.MessagesCount))
 		t.add("Partitions", d.PartitionsCount)
 		for _, o := range d.Options {
 			t.add(o.Key, shownOption(o))
 		}
 		for _, o := range d.DefaultOptions {
-			t.add(o.Key, shownOption(o)+" (default)")
+			// Servers answer false for an enforce_fsync that is not set. Given back, that would switch syncs off.
+			if o.Key.String() != galgo.OptionEnforceFsync {
+				t.add(o.Key, shownOption(o)+" (default)")
+			}
 		}
 		return e.print(v, t)
 	})

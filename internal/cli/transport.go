@@ -72,13 +72,17 @@ func (e *env) flagAddress() string {
 // addressOf is the address of the server for a transport. It comes from the flags, the context in use,
 // the environment or the defaults; the first that has one counts.
 func (e *env) addressOf(t client.Transport) string {
-	address := e.flagAddress()
-	if address == "" {
-		p, _ := e.profile() // login reports the error
-		address = p.context().Address
+	if sources := e.addressSources(t); len(sources) > 0 {
+		return sources[0].address
 	}
-	port := defaultPorts[t]
-	return orElse(withPorts(orElse(address, e.getenv("GALGO_ADDRESS")), port), withPorts("127.0.0.1", port))
+	return withPorts("127.0.0.1", defaultPorts[t])
+}
+
+// usesTLS reports whether a flag or a variable asks for TLS.
+func (e *env) usesTLS() bool {
+	c := &e.globals.transportFlags
+	on := e.getenv("GALGO_TLS") == "true"
+	return on || c.secure || c.insecure || c.caFile+c.serverName+e.getenv("GALGO_TLS_CA_FILE")+e.getenv("GALGO_TLS_DOMAIN") != ""
 }
 
 // transportOptions returns the options of the client for the transport and for TLS.
@@ -90,7 +94,7 @@ func (e *env) transportOptions() ([]client.Option, error) {
 	options := []client.Option{client.WithTransport(t)}
 	c := &e.globals.transportFlags
 	caFile, name := orElse(c.caFile, e.getenv("GALGO_TLS_CA_FILE")), orElse(c.serverName, e.getenv("GALGO_TLS_DOMAIN"))
-	if !c.secure && !c.insecure && caFile == "" && name == "" && e.getenv("GALGO_TLS") != "true" {
+	if !e.usesTLS() {
 		return options, nil
 	}
 	config := &tls.Config{ServerName: name, InsecureSkipVerify: c.insecure}

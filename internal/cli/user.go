@@ -33,10 +33,11 @@ func userCreateCommand() *command {
 	status := "active"
 	return &command{
 		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
-		long:    "Create a user. A password that is not given is asked for.\n\n" + rightsHelp,
-		example: "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
+		long:       "Create a user. A password that is not given is asked for.\n\n" + rightsHelp,
+		example:    "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
+		oldLetters: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
-			fs.StringVarP(&status, "user-status", "u", status, "active or inactive: whether the user may sign in")
+			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may sign in")
 			rights.register(fs)
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
@@ -116,7 +117,7 @@ func printUser(e *env, d client.UserDetails) error {
 	v.Permissions = permissionsOf(d.Permissions)
 	t := table{{"Property", "Value"}}
 	t.add("ID", v.ID)
-	t.add("Created", v.CreatedAt)
+	t.add("Created", dateOf(d.CreatedAt))
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
 	v.Permissions.addTo(&t)
@@ -133,7 +134,7 @@ func userList(ctx context.Context, e *env, _ []string) error {
 		for _, u := range users {
 			v := userOf(u)
 			all = append(all, v)
-			t.add(v.ID, v.CreatedAt, v.Status, v.Username)
+			t.add(v.ID, dateOf(u.CreatedAt), v.Status, v.Username)
 		}
 		return e.print(all, t)
 	})

@@ -1,0 +1,120 @@
+package cli
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/client"
+)
+
+// A server's refusal is a code without a reason, and a port that speaks another protocol only hangs up. So after
+// such a failure a command asks the same server a little more.
+
+const (
+	diagnoseTimeout = 3 * time.Second
+	// diskFullBelow is the free space below which a server may be unable to make the next file of its log.
+	diskFullBelow = 256 << 20
+
+	hintStalled = "Its disk may be full, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes answer; galgo health on the node, and its log, say what it waits for."
+)
+
+// isTransient reports whether the server has asked to repeat the request until the time was over.
+func isTransient(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code.Retriable()
+}
+
+// isStalled reports whether a call has ended because its time was over.
+func isStalled(err error) bool {
+	return isTransient(err) || isCall(err) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrRetryBudget))
+}
+
+// explainStall adds to the error of a call why the server does not go on.
+func explainStall(ctx context.Context, c *client.Client, err error) error {
+	if !isStalled(err) || errors.Is(err, client.ErrDisconnected) || ctx.Err() != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+	defer cancel()
+	if m, unknown := c.ClusterMetadata(ctx); unknown == nil {
+		if away := nodesAway(m); len(away) > 0 && 2*len(away) >= len(m.Nodes) {
+			return withHint(err, fmt.Sprintf("The cluster has no majority: of its %d nodes, this one does not reach %s. Start them, or repair the network between them.",
+				len(m.Nodes), strings.Join(away, " and ")))
+		}
+	}
+	s, unknown := c.Stats(ctx)
+	switch {
+	case unknown != nil || s.TotalDiskSpace == 0:
+		return withHint(err, "The server does not go on, and does not tell this user why. "+hintStalled)
+	case s.FreeDiskSpace < diskFullBelow:
+		return withHint(err, fmt.Sprintf("The disk of the server %s is full: %s of %s are free. Make room there; the server then goes on by itself.",
+			printable(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))
+	}
+	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
+}
+
+func nodesAway(m client.ClusterMetadata) (names []string) {
+	for _, n := range m.Nodes {
+		if n.Status != client.NodeHealthy {
+			names = append(names, printable(n.Name))
+		}
+	}
+	return names
+}
+
+// explainConnect adds to the error of connecting what the server does answer. It sends no credentials.
+func (e *env) explainConnect(ctx context.Context, err error) error {
+	if ctx.Err() != nil || isCertificate(err) || !isStalled(err) && !errors.Is(err, client.ErrDisconnected) {
+		return err
+	}
+	if isStalled(err) {
+		if answers := e.pingAll(ctx); someAnswer(answers) {
+			return &noSignIn{withHint(err, whyNoSignIn(answers)), answers}
+		}
+	}
+	if hint := e.wrongTLS(ctx); hint != "" {
+		return withHint(err, hint)
+	}
+	return err
+}
+
+// wrongTLS says what to change if the server wants TLS and the command uses none, or the reverse.
+func (e *env) wrongTLS(ctx context.Context) string {
+	t, _ := e.transport()
+	if t == client.QUIC {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
+	defer cancel()
+	for address := range strings.SplitSeq(e.serverAddress(), ",") {
+		switch secure := e.usesTLS(); {
+		case !secure && speaksTLS(ctx, address):
+			return "The server at " + address + " wants TLS: add --tls, or --tls-ca-file FILE if its certificate is from an authority of your own."
+		case secure && answersPlain(ctx, address, t):
+			return "The server at " + address + " does not use TLS: switch it on there, or leave out the --tls flags and the GALGO_TLS variables."
+		}
+	}
+	return ""
+}
+
+func speaksTLS(ctx context.Context, address string) bool {
+	conn, err := new(tls.Dialer).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil || isCertificate(err)
+}
+
+func answersPlain(ctx context.Context, address string, t client.Transport) bool {
+	c, err := client.Dial(ctx, address, client.WithTransport(t))
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	return c.Ping(ctx) == nil
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/client"
+	"galgo/client/clienttest"
+	"galgo/internal/config"
+	"galgo/internal/node"
+	"galgo/internal/wire"
+)
+
+// startWith runs a node with changed options until the test ends, and returns its address.
+func startWith(t *testing.T, change func(*node.Options)) string {
+	t.Helper()
+	ready := make(chan string, 1)
+	o := node.Options{Config: config.Default(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
+	o.Config.System.Path, o.Config.WAL.FileSize = t.TempDir(), 1<<20
+	o.Config.Root = config.Root{Username: "iggy", Password: "iggy"}
+	o.Config.TakeFreePorts()
+	change(&o)
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		defer close(ready)
+		if err := node.Run(ctx, o); err != nil {
+			t.Error(err)
+		}
+	}()
+	t.Cleanup(func() { stop(); <-ready })
+	addr, ok := <-ready
+	if !ok {
+		t.FailNow()
+	}
+	return addr
+}
+
+func TestWrongSideOfTLSIsNamed(t *testing.T) {
+	plain := startWith(t, func(*node.Options) {})
+	secure := startWith(t, func(o *node.Options) { o.Config.TCP.TLS.Enabled = true })
+	for _, command := range []string{"me", "ping", "cluster status"} {
+		wantExit(t, nil, command+" -a "+secure, ExitUnreachable, secure+" wants TLS: add --tls")
+		wantExit(t, nil, command+" --tls -a "+plain, ExitUnreachable, plain+" does not use TLS")
+	}
+}
+
+func TestWhyNothingIsAccepted(t *testing.T) {
+	away := wire.NodeStatus(client.NodeUnreachable)
+	for says, script := range map[string]func(*clienttest.Server){
+		"host is full: 4.1 kB of 10.0 GB are free": func(s *clienttest.Server) {
+			s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{Hostname: "host", FreeDiskSpace: 4096, TotalDiskSpace: 1e10}.Append(nil)))
+		},
+		"has 9.0 GB free": func(s *clienttest.Server) {
+			s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{FreeDiskSpace: 9e9, TotalDiskSpace: 1e10}.Append(nil)))
+		},
+		"does not reach b and c": func(s *clienttest.Server) {
+			nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b", Status: away}, {Name: "c", Address: "c", Status: away}}
+			s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "three", Nodes: nodes}.Append(nil)))
+		},
+		"does not tell this user why": func(s *clienttest.Server) {
+			s.Script(wire.CommandGetStats, clienttest.Deny(galgo.CodeUnauthorized))
+		},
+		"has not stored the sign-in in time. Its disk may be full": func(s *clienttest.Server) {
+			s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))
+		},
+	} {
+		t.Run(says, func(t *testing.T) {
+			t.Parallel()
+			s, environ := start(t)
+			s.Script(wire.CommandSendMessages, clienttest.Deny(galgo.CodeTransientNotAccepted))
+			script(s)
+			if r := run(strings.Fields("message send orders events hello --timeout 1s"), environ, ""); r.status == 0 || !strings.Contains(r.stderr, says) {
+				t.Errorf("exit %d, %s", r.status, r.stderr)
+			}
+		})
+	}
+}
+
+func TestStatusWhileSignInsAreRefused(t *testing.T) {
+	t.Parallel()
+	s, environ := start(t)
+	s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))
+	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "Its disk may be full")
+	b, c := closedPort(t), closedPort(t)
+	environ[0] += "," + b + "," + c
+	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "no majority: "+b+" and "+c+" do not answer")
+}

@@ -1,0 +1,242 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+)
+
+const exportPollCount = 1000
+
+type exportFlags struct{ resume, skipRemoved bool }
+
+func topicExportCommand() *command {
+	var f exportFlags
+	return &command{
+		use: "export STREAM TOPIC [FILE]", short: "Write the messages of a topic as lines of JSON",
+		long: `Write the messages that all partitions of a topic have now to a new FILE, or to
+stdout, a line of JSON each. The first and the last line let galgo topic import
+notice an export that is cut off. It stores no offsets and joins no group.
+
+After any interruption, --resume completes the FILE.`,
+		example:  "  galgo topic export orders events events.ndjson\n  galgo topic export orders events | gzip > events.ndjson.gz",
+		args:     between(2, 3),
+		connects: true,
+		flags: func(fs *flagSet) {
+			fs.BoolVar(&f.resume, "resume", false, "complete the export in FILE, if there is one")
+			fs.BoolVar(&f.skipRemoved, "skip-removed", false, "go on if retention removes messages before they are exported")
+		},
+		run: f.run,
+	}
+}
+
+// fileArgument is the FILE behind STREAM and TOPIC; empty for stdin or stdout.
+func fileArgument(args []string) string {
+	if len(args) < 3 || args[2] == "-" {
+		return ""
+	}
+	return args[2]
+}
+
+func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
+	file := fileArgument(args)
+	if f.resume && file == "" {
+		return usagef("--resume needs the FILE with what was written so far: what has arrived from stdout cannot be known")
+	}
+	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
+		x := exporter{exportFlags: f, topic: place{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
+		if x.plan, err = planExport(ctx, x.topic); err != nil {
+			return err
+		}
+		if file == "" {
+			err = x.write(ctx, e.program.Stdout)
+		} else {
+			err = x.writeFile(ctx, file)
+		}
+		if err == nil {
+			e.say("The export is complete: %s of %s.", count(x.progress.done, "message"), count(uint64(len(x.plan.Partitions)), "partition"))
+		}
+		return err
+	})
+}
+
+// planExport finds what the partitions of a topic hold now.
+func planExport(ctx context.Context, p place) (*exportPlan, error) {
+	d, err := p.client.Topic(ctx, p.stream, p.topic)
+	if err != nil {
+		return nil, err
+	}
+	plan := &exportPlan{Version: exportVersion, Stream: p.stream.String(), Topic: d.Name, CreatedAt: timeOf(d.CreatedAt)}
+	for _, partition := range d.Partitions {
+		r, err := p.in(partition.ID).extent(ctx, partition)
+		if err != nil {
+			return nil, err
+		}
+		plan.Partitions = append(plan.Partitions, r)
+	}
+	return plan, nil
+}
+
+// extent finds the offsets of a partition. A server that cannot read answers a poll as if there were no messages,
+// so it compares with what the topic has told.
+func (p place) extent(ctx context.Context, told client.Partition) (r offsetRange, err error) {
+	first, err := p.find(ctx, galgo.FromFirst())
+	if err != nil {
+		return r, err
+	}
+	last, err := p.find(ctx, galgo.FromLast())
+	switch {
+	case err != nil:
+		return r, err
+	case last.unread() > 0 && first.offset <= last.offset:
+		return offsetRange{p.partition, first.offset, last.offset + 1, last.time}, nil
+	case told.MessagesCount > 0:
+		return r, fmt.Errorf("partition %d has %s, but a poll gets none: try again, and see the server's log", p.partition, count(told.MessagesCount, "message"))
+	}
+	return offsetRange{Partition: p.partition, First: last.end, End: last.end}, nil
+}
+
+type exporter struct {
+	*exportFlags
+	topic    place
+	plan     *exportPlan
+	begun    bool // the output has the first line
+	out      *json.Encoder
+	progress progressLines
+}
+
+func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
+	mode := os.O_RDWR | os.O_CREATE
+	if !x.resume {
+		mode |= os.O_EXCL
+	}
+	f, err := os.OpenFile(name, mode, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists: give another FILE, or --resume to complete the export in it", name)
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	complete, err := x.takeUp(ctx, f)
+	if err != nil {
+		return err
+	}
+	if !complete {
+		if err := x.write(ctx, f); errors.Is(err, errPurged) {
+			return err
+		} else if err != nil {
+			return fmt.Errorf("%w\n%s is not complete; --resume goes on with it", err, name)
+		}
+	}
+	return f.Sync()
+}
+
+// takeUp reads what a file has of an export, and cuts it behind the last whole line. The file is the only state
+// of an export, so no moment of a kill can make two records disagree.
+func (x *exporter) takeUp(ctx context.Context, f *os.File) (complete bool, err error) {
+	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+		return false, errors.Join(err, fmt.Errorf("%s is no regular file: leave FILE out to write to stdout", f.Name()))
+	}
+	r := newExportReader(f.Name(), f)
+	r.wholeLines = true
+	if first, _ := r.in.Peek(len(exportBegins)); !strings.HasPrefix(exportBegins, string(first)) {
+		return false, fmt.Errorf("%s does not begin as an export does, and is left as it is: give another FILE", f.Name())
+	}
+	if err := r.each(func(inputMessage) error { return ctx.Err() }); err != nil && !errors.Is(err, errCutOff) {
+		return false, err
+	}
+	if r.plan != nil {
+		if r.plan.CreatedAt != x.plan.CreatedAt {
+			return false, fmt.Errorf("%s is the export of another topic, %q, created at %s: give another FILE", f.Name(), r.plan.Topic, printable(r.plan.CreatedAt))
+		}
+		x.plan, x.begun, x.progress.done = r.plan, true, r.messages
+	}
+	if r.ended {
+		return true, nil
+	}
+	if err := f.Truncate(r.sound); err != nil {
+		return false, err
+	}
+	_, err = f.Seek(r.sound, io.SeekStart)
+	return false, err
+}
+
+func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
+	w := bufio.NewWriterSize(to, 64<<10)
+	defer func() {
+		if flushErr := w.Flush(); err == nil {
+			err = flushErr
+		}
+	}()
+	x.out = json.NewEncoder(w)
+	x.out.SetEscapeHTML(false)
+	x.progress.total = x.progress.done + x.plan.left()
+	if !x.begun {
+		if err := x.out.Encode(exportMark{Begin: x.plan}); err != nil {
+			return err
+		}
+	}
+	for i := range x.plan.Partitions {
+		for r := &x.plan.Partitions[i]; r.First < r.End; {
+			if err := x.writeSome(ctx, r); err != nil {
+				return err
+			}
+		}
+	}
+	return x.out.Encode(exportMark{End: true})
+}
+
+var errPurged = errors.New("it was purged or made anew since the export began; begin a new export")
+
+// writeSome writes the messages of one poll, and takes them off r.
+func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
+	b, err := x.topic.in(r.Partition).read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
+	if err == nil {
+		err = b.Verify()
+	}
+	switch {
+	case err != nil:
+		return err
+	case b.Len() == 0 && b.CurrentOffset+1 < r.End:
+		return fmt.Errorf("partition %d does not reach offset %d any more: it was purged, or this node is behind or cannot read it", r.Partition, r.End-1)
+	case b.Len() == 0:
+		return x.skip(r, r.End)
+	}
+	for m := range b.Messages() {
+		switch {
+		case m.Offset > r.First:
+			return x.skip(r, min(m.Offset, r.End))
+		case m.ServerTimestamp > r.LastStored:
+			return fmt.Errorf("partition %d has a newer message at offset %d: %w", r.Partition, m.Offset, errPurged)
+		}
+		if err := x.out.Encode(messageLineOf(r.Partition, m)); err != nil {
+			return err
+		}
+		r.First++
+	}
+	x.progress.add(b.Len())
+	return nil
+}
+
+// skip notes that the messages of r before end are gone.
+func (x *exporter) skip(r *offsetRange, end uint64) error {
+	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
+	if !x.skipRemoved {
+		return errors.New(what + ": --skip-removed goes on without them")
+	}
+	x.progress.e.say("warning: %s", what)
+	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}
+	x.progress.total -= end - r.First
+	r.First = end
+	return x.out.Encode(exportMark{Removed: &gone})
+}

@@ -1,0 +1,226 @@
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	exportVersion = 1
+	exportBegins  = `{"galgo_export":`
+	exportLineMax = 128 << 20 // the largest message of a server fits, in base64
+)
+
+// exportMark is a line of an export that is no message; one field is set. The first line of an export is Begin,
+// the last one End. Between them each offset that Begin announces is a messageLine or is Removed, in order.
+type exportMark struct {
+	Begin   *exportPlan  `json:"galgo_export,omitempty"`
+	Removed *offsetRange `json:"galgo_export_removed,omitempty"`
+	End     bool         `json:"galgo_export_end,omitempty"`
+}
+
+// exportPlan is what an export holds. While one is written or read, it is what is still to come.
+type exportPlan struct {
+	Version    int           `json:"version"`
+	Stream     string        `json:"stream"`
+	Topic      string        `json:"topic"`
+	CreatedAt  string        `json:"created_at"` // tells the topic from another of its name
+	Partitions []offsetRange `json:"partitions"` // by id
+}
+
+// offsetRange is the messages of a partition from First on, and before End.
+type offsetRange struct {
+	Partition uint32 `json:"partition_id"`
+	First     uint64 `json:"first_offset"`
+	End       uint64 `json:"end_offset"`
+	// LastStored is when the server took the last of them. After a purge these offsets have later times.
+	LastStored uint64 `json:"last_timestamp_us,omitempty"`
+}
+
+func (p *exportPlan) left() (messages uint64) {
+	for _, r := range p.Partitions {
+		messages += r.End - r.First
+	}
+	return messages
+}
+
+func (p *exportPlan) check() error {
+	if p.Version != exportVersion {
+		return fmt.Errorf("the export has version %d, and this galgo reads version %d: use the release that wrote it", p.Version, exportVersion)
+	}
+	for i, r := range p.Partitions {
+		if int(r.Partition) != i || r.First > r.End {
+			return errors.New("the list of partitions is damaged")
+		}
+	}
+	return nil
+}
+
+const hintEdited = "to import a part on purpose, remove the lines that begin with {\"galgo_export"
+
+// take removes offsets, which must be the next ones of their partition.
+func (p *exportPlan) take(got offsetRange) error {
+	if uint64(got.Partition) >= uint64(len(p.Partitions)) || got.End > p.Partitions[got.Partition].End || got.End <= got.First {
+		return fmt.Errorf("the first line does not announce offset %d of partition %d; %s", got.First, got.Partition, hintEdited)
+	}
+	r := &p.Partitions[got.Partition]
+	if got.First != r.First {
+		return fmt.Errorf("offset %d of partition %d, want %d: lines are missing, repeated or out of order; %s", got.First, got.Partition, r.First, hintEdited)
+	}
+	r.First = got.End
+	return nil
+}
+
+var errCutOff = errors.New("is cut off")
+
+// exportReader reads the messages of an export, or lines of messages without marks, and checks them.
+type exportReader struct {
+	name string
+	in   *bufio.Reader
+	// wholeLines takes a last line without its line feed for one that is cut off.
+	wholeLines bool
+
+	plan     *exportPlan // nil without marks
+	ended    bool
+	line     int
+	messages uint64
+	sound    int64 // bytes up to the end of the last good line
+}
+
+func newExportReader(name string, in io.Reader) *exportReader {
+	return &exportReader{name: name, in: bufio.NewReaderSize(in, sendBatchBytes)}
+}
+
+// each calls do with every message.
+func (r *exportReader) each(do func(inputMessage) error) error {
+	for {
+		r.line++
+		line, err := readLine(r.in, exportLineMax)
+		last := err == io.EOF
+		switch {
+		case last && (len(line) == 0 || r.wholeLines):
+			return r.checkEnd()
+		case err != nil && !last:
+			return fmt.Errorf("%s, line %d: %w", r.name, r.line, err)
+		}
+		m, err := r.decode(line)
+		switch {
+		case last && errors.Is(err, errHalfLine):
+			return r.cutOff(fmt.Sprint("within line ", r.line))
+		case err != nil:
+			return fmt.Errorf("%s, line %d: %w", r.name, r.line, err)
+		}
+		r.sound += int64(len(line))
+		if m != nil {
+			r.messages++
+			if err := do(*m); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (r *exportReader) checkEnd() error {
+	switch {
+	case r.plan == nil && r.messages == 0:
+		return r.cutOff("before its first line, or empty")
+	case r.plan != nil && !r.ended:
+		return r.cutOff("after " + grouped(r.messages) + " of " + count(r.messages+r.plan.left(), "message"))
+	}
+	return nil
+}
+
+func (r *exportReader) cutOff(where string) error {
+	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errCutOff, where)
+}
+
+// decode returns the message of a line; nil for a mark or a blank line.
+func (r *exportReader) decode(line []byte) (*inputMessage, error) {
+	if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))); len(line) == 0 {
+		return nil, nil
+	}
+	var l struct {
+		exportMark
+		messageLine
+	}
+	switch err := decodeObject(line, &l); {
+	case err != nil:
+		return nil, err
+	case r.ended:
+		return nil, errors.New("the export has ended before this line; import one export at a time")
+	case l.exportMark != exportMark{} && l.Payload != nil:
+		return nil, errors.New("a message and a mark of an export in one line")
+	case l.exportMark != exportMark{}:
+		return nil, r.mark(l.exportMark)
+	}
+	m, err := l.message()
+	if err == nil && r.plan != nil {
+		err = r.plan.take(offsetRange{Partition: l.Partition, First: l.Offset, End: l.Offset + 1})
+	}
+	m.line = r.line
+	return &m, err
+}
+
+func (r *exportReader) mark(m exportMark) error {
+	switch {
+	case m.Begin != nil && (r.plan != nil || r.messages > 0):
+		return errors.New("another export begins here; import one export at a time")
+	case m.Begin != nil:
+		r.plan = m.Begin
+		return r.plan.check()
+	case r.plan == nil:
+		return errors.New("the beginning of this export is missing; " + hintEdited)
+	case m.Removed != nil:
+		return r.plan.take(*m.Removed)
+	case r.plan.left() > 0:
+		return fmt.Errorf("the export ends, and lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
+	}
+	r.ended = true
+	return nil
+}
+
+const lineForm = `want a JSON object on each line, such as {"payload":{"text":"hello"}}`
+
+var errHalfLine = errors.New("the line ends within an object; " + lineForm + ": jq -c makes that of indented JSON")
+
+// decodeObject refuses what encoding/json would drop or replace without a word.
+func decodeObject(line []byte, v any) error {
+	if line[0] != '{' || bytes.HasPrefix(line, []byte("{\x00")) {
+		return errors.New(whyNoObject(string(line[:min(len(line), 2)])))
+	}
+	d := json.NewDecoder(bytes.NewReader(line))
+	d.DisallowUnknownFields()
+	err := d.Decode(v)
+	switch kind, wrongKind := errors.AsType[*json.UnmarshalTypeError](err); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errHalfLine
+	case wrongKind:
+		return fmt.Errorf("%q cannot be a JSON %.40s; %s", kind.Field[strings.LastIndexByte(kind.Field, '.')+1:], kind.Value, lineForm)
+	case err != nil:
+		return fmt.Errorf("%.200s; %s", strings.TrimPrefix(err.Error(), "json: "), lineForm)
+	case d.InputOffset() < int64(len(line)):
+		return errors.New("more follows the object, without a line feed; " + lineForm)
+	case !utf8.Valid(line):
+		return errors.New("the text is not UTF-8: save it as that")
+	}
+	return nil
+}
+
+// whyNoObject tells by its first bytes what a line is instead.
+func whyNoObject(first string) string {
+	switch {
+	case first == "\xff\xfe" || first == "\xfe\xff" || first == "{\x00" || first == "\x00{":
+		return "the text is UTF-16, as > of Windows PowerShell writes it: save it as UTF-8, or give topic export a FILE"
+	case first == "\x1f\x8b":
+		return "the input is compressed: pipe it through gunzip"
+	case first[0] == '[':
+		return lineForm + ": jq -c '.[]' makes that of an array"
+	}
+	return lineForm + "; galgo message send takes lines of text"
+}

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// flagError words an error of the flag parser, which would name functions of Go instead of the forms.
+func flagError(err error) error {
+	if own, ok := errors.AsType[*usageError](err); ok {
+		return own
+	}
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		if forms := flagForms(invalid.GetFlag()); forms != "" {
+			return usagef("--%s %q: want %s", invalid.GetFlag().Name, invalid.GetValue(), forms)
+		}
+	}
+	return usagef("%v", err)
+}
+
+// flagForms says which values a flag takes; nothing if its type does not tell.
+func flagForms(f *pflag.Flag) string {
+	switch kind := f.Value.Type(); {
+	case kind == "bool":
+		return "true or false, or no value"
+	case kind == "duration":
+		return "a time with its unit, such as 500ms, 30s or 1h30m"
+	case kind == "uint32":
+		return uint32Forms
+	case strings.HasPrefix(kind, "uint"):
+		return uint64Forms
+	case strings.HasPrefix(kind, "int"):
+		return "a whole number"
+	}
+	return ""
+}
+
+// takeGrouped has a flag for a number of messages take it as tables print it, too.
+func takeGrouped(fs *flagSet, name string) {
+	f := fs.Lookup(name)
+	f.Value = groupedValue{f.Value}
+}
+
+type groupedValue struct{ pflag.Value }
+
+func (v groupedValue) Set(s string) error { return v.Value.Set(ungrouped(s)) }

@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"galgo/internal/config"
+)
+
+const (
+	healthPort      = "9600"          // of the shipped configurations
+	healthTimeout   = 4 * time.Second // a node needs 3 s to find a loop that hangs, and probes get 5 s
+	healthAnswerMax = 1 << 20
+)
+
+// healthAnswer is what /readyz and /livez answer.
+type healthAnswer struct {
+	OK       bool     `json:"ok"`
+	Phase    string   `json:"phase"`
+	WaitsFor []string `json:"waits_for,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+type healthFlags struct {
+	server  serverInput
+	live    bool
+	timeout time.Duration
+}
+
+func healthCommand() *command {
+	var f healthFlags
+	return &command{
+		use: "health [ADDRESS]", short: "Ask a node whether it is ready, or live", args: between(0, 1),
+		long: `Ask a node whether it is ready to serve, and print what it waits for if it is not.
+The exit status is 0 or 1, as health checks of containers need it. It needs no sign-in.
+
+ADDRESS is the node's admin.address. Without it, that setting is read from the
+server's file and variables, as galgo config does.`,
+		example: "  galgo health\n  galgo health --live 127.0.0.1:9600",
+		flags: func(fs *flagSet) {
+			f.server.fs = fs
+			fs.String("config", "", "the server's configuration file")
+			fs.StringArrayVar(&f.server.set, "set", nil, "KEY=VALUE, as it is given to the server (repeat)")
+			fs.BoolVar(&f.live, "live", false, "ask whether the process works (/livez), not whether it serves (/readyz)")
+			fs.DurationVar(&f.timeout, "timeout", healthTimeout, "how long to wait for the answer")
+		},
+		run: f.run,
+	}
+}
+
+func (f *healthFlags) run(ctx context.Context, e *env, args []string) error {
+	address, err := f.address(e, args)
+	if err != nil {
+		return err
+	}
+	path, verdict := "/readyz", "ready"
+	if f.live {
+		path, verdict = "/livez", "live"
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	s, err := askHealth(ctx, "http://"+address+path)
+	if err != nil {
+		return withHint(err, "Is a node running, and is "+printable(address)+" its admin.address? That is not the address for clients.")
+	}
+	if !s.OK {
+		verdict = "not " + verdict
+		err = fmt.Errorf("the node at %s is %s", address, verdict)
+	}
+	t := table{{verdict + ": " + s.Phase}}
+	for _, what := range s.WaitsFor {
+		t.add("waits for " + what)
+	}
+	for _, what := range s.Warnings {
+		t.add("warning: " + what)
+	}
+	return errors.Join(e.print(s, t), err)
+}
+
+// address is the host:port to ask at. Its errors are not those of usage: Docker reserves exit status 2.
+func (f *healthFlags) address(e *env, args []string) (string, error) {
+	if len(args) > 0 {
+		address := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(args[0]), "http://"), "/")
+		if address == "" || strings.ContainsAny(address, "/,@?# ") {
+			return "", fmt.Errorf("ADDRESS %q: want the host or host:port of one node; --live chooses the path", args[0])
+		}
+		return dialable(withPorts(address, healthPort)), nil
+	}
+	if e.flagAddress() != "" {
+		return "", errors.New("-a is the address for clients: give the node's admin.address as an argument, galgo health ADDRESS")
+	}
+	in := f.server.load(e)
+	c, _, err := config.Load(in)
+	if err != nil { // the server of a cluster may have its number from a flag; admin.address is the same with any
+		in.Flags["replica-id"] = "0"
+		c, _, _ = config.Load(in)
+	}
+	switch {
+	case c.Admin.Address != "":
+		return dialable(c.Admin.Address), nil
+	case err != nil:
+		return "", withHint(fmt.Errorf("find admin.address: %w", err), "Run this with the server's variables, or give ADDRESS.")
+	}
+	return "", errors.New("admin.address is not set: start the server with GALGO_ADMIN_ADDRESS=127.0.0.1:" + healthPort + ", and give this command the same variable, --config or ADDRESS")
+}
+
+// dialable is the address at which this machine reaches a listener, which may be bound to all interfaces.
+func dialable(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("127.0.0.1", port) // a listener at [::] takes IPv4, too
+	}
+	return address
+}
+
+// askHealth uses no proxy and follows no redirect: the answer must be the node's own.
+func askHealth(ctx context.Context, url string) (s healthAnswer, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return s, err
+	}
+	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return s, fmt.Errorf("ask %s: %w", url, err)
+	}
+	defer answer.Body.Close()
+	err = json.NewDecoder(io.LimitReader(answer.Body, healthAnswerMax)).Decode(&s)
+	if err != nil || s.Phase == "" || s.OK != (answer.StatusCode == http.StatusOK) {
+		return s, fmt.Errorf("ask %s: the answer, with status %d, is not the health of a node", url, answer.StatusCode)
+	}
+	return s, nil
+}

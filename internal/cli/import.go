@@ -1,0 +1,227 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+)
+
+type importFlags struct {
+	resume, append bool
+	from           []uint
+	partition      int64
+}
+
+func topicImportCommand() *command {
+	var f importFlags
+	return &command{
+		use: "import STREAM TOPIC [FILE]", short: "Send the messages of an export to a topic",
+		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, or
+what message poll and tail print with --output json. They keep their partition (0 if
+a line has none), order, id, origin time, payload and headers. A FILE is checked
+before anything is sent. The topic must exist, and be empty unless --append is given.
+
+After any interruption, run it again with --resume and the same input. It reads
+what the topic has, and sends the rest.`,
+		example:  "  galgo topic import orders copy events.ndjson\n  gunzip < events.ndjson.gz | galgo topic import orders copy --resume",
+		args:     between(2, 3),
+		connects: true,
+		flags: func(fs *flagSet) {
+			fs.BoolVar(&f.resume, "resume", false, "pass over the messages that the topic has already")
+			fs.BoolVar(&f.append, "append", false, "add all messages behind those that the topic has")
+			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
+			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
+		},
+		run: f.run,
+	}
+}
+
+func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
+	switch {
+	case f.resume && f.append && f.from == nil:
+		return usagef("--resume with --append needs the --from-offsets that the first run has printed: where it began cannot be known without them")
+	case f.from != nil && !f.resume:
+		return usagef("--from-offsets needs --resume")
+	case f.partition < -1 || f.partition > 1<<32-1:
+		return usagef("--partition %d: want %s", f.partition, uint32Forms)
+	case fileArgument(args) == "" && isTerminal(e.program.Stdin):
+		return usagef("want FILE, or an export piped to stdin")
+	}
+	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		m := importer{importFlags: f, e: e, topic: place{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Importing"}}
+		if err := m.open(ctx); err != nil {
+			return err
+		}
+		if file := fileArgument(args); file != "" {
+			return m.readFile(ctx, file)
+		}
+		return m.read(ctx, "stdin", e.program.Stdin)
+	})
+}
+
+// importHeldMax bounds the bytes that wait to be sent, of all partitions together.
+const importHeldMax = 16 << 20
+
+// importer keeps no state outside the topic: what has arrived there is what a later run passes over.
+type importer struct {
+	*importFlags
+	e          *env
+	topic      place
+	partitions []importedPartition
+	resumeWith string // flags
+	held       int    // bytes since all partitions were sent
+	passed     uint64 // messages that the topic had already
+	progress   progressLines
+}
+
+// open finds where the import begins in each partition.
+func (m *importer) open(ctx context.Context) error {
+	if m.resume {
+		if err := awaitEarlierSends(ctx, m.topic); err != nil {
+			return fmt.Errorf("what the earlier import has stored cannot be known now: %w", err)
+		}
+	}
+	has, err := planExport(ctx, m.topic)
+	if err != nil {
+		return err
+	}
+	if m.from != nil && len(m.from) != len(has.Partitions) {
+		return usagef("--from-offsets has %s, and the topic %s", count(uint64(len(m.from)), "offset"), count(uint64(len(has.Partitions)), "partition"))
+	}
+	var begins []string
+	for i, r := range has.Partitions {
+		stored := storedMessages{place: m.topic.in(r.Partition), end: r.End, shared: m.from != nil}
+		switch {
+		case m.from != nil:
+			stored.next = uint64(m.from[i])
+		case m.append:
+			stored.next = r.End
+		case !m.resume && r.End > 0:
+			return fmt.Errorf("topic %s has been written to, and holds %s: --resume completes an import of this input, --append adds all of it", spelled(m.topic.topic), count(has.left(), "message"))
+		}
+		if stored.next > r.End {
+			return fmt.Errorf("--from-offsets: partition %d ends before offset %d; was it purged?", i, stored.next)
+		}
+		m.partitions = append(m.partitions, importedPartition{place: stored.place, stored: stored, next: r.End})
+		begins = append(begins, strconv.FormatUint(stored.next, 10))
+	}
+	if m.resumeWith = "--resume"; m.append || m.from != nil {
+		m.resumeWith += " --from-offsets " + strings.Join(begins, ",")
+	}
+	return nil
+}
+
+// readFile reads a regular file twice, so that nothing of one with a fault is imported.
+func (m *importer) readFile(ctx context.Context, name string) error {
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	switch info, err := f.Stat(); {
+	case err != nil:
+		return err
+	case info.IsDir():
+		return usagef("FILE %s is a directory", name)
+	case info.Mode().IsRegular():
+		r, checked := newExportReader(name, f), progressLines{e: m.e, verb: "Checking"}
+		err := r.each(func(message inputMessage) error {
+			if r.messages%sendBatchMessages == 0 {
+				checked.add(sendBatchMessages)
+			}
+			_, err := m.partitionOf(message)
+			return errors.Join(err, ctx.Err())
+		})
+		if err != nil {
+			return fmt.Errorf("nothing is imported: %w", err)
+		}
+		m.progress.total = r.messages
+		if _, err := f.Seek(0, io.SeekStart); err != nil {
+			return err
+		}
+	}
+	return m.read(ctx, name, f)
+}
+
+func (m *importer) read(ctx context.Context, name string, from io.Reader) error {
+	if m.append && !m.resume { // also with --quiet: after a kill nothing else has these offsets
+		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", m.resumeWith)
+	}
+	in := interruptible(ctx, from)
+	defer in.Close()
+	r := newExportReader(name, in)
+	err := r.each(func(message inputMessage) error {
+		if r.plan != nil && r.messages == 1 && m.progress.total == 0 {
+			m.progress.total = 1 + r.plan.left()
+		}
+		if err := m.add(ctx, message); err != nil || m.held < importHeldMax && r.in.Buffered() > 0 {
+			return err
+		}
+		return m.sendAll(ctx) // the next line may be long in coming, as from tail
+	})
+	if err == nil {
+		err = m.sendAll(ctx)
+	}
+	sent := m.progress.done - m.passed
+	if _, final := errors.AsType[*hinted](err); final {
+		return fmt.Errorf("%w\nthis run has imported %s", err, count(sent, "message"))
+	} else if err != nil {
+		return fmt.Errorf("%w\nthis run has imported %s for certain; %s completes it", err, count(sent, "message"), m.resumeWith)
+	}
+	return m.e.print(struct {
+		Imported uint64 `json:"messages_imported"`
+		Passed   uint64 `json:"messages_already_there"`
+	}{sent, m.passed}, table{{"Imported", "Already There"}, {grouped(sent), grouped(m.passed)}})
+}
+
+func (m *importer) partitionOf(message inputMessage) (*importedPartition, error) {
+	id := message.partition
+	if m.partition >= 0 {
+		id = uint32(m.partition)
+	}
+	if n := uint32(len(m.partitions)); id >= n {
+		return nil, fmt.Errorf("line %d: %w; galgo partition create adds some, and --partition sends everything to one", message.line, m.topic.in(id).noPartition(n))
+	}
+	return &m.partitions[id], nil
+}
+
+func (m *importer) add(ctx context.Context, message inputMessage) error {
+	p, err := m.partitionOf(message)
+	if err != nil {
+		return err
+	}
+	switch there, err := p.stored.pass(ctx, message); {
+	case err != nil:
+		return err
+	case there:
+		m.passed++
+		m.progress.add(1)
+		return nil
+	}
+	message.complete()
+	if !p.fits(message.Message) {
+		if err := p.send(ctx, &m.progress); err != nil {
+			return err
+		}
+	}
+	p.hold(message)
+	m.held += sizeInBatch(message.Message)
+	return nil
+}
+
+func (m *importer) sendAll(ctx context.Context) error {
+	m.held = 0
+	for i := range m.partitions {
+		if err := m.partitions[i].send(ctx, &m.progress); err != nil {
+			return err
+		}
+	}
+	return nil
+}

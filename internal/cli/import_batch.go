@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/batch"
+)
+
+// importedPartition is a partition that is imported into, and the batch that waits for it.
+type importedPartition struct {
+	place
+	stored storedMessages // what it had when this run began
+	next   uint64         // the offset of the next batch, unless somebody else sends
+
+	batch            []galgo.Message
+	first            inputMessage // of the batch
+	bytes            int
+	earliest, latest uint64 // origin times
+}
+
+// complete gives a message the id and the origin time that its line lacks.
+func (m *inputMessage) complete() {
+	if !m.hasID {
+		rand.Read(m.ID[:]) // never fails
+	}
+	if !m.hasOrigin {
+		m.Timestamp = uint64(time.Now().UnixMicro())
+	}
+}
+
+func sizeInBatch(m galgo.Message) int {
+	return batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
+}
+
+// fits reports whether a message can join the batch, which has 32 bits for the distance of origin times.
+func (p *importedPartition) fits(m galgo.Message) bool {
+	return len(p.batch) < sendBatchMessages && p.bytes+sizeInBatch(m) <= sendBatchBytes &&
+		max(p.latest, m.Timestamp)-min(p.earliest, m.Timestamp) <= math.MaxUint32
+}
+
+func (p *importedPartition) hold(m inputMessage) {
+	if len(p.batch) == 0 {
+		p.first, p.earliest, p.latest = m, m.Timestamp, m.Timestamp
+	}
+	p.batch, p.bytes = append(p.batch, m.Message), p.bytes+sizeInBatch(m.Message)
+	p.earliest, p.latest = min(p.earliest, m.Timestamp), max(p.latest, m.Timestamp)
+}
+
+// send sends the batch and waits for the answer, so a partition never has a later batch without an earlier one.
+func (p *importedPartition) send(ctx context.Context, done *progressLines) error {
+	if len(p.batch) == 0 {
+		return nil
+	}
+	placed, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
+	if err != nil {
+		return fmt.Errorf("messages from line %d on: %w", p.first.line, err)
+	}
+	done.add(len(p.batch))
+	if err := p.checkPlace(ctx, placed.BaseOffset); err != nil {
+		return err
+	}
+	p.next = placed.BaseOffset + uint64(len(p.batch))
+	p.batch, p.first, p.bytes = nil, inputMessage{}, 0
+	return nil
+}
+
+// checkPlace looks at what has happened to the partition between the batch before and this one. Others may send,
+// but not the same messages.
+func (p *importedPartition) checkPlace(ctx context.Context, base uint64) error {
+	if base < p.next {
+		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintAnew)
+	}
+	if !p.first.identified() {
+		return nil
+	}
+	between := storedMessages{place: p.place, next: p.next, end: base, shared: true}
+	twice, err := between.pass(ctx, p.first)
+	if twice {
+		return withHint(fmt.Errorf("partition %d has the message of line %d twice, at offsets %d and %d: another import of this input has sent it meanwhile",
+			p.partition, p.first.line, between.next-1, base), hintAnew)
+	}
+	return err
+}

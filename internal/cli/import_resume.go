@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	"galgo"
+	"galgo/client"
+)
+
+const (
+	// resumeGroup is a consumer group that exists for a moment. It never has an offset, so one that a kill leaves
+	// behind does not hold retention.
+	resumeGroup = "galgo-import-resume"
+	// resumeAhead is how many fingerprints are held of each partition.
+	resumeAhead = 500
+
+	hintAnew = "For an exact copy, import into a new topic."
+)
+
+// awaitEarlierSends returns when polls show all sends that the partitions have taken. The last batch of an import
+// that was killed may still wait for a disk, or not have reached this node. The first poll of a new member of a group
+// goes through the partition's log, behind that batch, and is the only such request that an empty partition takes.
+func awaitEarlierSends(ctx context.Context, p place) (err error) {
+	c, group := p.client, galgo.NamedID(resumeGroup)
+	if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, group); err != nil && !isMissing(err) {
+		return err
+	}
+	d, err := c.CreateConsumerGroup(ctx, p.stream, p.topic, resumeGroup)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.DeleteConsumerGroup(ctx, p.stream, p.topic, group)) }()
+	return asMember(ctx, c, p.stream, p.topic, group, func([]uint32) error {
+		for partition := range d.PartitionsCount {
+			b, err := c.Poll(ctx, client.PollRequest{
+				Consumer: galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group},
+				Stream:   p.stream, Topic: p.topic, Partition: partition, Strategy: galgo.FromLast(), Count: 1,
+			})
+			if err != nil {
+				return err
+			}
+			if b.PartitionID != partition {
+				return fmt.Errorf("partition %d went to another member of group %s: is another import running?", partition, resumeGroup)
+			}
+		}
+		return nil
+	})
+}
+
+// fingerprint stands for a message, so that many partitions can be read ahead.
+type fingerprint struct {
+	id               galgo.MessageID
+	origin           uint64
+	payload, headers [sha256.Size]byte
+}
+
+func fingerprintOf(m galgo.Message) fingerprint {
+	return fingerprint{m.ID, m.Timestamp, sha256.Sum256(m.Payload), sha256.Sum256(m.UserHeaders)}
+}
+
+// identified reports whether the message can be told from those of other producers.
+func (m *inputMessage) identified() bool { return m.hasID && m.ID != galgo.MessageID{} }
+
+// is compares what the line has given.
+func (m *inputMessage) is(stored fingerprint) bool {
+	own := fingerprintOf(m.Message)
+	if !m.hasID {
+		own.id = stored.id
+	}
+	if !m.hasOrigin {
+		own.origin = stored.origin
+	}
+	return own == stored
+}
+
+// storedMessages are those of a partition from next on and before end, to be compared with the input.
+type storedMessages struct {
+	place
+	next, end uint64
+	shared    bool // messages of other producers may be among them
+	ahead     []fingerprint
+}
+
+// pass reports whether the next message of the input is stored, and moves behind it.
+func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error) {
+	for s.next < s.end {
+		if len(s.ahead) == 0 {
+			if err := s.readAhead(ctx); err != nil {
+				return false, err
+			}
+		}
+		stored := s.ahead[0]
+		s.ahead, s.next = s.ahead[1:], s.next+1
+		switch {
+		case s.shared && m.identified() && stored.id != m.ID:
+		case m.is(stored):
+			return true, nil
+		default:
+			return false, s.differs(m)
+		}
+	}
+	return false, nil
+}
+
+func (s *storedMessages) differs(m inputMessage) error {
+	hint := "Is this the same input? If it is, and others send to this topic too, add --from-offsets with where the import began in each partition, such as 0,0,0."
+	if !m.identified() {
+		hint = "Without an id, a message cannot be told from those of other producers. " + hintAnew
+	} else if s.shared {
+		hint = "They have the same id: the input has changed. " + hintAnew
+	}
+	return withHint(fmt.Errorf("what is imported cannot be known: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
+}
+
+func (s *storedMessages) readAhead(ctx context.Context) error {
+	b, err := s.read(ctx, galgo.FromOffset(s.next), uint32(min(resumeAhead, s.end-s.next)))
+	if err != nil {
+		return err
+	}
+	if b.Len() == 0 || b.LastOffset()+1 != s.next+uint64(b.Len()) {
+		return withHint(fmt.Errorf("what is imported cannot be known: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintAnew)
+	}
+	for m := range b.Messages() {
+		s.ahead = append(s.ahead, fingerprintOf(m))
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"galgo/internal/disk"
+	"galgo/internal/node"
+)
+
+func TestImportResumesAnywhere(t *testing.T) {
+	x := newCopying(t)
+	whole := x.small()
+	lines := slices.Collect(strings.Lines(whole))
+	for n := range lines {
+		x.anew()
+		x.pipe(strings.Join(lines[:n], ""), "topic import s to", ExitError, "is cut off")
+		if got := len(x.messages("to")); got != max(n-1, 0) {
+			t.Fatalf("%d lines have left %d messages", n, got)
+		}
+		x.pipe(whole, "topic import s to --resume", ExitOK, "")
+		x.wantCopy()
+	}
+	if r := x.must("group list s to -o json"); r.stdout != "[]\n" {
+		t.Errorf("groups are left behind: %s", r.stdout)
+	}
+}
+
+func TestImportRefuses(t *testing.T) {
+	x := newCopying(t)
+	x.fill(0, printableMessages()...) // several batches
+	whole := x.small()
+	x.write(whole[:len(whole)-30])
+	x.pipe("", "topic import s to "+x.file, ExitError, "is cut off")
+	x.pipe(whole, "topic import s to --partition 2", ExitNotFound, "which has partitions 0 to 1")
+	x.pipe("", "topic import s to testdata", ExitUsage, "is a directory")
+	x.must("message send s to -p 0 other")
+	x.pipe(whole, "topic import s to", ExitError, "--append")
+	x.pipe(whole, "topic import s to --resume", ExitError, "cannot be known: offset 0 of partition 0 is not the message of line 2")
+	x.pipe(whole, "topic import s to --resume --append", ExitUsage, "--from-offsets")
+	x.pipe(`{"payload":{}}`, "topic import s to --resume --from-offsets 0,0", ExitError, "Without an id")
+	if got := x.messages("to"); len(got) != 1 {
+		t.Errorf("refused imports have left %q", got)
+	}
+}
+
+func TestImportAmongOtherProducers(t *testing.T) {
+	x := newCopying(t)
+	whole := x.small()
+	lines := slices.Collect(strings.Lines(whole))
+	x.must("message send s to -p 0 other")
+	x.pipe(lines[0]+lines[1], "topic import s to --append -q", ExitError, "complete it with --resume --from-offsets 1,0")
+	for range 2 {
+		x.must("message send s to -p 0 other")
+		x.pipe(whole, "topic import s to --resume --from-offsets 1,0", ExitOK, "")
+	}
+	got := slices.DeleteFunc(x.messages("to"), func(m string) bool { return strings.Contains(m, "other") })
+	if !slices.Equal(got, x.messages("from")) {
+		t.Errorf("imported %q", got)
+	}
+}
+
+// background starts a command. wait returns its result.
+func (x *copying) background(ctx context.Context, line string, in io.Reader, out io.Writer) (wait func() result) {
+	var errs strings.Builder
+	status := make(chan int, 1)
+	go func() {
+		status <- Run(ctx, Program{Args: strings.Fields("galgo " + line), Environ: x.environ, Stdin: in, Stdout: out, Stderr: &errs})
+	}()
+	return func() result { s := <-status; return result{status: s, stderr: errs.String()} }
+}
+
+func (x *copying) awaitImported(n int) {
+	for len(x.messages("to")) < n {
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+func TestImportTakesPollAndTail(t *testing.T) {
+	x := newCopying(t)
+	x.fill(1, printableMessages()...)
+	x.pipe(x.must("message poll s from 1 --first -m 10 -o json").stdout, "topic import s to --partition 1", ExitOK, "")
+	x.wantCopy()
+	x.anew()
+	in, out := io.Pipe()
+	defer in.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	tailed, imported := x.background(ctx, "tail s from -n 10 -o json", nil, out), x.background(ctx, "topic import s to", in, io.Discard)
+	x.awaitImported(3)
+	interrupt()
+	tailed()
+	if r := imported(); r.status != int(ExitInterrupted) {
+		t.Errorf("interrupted while it waits for input: exit %d, %s", r.status, r.stderr)
+	}
+	x.wantCopy()
+}
+
+func TestTwoImportsAtOnceAreNoticed(t *testing.T) {
+	x := newCopying(t)
+	whole := x.small()
+	lines := slices.Collect(strings.Lines(whole))
+	in, out := io.Pipe()
+	defer in.Close()
+	first := x.background(t.Context(), "topic import s to", in, io.Discard)
+	io.WriteString(out, lines[0]+lines[1])
+	x.awaitImported(1)
+	x.pipe(whole, "topic import s to --resume", ExitOK, "")
+	io.WriteString(out, lines[2])
+	out.Close()
+	if r := first(); r.status != int(ExitError) || !strings.Contains(r.stderr, "twice, at offsets 1 and 3") {
+		t.Errorf("exit %d, %s", r.status, r.stderr)
+	}
+}
+
+// slowDisk calls a function before each sync of the partitions' files.
+type slowDisk struct {
+	disk.Disk
+	before atomic.Pointer[func()]
+}
+
+func (d *slowDisk) Create(name string, size int64) (disk.File, error) {
+	f, err := d.Disk.Create(name, size)
+	return slowFile{f, d}, err
+}
+
+func (d *slowDisk) Open(name string) (disk.File, error) {
+	f, err := d.Disk.Open(name)
+	return slowFile{f, d}, err
+}
+
+type slowFile struct {
+	disk.File
+	disk *slowDisk
+}
+
+func (f slowFile) Sync() error {
+	if before := f.disk.before.Load(); before != nil && !strings.Contains(f.Name(), "meta") {
+		(*before)()
+	}
+	return f.File.Sync()
+}
+
+// The server has the last batch of a killed import, but no poll shows it yet.
+func TestResumeWaitsForTheBatchInFlight(t *testing.T) {
+	files, err := disk.OpenOS(t.TempDir())
+	noError(t, err)
+	t.Cleanup(func() { files.Close() })
+	slow := &slowDisk{Disk: files}
+	x := copyingAt(t, startWith(t, func(o *node.Options) { o.Disk = slow }))
+	whole := x.small()
+	ctx, kill := context.WithCancel(t.Context())
+	defer kill()
+	synced := make(chan struct{})
+	release := sync.OnceFunc(func() { close(synced) })
+	defer release()
+	slow.before.Store(new(func() { kill(); <-synced }))
+	x.background(ctx, "topic import s to", strings.NewReader(whole), io.Discard)()
+	resumed := x.background(t.Context(), "topic import s to --resume", strings.NewReader(whole), io.Discard)
+	time.AfterFunc(time.Second, release) // how slow the disk is; any time must do
+	if r := resumed(); r.status != 0 {
+		t.Errorf("exit %d, %s", r.status, r.stderr)
+	}
+	x.wantCopy()
+}

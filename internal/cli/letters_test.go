@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// secondMeanings are the released uses of a letter for another flag than elsewhere. Do not add to them: give a new
+// flag a free letter, or none.
+var secondMeanings = []string{
+	"message poll -o", "message poll -a", "message send -p", "snapshot -o", "user create -u",
+	"message poll -c", "ping -c", "snapshot -c", "message poll -f", "message flush -f", "message poll -g",
+	"message poll -m", "message send -m", "topic create -m", "topic update -m",
+	"message poll -n", "tail -n", "message poll -s", "snapshot -s",
+}
+
+func TestALetterHasOneMeaning(t *testing.T) {
+	meanings, left := map[string]string{}, slices.Clone(secondMeanings)
+	var walk func(*cobra.Command)
+	walk = func(c *cobra.Command) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			use := strings.TrimPrefix(c.CommandPath(), "galgo ") + " -" + f.Shorthand
+			switch i := slices.Index(left, use); {
+			case f.Shorthand == "":
+			case i >= 0:
+				left = slices.Delete(left, i, i+1)
+			case meanings[f.Shorthand] == "":
+				meanings[f.Shorthand] = f.Name
+			case meanings[f.Shorthand] != f.Name:
+				t.Errorf("%s is --%s, and elsewhere --%s: give it a free letter, or none", use, f.Name, meanings[f.Shorthand])
+			}
+		})
+		for _, sub := range c.Commands() {
+			walk(sub)
+		}
+	}
+	walk(build(rootCommand(), &env{}))
+	if len(left) > 0 {
+		t.Errorf("%q are gone, and scripts use them", left)
+	}
+}
+
+func TestOldLettersNameTheOtherFlag(t *testing.T) {
+	environ := live(t, 1)
+	if r := must(t, environ, "message send orders events -p0 a b"); r.stderr != "" {
+		t.Errorf("a script that works is told %q", r.stderr)
+	}
+	if r := must(t, environ, "message poll orders events 0 -sa -o 1 -o json"); !strings.HasPrefix(r.stdout, `{"offset":1,`) {
+		t.Errorf("-o 1 -o json prints %s", r.stdout)
+	}
+	must(t, environ, "offset get 1 orders events 0")
+	wantExit(t, environ, "message poll orders events 0 -f -a "+closedPort(t), ExitUsage, "-a is --auto-commit", "--tcp-server-address")
+	wantExit(t, environ, "message poll orders events 0 -o yaml", ExitUsage, "-o is --offset", "--output")
+	wantExit(t, environ, "user create ann secret -u iggy", ExitUsage, "-u is --user-status", "--username")
+	if r := run(strings.Fields("message send orders events -p secret a"), environ, ""); !strings.Contains(r.stderr, "--password") || strings.Contains(r.stderr, "secret") {
+		t.Errorf("a password behind -p: %s", r.stderr)
+	}
+	t.Chdir(t.TempDir())
+	if r := must(t, environ, "snapshot -s test -o json"); !strings.HasPrefix(r.stdout, "{") {
+		t.Errorf("snapshot -o json prints %s", r.stdout)
+	}
+	noError(t, os.Mkdir("json", 0o700))
+	if r := must(t, environ, "snapshot -s test -o json"); !strings.Contains(r.stdout, filepath.Join("json", "snapshot_")) {
+		t.Errorf("with a directory of that name it prints %s", r.stdout)
+	}
+}
+
+func TestRefusedFlagsNameTheirForms(t *testing.T) {
+	_, environ := start(t)
+	wantExit(t, environ, "me --timeout 5", ExitUsage, `--timeout "5": want a time with its unit`)
+	wantExit(t, environ, "message poll s t 0 -f -m 1,5", ExitUsage, `--message-count "1,5": want a whole number`)
+	must(t, environ, "message poll s t 0 -f -m 1,500")
+}

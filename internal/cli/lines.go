@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+)
+
+// readLine returns a line with its line feed, or the rest of the input and io.EOF.
+func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
+	for {
+		part, err := in.ReadSlice('\n')
+		if line = append(line, part...); len(line) > limit {
+			return nil, fmt.Errorf("a line of the input is longer than %s", limitInWords(uint64(limit)))
+		}
+		if !errors.Is(err, bufio.ErrBufferFull) {
+			return line, err
+		}
+	}
+}
+
+// interruptible returns a reader whose reads end with ctx, which those of a pipe or a terminal do not.
+func interruptible(ctx context.Context, in io.Reader) io.ReadCloser {
+	r, w := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
+	go func() {
+		defer stop()
+		_, err := io.CopyBuffer(w, struct{ io.Reader }{in}, make([]byte, sendBatchBytes)) // without WriteTo and its small buffer
+		w.CloseWithError(err)
+	}()
+	return r
+}

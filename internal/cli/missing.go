@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"context"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+)
+
+// nameMissing returns err, or an error that names what is missing if that is the reason. path is a stream,
+// perhaps a topic of it, and perhaps a group of that. A server that is asked for a thing answers the same if
+// the thing is missing and if what it belongs to is; so nameMissing looks for that too.
+func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo.Identifier) error {
+	code, _ := galgo.CodeOf(err)
+	switch {
+	case code == galgo.CodeStreamIDNotFound:
+		return missing(code, "stream", path[0])
+	case code == galgo.CodeTopicIDNotFound && len(path) > 1:
+		if _, err := c.Stream(ctx, path[0]); isMissing(err) {
+			return missing(galgo.CodeStreamIDNotFound, "stream", path[0])
+		}
+		return missing(code, "topic", path[1], "stream", path[0])
+	case code == galgo.CodeConsumerGroupIDNotFound && len(path) > 2:
+		if _, err := c.Topic(ctx, path[0], path[1]); isMissing(err) {
+			return nameMissing(ctx, c, err, path[:2]...)
+		}
+		return missing(code, "consumer group", path[2], "topic", path[1], "stream", path[0])
+	}
+	return err
+}
+
+// nameMissing is the function of that name for requests to a partition, whose refusals do not always tell which
+// thing is missing. who is the consumer, if there is one.
+func (p place) nameMissing(ctx context.Context, err error, who galgo.Consumer) error {
+	if !isMissing(err) {
+		return err
+	}
+	d, lookErr := p.client.Topic(ctx, p.stream, p.topic)
+	if lookErr == nil && p.partition >= d.PartitionsCount {
+		return p.noPartition(d.PartitionsCount)
+	}
+	if lookErr == nil && who.Kind == galgo.ConsumerGroup {
+		_, lookErr = p.client.ConsumerGroup(ctx, p.stream, p.topic, who.ID)
+	}
+	if isMissing(lookErr) {
+		return nameMissing(ctx, p.client, lookErr, p.stream, p.topic, who.ID)
+	}
+	return err
+}
+
+// noPartition is the error for a partition beyond those that the topic has.
+func (p place) noPartition(partitions uint32) error {
+	has := "none"
+	if partitions > 0 {
+		has = partitionRange(0, partitions)
+	}
+	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s, which has %s", p.partition, spelled(p.topic), spelled(p.stream), has)
+}
+
+// missing is the error for a thing that does not exist. path has its kind and identifier, then those of what
+// it would be in.
+func missing(code galgo.Code, path ...any) error {
+	var b strings.Builder
+	for i, part := range path {
+		switch part := part.(type) {
+		case galgo.Identifier:
+			b.WriteString(" " + spelled(part))
+		case string:
+			if i > 0 {
+				b.WriteString(" of ")
+			}
+			b.WriteString(part)
+		}
+	}
+	return galgo.Errorf(code, "there is no %s", b.String())
+}

@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"galgo"
+)
+
+// Amounts as tables and messages print them. Commands take each of these forms. Ids and offsets are no amounts,
+// and stay plain digits.
+
+// grouped is a number such as "10,000".
+func grouped(n uint64) string {
+	digits := strconv.FormatUint(n, 10)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}
+
+var groupedNumber = regexp.MustCompile(`^[-+]?[1-9][0-9]{0,2}(,[0-9]{3})+$`)
+
+// ungrouped undoes grouped. Other text, such as "1,5", stays as it is.
+func ungrouped(s string) string {
+	if groupedNumber.MatchString(s) {
+		return strings.ReplaceAll(s, ",", "")
+	}
+	return s
+}
+
+// count is a number of things, as "1 topic" or "10,000 messages".
+func count(n uint64, thing string) string {
+	if n != 1 {
+		thing += "s"
+	}
+	return grouped(n) + " " + thing
+}
+
+// sizeOf is a measured number of bytes, rounded, such as "1.2 MB".
+func sizeOf(bytes uint64) string {
+	if bytes < 1000 {
+		return strconv.FormatUint(bytes, 10) + " B"
+	}
+	size, unit := float64(bytes)/1000, 0
+	for ; size >= 999.95; unit++ {
+		size /= 1000
+	}
+	return fmt.Sprintf("%.1f %cB", size, "kMGTPE"[unit])
+}
+
+// limitInWords is a size that somebody has set, such as "10 GiB". It is exact, so that it can be set again.
+func limitInWords(bytes uint64) string {
+	if bytes == galgo.Never {
+		return "unlimited"
+	}
+	number, unit := bytes, "B"
+	for _, name := range []string{"kB", "KiB", "MB", "MiB", "GB", "GiB", "TB", "TiB", "PB", "PiB"} {
+		if size, _ := galgo.ParseByteSize("1" + name); bytes >= size && bytes%size == 0 {
+			number, unit = bytes/size, name
+		}
+	}
+	return fmt.Sprint(number, " ", unit)
+}
+
+var durationWords = []struct {
+	length    time.Duration
+	one, many string
+}{
+	{24 * time.Hour, "day", "days"}, {time.Hour, "hour", "hours"}, {time.Minute, "minute", "minutes"},
+	{time.Second, "second", "seconds"}, {time.Millisecond, "ms", "ms"}, {time.Microsecond, "µs", "µs"},
+}
+
+// durationInWords is an exact duration, such as "1 day 12 hours".
+func durationInWords(µs uint64) string {
+	if µs > galgo.DurationTextMax*1e6 { // never, or longer than servers read in words
+		return durationOf(µs)
+	}
+	var parts []string
+	for _, unit := range durationWords {
+		length := uint64(unit.length.Microseconds())
+		switch n := µs / length; {
+		case n == 1:
+			parts = append(parts, "1 "+unit.one)
+		case n > 1:
+			parts = append(parts, fmt.Sprint(n, " ", unit.many))
+		}
+		µs %= length
+	}
+	return orElse(strings.Join(parts, " "), "0 seconds")
+}
+
+// ageInWords is a measured duration, cut to its two largest units.
+func ageInWords(seconds uint64) string {
+	switch {
+	case seconds >= 24*3600:
+		seconds -= seconds % 3600
+	case seconds >= 3600:
+		seconds -= seconds % 60
+	}
+	return durationInWords(seconds * 1e6)
+}
+
+const dateLayout = "2006-01-02 15:04:05 UTC"
+
+// dateOf is a time, given in µs since the epoch, to the second. The root user is made at 1 µs, which is no date.
+func dateOf(µs uint64) string { return formatTime(µs-µs%1e6, dateLayout) }
