@@ -49,12 +49,16 @@ func (m *merger) refresh(ctx context.Context) error {
 	known := m.partitions
 	m.partitions = nil
 	err := m.open(ctx, func(place) (galgo.PollingStrategy, error) { return galgo.FromFirst(), nil })
+	if err != nil {
+		m.partitions = known
+		return err
+	}
 	for i, p := range m.partitions {
 		if at := slices.IndexFunc(known, func(k *mergedPartition) bool { return k.partition == p.partition }); at >= 0 {
 			m.partitions[i] = known[at]
 		}
 	}
-	return err
+	return nil
 }
 
 // round polls the partitions of which nothing is read ahead, and hands on messages until that is so for another

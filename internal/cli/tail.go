@@ -75,8 +75,11 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic place, since uint6
 	default:
 		err = m.openLast(ctx, uint64(f.last), out)
 	}
-	if err == nil {
-		err = m.follow(ctx, out)
+	for err == nil {
+		if err = m.follow(ctx, out); errors.Is(err, client.ErrRetryBudget) {
+			e.say("The server does not serve; tail goes on when it does: %v", err)
+			err = out.out.Flush()
+		}
 	}
 	if ctx.Err() != nil {
 		err = nil // it ends only by an interrupt
