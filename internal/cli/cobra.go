@@ -190,12 +190,21 @@ func flagUsages(c *cobra.Command, global bool) string {
 	fs := pflag.NewFlagSet(c.Name(), pflag.ContinueOnError)
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if _, marked := f.Annotations[globalMark]; marked == global {
-			shown := *f
-			if f.Value.Type() == "bool" { // without IsBoolFlag, or pflag writes [=true|false] behind every switch
-				shown.Value = struct{ pflag.Value }{f.Value}
-			}
-			fs.AddFlag(&shown)
+			fs.AddFlag(f)
 		}
 	})
-	return strings.TrimRight(fs.FlagUsages(), "\n")
+	return strings.TrimRight(flagLines(fs), "\n")
+}
+
+// flagLines describes flags, a line each.
+func flagLines(of *flagSet) string {
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+	of.VisitAll(func(f *pflag.Flag) {
+		shown := *f
+		if f.Value.Type() == "bool" { // without IsBoolFlag, or pflag writes [=true|false] behind every switch
+			shown.Value = struct{ pflag.Value }{f.Value}
+		}
+		fs.AddFlag(&shown)
+	})
+	return fs.FlagUsages()
 }

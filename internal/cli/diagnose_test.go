@@ -84,6 +84,9 @@ func TestStatusWhileSignInsAreRefused(t *testing.T) {
 	s, environ := start(t)
 	s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))
 	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "Its disk may be full")
+	if r := run(strings.Fields("me --timeout 1s"), environ, ""); !strings.Contains(r.stderr, "(58)") {
+		t.Errorf("the refusal is not told: %s", r.stderr)
+	}
 	b, c := closedPort(t), closedPort(t)
 	environ[0] += "," + b + "," + c
 	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "no majority: "+b+" and "+c+" do not answer")
