@@ -140,3 +140,30 @@ func TestRemovalWithoutRoomIsTriedAgain(t *testing.T) {
 		t.Error("the freed file is still there")
 	}
 }
+
+// A file whose recycling had no room, at whichever call, does not take its room until the next start.
+func TestRecyclingWithoutRoomLeavesNoFile(t *testing.T) {
+	for at := 1; ; at++ {
+		d := memdisk.New(memdisk.Options{})
+		l, _ := mustOpen(t, d)
+		p := newPrepares()
+		for l.Stats().Files < 2 {
+			must(t, l.Write([]Record{p.next(1, 1000)}, true))
+		}
+		l.Release(1, p.last[1].Op)
+		must(t, l.Retire())
+		d.Inject(memdisk.Fault{Class: memdisk.FullCopyOnWrite, At: at, Times: memdisk.Forever})
+		if err := l.Free(); !Full(err) {
+			must(t, err)
+		}
+		if d.Fired() == 0 {
+			return
+		}
+		d.ClearFaults()
+		must(t, l.EnsureSpare(1))
+		must(t, l.Reclaim())
+		if s := l.Stats(); len(d.Files()) != s.Files+s.Spares {
+			t.Errorf("full from call %d: the log has %d files, the disk %v", at, s.Files+s.Spares, d.Names())
+		}
+	}
+}

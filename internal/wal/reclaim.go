@@ -1,10 +1,12 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"galgo/internal/disk"
 	"galgo/internal/vsr"
 )
 
@@ -236,7 +238,7 @@ func (l *Log) freeOldest() error {
 // remove removes a freed file durably. On btrfs even that may need room: then the next Free begins with it.
 func (l *Log) remove(name string) error {
 	l.leftover = name
-	if err := l.d.Remove(name); err != nil {
+	if err := l.d.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return l.poisonUnlessFull(err)
 	}
 	l.leftover = ""
@@ -252,7 +254,7 @@ func (l *Log) remove(name string) error {
 func (l *Log) recycle(f *file) error {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
-	temp := l.fileName(l.nextSequence, tempSuffix)
+	temp := l.fileName(f.sequence, tempSuffix) // no other file gets this name, so it may wait for its removal
 	raw, err := l.renameToTemp(f, temp)
 	if Full(err) {
 		return l.remove(f.name)
@@ -262,7 +264,7 @@ func (l *Log) recycle(f *file) error {
 	}
 	s, err := l.adopt(raw, temp, l.nextSequence, f.size)
 	if Full(err) {
-		return nil
+		return l.remove(temp) // adopt may have had no room for that either
 	}
 	if err != nil {
 		return err
