@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"galgo/internal/vsr"
 	"galgo/internal/wal"
@@ -67,6 +68,9 @@ type appendJob struct {
 	done func()
 }
 
+// onlySyncs reports whether the job has no record: see whenSynced.
+func (j appendJob) onlySyncs() bool { return j.rec.Kind == 0 }
+
 type pendingJob struct {
 	group   vsr.GroupID
 	sync    bool // it waits for one
@@ -124,7 +128,7 @@ func (w *logWriter) flush() {
 	n, bytes, sync := w.batch()
 	recs := make([]wal.Record, 0, urgent+n)
 	for _, job := range w.urgentJobs {
-		if job.rec.Kind != 0 {
+		if !job.onlySyncs() {
 			recs = append(recs, job.rec)
 		}
 	}
@@ -268,6 +272,24 @@ func (w *logWriter) writeRefused(err error) {
 		w.note("the log takes nothing until it can make its next file, or write to the present one", "full", w.noRoom, "err", err)
 	}
 	w.pause = min(1<<min(w.failures, 7), retryTicksMax)
+	w.syncAhead()
+}
+
+// syncAhead lets the callers of whenSynced pass a write that waits for room. Their jobs stay, without
+// a completion, where the unfinished write counts them. So does the first: only a further attempt
+// finds out that the log is no longer full.
+func (w *logWriter) syncAhead() {
+	for i := range w.urgentJobs {
+		if job := &w.urgentJobs[i]; job.onlySyncs() && job.done != nil {
+			w.pending = append(w.pending, pendingJob{sync: true, done: job.done})
+			job.done = nil
+		}
+	}
+	if stay := max(w.unfinished.urgent, 1); stay < len(w.urgentJobs) {
+		rest := slices.DeleteFunc(w.urgentJobs[stay:], appendJob.onlySyncs)
+		w.urgentJobs = w.urgentJobs[:stay+len(rest)]
+	}
+	w.completeOrSync()
 }
 
 // makeSpare has the next file of the log made before it is needed, beside the writes. After
