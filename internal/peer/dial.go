@@ -15,8 +15,6 @@ import (
 )
 
 const (
-	dialTimeout      = 3 * time.Second
-	lookupTimeout    = 15 * time.Second // a resolver waits 5 s for each of up to three name servers
 	handshakeTimeout = 10 * time.Second
 	writeTimeout     = 15 * time.Second // for a batch, and a second more for each MiB
 	pingInterval     = time.Second
@@ -111,28 +109,6 @@ func failureKind(err error) string {
 		return fmt.Sprint(e.Op, e.Addr, e.Err)
 	}
 	return err.Error()
-}
-
-// dial connects to the first address of a host that answers. It looks the host up each time, as
-// a node may come back at another address.
-func (l *Links) dial(ctx context.Context, address string) (conn net.Conn, err error) {
-	host, port, err := net.SplitHostPort(address)
-	hosts := []string{host}
-	if err == nil && l.o.lookup != nil {
-		waiting, cancel := context.WithTimeout(ctx, lookupTimeout)
-		hosts, err = l.o.lookup(waiting, host)
-		cancel()
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = &net.DNSError{Err: "no address", Name: host, IsNotFound: true}
-	for i := 0; i < len(hosts) && err != nil; i++ {
-		waiting, cancel := context.WithTimeout(ctx, dialTimeout)
-		conn, err = l.o.Dial(waiting, net.JoinHostPort(hosts[i], port))
-		cancel()
-	}
-	return conn, err
 }
 
 func dialTCP(ctx context.Context, address string) (net.Conn, error) {

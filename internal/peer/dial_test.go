@@ -57,3 +57,45 @@ func TestEachReasonIsLoggedOnce(t *testing.T) {
 		t.Errorf("%d records, want %d\n%s", got, len(reasons), &log)
 	}
 }
+
+// Silent addresses, such as those of a broken IPv6 route, are not waited for. A connection that comes second is closed.
+func TestSilentAddressDoesNotHoldUpTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first, _ := net.Pipe()
+		second, behindSecond := net.Pipe()
+		var l Links
+		l.o.lookup = func(context.Context, string) ([]string, error) {
+			return []string{"2001:db8::1", "192.0.2.1"}, nil
+		}
+		l.o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+			if address == "192.0.2.1:9090" {
+				return first, nil
+			}
+			if <-ctx.Done(); ctx.Err() == context.Canceled {
+				return second, nil
+			}
+			return nil, ctx.Err()
+		}
+		began := time.Now()
+		if conn, err := l.dial(t.Context(), "b.test:9090"); conn != first || err != nil || time.Since(began) >= dialTimeout {
+			t.Fatalf("after %v of virtual time: %v", time.Since(began), err)
+		}
+		if behindSecond.SetDeadline(time.Time{}) == nil {
+			t.Error("the second connection is open")
+		}
+	})
+}
+
+// If no address answers, the error is that of the one that the resolver prefers. The last may have no route at all.
+func TestDialReportsTheFirstAddress(t *testing.T) {
+	var l Links
+	l.o.lookup = func(context.Context, string) ([]string, error) {
+		return []string{"192.0.2.1", "2001:db8::1"}, nil
+	}
+	l.o.Dial = func(_ context.Context, address string) (net.Conn, error) {
+		return nil, fmt.Errorf("dial %s", address)
+	}
+	if _, err := l.dial(t.Context(), "b.test:9090"); fmt.Sprint(err) != "dial 192.0.2.1:9090" {
+		t.Error(err)
+	}
+}

@@ -15,6 +15,7 @@
 // A connection begins:
 //
 //	dial.go       dials a lane again and again, and writes to it
+//	dial_host.go  looks a host up, and tries its addresses
 //	accept.go     accepts connections, and reads from them
 //	lobby.go      limits connections that have not finished the handshake
 //	handshake.go  the handshake, both sides

@@ -1,0 +1,70 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	lookupTimeout = 15 * time.Second       // a resolver waits 5 s for each of up to three name servers
+	dialTimeout   = 3 * time.Second        // for each address
+	headStart     = 300 * time.Millisecond // of an address before the next; package net gives as much
+)
+
+// dial connects to a host. It looks the host up each time, as a node may come back at another
+// address. net.Dialer would have one time limit for the lookup and all addresses together.
+func (l *Links) dial(ctx context.Context, address string) (net.Conn, error) {
+	host, port, err := net.SplitHostPort(address)
+	hosts := []string{host}
+	if err == nil && l.o.lookup != nil {
+		waiting, cancel := context.WithTimeout(ctx, lookupTimeout)
+		hosts, err = l.o.lookup(waiting, host)
+		cancel()
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case len(hosts) == 0:
+		return nil, &net.DNSError{Err: "no address", Name: host, IsNotFound: true}
+	}
+	return l.dialAny(ctx, hosts, port)
+}
+
+// dialAny dials the addresses in order until one answers. It begins with the next when one has
+// failed or has had its head start. If none answers, the error is that of the first.
+func (l *Links) dialAny(ctx context.Context, hosts []string, port string) (net.Conn, error) {
+	ctx, connected := context.WithCancel(ctx)
+	defer connected()
+	winner, errs := make(chan net.Conn, 1), make([]error, len(hosts))
+	var attempts sync.WaitGroup
+	for i, host := range hosts {
+		attempt, end := context.WithTimeout(ctx, dialTimeout)
+		attempts.Go(func() {
+			defer end()
+			conn, err := l.o.Dial(attempt, net.JoinHostPort(host, port))
+			if errs[i] = err; err != nil {
+				return
+			}
+			select {
+			case winner <- conn:
+				connected()
+			default:
+				conn.Close()
+			}
+		})
+		select {
+		case <-attempt.Done():
+		case <-time.After(headStart):
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	attempts.Wait()
+	if len(winner) == 0 {
+		return nil, errs[0]
+	}
+	return <-winner, nil
+}
