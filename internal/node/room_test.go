@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"galgo/internal/disk/memdisk"
+	"galgo/internal/engine"
 )
 
 var noRoom = memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever}
@@ -60,4 +61,15 @@ func TestFullDiskIsAWarning(t *testing.T) {
 	if err != nil {
 		t.Errorf("the stop ends with %v", err)
 	}
+}
+
+// A node of a cluster that has formatted its disk, and has done nothing else, waits for room too.
+func TestFormattedNodeWaitsForRoom(t *testing.T) {
+	c, d := roster(t, 2), empty()
+	if err := engine.Format(d, engine.Options{Config: c[0], Replicas: 2, Clock: wallClock{}, Random: randomUint64}); err != nil {
+		t.Fatal(err)
+	}
+	d.Inject(memdisk.Fault{Class: memdisk.NoSpace})
+	begin(t, c[1], empty())
+	begin(t, c[0], d).serves(t)
 }
