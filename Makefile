@@ -5,17 +5,58 @@ CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= 8
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
+ARCHES ?= amd64 arm64
+MAINTAINER ?= The galgo maintainers
+TEST_PACKAGES ?= optional
+
+# Prints nothing in a copy without history, even if that lies in another repository.
+git = $(if $(wildcard .git),$(shell TZ=UTC git -c log.showSignature=false $(1) 2>/dev/null))
+
+# A commit with a tag such as v1.2.3 has that version. Others have the version in the source and
+# the time of the commit, so that package managers take a later commit for an upgrade.
+DIRTY := $(if $(call git,status --porcelain --untracked-files=no),-dirty)
+COMMIT := $(call git,rev-parse HEAD)$(DIRTY)
+TAG := $(if $(DIRTY),,$(call git,describe --tags --exact-match --match 'v[0-9]*'))
+SOURCE_VERSION = $(shell sed -n 's/^var Version = "\(.*\)"/\1/p' internal/cli/*.go)
+VERSION = $(or $(TAG:v%=%),$(SOURCE_VERSION)$(call git,log -1 --format=.%cd --date=format-local:%Y%m%d%H%M%S))
+SOURCE_DATE_EPOCH ?= $(or $(call git,log -1 --format=%ct),$(shell date +%s))
+STAMP = -X galgo/internal/cli.Version=$(VERSION) -X galgo/internal/cli.Commit=$(COMMIT)
+
+# Packages are built with exactly the Go that go.mod names; the go command fetches it.
+TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
+RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
 RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "%-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## one static binary: bin/galgo
-	CGO_ENABLED=0 $(GO) build -trimpath -o bin/galgo ./cmd/galgo
+	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(STAMP)' -o bin/galgo ./cmd/galgo
+
+# The tools have the flags of the binaries, so that the standard library is compiled once for both.
+.PHONY: packages
+packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHES (amd64 arm64): bin/packages
+	@echo '$(VERSION)' | grep -Eqx '[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?' || \
+		{ echo 'packages cannot have the version "$(VERSION)": give one like VERSION=1.2.3 or VERSION=1.2.3-rc.1' >&2; exit 1; }
+	rm -rf bin/packages bin/manual
+	set -e; for arch in $(ARCHES); do \
+		GOOS=linux GOARCH=$$arch $(RELEASE_GO) build -trimpath -buildvcs=false -ldflags '-s -w $(STAMP)' \
+			-o bin/packages/galgo_$(VERSION)_linux_$$arch ./cmd/galgo; \
+	done
+	$(RELEASE_GO) run -trimpath ./internal/cli/manual -dir bin/manual -time $(SOURCE_DATE_EPOCH)
+	$(RELEASE_GO) -C tools/pack run -trimpath . -root ../.. -dir bin/packages -manual bin/manual \
+		-version $(VERSION) -commit '$(COMMIT)' -time $(SOURCE_DATE_EPOCH) -maintainer "$(MAINTAINER)" $(ARCHES)
+	@ls bin/packages/*
+
+.PHONY: test-packages
+test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
+	$(RELEASE_GO) -C tools/pack vet -trimpath .
+	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) \
+		$(RELEASE_GO) test -trimpath -count 1 -v -timeout 30m ./test/packages
 
 .PHONY: test
 test: ## all tests
@@ -55,9 +96,13 @@ ports: ## vet galgo for the other systems of PORTS (darwin/arm64 windows/amd64)
 	done
 
 .PHONY: outdated
-outdated: ## list direct dependencies that have newer releases, and fail if there are any
-	@newer=$$($(GO) list -m -u -f '{{if and .Update (not .Indirect) (not .Main)}}{{.Path}} {{.Version}}, newest {{.Update.Version}}{{end}}' all); \
-	if [ -n "$$newer" ]; then echo "$$newer"; exit 1; fi
+outdated: ## list a newer patch of Go and newer releases of direct dependencies, and fail if there are any
+	@set -e; \
+	patch=go$$($(GO) list -m -f '{{.Version}}' go@$(basename $(TOOLCHAIN:go%=%))); \
+	newer=$$($(GO) list -m -u -f '{{if and .Update (not .Indirect) (not .Main)}}{{.Path}} {{.Version}}, newest {{.Update.Version}}{{end}}' all); \
+	if [ -n "$$newer" ]; then echo "$$newer"; fi; \
+	if [ $$patch != $(TOOLCHAIN) ]; then echo "toolchain $(TOOLCHAIN), newest patch $$patch: run go get toolchain@$$patch"; exit 1; fi; \
+	[ -z "$$newer" ]
 
 # go test fuzzes one target at a time, so each is found and run by itself.
 .PHONY: fuzz
