@@ -1,0 +1,47 @@
+package packages
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// isolateGit keeps git from the user's settings and from all but local repositories.
+func isolateGit(t *testing.T) {
+	config := filepath.Join(t.TempDir(), "gitconfig")
+	write(t, config, "[user]\nname = test\nemail = test\n[protocol]\nallow = never\n[protocol \"file\"]\nallow = always\n")
+	t.Setenv("GIT_CONFIG_GLOBAL", config)
+	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+}
+
+func TestClientFromAnotherModule(t *testing.T) {
+	need(t, "git")
+	lines := documented(t, "docs/clients.md", "REPOSITORY=") + documented(t, "docs/clients.md", "go mod edit")
+	examples := read(t, inRepository(t, "client/example_test.go"))
+
+	isolateGit(t)
+	host := t.TempDir()
+	repository := filepath.Join(host, "team/galgo.git")
+	run(t, "git", "init", "--bare", "--initial-branch=main", repository)
+	git := []string{"git", "-C", inRepository(t, "."), "--git-dir", repository, "--work-tree", "."}
+	run(t, append(git, "add", "--all")...)
+	run(t, append(git, "commit", "-m", "galgo")...)
+	run(t, "git", "config", "--global", "url.file://"+host+"/.insteadOf", "https://git.example.com/")
+
+	// The user's module cache serves the dependencies, and gets no entry for this repository.
+	env := strings.Split(run(t, "go", "env", "GOMODCACHE", "GOPROXY"), "\n")
+	t.Setenv("GOPROXY", "file://"+env[0]+"/cache/download,"+env[1])
+	t.Setenv("GOMODCACHE", t.TempDir())
+	t.Setenv("GOFLAGS", "-modcacherw -trimpath")
+
+	t.Chdir(t.TempDir())
+	run(t, "go", "mod", "init", "shop")
+	write(t, "example_test.go", examples)
+	run(t, "sh", "-ec", lines)
+	contains(t, read(t, "go.mod"), "replace galgo => git.example.com/team/galgo.git v0.0.0-")
+	contains(t, run(t, "go", "test", "-vet=off", "-v", "-run", "^Example$"), "--- PASS: Example ")
+
+	run(t, append(git, "commit", "--allow-empty", "-m", "later")...)
+	run(t, "sh", "-ec", lines)
+	contains(t, read(t, "go.mod"), run(t, append(git, "rev-parse", "main")...)[:12])
+}
