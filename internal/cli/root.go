@@ -34,11 +34,16 @@ func versionCommand() *command {
 			v := struct {
 				Version string `json:"version"`
 				Go      string `json:"go"`
-			}{Version, runtime.Version()}
+				Commit  string `json:"commit,omitempty"`
+			}{Version, runtime.Version(), Commit}
 			if e.globals.output == outputJSON {
 				return e.printJSON(v)
 			}
-			_, err := fmt.Fprintf(e.program.Stdout, "galgo %s (%s)\n", v.Version, v.Go)
+			line := fmt.Sprintf("galgo %s (%s)", v.Version, v.Go)
+			if v.Commit != "" {
+				line += " commit " + v.Commit
+			}
+			_, err := fmt.Fprintln(e.program.Stdout, line)
 			return err
 		},
 	}

@@ -10,7 +10,7 @@ import (
 	"galgo/internal/config"
 )
 
-// Version is the version of galgo. The build of a release sets it.
+// Version is the version of galgo. The Makefile reads this line, and sets the version of its builds.
 var Version = "0.1.0-dev"
 
 // RunServer runs a server until ctx ends. Then the server stops gracefully, and there is no error. Its
