@@ -9,6 +9,8 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/httpapi"
 	"galgo/internal/httpapi/iggy"
+	"galgo/internal/httpapi/v1"
+	"galgo/internal/telemetry"
 )
 
 // httpRetry is the pause between attempts to bind an address for HTTP that was taken.
@@ -53,6 +55,7 @@ func (n *Node) listenHTTP() error {
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
 	s.Handle(iggy.Routes()...)
+	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), new(telemetry.Recent))...)
 	return nil
 }
 

@@ -1,0 +1,212 @@
+package broker
+
+import (
+	"iter"
+	"strings"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Path names a stream, a topic or a consumer group. The names below the thing are empty.
+type Path struct{ Stream, Topic, Group string }
+
+// Entry is a stream, a topic or a consumer group, with what it is in. What is below it is nil.
+type Entry struct {
+	Stream *metadata.Stream
+	Topic  *metadata.Topic
+	Group  *metadata.ConsumerGroup
+}
+
+// Path names the entry.
+func (e Entry) Path() Path {
+	p := Path{Stream: e.Stream.Name}
+	if e.Topic != nil {
+		p.Topic = e.Topic.Name
+	}
+	if e.Group != nil {
+		p.Group = e.Group.Name
+	}
+	return p
+}
+
+// Level is a kind of entries.
+type Level uint8
+
+// The levels.
+const (
+	LevelStream Level = iota
+	LevelTopic
+	LevelGroup
+)
+
+func lookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
+	var ok bool
+	if p.Stream != "" {
+		if e.Stream, ok = view.Stream(galgo.NamedID(p.Stream)); !ok {
+			return e, galgo.CodeStreamIDNotFound
+		}
+	}
+	if p.Topic != "" {
+		var err error
+		if e.Topic, err = view.Topic(galgo.NamedID(p.Stream), galgo.NamedID(p.Topic)); err != nil {
+			return e, codeOf(err, galgo.CodeTopicIDNotFound)
+		}
+	}
+	if p.Group != "" {
+		if e.Group, ok = view.ConsumerGroup(e.Topic, galgo.NamedID(p.Group)); !ok {
+			return e, galgo.CodeConsumerGroupIDNotFound
+		}
+	}
+	return e, galgo.CodeOK
+}
+
+// Find finds what a path names, if the session may see it.
+func (q *Query) Find(p Path) (Entry, galgo.Code) {
+	e, code := lookUp(q.view, p)
+	switch {
+	case (code == galgo.CodeOK || e.Topic != nil) && !q.sees(e): // which groups exist is part of the topic
+		return Entry{}, galgo.CodeUnauthorized
+	case code == galgo.CodeOK && e.Topic != nil && !q.reserve(int(e.Topic.Partitions)*groupSize):
+		return Entry{}, galgo.CodeTransientNotAccepted
+	}
+	return e, code
+}
+
+// May reports whether the session passes a rule on an entry; on the server, if the entry is zero.
+func (q *Query) May(rule metadata.Rule, e Entry) bool {
+	switch {
+	case e.Topic != nil:
+		return q.allows(rule, e.Stream.ID, e.Topic.ID)
+	case e.Stream != nil:
+		return q.allows(rule, e.Stream.ID, 0)
+	}
+	return q.allows(rule, 0, 0)
+}
+
+func (q *Query) sees(e Entry) bool {
+	if e.Topic == nil {
+		return q.May(metadata.RuleGetStream, e)
+	}
+	return q.May(metadata.RuleGetTopic, e)
+}
+
+// Listing selects entries.
+type Listing struct {
+	Of       Level
+	In       Path   // a stream or a topic; zero for all
+	After    Path   // the last entry of the page before
+	Contains string // in one of the names of the path, in any case
+	Page     int    // for how many entries the answer needs room
+}
+
+// List yields the entries that the session may see, in the order of their paths. It reads no further than the caller does.
+func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
+	if _, code := lookUp(q.view, l.In); code != galgo.CodeOK {
+		return nil, code
+	}
+	if !q.reserve(l.Page * topicSize) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	text := strings.ToLower(l.Contains)
+	has := func(name string) bool { return text == "" || strings.Contains(strings.ToLower(name), text) }
+	return func(yield func(Entry) bool) {
+		l.walk(q.view, func(e Entry) bool {
+			p := e.Path()
+			return p == l.After || !q.sees(e) || !(has(p.Stream) || has(p.Topic) || has(p.Group)) || yield(e)
+		})
+	}, galgo.CodeOK
+}
+
+// walk begins with l.After itself.
+func (l *Listing) walk(view *metadata.View, yield func(Entry) bool) {
+	for s := range view.StreamsFrom(max(l.In.Stream, l.After.Stream)) {
+		if l.In.Stream != "" && s.Name != l.In.Stream || !l.walkStream(view, s, yield) {
+			return
+		}
+	}
+}
+
+func (l *Listing) walkStream(view *metadata.View, s *metadata.Stream, yield func(Entry) bool) bool {
+	if l.Of == LevelStream {
+		return yield(Entry{Stream: s})
+	}
+	from := l.After
+	if s.Name != from.Stream {
+		from = Path{}
+	}
+	for t := range view.TopicsFrom(s, max(l.In.Topic, from.Topic)) {
+		if t.Name != from.Topic {
+			from = Path{}
+		}
+		if l.In.Topic != "" && t.Name != l.In.Topic || !l.walkTopic(view, Entry{Stream: s, Topic: t}, from.Group, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *Listing) walkTopic(view *metadata.View, e Entry, from string, yield func(Entry) bool) bool {
+	if l.Of == LevelTopic {
+		return yield(e)
+	}
+	for e.Group = range view.ConsumerGroupsFrom(e.Topic, from) {
+		if !yield(e) {
+			return false
+		}
+	}
+	return true
+}
+
+// Size is what a stream or a topic holds.
+func (q *Query) Size(e Entry) (bytes, messages uint64) {
+	if e.Topic != nil {
+		return q.sumOfTopic(e.Topic)
+	}
+	info := q.streamInfo(e.Stream)
+	return info.Size, info.MessagesCount
+}
+
+// Figures yields those of each partition of a topic, by id.
+func (q *Query) Figures(e Entry) iter.Seq[partition.Figures] {
+	return each(q.view.Partitions(e.Topic), q.figures)
+}
+
+// Whereabouts tells to which replica a member is connected, and from where if that is this node. It takes the right to see clients.
+func (q *Query) Whereabouts(m *metadata.Member) (replica uint8, address string, ok bool) {
+	client, ok := q.view.Client(m.Client)
+	if !ok || !q.allows(metadata.RuleServerInfo, 0, 0) {
+		return 0, "", false
+	}
+	r := q.conn.broker.registry
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.owners[m.Client]; c != nil {
+		address = c.Address
+	}
+	return client.Home.Replica, address, true
+}
+
+// Activity is a number that changes when the messages or the stored offsets of any partition do.
+func (b *Broker) Activity() uint64 { return b.activity(b.backend.View().AllPartitions()) }
+
+// Activity is Broker.Activity for the topics in a path that the session may see.
+func (q *Query) Activity(in Path) (sum uint64) {
+	l := Listing{Of: LevelTopic, In: in}
+	l.walk(q.view, func(e Entry) bool {
+		if q.sees(e) {
+			sum += q.conn.broker.activity(q.view.Partitions(e.Topic))
+		}
+		return true
+	})
+	return sum
+}
+
+func (b *Broker) activity(partitions iter.Seq[*metadata.Partition]) (sum uint64) {
+	for p := range partitions {
+		f, _ := b.backend.Stats(p.Group)
+		sum += f.Arrived
+	}
+	return sum
+}

@@ -1,0 +1,55 @@
+package v1
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+)
+
+// A cursor is the marks of a reader, in base64url. Clients keep cursors, so every later release has to read this form. The
+// checksum refuses one that was cut when it was copied, which would read its last partitions from their start.
+//
+//	size  field
+//	   1  version   1
+//	   n  marks     ascending by partition; each as uvarints: partition, group, generation, offset
+//	   4  checksum  CRC-32 of the bytes before
+const cursorVersion = 1
+
+func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
+	b := append(e.scratch[:0], cursorVersion)
+	for m := range reader.Marks {
+		for _, n := range [...]uint64{uint64(m.Partition), m.Group, m.Generation, m.Offset} {
+			b = binary.AppendUvarint(b, n)
+		}
+	}
+	e.scratch = le.AppendUint32(b, crc32.ChecksumIEEE(b))
+	return base64.RawURLEncoding.AppendEncode(to, e.scratch)
+}
+
+// parseCursor returns nil if text is no cursor.
+func parseCursor(text string) []broker.Mark {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	end := len(b) - crc32.Size
+	if err != nil || end < 1 || b[0] != cursorVersion || le.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) {
+		return nil
+	}
+	marks, least := []broker.Mark{}, uint64(0)
+	for b = b[1:end]; len(b) > 0; {
+		var n [4]uint64
+		for i := range n {
+			var size int
+			if n[i], size = binary.Uvarint(b); size <= 0 {
+				return nil
+			}
+			b = b[size:]
+		}
+		if n[0] < least || n[0] >= metadata.PartitionsMax || len(marks) == broker.ReaderPartitionsMax {
+			return nil
+		}
+		marks, least = append(marks, broker.Mark{Partition: uint32(n[0]), Group: n[1], Generation: n[2], Offset: n[3]}), n[0]+1
+	}
+	return marks
+}

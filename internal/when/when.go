@@ -1,0 +1,124 @@
+// Package when reads times as people type them.
+package when
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Forms says which times Parse reads, for help and errors.
+const Forms = `2026-01-31, "2026-01-31 12:00:00" or 2026-01-31T12:00 (local time), RFC 3339, "1h ago", 2d, today, yesterday, or a number of s, ms, µs or ns since 1970`
+
+// Layouts without a zone. Go reads a fraction of the seconds without being asked.
+var localLayouts = []string{
+	"2006-01-02", "2006-01-02 15:04", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05",
+}
+
+var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05 UTC", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00"}
+
+// Parse reads a time that a person has typed, as µs since the epoch. The location of now is the time zone of
+// times without one.
+func Parse(what, s string, now time.Time) (uint64, error) {
+	s = strings.TrimSpace(s)
+	if s != "" && strings.Trim(s, "0123456789") == "" {
+		return parseEpoch(what, s)
+	}
+	t, ok := parseMoment(s, now)
+	switch {
+	case !ok:
+		return 0, fmt.Errorf("%s %q: want a time: %s", what, s, Forms)
+	case t.Unix() < 0:
+		return 0, fmt.Errorf("%s %q: is before 1970", what, s)
+	}
+	return uint64(t.UnixMicro()), nil
+}
+
+// ParseZoned reads a time that has its zone.
+func ParseZoned(s string) (time.Time, bool) {
+	for _, layout := range zonedLayouts {
+		if t, err := time.Parse(layout, s); err == nil {
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+func parseMoment(s string, now time.Time) (time.Time, bool) {
+	if t, ok := ParseZoned(s); ok {
+		return t, true
+	}
+	for _, layout := range localLayouts {
+		if t, err := time.ParseInLocation(layout, s, now.Location()); err == nil {
+			return t, true
+		}
+	}
+	year, month, day := now.Date()
+	switch strings.ToLower(s) {
+	case "now":
+		return now, true
+	case "today":
+		return time.Date(year, month, day, 0, 0, 0, 0, now.Location()), true
+	case "yesterday":
+		return time.Date(year, month, day-1, 0, 0, 0, 0, now.Location()), true
+	}
+	age, ok := ParseAge(s)
+	return now.Add(-age), ok
+}
+
+// parseEpoch reads a number of s, ms, µs or ns since the epoch. Its size tells which: from 1973 to 5138 no two
+// of them meet. 0 is 1970 in each.
+func parseEpoch(what, s string) (uint64, error) {
+	n, err := strconv.ParseUint(s, 10, 63)
+	switch {
+	case err != nil || n != 0 && n < 1e8:
+		return 0, fmt.Errorf("%s %s: is no time in s, ms, µs or ns since 1970; want %s", what, s, Forms)
+	case n < 1e11:
+		return n * 1e6, nil
+	case n < 1e14:
+		return n * 1e3, nil
+	case n < 1e17:
+		return n, nil
+	}
+	return n / 1e3, nil
+}
+
+var (
+	agePart  = regexp.MustCompile(`^([0-9]{1,9}(?:\.[0-9]{1,9})?) *([a-z]+) *`)
+	ageUnits = map[string]time.Duration{
+		"ms": time.Millisecond,
+		"s":  time.Second, "sec": time.Second, "second": time.Second,
+		"m": time.Minute, "min": time.Minute, "minute": time.Minute,
+		"h": time.Hour, "hour": time.Hour,
+		"d": 24 * time.Hour, "day": 24 * time.Hour,
+		"w": 7 * 24 * time.Hour, "week": 7 * 24 * time.Hour,
+	}
+	// ageMax is more than the time since 1970, and far from where a time.Duration overflows.
+	ageMax = 100 * 365 * 24 * time.Hour
+)
+
+// ParseAge reads how long ago something was: 1h, 1h30m, 2 days ago.
+func ParseAge(s string) (age time.Duration, ok bool) {
+	s = strings.TrimSpace(strings.TrimSuffix(strings.ToLower(s), " ago"))
+	for s != "" {
+		part := agePart.FindStringSubmatch(s)
+		if part == nil {
+			return 0, false
+		}
+		unit, known := ageUnits[part[2]]
+		if !known {
+			unit, known = ageUnits[strings.TrimSuffix(part[2], "s")]
+		}
+		n, err := strconv.ParseFloat(part[1], 64)
+		if !known || err != nil || n*float64(unit) > float64(ageMax) {
+			return 0, false
+		}
+		if age += time.Duration(n * float64(unit)); age > ageMax {
+			return 0, false
+		}
+		s, ok = s[len(part[0]):], true
+	}
+	return age, ok
+}
