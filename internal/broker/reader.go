@@ -32,7 +32,7 @@ type Gap struct {
 type Reading struct {
 	Topic     Path
 	Partition Chosen // absent: all
-	// From is where to begin; PollLast is the end. Marks, if not nil, count instead.
+	// From is where to begin; PollLast is the end. Marks, if not nil, count instead; they ascend by partition.
 	From     galgo.PollingStrategy
 	Marks    []Mark
 	Backward bool
@@ -54,6 +54,7 @@ type Reader struct {
 	gaps    []Gap
 	longest int // a message that the last round had no room for
 	charge  int64
+	waited  bool
 }
 
 // lane is a partition of a Reader.
@@ -199,6 +200,7 @@ func (r *Reader) left(l *lane) uint64 {
 // Watch has wake called when messages have arrived since the last round, once for each partition. wake runs on a goroutine of
 // the node and must not block. Each call must give the same function.
 func (r *Reader) Watch(wake func()) {
+	r.waited = true
 	for _, l := range r.lanes {
 		if l.watched.CompareAndSwap(false, true) {
 			l.unwatch = r.all.broker.backend.Watch(l.Group, l.arrived+1, func() { l.watched.Store(false); wake() })

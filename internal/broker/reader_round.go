@@ -21,11 +21,17 @@ type window struct {
 	records  []byte
 	messages []galgo.Message
 	next     int
+	// tooLong is the size of a message that the round has no room for. The window has its offset and time only.
+	tooLong int
 }
 
 var windows = sync.Pool{New: func() any { return new(window) }}
 
-func (w *window) fill(m *Messages) {
+func (w *window) fill(m *Messages, room int) {
+	if size := m.Bytes - batch.HeaderSize; size > room { // a poll exceeds its bytes only with its first message
+		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
+		return
+	}
 	w.records = slices.Grow(w.records, m.Bytes)
 	for _, chunk := range m.Chunks {
 		w.records = append(w.records, chunk...)
@@ -53,6 +59,9 @@ type round struct {
 // or the next Read. After a code the marks are beyond what was visited, and Read may be called again.
 func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code {
 	r.Keep(0)
+	if !r.all.broker.backend.Current() { // a node that is cut off must not look like a quiet topic
+		return galgo.CodeTransientNotAccepted
+	}
 	if code := r.follow(ctx, r.all.broker.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.lanes, r.hasNews) {
 		return code
 	}
@@ -60,13 +69,13 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	defer cancel()
 	code := galgo.CodeTransientNotAccepted
 	run := func() {
-		o, ok := round{Reader: r, ctx: ctx, count: count, room: max(r.reading.Bytes, r.longest)}, false
+		o, ok := round{Reader: r, ctx: ctx, count: count, room: max(r.reading.Bytes, r.longest, windowMin)}, false
 		if r.charge, ok = r.all.acquire(ctx, int64(o.room)*roundCopies); ok {
 			r.longest = 0
 			code = o.run(visit)
 		}
 	}
-	if r.reading.Search && (r.Remaining() > 0 || r.lanes[0].unwatch == nil) { // who keeps up reads only what has just come
+	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // a reader that has waited at the end reads only what has just come
 		r.all.paced(ctx, run)
 	} else {
 		run()
@@ -130,7 +139,7 @@ func (o *round) earliest() (next *lane) {
 func (o *round) visitNext(l *lane, visit Visit) bool {
 	w := l.window
 	m := &w.messages[w.next]
-	size := batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
+	size := max(w.tooLong, batch.FrameHeaderSize+len(m.Payload)+len(m.UserHeaders))
 	if o.used += size; o.used > o.room {
 		o.longest = size
 		return false
@@ -160,7 +169,7 @@ func (o *round) load(l *lane, bytes int) galgo.Code {
 		}
 		o.drop(l)
 		w := windows.Get().(*window)
-		e, code := o.conn.fetch(o.ctx, l.partition, request, w.fill)
+		e, code := o.conn.fetch(o.ctx, l.partition, request, func(m *Messages) { w.fill(m, o.room) })
 		l.window, o.held = w, o.held+len(w.records)
 		if code != galgo.CodeOK {
 			return code

@@ -110,7 +110,13 @@ func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
 }
 
 func (h *recentHandler) note(a slog.Attr) {
-	h.details += fmt.Sprintf(" %s%s=%v", h.group, a.Key, a.Value.Resolve())
+	if a.Value = a.Value.Resolve(); a.Value.Kind() != slog.KindGroup {
+		h.details += " " + h.group + replace(nil, a).String()
+		return
+	}
+	for _, inner := range a.Value.Group() {
+		h.note(slog.Attr{Key: a.Key + "." + inner.Key, Value: inner.Value})
+	}
 }
 
 func (h recentHandler) WithAttrs(attrs []slog.Attr) slog.Handler {

@@ -1,0 +1,28 @@
+package v1
+
+import (
+	"log/slog"
+	"slices"
+	"testing"
+
+	"galgo/internal/broker"
+	"galgo/internal/telemetry"
+)
+
+func TestProblems(t *testing.T) {
+	well := overview{Cluster: cluster{Quorum: true, Nodes: []node{{Status: "healthy"}}}, Behind: []group{{}, {lag: lag{Seconds: new(int64(299))}}}}
+	if well.judge(&broker.Stats{}, []telemetry.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
+		t.Errorf("got %+v, want no problem and one record", well)
+	}
+	ill := overview{Cluster: cluster{Quorum: true, Leaderless: 1, Behind: 1, Nodes: []node{{Status: "starting"}}}, Behind: []group{{lag: lagOf(true, 1, 1)}}}
+	ill.judge(&broker.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []telemetry.Warning{{Level: slog.LevelError}})
+	var got []string
+	for _, p := range ill.Problems {
+		if got = append(got, p.Code); p.Next == "" {
+			t.Errorf("%s has no next step", p.Code)
+		}
+	}
+	if want := []string{"partitions_leaderless", "disk_low", "logged_error", "node_starting", "partitions_behind", "memory_low", "group_behind"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
