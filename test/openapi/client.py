@@ -1,0 +1,76 @@
+"""Calls every operation through the generated client, leaves things for schemathesis, and prints a token."""
+
+import importlib
+import json
+import re
+import sys
+
+import attrs
+import httpx
+from galgo_client import AuthenticatedClient, models
+
+url = sys.argv[1]
+token = httpx.post(url + "/users/login", json={"username": "iggy", "password": "iggy"}).json()["access_token"]["token"]
+client = AuthenticatedClient(url, token=token, raise_on_unexpected_status=True)
+tags = {o["operationId"]: o["tags"][0] for path in httpx.get(url + "/v1/openapi.json").json()["paths"].values() for o in path.values()}
+called = set()
+
+
+def described(value):
+    """The document lets answers gain members, so a validator would not notice one that it lacks."""
+    if isinstance(value, list):
+        for element in value:
+            described(element)
+    elif attrs.has(type(value)) and len(attrs.fields(type(value))) > 1:
+        assert not getattr(value, "additional_properties", None), value
+        described(list(attrs.astuple(value, recurse=False)))
+    return value
+
+
+def call(operation, *path, **arguments):
+    called.add(operation)
+    name = re.sub("([A-Z]+)", r"_\1", operation).lower()
+    answer = importlib.import_module(f"galgo_client.api.{tags[operation]}.{name}").sync_detailed(*path, client=client, **arguments)
+    assert answer.status_code < 300, (operation, answer.content)
+    return described(answer.parsed)
+
+
+def event(operation, path, number, model):
+    called.add(operation)
+    with client.get_httpx_client().stream("GET", path) as answer:
+        data = (line[5:] for line in answer.iter_lines() if line.startswith("data:"))
+        return described(model.from_dict(json.loads([next(data) for _ in range(number)][-1])))
+
+
+messages = [
+    models.NewMessage(json={"id": 7}, headers=[models.Header(key="n", type_="uint64", value=str(2**64 - 1))]),
+    models.NewMessage(text="Grüße"),
+    models.NewMessage(base64="AP8=", headers_base64="AA=="),
+]
+for stream in "s", "purged", "emptied", "deleted", "a/1":
+    call("createStream", body=models.Named(stream))
+    call("createTopic", stream, body=models.NewTopic("t", partition_count=2))
+    call("createGroup", stream, "t", body=models.Named("g"))
+    assert call("sendMessages", stream, "t", body=models.NewMessages(messages), partition=0).count == 3
+
+assert call("sendPayloads", "s", "t", body=models.SendPayloadsJsonPayload.from_dict({"id": 8}), key="k", header=["a=b"]).count == 1
+assert len(call("readMessages", "s", "t", preview=5).messages) == 4
+assert call("readMessages", "s", "t", field=["id=7"]).messages[0].headers[0].value == str(2**64 - 1)
+assert call("getMessage", "s", "t", 0, 1).text == "Grüße"
+assert call("getPayload", "s", "t", 0, 2).payload.read() == b"\x00\xff"
+assert event("followMessages", "/v1/streams/s/topics/t/events?from=start", 2, models.Message).json == {"id": 7}
+assert event("followChanges", "/v1/changes", 1, models.Change).kinds
+assert call("seekGroup", "s", "t", "g", body=models.Seek(offset=1, partitions=[0])).partitions[0].skipped == 1
+assert call("getGroup", "s", "t", "g").lag == 3
+call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
+for operation in "getMe", "getOverview", "getConfig", "getOpenAPI", "listStreams", "listTopics", "listGroups":
+    call(operation)
+call("deleteGroup", "a/1", "t", "g")
+for operation in "getTopic", "listTopicGroups", "purgeTopic", "deleteTopic":
+    call(operation, "a/1", "t")
+for operation in "getStream", "listStreamTopics", "purgeStream", "deleteStream":
+    call(operation, "a/1")
+
+assert called == set(tags), f"not called: {set(tags) - called}"
+print(f"the generated client has called {len(called)} operations", file=sys.stderr)
+print(token)
