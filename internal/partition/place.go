@@ -57,7 +57,7 @@ type PlaceJob struct {
 
 // Place returns the job that places the batch of a send; nil if the batch has to go through
 // the log. ahead is how many bytes the sends have that are before it in the log and not
-// applied. No purge may be among those operations.
+// applied. No purge or seal may be among those operations.
 func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
 	if !m.cfg.bulky(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
 		return nil
