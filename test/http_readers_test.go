@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -15,7 +16,8 @@ import (
 	"time"
 )
 
-// Idle readers of events all get the next message. TEST_IDLE_READERS=10000 also measures what they cost, over two heartbeats.
+// Idle readers of events all get the next message. TEST_IDLE_READERS=10000 also measures what they cost, over two heartbeats. The
+// server must be allowed twice as many open files.
 func TestIdleReadersOfEvents(t *testing.T) {
 	count, err := strconv.Atoi(os.Getenv("TEST_IDLE_READERS"))
 	measured := err == nil
@@ -25,19 +27,22 @@ func TestIdleReadersOfEvents(t *testing.T) {
 	address := freeAddress(t)
 	s := newServer(t, "GALGO_HTTP_ENABLED=true", "GALGO_HTTP_ADDRESS="+address, fmt.Sprint("GALGO_LIMITS_CONNECTIONS=", count+100))
 	s.start()
-	s.dial() // signs in when all listeners are open
+	s.dial().Close() // signs in when all listeners are open
 	token := postAsRoot(t, address, "/users/login", `{"username":"iggy","password":"iggy"}`)["access_token"].(map[string]any)["token"]
 	postAsRoot(t, address, "/v1/streams", `{"name":"s"}`)
 	postAsRoot(t, address, "/v1/streams/s/topics", `{"name":"t","partition_count":3}`)
 	pid := s.cmd.Process.Pid
 	before := peakMemory(pid)
+	http.DefaultClient.CloseIdleConnections()
 	var readers []*bufio.Reader
+	var conns []*net.TCPConn
 	for range count {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+		conns = append(conns, conn.(*net.TCPConn))
 		fmt.Fprintf(conn, "GET /v1/streams/s/topics/t/events HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n", token)
 		readers = append(readers, awaitLineWith(t, bufio.NewReader(conn), "event: position"))
 	}
@@ -51,8 +56,13 @@ func TestIdleReadersOfEvents(t *testing.T) {
 			t.Error("want under 2 % and 300 MB")
 		}
 	}
+	leaving := min(count, 10) // make room for the producer
+	for _, conn := range conns[:leaving] {
+		conn.CloseWrite()
+		io.Copy(io.Discard, conn)
+	}
 	postAsRoot(t, address, "/v1/streams/s/topics/t/payloads", `"hello"`)
-	for _, r := range readers {
+	for _, r := range readers[leaving:] {
 		awaitLineWith(t, r, "hello")
 	}
 	t.Logf("at most %d MB resident after a message to all", peakMemory(pid)/1e6)

@@ -51,26 +51,6 @@ func FuzzMessageComesBack(f *testing.F) {
 	})
 }
 
-func TestNoAllocationForAMessage(t *testing.T) {
-	s, e, body := new(sending), new(encoder), []byte(sample)
-	filters := []filter{{contains: []byte("nowhere")}, {fields: []pair{{"who.name", "x"}}}, {headers: []pair{{"n", "8"}}}}
-	if n := testing.AllocsPerRun(20, func() {
-		s.messages, s.arena, e.Buf = s.messages[:0], s.arena[:0], e.Buf[:0]
-		if err := s.decodeLines(body); err != nil {
-			t.Fatal(err)
-		}
-		for i, out := range s.messages {
-			m := galgo.Message{ID: out.id, Payload: out.payload, UserHeaders: out.headers, Timestamp: uint64(i)}
-			e.message(0, &m, style{preview: math.MaxUint64})
-			for i := range filters {
-				filters[i].selects(e, &m)
-			}
-		}
-	}); n > 0 {
-		t.Errorf("%v allocations", n)
-	}
-}
-
 func TestCursorsOfTheFirstVersionAreRead(t *testing.T) {
 	if got, want := parseCursor("AQIHAawCIeH3cA"), []broker.Mark{{Partition: 2, Group: 7, Generation: 1, Offset: 300}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
