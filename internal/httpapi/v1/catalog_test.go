@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/internal/config"
@@ -153,6 +154,7 @@ func TestAnyNodeTakesAnyRequest(t *testing.T) {
 			at.Do("POST "+topic+"/payloads", name, plain, "Idempotency-Key: "+name).Want(200)
 		}
 		id = feed.want("message", name).id
+		eventually(n, "GET /v1/groups", `"member_count":0,"lag":1,`)
 		n.Do("POST "+group+"/seek", `{"to":"end"}`).Want(200, `"skipped":1`)
 		n.Do("GET /v1/groups", "").Want(200, `"member_count":0,"lag":0`)
 		next.Do("POST /v1/cluster/step-down", `{"node":"`+name+`"}`).Want(409, "other_node")
@@ -160,10 +162,13 @@ func TestAnyNodeTakesAnyRequest(t *testing.T) {
 	equal(t, "messages", readAll(nodes[0], ""), "node-0 node-1 node-2")
 
 	n := nodes[0]
-	for !strings.Contains(n.Do("POST /v1/cluster/step-down", `{"node":"node-0"}`).Want(200).Body, `"kept":0`) {
-		eventually(n, "GET /v1/cluster", `"quorum":true`)
+	const leadsNothing = `"answering":true,"leader":false,"status":"healthy","partitions_led":0`
+	for tries := 0; !strings.Contains(n.Do("GET /v1/cluster", "").Body, leadsNothing); tries++ {
+		if a := n.Do("POST /v1/cluster/step-down", `{"node":"node-0"}`).Want(200); tries == 1000 {
+			t.Fatalf("the node still leads after %s", a.Body)
+		}
+		time.Sleep(20 * time.Millisecond) // a successor may have to catch up
 	}
-	eventually(n, "GET /v1/cluster", `"answering":true,"leader":false,"status":"healthy","partitions_led":0`)
 	nodes[1].Stop()
 	nodes[2].Stop()
 	eventually(n, "GET /v1/cluster", `"partitions_leaderless":3`)
