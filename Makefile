@@ -27,7 +27,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
+RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/httpapi/v1 ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
 
 .PHONY: help
 help: ## list the targets
@@ -117,6 +117,10 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 .PHONY: chaos
 chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, while much goes wrong; CHAOSSEED says what
 	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$$' -v -timeout 2h
+
+.PHONY: openapi
+openapi: build ## a client that is generated from the OpenAPI document, and schemathesis, against a real server
+	test/openapi/run bin/galgo
 
 .PHONY: clients
 clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 names some

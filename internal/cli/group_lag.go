@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/position"
 )
 
 func groupLagCommand() *command {
@@ -164,7 +165,7 @@ func (g *groupPlace) lag(ctx context.Context, c *client.Client, now time.Time) (
 		}
 		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: next.unread()}
 		if v.Lag > 0 {
-			age := max(0, int64(now.Sub(time.UnixMicro(int64(next.time)))/time.Second)) // clocks differ
+			age := position.Age(next.time, now)
 			v.Oldest, v.Age = timeOf(next.time), &age
 		}
 		all, total = append(all, v), total+v.Lag

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
+	"galgo/internal/when"
 )
 
 func tokenCommand() *command {
@@ -35,7 +36,7 @@ func parseLife(words []string) (time.Duration, error) {
 	if strings.EqualFold(text, "never") { // as the list says it
 		return 0, nil
 	}
-	if end, ok := parseZoned(text); ok { // as the list says it, too
+	if end, ok := when.ParseZoned(text); ok { // as the list says it, too
 		if life := time.Until(end).Truncate(time.Microsecond); life > 0 {
 			return life, nil
 		}

@@ -44,6 +44,7 @@
 //	lookup.go table.go cow.go      the size in a snapshot, maps with an O(1) copy
 //	limits.go                      every bound
 //	view.go replies.go             reading the state; what clients are told of it
+//	byname.go                      reading it in the order of names
 //	encode.go decode.go            snapshots
 //	memberstate.go reader.go
 package metadata

@@ -22,6 +22,8 @@ type PollRequest struct {
 type Plan struct {
 	Partition uint32
 	Current   uint64 // offset of the last committed message, 0 if there is none
+	// The partition has the offsets from First to before End, counted since the purge of this generation.
+	Generation, First, End uint64
 
 	cfg    *Config
 	want   target
@@ -49,6 +51,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.cfg = &m.cfg
 	p.Partition = m.cfg.Partition
 	p.Current, _ = m.CurrentOffset()
+	p.Generation, p.First, p.End = m.Generation(), m.low, m.next
 	p.count = req.Count
 	if p.bytes = req.Bytes; p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax

@@ -27,6 +27,7 @@ type Figures struct {
 	Unwritten     uint64 // bytes of them that no file has yet
 	Trash         uint64 // segments whose files wait to be removed
 	Arrived       uint64 // bytes of all records that came since the node started; never less than before
+	Applied       uint64 // last op; the other figures are as new or newer
 	Behind        bool   // see Stats.Expected
 }
 
@@ -35,12 +36,12 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 
 // Figures copies all figures.
 func (s *Stats) Figures() Figures {
-	behind := s.Expected.Load() > s.applied.Load() // read first: the other figures are as new or newer
+	expected, applied := s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
 	return Figures{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
 		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Trash: s.trash.Load(),
-		Arrived: s.arrived.Load(), Behind: behind,
+		Arrived: s.arrived.Load(), Applied: applied, Behind: expected > applied,
 	}
 }
 
