@@ -22,27 +22,36 @@ func (m *Machine) applySeal(e *Entry) Result {
 	if s := m.newest(); s != nil && !s.sealed && s.base == base {
 		// The write of the last batch cuts a full segment to its size. Here it may be long done.
 		s.sealed, s.cutting = true, true
-		m.uncut = append(m.uncut, s)
+		m.uncut = append(slices.DeleteFunc(m.uncut, (*segment).needsNoCut), s)
 	}
 	return Result{}
 }
 
-// nextUncut returns a segment that was sealed early and whose file is still to be cut behind its
-// last message; nil if there is none.
-func (m *Machine) nextUncut() *segment {
-	for len(m.uncut) > 0 {
-		if s := m.uncut[0]; s.cutting && !s.gone.Load() {
-			return s
-		}
-		m.uncut = slices.Delete(m.uncut, 0, 1)
-	}
-	return nil
+// needsNoCut reports whether a segment can leave Machine.uncut.
+func (s *segment) needsNoCut() bool { return !s.cutting || s.gone.Load() }
+
+// sealDue reports whether a seal makes a write due: only to cut old records or replaced batches.
+// All else waits for the next write or checkpoint. Thousands of quiet partitions may be sealed in
+// one pass, and a write holds two files open until a checkpoint.
+func (m *Machine) sealDue() bool {
+	return slices.ContainsFunc(m.uncut, func(s *segment) bool { return !s.needsNoCut() && s.hasExcess() })
 }
 
-// DroppedShort reports whether the last operation has dropped a segment that was not full. Its files
-// stay, and stay open, until a checkpoint, for which a quiet partition writes too little.
+// addCuts adds the cuts of sealed segments whose batches are written. A checkpoint must leave none
+// to do: the host takes a write behind a checkpoint for one of an op above it.
+func (j *WriteJob) addCuts(m *Machine) {
+	for _, s := range m.uncut {
+		taken := slices.ContainsFunc(j.chunks, func(c chunk) bool { return c.seg == s })
+		if !s.needsNoCut() && !taken && s.last < m.WrittenBelow() {
+			j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
+		}
+	}
+}
+
+// DroppedShort reports whether a segment that was sealed early is dropped, and waits for a checkpoint.
+// Its files stay until then, and a quiet partition writes too little to cause one.
 func (m *Machine) DroppedShort() bool {
-	return slices.ContainsFunc(m.trash, func(s *segment) bool { return s.removed == m.op && m.short(s) })
+	return slices.ContainsFunc(m.trash, func(s *segment) bool { return s.removed > m.settled && s.sealed && m.short(s) })
 }
 
 func (m *Machine) short(s *segment) bool { return s.size < m.cfg.SegmentSize }

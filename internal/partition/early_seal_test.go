@@ -61,3 +61,21 @@ func TestShortSegmentIsNoSpare(t *testing.T) {
 		t.Errorf("%v are kept", files)
 	}
 }
+
+func TestCheckpointLeavesNoCutToDo(t *testing.T) {
+	d := newDisk()
+	cfg := smallConfig(d)
+	cfg.Preallocate = true
+	r := newRig(t, cfg)
+	r.send(1, 10)
+	r.must(r.save())
+	r.sealEarly(0)
+	r.send(1, 10)
+	r.must(r.save())
+	if s := r.m.segments[0]; len(d.Bytes(s.logName)) != int(s.size) {
+		t.Errorf("the file has %d bytes, its messages %d", len(d.Bytes(s.logName)), s.size)
+	}
+	if r.m.NextWrite(true) != nil {
+		t.Error("a write is due without an op above the checkpoint")
+	}
+}

@@ -34,7 +34,7 @@ type Machine struct {
 	write    WriteJob      // reused
 	placing  int           // PlaceJobs in flight
 	passed   []passedRange // oldest first
-	uncut    []*segment    // sealed early, see nextUncut
+	uncut    []*segment    // sealed early, see addCuts
 	unsynced []*segment    // written since the last sync, oldest first
 	dirMade  bool          // the directory exists, and its name is durable
 	dirTried bool          // the directory may exist, but its name may not be durable

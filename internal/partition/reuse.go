@@ -49,12 +49,12 @@ func (m *Machine) newest() *segment {
 	return m.segments[len(m.segments)-1]
 }
 
-// cutDue returns the segment that Rest or a seal wants cut; nil if there is none.
+// cutDue returns the segment that Rest wants cut; nil if there is none.
 func (m *Machine) cutDue() *segment {
-	if s := m.newest(); s != nil && s.cutting {
+	if s := m.newest(); s != nil && s.cutting && !s.sealed {
 		return s
 	}
-	return m.nextUncut()
+	return nil
 }
 
 // hasExcess reports whether the file may have bytes behind the committed ones.

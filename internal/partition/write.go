@@ -53,7 +53,7 @@ type chunk struct {
 
 // NextWrite returns the next write that is due, nil if there is none or a job is
 // in flight. It is due when the unwritten messages or bytes have reached their
-// thresholds, when they complete a segment, for the index entries of placed batches, or
+// thresholds, when they fill a segment, for the index entries of placed batches, or
 // when forced.
 func (m *Machine) NextWrite(force bool) *WriteJob {
 	if m.busy() || !m.writeDue(force) {
@@ -68,7 +68,7 @@ func (m *Machine) NextWrite(force bool) *WriteJob {
 func (m *Machine) busy() bool { return m.job != nil || m.failure != nil || m.closed }
 
 func (m *Machine) writeDue(force bool) bool {
-	if len(m.passed) > 0 || m.cutDue() != nil {
+	if len(m.passed) > 0 || m.cutDue() != nil || m.sealDue() {
 		return true
 	}
 	unwritten := m.tail.unwritten()
@@ -78,7 +78,7 @@ func (m *Machine) writeDue(force bool) bool {
 	return force ||
 		m.tail.unwrittenMessages >= uint64(m.cfg.MessagesToSave) ||
 		m.tail.unwrittenBytes >= m.cfg.BytesToSave ||
-		unwritten[0].seg.sealed ||
+		unwritten[0].seg.sealed && !m.short(unwritten[0].seg) ||
 		unwritten[0].seg.placedEnd > unwritten[0].pos // the file has a hole there
 }
 
@@ -101,6 +101,7 @@ func (j *WriteJob) collect(m *Machine, limit int) {
 	if s := m.cutDue(); s != nil && len(j.chunks) == 0 {
 		j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
 	}
+	j.addCuts(m)
 	for i := range j.chunks {
 		c := &j.chunks[i]
 		c.spare = m.spareFor(c.seg)

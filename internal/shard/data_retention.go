@@ -12,6 +12,9 @@ func (d *Data) Retain(rule func(vsr.GroupID) partition.Retention) {
 	for _, id := range d.Groups() {
 		g, r := d.groups[id], rule(id)
 		g.machine.Observe(r.Uptime)
+		if !d.ckpt.running && g.machine.DroppedShort() {
+			d.ckpt.wanted = true // the one that noteDropped asked for has failed
+		}
 		if d.mayRetain(g) {
 			d.dispose(g, r)
 			d.sealEarly(g, r)

@@ -1,8 +1,11 @@
 package shard
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -32,5 +35,47 @@ func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
 	p.drive()
 	if s := p.groups[1].machine.Segments(); len(s) != 1 || !s[0].Sealed || s[0].Last != 1 {
 		t.Errorf("segments %+v, want a sealed one with both messages", s)
+	}
+}
+
+func TestManySealsKeepTheBoundOfOpenFiles(t *testing.T) {
+	const groups, most = 200, 4
+	disk := memdisk.New(memdisk.Options{})
+	files := partition.NewFiles(disk, most)
+	exec := &holding{}
+	d, _ := newData(t, disk, func(c *DataConfig) { c.Files, c.UnsyncedMax, c.Executor = files, most, exec })
+	for id := vsr.GroupID(1); id <= groups; id++ {
+		d.Create(spec(id))
+		stored(t, d, &exec.now, id, 10)
+		if id == groups/2 { // only these have files
+			if err := checkpointed(t, d, &exec.now); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	peak := 0
+	exec.holds = func(Lane) bool {
+		inUse, _ := files.Open()
+		peak = max(peak, inUse)
+		return false
+	}
+	retainAt(d, 0)
+	retainAt(d, 10)
+	drive(d, &exec.now)
+	if left := slices.ContainsFunc(disk.Names(), isSegment); left || peak > 2*(most+1) {
+		t.Errorf("%d files were in use, the bound is %d groups; segments are left: %t", peak, most, left)
+	}
+}
+
+func TestExpiredFilesGoAfterAFailedCheckpoint(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	p.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpCreate, Match: func(n string) bool { return strings.Contains(n, "checkpoint") }})
+	for _, uptime := range []uint64{0, 10, 20} {
+		retainAt(p.Data, uptime)
+		p.drive()
+		p.ticks(1000)
+	}
+	if names := p.disk.Names(); p.disk.Fired() != 1 || slices.ContainsFunc(names, isSegment) {
+		t.Errorf("files after %d failures: %v", p.disk.Fired(), names)
 	}
 }
