@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"galgo"
@@ -35,25 +36,31 @@ type ConsumerSpec struct {
 	// OnOutage is called with the reason each time that the client has tried in vain for its
 	// retry budget. The consumer goes on trying, until the context ends.
 	OnOutage func(error)
+	// Resumes says that the offset of Start is a place that was reached before, for example one
+	// kept in a database. If the partition ends before it for 10 s, calls return
+	// [ErrPartitionChanged]. Without Resumes the consumer waits until that offset comes.
+	Resumes bool
 }
 
 // Consumer reads the messages of one partition in order. It outlasts any outage of the
 // servers. Only one goroutine may use it.
 //
 // If the partition is purged, or it or its topic is made anew, the consumer goes on with the
-// first new message. If it has lost only some of what was read, as after a restore, or ends
-// before Start for 10 s, calls return [ErrPartitionChanged]. To notice this the consumer polls
-// its last message again: after a batch, before a commit, and once a second while it waits.
+// first new message. If the partition has lost only some of what was read, as after a restore,
+// or a poll finds it deleted, calls return [ErrPartitionChanged].
+//
+// If a partition is purged and filled again during a commit or in the 100 ms before it, the old
+// offset may be stored. The next poll deletes it. If the process ends before that poll, the next
+// one skips the new messages up to that offset.
 type Consumer struct {
-	client      *Client
 	spec        ConsumerSpec
 	clock       commitPolicy
 	strategy    galgo.PollingStrategy
 	batch       Batch
 	position    position
 	beforeBatch position // position before the batch
-	mark        bookmark.Bookmark
-	stores      bool // it may have stored an offset
+	place       place
+	awaitsStart bool // the partition has not reached the offset of Start yet
 }
 
 // NewConsumer makes a consumer. It asks the server for nothing until Next or Run.
@@ -63,7 +70,12 @@ func (c *Client) NewConsumer(spec ConsumerSpec) *Consumer {
 	}
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &Consumer{
-		client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start, stores: spec.Commit == CommitOnPoll,
+		spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start,
+		awaitsStart: spec.Start.Kind == galgo.PollFromOffset && !spec.Resumes,
+		place: place{client: c, request: PollRequest{
+			Consumer: spec.Consumer, Stream: spec.Stream, Topic: spec.Topic, Partition: spec.Partition,
+			Count: spec.Count, AutoCommit: spec.Commit == CommitOnPoll,
+		}},
 	}
 }
 
@@ -80,7 +92,7 @@ func pollDefaults(count *uint32, interval *time.Duration) {
 // valid until the next call of Next, which also takes it for processed.
 func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 	if k.clock.dueOnNext() {
-		if err := outlast(ctx, k.spec.OnOutage, k.Commit); err != nil {
+		if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 			return nil, err
 		}
 	}
@@ -99,44 +111,37 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 }
 
 func (k *Consumer) poll(ctx context.Context) error {
-	err := k.client.PollInto(ctx, PollRequest{
-		Consumer: k.spec.Consumer, Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: k.spec.Partition,
-		Strategy: k.strategy, Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
-	}, &k.batch)
-	if err != nil {
+	if k.awaitsStart {
+		return k.awaitStart(ctx)
+	}
+	v, err := k.place.poll(ctx, k.strategy, &k.batch)
+	if v == bookmark.Anew {
+		k.strategy, k.position, k.place.read = galgo.FromFirst(), position{}, bookmark.Bookmark{}
+	}
+	return k.failure(v, err)
+}
+
+// awaitStart polls, and takes a partition that ends before Start for one that has yet to grow.
+func (k *Consumer) awaitStart(ctx context.Context) error {
+	if _, err := k.place.fetch(ctx, k.strategy, &k.batch); err != nil {
 		return err
 	}
-	v, err := k.batch.judge(&k.mark, k.peek(ctx), k.strategy)
-	if err != nil {
-		return err
+	if k.batch.Len() == 0 && k.batch.CurrentOffset+1 < k.strategy.Value {
+		return nil
 	}
-	return k.follow(ctx, v)
+	k.awaitsStart = false
+	return k.failure(k.place.judge(ctx, k.strategy, &k.batch))
 }
 
-func (k *Consumer) peek(ctx context.Context) bookmark.Peek {
-	return k.client.peek(ctx, k.spec.Stream, k.spec.Topic, k.spec.Partition)
-}
-
-// follow moves the consumer to the start of a partition that has begun anew.
-func (k *Consumer) follow(ctx context.Context, v bookmark.Verdict) error {
-	switch v {
-	case bookmark.Changed:
-		return k.changed()
-	case bookmark.Anew:
-		// A poll or a commit may have stored an offset there, behind messages that nobody has read.
-		if k.stores {
-			err := k.client.DeleteOffset(ctx, k.spec.Consumer, k.spec.Stream, k.spec.Topic, k.spec.Partition)
-			if err != nil && !refused(err, galgo.CodeConsumerOffsetNotFound) {
-				return err
-			}
-		}
-		k.strategy, k.position, k.mark = galgo.FromFirst(), position{}, bookmark.Bookmark{}
+// failure is the error of a poll or a store, with ErrPartitionChanged where that is the cause.
+func (k *Consumer) failure(v bookmark.Verdict, err error) error {
+	if v == bookmark.Changed {
+		return &Error{Call: describe("consume", k.spec.Stream, "/", k.spec.Topic, "/", k.spec.Partition), Err: ErrPartitionChanged}
 	}
-	return nil
-}
-
-func (k *Consumer) changed() error {
-	return &Error{Call: describe("consume", k.spec.Stream, "/", k.spec.Topic, "/", k.spec.Partition), Err: ErrPartitionChanged}
+	if e, ok := err.(*Error); ok && isGone(err) && k.place.read.Covers(0) {
+		e.Err = fmt.Errorf("%w: %w", e.Err, ErrPartitionChanged)
+	}
+	return err
 }
 
 // advance moves the consumer behind the batch. Next polls continue by offset, so they do
@@ -149,8 +154,17 @@ func (k *Consumer) advance() {
 
 // Commit stores the offset of the last message that was processed, if it is not stored yet.
 func (k *Consumer) Commit(ctx context.Context) error {
+	if err := k.commit(ctx, false); err != nil {
+		return err
+	}
+	return k.place.settle(ctx)
+}
+
+func (k *Consumer) commitBeforePoll(ctx context.Context) error { return k.commit(ctx, true) }
+
+func (k *Consumer) commit(ctx context.Context, pollFollows bool) error {
 	if k.position.dirty {
-		if err := k.CommitOffset(ctx, k.position.last); err != nil {
+		if err := k.store(ctx, k.position.last, pollFollows); err != nil {
 			return err
 		}
 		k.position.dirty = false
@@ -162,19 +176,15 @@ func (k *Consumer) Commit(ctx context.Context) error {
 // CommitOffset stores an offset, for example when only a part of a batch was processed.
 // It stores nothing if the partition has begun anew since the last batch.
 func (k *Consumer) CommitOffset(ctx context.Context, offset uint64) error {
-	v, err := k.mark.Check(k.peek(ctx))
-	switch {
-	case err != nil || v == bookmark.Anew:
-		return err
-	case v == bookmark.Changed:
-		return k.changed()
-	}
-	k.stores = true
-	err = k.client.StoreOffset(ctx, k.spec.Consumer, k.spec.Stream, k.spec.Topic, k.spec.Partition, offset)
-	if refused(err, galgo.CodeInvalidOffset) && k.mark.Covers(offset) {
+	return k.store(ctx, offset, false)
+}
+
+func (k *Consumer) store(ctx context.Context, offset uint64, pollFollows bool) error {
+	v, err := k.place.store(ctx, offset, pollFollows)
+	if refused(err, galgo.CodeInvalidOffset) && k.place.read.Covers(offset) {
 		return nil // the message was there: the next poll finds out what has happened
 	}
-	return err
+	return k.failure(v, err)
 }
 
 // Run calls handle for each message, until handle returns an error or ctx ends, and returns
@@ -207,7 +217,7 @@ func (k *Consumer) handle(ctx context.Context, b *Batch, handle func(context.Con
 			k.position.mark(m.Offset)
 		}
 		if k.clock.dueOnMessage() {
-			if err := outlast(ctx, k.spec.OnOutage, k.Commit); err != nil {
+			if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 				k.strategy = k.position.next()
 				return err
 			}

@@ -46,6 +46,10 @@ type GroupConsumerSpec struct {
 //
 // A client is one member of a group. To have two GroupConsumers in the same group, use two
 // clients.
+//
+// If a partition is purged and filled again during a commit or in the 100 ms before it, the old
+// offset may be stored. The member's next poll of that partition deletes it. If the member ends or
+// loses the partition before that poll, the group skips the new messages up to that offset.
 type GroupConsumer struct {
 	client *Client
 	spec   GroupConsumerSpec
@@ -60,11 +64,10 @@ type GroupConsumer struct {
 	beforeBatch position // position in the batch's partition before the batch
 }
 
-// markedPosition is a position, and what tells whether the partition is still the same. Only a
-// position that is not stored needs that: the server drops stored offsets with their messages.
+// markedPosition is a position, and what tells whether the partition is still the same.
 type markedPosition struct {
 	position
-	read bookmark.Bookmark
+	place
 }
 
 // NewGroupConsumer makes a consumer. It joins the group with the first Next or Run.
@@ -80,7 +83,7 @@ func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 // also takes it for processed.
 func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 	if k.clock.dueOnNext() {
-		if err := outlast(ctx, k.spec.OnOutage, k.Commit); err != nil {
+		if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 			return nil, err
 		}
 	}
@@ -133,25 +136,18 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 	p, strategy := k.positionOf(partition), galgo.FromNext()
 	if p.dirty {
 		strategy = p.next()
-	} else {
-		p.read = bookmark.Bookmark{}
+	} else if !p.stored || k.spec.Commit == CommitOnPoll {
+		p.read = bookmark.Bookmark{} // the server drops stored offsets with their messages
 	}
-	err := k.client.PollInto(ctx, PollRequest{
-		Consumer: k.consumer(), Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: partition,
-		Strategy: strategy, Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
-	}, &k.batch)
-	if err != nil || k.batch.PartitionID != partition {
-		return err
-	}
-	v, err := k.batch.judge(&p.read, k.peek(ctx, partition), strategy)
+	v, err := p.poll(ctx, strategy, &k.batch)
 	if v.Lost() {
-		p.dirty = false // it goes on behind the stored offset
+		p.dirty, p.stored = false, false // it goes on behind the stored offset
+	}
+	if isGone(err) { // deleted between the poll and its check
+		k.syncedAt = time.Time{}
+		return nil
 	}
 	return err
-}
-
-func (k *GroupConsumer) peek(ctx context.Context, partition uint32) bookmark.Peek {
-	return k.client.peek(ctx, k.spec.Stream, k.spec.Topic, partition)
 }
 
 func (k *GroupConsumer) consumer() galgo.Consumer {
@@ -161,7 +157,10 @@ func (k *GroupConsumer) consumer() galgo.Consumer {
 func (k *GroupConsumer) positionOf(partition uint32) *markedPosition {
 	p := k.positions[partition]
 	if p == nil {
-		p = new(markedPosition)
+		p = &markedPosition{place: place{client: k.client, request: PollRequest{
+			Consumer: k.consumer(), Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: partition,
+			Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
+		}}}
 		k.positions[partition] = p
 	}
 	return p
@@ -234,7 +233,7 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 			continue
 		}
 		if k.clock.dueAtEnd() {
-			if err := k.commit(ctx, partition); err != nil {
+			if err := k.commit(ctx, p, false); err != nil {
 				return err
 			}
 		}
@@ -248,9 +247,13 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 // Commit stores how far the consumer has come in each partition, if it is not stored yet.
 // A partition that another member has taken over is skipped without an error: that member
 // processes its messages again.
-func (k *GroupConsumer) Commit(ctx context.Context) error {
-	for partition := range k.positions {
-		if err := k.commit(ctx, partition); err != nil {
+func (k *GroupConsumer) Commit(ctx context.Context) error { return k.commitAll(ctx, false) }
+
+func (k *GroupConsumer) commitBeforePoll(ctx context.Context) error { return k.commitAll(ctx, true) }
+
+func (k *GroupConsumer) commitAll(ctx context.Context, pollFollows bool) error {
+	for _, p := range k.positions {
+		if err := k.commit(ctx, p, pollFollows); err != nil {
 			return err
 		}
 	}
@@ -258,19 +261,14 @@ func (k *GroupConsumer) Commit(ctx context.Context) error {
 	return nil
 }
 
-func (k *GroupConsumer) commit(ctx context.Context, partition uint32) error {
-	p := k.positions[partition]
+func (k *GroupConsumer) commit(ctx context.Context, p *markedPosition, pollFollows bool) error {
 	if !p.dirty {
-		return nil
+		if pollFollows {
+			return nil
+		}
+		return p.settle(ctx)
 	}
-	// Where the look is refused, as in a deleted partition, the store gives the answer that counts.
-	if v, err := p.read.Check(k.peek(ctx, partition)); isOutage(err) {
-		return err
-	} else if v.Lost() {
-		p.dirty = false
-		return nil
-	}
-	err := k.client.StoreOffset(ctx, k.consumer(), k.spec.Stream, k.spec.Topic, partition, p.last)
+	_, err := p.store(ctx, p.last, pollFollows)
 	switch {
 	case err == nil:
 		p.dirty = false
@@ -312,7 +310,7 @@ func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(contex
 			k.positionOf(b.PartitionID).mark(m.Offset)
 		}
 		if k.clock.dueOnMessage() {
-			if err := outlast(ctx, k.spec.OnOutage, k.Commit); err != nil {
+			if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 				return err
 			}
 		}

@@ -295,12 +295,12 @@ func TestConsumerCommitsManually(t *testing.T) {
 	})
 }
 
-func TestConsumerThatStartsBeyondTheEnd(t *testing.T) {
+func TestConsumerThatResumesBeyondTheEnd(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		h := shelf{payloads: []string{"a"}}
 		h.install(s)
 		beyond := spec
-		beyond.Start = galgo.FromOffset(100)
+		beyond.Start, beyond.Resumes = galgo.FromOffset(100), true
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		_, err := c.NewConsumer(beyond).Next(ctx)

@@ -11,6 +11,8 @@ const (
 	// idleCheck is how often a reader without new messages looks: a new partition may end exactly
 	// where the old one did.
 	idleCheck = time.Second
+	// freshFor is how long after a look a store need not wait for another.
+	freshFor = 100 * time.Millisecond
 	// patience is how long a partition may end before the reader's place, as it does at a node that
 	// is behind.
 	patience = 10 * time.Second
@@ -61,42 +63,114 @@ func (p Peek) at(from galgo.PollingStrategy) (mark, error) {
 type Bookmark struct {
 	last    mark
 	checked time.Time // when it was last seen that nothing is missed
+	horizon uint64    // time of a later message of the same partition; 0 if none is known
+	end     uint64    // offset behind the partition's last message, see EndsAt; 0 if not known
 
 	shortEnd   mark      // the last message of a partition that ends before the place
 	shortSince time.Time // since when it does; zero if it does not
 }
 
+// EndsAt takes the partition's last offset from a poll that is about to be judged. It saves looks.
+func (b *Bookmark) EndsAt(current uint64) { b.end = current + 1 }
+
+func (b *Bookmark) atEnd() bool { return b.last.there && b.end == b.last.offset+1 }
+
+// seen notes that nothing is missed up to a message.
+func (b *Bookmark) seen(last mark) { b.last, b.checked, b.shortSince = last, time.Now(), time.Time{} }
+
+// Fresh reports whether the partition was the same a moment ago.
+func (b *Bookmark) Fresh() bool { return time.Since(b.checked) < freshFor }
+
+// Newer returns a poll by time that can take the place of one by offset, if the reader is at the end.
+// Not at offset 0: a server also gives that as the end when it has nothing to say.
+func (b *Bookmark) Newer(from galgo.PollingStrategy) (_ galgo.PollingStrategy, ok bool) {
+	return b.newer(), b.atEnd() && b.last.offset > 0 && from == galgo.FromOffset(b.end)
+}
+
+func (b *Bookmark) newer() galgo.PollingStrategy {
+	return galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: b.last.time + 1}
+}
+
+// GotNewer reports whether the poll of Newer, which has returned count messages up to last, continues
+// what was read. If not, the reader drops them and polls by offset.
+func (b *Bookmark) GotNewer(count int, last galgo.Message) bool {
+	switch {
+	case count == 0 && b.atEnd():
+		b.seen(b.last)
+	case count > 0 && last.Offset == b.last.offset+uint64(count):
+		b.seen(markOf(&last))
+	default:
+		b.checked = time.Time{}
+		return false
+	}
+	return true
+}
+
 // Got judges a poll that has returned the messages from first to last. With Same the bookmark moves
 // to the last.
 func (b *Bookmark) Got(peek Peek, first, last galgo.Message) (v Verdict, err error) {
-	if first.ServerTimestamp != b.last.time { // or it is the rest of the same batch
+	switch at := first.ServerTimestamp; {
+	case !b.last.there, b.last.time <= at && at <= max(b.last.time, b.horizon):
+	case b.end > last.Offset+2*(last.Offset-first.Offset+1): // two more such polls pay for the horizon
+		v, err = b.checkAhead(peek)
+	default:
 		v, err = b.Check(peek)
 	}
 	if v == Same {
-		*b = Bookmark{last: markOf(&last), checked: time.Now()}
+		b.seen(markOf(&last))
 	}
 	return v, err
 }
 
+// checkAhead is Check, and moves the horizon. It reads that first, so that the check covers it.
+func (b *Bookmark) checkAhead(peek Peek) (Verdict, error) {
+	end, err := peek.at(galgo.FromLast())
+	if err != nil {
+		return Unsure, err
+	}
+	v, err := b.Check(peek)
+	if v == Same {
+		b.horizon = end.time
+	}
+	return v, err
+}
+
+// Confirm is Check, but does not fetch the last message again for a reader at the end.
+func (b *Bookmark) Confirm(peek Peek) (Verdict, error) {
+	if b.atEnd() {
+		m, err := peek.at(b.newer())
+		if err != nil {
+			return Unsure, err
+		}
+		if !m.there || m.offset == b.end {
+			b.seen(b.last)
+			return Same, nil
+		}
+	}
+	return b.Check(peek)
+}
+
 // GotNone judges a poll without messages. current is the partition's last offset, as the poll gave it.
 func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64) (Verdict, error) {
+	b.EndsAt(current)
 	switch {
 	case from.Kind != galgo.PollFromOffset || from.Value == 0:
 		return Same, nil
 	case current == from.Value-1 && time.Since(b.checked) < idleCheck:
 		return Same, nil
 	case b.last.there:
-		return b.Check(peek)
+		return b.Confirm(peek)
 	}
 	// The reader was told where to begin. The message before that place serves as well.
 	m, err := peek.at(galgo.FromOffset(from.Value - 1))
 	switch {
 	case err != nil:
 		return Unsure, err
+	case !m.there && current == from.Value-1: // it has expired
 	case !m.there:
 		return b.short(peek, from.Value-1)
 	}
-	*b = Bookmark{last: m, checked: time.Now()}
+	b.seen(m)
 	return Same, nil
 }
 
@@ -113,15 +187,16 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 		return Unsure, err
 	}
 	if m == b.last || m.offset > b.last.offset { // retention has left nothing that could be skipped
-		*b = Bookmark{last: b.last, checked: time.Now()}
+		b.seen(b.last)
 		return Same, nil
 	}
+	b.checked = time.Time{}
 	first, err := peek.at(galgo.FromFirst())
 	switch {
 	case err != nil || first.offset > b.last.offset: // retention and a send came in between
 		return Unsure, err
 	case !first.there:
-		*b = Bookmark{last: b.last, checked: time.Now()}
+		b.seen(b.last)
 		return Unsure, nil
 	case first.time > b.last.time:
 		return Anew, nil

@@ -73,3 +73,19 @@ func TestReaderThatBeginsAtTheEnd(t *testing.T) {
 		t.Errorf("verdict %d after a purge", got)
 	}
 }
+
+func TestReaderThatBeginsBehindExpiredMessagesLooksOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var b Bookmark
+		looks := 0
+		peek := func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
+			looks++
+			return partition(5)(from)
+		}
+		for range 3 {
+			if got, _ := b.GotNone(peek, galgo.FromOffset(5), 4); got != Same || looks != 1 {
+				t.Fatalf("verdict %d after %d looks", got, looks)
+			}
+		}
+	})
+}
