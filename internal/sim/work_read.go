@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -114,6 +115,7 @@ func (q *pollCheck) read() {
 		q.failed(err)
 		return
 	}
+	q.readWithFault(reply.Count)
 	sends, next := w.model.group(q.group).at(q.op)
 	from := max(q.from(next), w.model.group(q.group).lowAt(q.op))
 	got := uint64(0)
@@ -165,6 +167,25 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 		w.fail("polls", "group %d at node %d returns another message at offset %d than send %d", q.group, q.n.id, offset, sends[i].send.serial)
 	}
 	return w.failure == nil
+}
+
+// readWithFault now and then repeats a read from disk, and has the disk fail it. The faults of the
+// nemesis meet a poll too rarely.
+func (q *pollCheck) readWithFault(count uint32) {
+	w := q.c.w
+	if !q.plan.OnDisk() || w.calm || !w.plan.faults[faultIO] || q.n.faulted || w.cover.PollsOfDisk%8 != 0 {
+		return
+	}
+	q.n.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
+	var reply partition.Reply
+	err := q.plan.Read(&reply) // it succeeds if the fault meets the check of the index, which is repeated
+	if err != nil {
+		w.cover.PollsFailed++
+		count = 0
+	}
+	if reply.Count != count {
+		w.fail("polls", "group %d at node %d: a read with a fault returns %d messages, want %d: %v", q.group, q.n.id, reply.Count, count, err)
+	}
 }
 
 // failed checks why a planned read failed. It may if files were removed since, or if the disk fails
