@@ -186,3 +186,18 @@ func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
 		t.Errorf("a poll of a segment that is a spare by now: %v, want a stale plan", err)
 	}
 }
+
+// A cut behind a checkpoint must not spare the next messages of a memory topic their wait for the log.
+func TestAWriteWithoutANewOpAnchorsNothing(t *testing.T) {
+	s := steadySpec()
+	s.Sync = false
+	data, exec, _, _ := steadyShard(t, s, 1)
+	g := data.groups[1]
+	data.runAnchored(g, func() error { return nil }, func(error) {})
+	if drive(data, exec); g.anchored {
+		t.Error("the group is anchored without an op above its checkpoint")
+	}
+	if stored(t, data, exec, 1, 10); !g.anchored {
+		t.Error("the group is not anchored after the write of a message")
+	}
+}

@@ -55,7 +55,7 @@ func (d *Data) runAnchored(g *dataGroup, job func() error, done func(error)) {
 		d.runSegmentJob(g, job, done)
 		return
 	}
-	g.anchored = true
+	g.anchored = g.head.Op > g.synced.head.Op // a job that only cuts a file may come before that op
 	d.writer.whenSynced(func() { d.runSegmentJob(g, job, done) })
 }
 
