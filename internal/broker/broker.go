@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak.
@@ -14,8 +12,8 @@ type Broker struct {
 	options  Options
 	backend  Backend
 	registry *registry
-	budget   *semaphore.Weighted // bytes of requests, polled messages and long answers
-	places   *semaphore.Weighted // connections
+	budget   *allowance // bytes of requests, polled messages and long answers
+	places   *allowance // connections
 	turns    *turns
 	throttle *throttle
 	detacher *detacher
@@ -36,8 +34,8 @@ func New(options Options, backend Backend) *Broker {
 		options:  options,
 		backend:  backend,
 		registry: newRegistry(),
-		budget:   semaphore.NewWeighted(options.ByteBudget),
-		places:   semaphore.NewWeighted(int64(options.Connections)),
+		budget:   newAllowance(options.ByteBudget),
+		places:   newAllowance(int64(options.Connections)),
 		turns:    newTurns(),
 		throttle: newThrottle(options.LoginsUnslowed),
 		events:   newEvents(options.Logger),

@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"maps"
 	"math/bits"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +24,7 @@ const (
 	KindOffset // reads and writes of consumer offsets
 	KindChange // of streams, topics, partitions, groups, users and tokens
 	KindRead   // of the metadata, and of this node
-	kinds
+	Kinds      // how many there are
 )
 
 // String is the kind in a word.
@@ -34,13 +36,9 @@ func (k Kind) String() string {
 // one before. The last one has all that took longer.
 const latencies = 27
 
-// codesMax bounds the codes that are counted apart: they are numbers of the vocabulary.
-const codesMax = 1 << 14
-
 // Counters are what happened since the start. Any goroutine may count and read.
 type Counters struct {
-	kinds       [kinds]kindCounters
-	codes       [codesMax]atomic.Uint64 // refusals by code; the last one has all others
+	kinds       [Kinds]kindCounters
 	messagesIn  atomic.Uint64
 	bytesIn     atomic.Uint64
 	messagesOut atomic.Uint64
@@ -50,20 +48,38 @@ type Counters struct {
 type kindCounters struct {
 	latency [latencies]atomic.Uint64
 	total   atomic.Uint64 // µs
-	refused atomic.Uint64
-	_       [64]byte // kinds that are counted at the same time do not share a cache line
+	mu      sync.Mutex
+	codes   map[galgo.Code]uint64 // of refusals; only known ones, which bounds it
+	_       [64]byte              // kinds that are counted at the same time do not share a cache line
 }
 
-// Answered counts a request that began at a time and is answered with a code.
+// Answered counts a request that began at a time and is answered with a code. Protocols call it through Conn.Served.
 func (c *Counters) Answered(k Kind, begun time.Time, code galgo.Code) {
 	µs := uint64(time.Since(begun).Microseconds())
 	n := &c.kinds[k]
 	n.latency[min(bits.Len64(µs), latencies-1)].Add(1)
 	n.total.Add(µs)
 	if code != galgo.CodeOK {
-		n.refused.Add(1)
-		c.codes[min(code, codesMax-1)].Add(1)
+		n.refuse(code)
 	}
+}
+
+func (n *kindCounters) refuse(code galgo.Code) {
+	if !code.Known() {
+		code = galgo.CodeError
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.codes == nil {
+		n.codes = map[galgo.Code]uint64{}
+	}
+	n.codes[code]++
+}
+
+func (n *kindCounters) refusals() map[galgo.Code]uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return maps.Clone(n.codes)
 }
 
 func (c *Counters) received(b batch.Batch) {
@@ -89,7 +105,8 @@ type RequestTotals struct {
 	Kind    Kind
 	Count   uint64
 	Refused uint64
-	Total   time.Duration // of all together
+	Codes   map[galgo.Code]uint64 // of the refused ones
+	Total   time.Duration         // of all together
 	// Latency counts requests by how long they took: element i those of less than 2^i µs that the one before does not
 	// have; the last one all others.
 	Latency []uint64
@@ -101,24 +118,19 @@ func (c *Counters) Totals() Totals {
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), MessagesOut: c.messagesOut.Load(), BytesOut: c.bytesOut.Load(),
 		Refused: map[galgo.Code]uint64{},
 	}
-	for k := range kinds {
+	for k := range Kinds {
 		n := &c.kinds[k]
-		r := RequestTotals{Kind: k, Refused: n.refused.Load(), Total: time.Duration(n.total.Load()) * time.Microsecond}
+		r := RequestTotals{Kind: k, Codes: n.refusals(), Total: time.Duration(n.total.Load()) * time.Microsecond}
 		for i := range n.latency {
 			v := n.latency[i].Load()
 			r.Count += v
 			r.Latency = append(r.Latency, v)
 		}
-		t.Requests = append(t.Requests, r)
-	}
-	for i := range c.codes {
-		if n := c.codes[i].Load(); n > 0 {
-			code := galgo.Code(i)
-			if !code.Known() {
-				code = galgo.CodeError
-			}
-			t.Refused[code] += n
+		for code, v := range r.Codes {
+			r.Refused += v
+			t.Refused[code] += v
 		}
+		t.Requests = append(t.Requests, r)
 	}
 	return t
 }

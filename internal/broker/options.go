@@ -45,6 +45,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Diagnostics answers requests for a snapshot; nil: they are refused.
 	Diagnostics Diagnostics
+	// Tracer is told of requests; nil: nobody is.
+	Tracer Tracer
 	// Version is what clients are told of the server, 1..255 bytes; empty: "galgo".
 	Version string
 

@@ -38,9 +38,10 @@ type Root struct {
 	Password string // 3 to 100 bytes, secret
 }
 
-// Admin is where load balancers and the like ask for the health of a node.
+// Admin is where load balancers and the like ask for the health and the metrics of a node.
 type Admin struct {
-	Address string // host:port that is bound for HTTP; empty: none
+	Address   string // host:port that is bound for HTTP; empty: none
+	ShowNames bool   // of streams, topics and consumer groups, in the metrics
 }
 
 // TCP is the binary protocol for clients.

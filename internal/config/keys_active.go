@@ -27,7 +27,9 @@ var generalKeys = []key{
 
 var transportKeys = []key{
 	{name: "admin.address", def: "", check: optional(checkAddress), at: func(c *Config) any { return &c.Admin.Address },
-		help: "host and port for /livez and /readyz, over HTTP without TLS; empty: none. Anybody who reaches it may ask"},
+		help: "host and port for /livez, /readyz and /metrics, over HTTP without TLS; empty: none. Anybody who reaches it may ask"},
+	{name: "admin.show_names", def: "false", at: func(c *Config) any { return &c.Admin.ShowNames },
+		help: "the metrics at admin.address include the series that name streams, topics and consumer groups"},
 	{name: "tcp.enabled", def: "true", at: func(c *Config) any { return &c.TCP.Enabled },
 		help: "accept clients over TCP"},
 	{name: "tcp.address", def: "127.0.0.1:8090", check: checkAddress, at: func(c *Config) any { return &c.TCP.Address },

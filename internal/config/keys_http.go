@@ -44,6 +44,7 @@ type JWT struct {
 type Metrics struct {
 	Enabled  bool
 	Endpoint string
+	MaxNames int
 }
 
 var httpKeys = []key{
@@ -94,9 +95,11 @@ var httpKeys = []key{
 	{name: "http.jwt.use_base64_secret", def: "false", at: func(c *Config) any { return &c.HTTP.JWT.Base64Secret },
 		help: "the two secrets are given in base64"},
 	{name: "http.metrics.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.Metrics.Enabled },
-		help: "serve metrics for Prometheus"},
+		help: "serve metrics for Prometheus, at http.address and at admin.address"},
 	{name: "http.metrics.endpoint", def: "/metrics", check: checkRoute, at: func(c *Config) any { return &c.HTTP.Metrics.Endpoint },
-		help: "path of the metrics"},
+		help: "path of the metrics at http.address; no other route may have it"},
+	{name: "http.metrics.max_names", def: "500", min: "0", max: "100000", at: func(c *Config) any { return &c.HTTP.Metrics.MaxNames },
+		help: "how many topics, and how many consumer groups, have series of their own: the largest, and those furthest behind"},
 	{name: "http.tls.enabled", def: "false", at: func(c *Config) any { return &c.HTTP.TLS.Enabled },
 		help: "serve HTTPS only, on the same port, with HTTP/2"},
 	{name: "http.tls.cert_file", def: "", at: func(c *Config) any { return &c.HTTP.TLS.CertFile },

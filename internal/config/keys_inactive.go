@@ -5,7 +5,7 @@ package config
 
 // Parts, as errors and tables name them.
 const (
-	partTelemetry  = "telemetry export"
+	partTelemetry  = "an export of telemetry that galgo does not use; OTEL_* variables switch traces on"
 	partOwnLayout  = "a layout of the data directory that galgo does not use"
 	partOwnMemory  = "a memory pool that galgo does not use; see system.memory_budget"
 	partOwnShards  = "a scheduler that galgo does not use; see system.shards"

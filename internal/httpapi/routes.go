@@ -3,6 +3,7 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"path"
 	"runtime/debug"
 	"slices"
@@ -22,7 +23,7 @@ type Route struct {
 	Pattern string
 	// Kind is what the request is counted as.
 	Kind broker.Kind
-	// Uncounted leaves the request out of the counters: files, probes, and streams whose duration says nothing.
+	// Uncounted leaves the request out of counters and traces: files, probes, and streams whose duration says nothing.
 	Uncounted bool
 	// Open routes need no credentials, and take short bodies only.
 	Open bool
@@ -64,13 +65,23 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
-func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
-	var allowed []string
+// RoutesAt returns the patterns of the routes that answer at a path.
+func (s *Server) RoutesAt(path string) []string {
+	_, patterns := s.match(&url.URL{Path: path})
+	return patterns
+}
+
+func (s *Server) match(u *url.URL) (methods, patterns []string) {
 	for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete} {
-		if _, pattern := s.mux.Handler(&http.Request{Method: method, URL: r.URL}); pattern != anyPath {
-			allowed = append(allowed, method)
+		if _, pattern := s.mux.Handler(&http.Request{Method: method, URL: u}); pattern != anyPath {
+			methods, patterns = append(methods, method), append(patterns, pattern)
 		}
 	}
+	return methods, patterns
+}
+
+func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
+	allowed, _ := s.match(r.URL)
 	if len(allowed) == 0 {
 		writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", r.URL.EscapedPath()).Advise("GET /v1/openapi.json lists routes; write a / in a name as %2F"))
 		return
@@ -84,13 +95,14 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	defer r.release()
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))
-	if !route.Uncounted {
-		s.Broker.Counters().Answered(route.Kind, begun, refusal.counted())
-	}
+	code := refusal.counted()
 	cut := refusal != nil && r.answering
 	if refusal != nil && !cut {
-		writeError(w, r.Client.adapt(refusal))
+		told := r.Client.adapt(refusal)
+		r.status = told.Status
+		writeError(w, told)
 	}
+	r.count(route, begun, code)
 	if r.attempt != nil {
 		// The context is read first: after the flush a client may close because it has its answer.
 		told := !cut && r.Context().Err() == nil && r.Flush() == nil
@@ -99,6 +111,22 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	if cut {
 		panic(http.ErrAbortHandler)
 	}
+}
+
+// count counts and traces a request. One whose credentials are refused counts as a login, so that no route hides the guessing
+// of passwords.
+func (r *Request) count(route *Route, begun time.Time, code galgo.Code) {
+	served := broker.Served{Kind: route.Kind, Begun: begun, Code: code}
+	if !route.Open && r.Session == nil && !code.Retriable() {
+		served.Kind = broker.KindLogin
+	} else if route.Uncounted {
+		return
+	}
+	if r.Server.Broker.Traces() {
+		_, template, _ := strings.Cut(route.Pattern, " ")
+		served.HTTP = &broker.ServedHTTP{Method: r.Method, Route: template, Status: r.status, Header: r.Header}
+	}
+	r.Conn.Served(served)
 }
 
 // run turns a panic of a route into an error: routes own no state of the node, and its other clients can go on.

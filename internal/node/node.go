@@ -19,6 +19,7 @@ import (
 	"galgo/internal/disk"
 	"galgo/internal/edge"
 	"galgo/internal/engine"
+	"galgo/internal/metrics"
 )
 
 // Options is what a node is made of.
@@ -32,6 +33,10 @@ type Options struct {
 	Network Network
 	// Version is the server version that clients are told.
 	Version string
+	// Tracer, if set, is told of the requests of clients.
+	Tracer broker.Tracer
+	// LogDropped, if set, tells the metrics how many records of Log were dropped.
+	LogDropped func() (stderr, file uint64)
 	// Opened, if set, is called when the data directory is locked. The function that it
 	// returns is called before the lock is released.
 	Opened func() (closing func())
@@ -64,6 +69,8 @@ type Node struct {
 
 	files        fileShares
 	certificates certificateWatch
+	metrics      metrics.Metrics
+	tracer       broker.Tracer
 
 	root   *rootUser // root user that this node tries to create, if any
 	health health
@@ -101,6 +108,8 @@ func Run(ctx context.Context, o Options) error {
 // run is the life of a node. Clients are served until ctx ends, the last checkpoints are waited for
 // until patience ends, and everything else runs until work ends.
 func (n *Node) run(ctx, work, patience context.Context, o Options) error {
+	n.tracer = o.Tracer
+	n.watchProcess(&o)
 	closed, err := n.openAdmin(work)
 	if err != nil {
 		return err
@@ -119,7 +128,7 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	if o.Opened != nil {
 		defer o.Opened()()
 	}
-	if err := n.recover(ctx, work, d); err != nil {
+	if err := n.recover(ctx, work, n.watchDisk(d)); err != nil {
 		n.fatal(nil)
 		n.cluster.wait()
 		if ctx.Err() != nil { // it was stopped while it waited for the other nodes
@@ -129,6 +138,7 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 		return err
 	}
 	lanes, loops := n.start(work)
+	n.watchEngine(work)
 	err = n.serve(ctx, work, o.Ready)
 	return errors.Join(err, n.stop(work, patience, lanes, loops))
 }

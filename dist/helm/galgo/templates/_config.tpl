@@ -11,6 +11,7 @@ encryption.key_file = "/run/galgo/encryption/disk.key"
 
 [admin]
 address = "0.0.0.0:9600"
+show_names = true
 {{- range $name := list "tcp" "http" "websocket" "quic" }}
 
 [{{ $name }}]

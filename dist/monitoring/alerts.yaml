@@ -1,0 +1,145 @@
+# Alert rules for Prometheus. They work under any job name. docs/monitoring.md explains the metrics.
+groups:
+  - name: galgo
+    rules:
+      - alert: GalgoDown
+        expr: up == 0 and on (job, instance) last_over_time(galgo_build_info[1d])
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Prometheus cannot scrape the node'
+          description: 'Check that the process runs, and read the end of its log.'
+      - alert: GalgoNotServing
+        expr: galgo_phase{phase="serving"} == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The node does not serve clients'
+          description: 'GET /readyz at admin.address says what it waits for.'
+      - alert: GalgoPartHangs
+        expr: galgo_scrape_source_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.source }} does not answer scrapes'
+          description: 'Check the disk and the load of the machine. Restart the node if /livez fails.'
+      - alert: GalgoNoPrimary
+        expr: sum without (shard) (galgo_leaderless_replicas) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Replicas hear no primary'
+          description: 'Run galgo cluster status --unwell. A majority of the nodes must run and reach each other.'
+      - alert: GalgoPeerDown
+        expr: galgo_peer_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node {{ $labels.peer }} is not connected'
+          description: 'Start it or repair the network. Stop no other node meanwhile.'
+      - alert: GalgoReplicaBehind
+        expr: >-
+          sum without (shard) (galgo_stale_replicas) > 0
+          or sum without (shard) (galgo_replication_lag_operations) > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node does not catch up with the others'
+          description: 'Check its disk and its network. Stop no other node meanwhile.'
+      - alert: GalgoFrequentElections
+        expr: sum without (shard) (increase(galgo_view_changes_total[15m])) / sum without (shard) (galgo_replicas) > 5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Primaries change again and again'
+          description: 'The log records "a view has ended" say why. Check the network and the time of syncs.'
+      - alert: GalgoDiskFull
+        expr: max without (shard) (galgo_disk_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The disk is full, and writes are refused'
+          description: 'Make room or enlarge the volume. The node then goes on by itself.'
+      - alert: GalgoDiskFillsUp
+        expr: >-
+          galgo_disk_available_bytes / galgo_disk_size_bytes < 0.1
+          or (galgo_disk_available_bytes / galgo_disk_size_bytes < 0.4 and predict_linear(galgo_disk_available_bytes[1h], 4 * 3600) < 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk is 90 % full, or will be full in four hours'
+          description: 'Enlarge the volume, or set message_expiry or max_topic_size. A consumer that is gone can hold back retention.'
+      - alert: GalgoSlowSyncs
+        expr: histogram_quantile(0.99, rate(galgo_disk_sync_duration_seconds_bucket{file="wal"}[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Syncs of the log take more than half a second'
+          description: 'Every durable write waits for them. Check the disk, its limits and its other users.'
+      - alert: GalgoDiskHangs
+        expr: >-
+          galgo_disk_syncs_in_progress > 0
+          and sum without (file) (rate(galgo_disk_sync_duration_seconds_count[3m])) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A sync does not end'
+          description: 'Read the log of the kernel. In a cluster, stop this node so that the others take over.'
+      - alert: GalgoCheckpointsFail
+        expr: max without (shard) (galgo_checkpoint_consecutive_failures) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Checkpoints fail, and the log grows'
+          description: 'The log record "checkpoint failed" has the error of the disk.'
+      - alert: GalgoRequestsFail
+        expr: >-
+          sum without (code) (rate(galgo_request_errors_total{code=~"Error|Transient.*"}[5m]))
+          / rate(galgo_requests_total[5m]) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node cannot serve more than 5 % of the requests of kind {{ $labels.kind }}'
+          description: 'Look for a full disk, a missing majority or overload.'
+      - alert: GalgoMemoryBudgetExhausted
+        expr: rate(galgo_memory_budget_waits_total[5m]) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Requests wait for memory'
+          description: 'Raise system.memory_budget, or use smaller batches.'
+      - alert: GalgoConnectionsNearLimit
+        expr: galgo_connections / galgo_connections_limit > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'More than 90 % of the allowed connections are open'
+          description: 'Look for a client that leaks them, or raise limits.connections and the limit of open files.'
+      - alert: GalgoConsumersBehind
+        expr: galgo_consumer_group_max_lag_seconds > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A consumer group is more than 15 minutes behind'
+          description: 'galgo_consumer_group_lag_seconds or galgo group lag names it. Check its members, or delete it if it is not used.'
+      - alert: GalgoLoginsRefused
+        expr: rate(galgo_logins_refused_total[5m]) > 0.2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Logins are refused again and again'
+          description: 'A client has old credentials, or somebody guesses passwords.'
+      - alert: GalgoCertificateExpires
+        expr: galgo_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of {{ $labels.setting }} expires within 14 days'
+          description: 'Replace its files. The node needs no restart.'
+      - alert: GalgoLogRecordsDropped
+        expr: increase(galgo_log_dropped_records_total[15m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Log records for {{ $labels.output }} are dropped'
+          description: 'Check the program that reads standard error, and the disk of the log file.'

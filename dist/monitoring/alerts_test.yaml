@@ -1,0 +1,176 @@
+# promtool test rules alerts_test.yaml
+# Each alert fires for the instance "bad", and not for "good".
+rule_files: [alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="bad"}', values: '1 0x60'}
+      - {series: 'up{instance="good"}', values: '1x60'}
+      - {series: 'galgo_build_info{version="1",instance="bad"}', values: '1 stale'}
+      - {series: 'galgo_build_info{version="1",instance="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDown",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_phase{phase="serving",instance="bad"}', values: '0x60'}
+      - {series: 'galgo_phase{phase="serving",instance="good"}', values: '0x5 1x55'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoNotServing",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_scrape_source_up{source="shard_0",instance="bad"}', values: '0x60'}
+      - {series: 'galgo_scrape_source_up{source="shard_0",instance="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoPartHangs",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_leaderless_replicas{shard="0",instance="bad"}', values: '2x60'}
+      - {series: 'galgo_leaderless_replicas{shard="0",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoNoPrimary",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_peer_up{peer="b",instance="bad"}', values: '0x60'}
+      - {series: 'galgo_peer_up{peer="b",instance="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoPeerDown",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_stale_replicas{shard="0",instance="bad"}', values: '0x60'}
+      - {series: 'galgo_stale_replicas{shard="0",instance="good"}', values: '0x60'}
+      - {series: 'galgo_replication_lag_operations{shard="0",instance="bad"}', values: '20000x60'}
+      - {series: 'galgo_replication_lag_operations{shard="0",instance="good"}', values: '9x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoReplicaBehind",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_view_changes_total{shard="0",instance="bad"}', values: '0+100x60'}
+      - {series: 'galgo_view_changes_total{shard="0",instance="good"}', values: '0x30 300x30'}
+      - {series: 'galgo_replicas{shard="0",instance="bad"}', values: '100x60'}
+      - {series: 'galgo_replicas{shard="0",instance="good"}', values: '100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoFrequentElections",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_disk_full{shard="0",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_disk_full{shard="0",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDiskFull",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_disk_available_bytes{instance="bad"}', values: '400-3x60'}
+      - {series: 'galgo_disk_available_bytes{instance="good"}', values: '300x60'}
+      - {series: 'galgo_disk_size_bytes{instance="bad"}', values: '1000x60'}
+      - {series: 'galgo_disk_size_bytes{instance="good"}', values: '1000x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDiskFillsUp",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="0.262144",instance="bad"}', values: '0+50x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="0.262144",instance="good"}', values: '0+100x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="1.048576",instance="bad"}', values: '0+100x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="1.048576",instance="good"}', values: '0+100x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="+Inf",instance="bad"}', values: '0+100x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_bucket{file="wal",le="+Inf",instance="good"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoSlowSyncs",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_disk_syncs_in_progress{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_disk_syncs_in_progress{instance="good"}', values: '1x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_count{file="wal",instance="bad"}', values: '7x60'}
+      - {series: 'galgo_disk_sync_duration_seconds_count{file="wal",instance="good"}', values: '0+9x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDiskHangs",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_checkpoint_consecutive_failures{shard="0",instance="bad"}', values: '0+1x60'}
+      - {series: 'galgo_checkpoint_consecutive_failures{shard="0",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoCheckpointsFail",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_request_errors_total{kind="send",code="TransientNotAccepted",instance="bad"}', values: '0+10x60'}
+      - {series: 'galgo_request_errors_total{kind="send",code="TransientNotAccepted",instance="good"}', values: '0x60'}
+      - {series: 'galgo_request_errors_total{kind="send",code="Unauthorized",instance="bad"}', values: '0x60'}
+      - {series: 'galgo_request_errors_total{kind="send",code="Unauthorized",instance="good"}', values: '0+50x60'}
+      - {series: 'galgo_requests_total{kind="send",instance="bad"}', values: '0+100x60'}
+      - {series: 'galgo_requests_total{kind="send",instance="good"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoRequestsFail",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_memory_budget_waits_total{instance="bad"}', values: '0+600x60'}
+      - {series: 'galgo_memory_budget_waits_total{instance="good"}', values: '600x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoMemoryBudgetExhausted",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_connections{instance="bad"}', values: '95x60'}
+      - {series: 'galgo_connections{instance="good"}', values: '50x60'}
+      - {series: 'galgo_connections_limit{instance="bad"}', values: '100x60'}
+      - {series: 'galgo_connections_limit{instance="good"}', values: '100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoConnectionsNearLimit",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_consumer_group_max_lag_seconds{instance="bad"}', values: '0+60x60'}
+      - {series: 'galgo_consumer_group_max_lag_seconds{instance="good"}', values: '5x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoConsumersBehind",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_logins_refused_total{instance="bad"}', values: '0+30x60'}
+      - {series: 'galgo_logins_refused_total{instance="good"}', values: '0+1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoLoginsRefused",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_certificate_expiry_timestamp_seconds{setting="tcp.tls",instance="bad"}', values: '86400x60'}
+      - {series: 'galgo_certificate_expiry_timestamp_seconds{setting="tcp.tls",instance="good"}', values: '8640000x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoCertificateExpires",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_log_dropped_records_total{output="stderr",instance="bad"}', values: '0+5x60'}
+      - {series: 'galgo_log_dropped_records_total{output="stderr",instance="good"}', values: '5x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoLogRecordsDropped",instance="bad"}', value: 1}]

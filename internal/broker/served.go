@@ -1,0 +1,36 @@
+package broker
+
+import (
+	"time"
+
+	"galgo"
+)
+
+// Served is a request that has just been answered.
+type Served struct {
+	Kind  Kind
+	Begun time.Time
+	Code  galgo.Code
+	HTTP  *ServedHTTP // nil for other protocols, and unless Broker.Traces
+}
+
+// ServedHTTP is what only HTTP tells of a request.
+type ServedHTTP struct {
+	Method, Route string
+	Status        int // 0 if it is not known
+	Header        map[string][]string
+}
+
+// Tracer is told of each request that is counted. It runs on any goroutine, also on the loop of a shard, and must not block.
+type Tracer func(*Conn, Served)
+
+// Traces reports whether there is a Tracer.
+func (b *Broker) Traces() bool { return b.options.Tracer != nil }
+
+// Served counts and traces a request of the connection. Every protocol calls it once for each. Any goroutine may.
+func (c *Conn) Served(r Served) {
+	c.broker.counters.Answered(r.Kind, r.Begun, r.Code)
+	if c.broker.Traces() {
+		c.broker.options.Tracer(c, r)
+	}
+}

@@ -1,0 +1,56 @@
+package broker
+
+import (
+	"context"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Usage is how much of a limited thing is taken.
+type Usage struct {
+	Used, Limit int64
+	Waits       uint64 // how often somebody has waited for it since the start
+}
+
+// Usage tells of the places for connections, and of the bytes of the budget.
+func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.budget.usage() }
+
+// allowance is a weighted semaphore that can tell its usage.
+type allowance struct {
+	free  *semaphore.Weighted
+	limit int64
+	used  atomic.Int64
+	waits atomic.Uint64
+}
+
+func newAllowance(limit int64) *allowance {
+	return &allowance{free: semaphore.NewWeighted(limit), limit: limit}
+}
+
+func (a *allowance) usage() Usage { return Usage{a.used.Load(), a.limit, a.waits.Load()} }
+
+func (a *allowance) TryAcquire(n int64) bool {
+	ok := a.free.TryAcquire(n)
+	if ok {
+		a.used.Add(n)
+	}
+	return ok
+}
+
+func (a *allowance) Acquire(ctx context.Context, n int64) error {
+	if err := ctx.Err(); err != nil || a.TryAcquire(n) {
+		return err
+	}
+	a.waits.Add(1)
+	err := a.free.Acquire(ctx, n)
+	if err == nil {
+		a.used.Add(n)
+	}
+	return err
+}
+
+func (a *allowance) Release(n int64) {
+	a.used.Add(-n)
+	a.free.Release(n)
+}

@@ -1,0 +1,71 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+// The buckets of all histograms end at powers of two of microseconds, as the broker counts: from 32 µs to 34 s.
+const (
+	firstBucket = 5
+	lastBucket  = 25
+)
+
+func bucketEnd(i int) float64 { return float64(uint64(1)<<i) / 1e6 }
+
+// WatchBroker adds requests, topics and consumer groups. At most namesMax topics, and as many groups, get series of their own.
+func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
+	t := &topics{metrics: m, broker: b, lags: b.NewLagMeter(), namesMax: namesMax}
+	m.watch(&source{name: "requests", read: func(s *samples) { s.addTotals(b.Counters().Totals()); s.addUsage(b) }})
+	m.watch(&source{name: "topics", read: t.readSizes})
+	m.watch(&source{name: "consumer_groups", read: t.readLags})
+}
+
+func (s *samples) addTotals(t broker.Totals) {
+	s.add(messagesIn, float64(t.MessagesIn))
+	s.add(bytesIn, float64(t.BytesIn))
+	s.add(messagesOut, float64(t.MessagesOut))
+	s.add(bytesOut, float64(t.BytesOut))
+	for _, r := range t.Requests {
+		s.addRequests(&r)
+	}
+	var refused uint64
+	for code, n := range t.Requests[broker.KindLogin].Codes {
+		if !code.Retriable() {
+			refused += n
+		}
+	}
+	s.add(loginsRefused, float64(refused))
+}
+
+func (s *samples) addRequests(r *broker.RequestTotals) {
+	kind := r.Kind.String()
+	s.add(requests, float64(r.Count), kind)
+	// Alerts watch these codes, and rate() misses the first errors of a series that was not there before them.
+	for _, code := range []galgo.Code{galgo.CodeError, galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted} {
+		if r.Codes[code] == 0 {
+			s.add(requestErrors, 0, kind, code.String())
+		}
+	}
+	for code, n := range r.Codes {
+		s.add(requestErrors, float64(n), kind, code.String())
+	}
+	buckets, below := map[float64]uint64{}, uint64(0)
+	for i, n := range r.Latency[:lastBucket+1] {
+		if below += n; i >= firstBucket {
+			buckets[bucketEnd(i)] = below
+		}
+	}
+	*s = append(*s, sample{Metric: prometheus.MustNewConstHistogram(requestTime.desc, r.Count, r.Total.Seconds(), buckets, kind)})
+}
+
+func (s *samples) addUsage(b *broker.Broker) {
+	places, budget := b.Usage()
+	s.add(connections, float64(places.Used))
+	s.add(connectionsMax, float64(places.Limit))
+	s.add(budgetUsed, float64(budget.Used))
+	s.add(budgetMax, float64(budget.Limit))
+	s.add(budgetWaits, float64(budget.Waits))
+}

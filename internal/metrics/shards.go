@@ -1,0 +1,54 @@
+package metrics
+
+import "galgo/internal/shard"
+
+// WatchShard adds a shard. read may wait for its loop; it returns false when the loop has ended.
+func (m *Metrics) WatchShard(name string, read func() (shard.Figures, bool)) {
+	m.watch(&source{name: "shard_" + name, loop: true, read: func(s *samples) {
+		if f, ok := read(); ok {
+			s.addShard(name, &f)
+		}
+	}})
+}
+
+func (s *samples) addShard(name string, f *shard.Figures) {
+	var leading, unled, unreadable, behind, open, view, full float64
+	for i := range f.Groups {
+		g := &f.Groups[i]
+		leading += oneIf(g.Primary)
+		unled += oneIf(!g.Led)
+		unreadable += oneIf(!g.Readable)
+		behind += float64(g.CommitMax - min(g.CommitMin, g.CommitMax))
+		open += float64(g.Head - min(g.CommitMax, g.Head))
+		view = max(view, float64(g.State.View))
+		full = max(full, oneIf(g.DiskFull))
+	}
+	s.add(replicas, float64(len(f.Groups)), name)
+	s.add(primaries, leading, name)
+	s.add(leaderless, unled, name)
+	s.add(stale, unreadable, name)
+	s.add(replicationLag, behind, name)
+	s.add(uncommitted, open, name)
+	s.add(highestView, view, name)
+	s.add(diskFull, full, name)
+	s.add(viewChanges, float64(f.ViewChanges), name)
+	s.add(elections, float64(f.ElectionsWon), name)
+	s.add(repairs, float64(f.Repairs), name)
+	s.add(transfers, float64(f.Transfers), name)
+	s.add(walBytes, float64(f.LogBytes), name)
+	s.add(walLive, float64(f.LogLive), name)
+	s.add(checkpointFailures, float64(f.CheckpointFailures), name)
+	if f.TailsLimit > 0 {
+		s.add(tailBytes, float64(f.Tails), name)
+		s.add(tailMax, float64(f.TailsLimit), name)
+	}
+}
+
+// WatchPeers adds the other nodes of a cluster. connected returns them by name.
+func (m *Metrics) WatchPeers(connected func() map[string]bool) {
+	m.watch(&source{name: "peers", read: func(s *samples) {
+		for name, up := range connected() {
+			s.add(peerUp, oneIf(up), name)
+		}
+	}})
+}

@@ -1,0 +1,101 @@
+package metrics
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"galgo/internal/broker"
+)
+
+// lagPatience is how long a scrape asks the shards for lag. It leaves time to show what was found.
+const lagPatience = patience * 2 / 3
+
+// topics reads the topics and consumer groups of a broker.
+type topics struct {
+	metrics  *Metrics
+	broker   *broker.Broker
+	lags     *broker.LagMeter
+	namesMax int
+}
+
+// largest returns the n largest things. Equal ones keep their order, so that idle things keep their series.
+func largest[T any](all []T, n int, size func(T) uint64) []T {
+	if len(all) <= n {
+		return all
+	}
+	slices.SortStableFunc(all, func(a, b T) int { return cmp.Compare(size(b), size(a)) })
+	return all[:n]
+}
+
+func (t *topics) readSizes(s *samples) {
+	counts, all := t.broker.Inventory()
+	s.add(objects, float64(counts.Users), "user")
+	s.add(objects, float64(counts.Streams), "stream")
+	s.add(objects, float64(counts.Topics), "topic")
+	s.add(objects, float64(counts.Partitions), "partition")
+	s.add(objects, float64(counts.ConsumerGroups), "consumer_group")
+	var sum broker.TopicSize
+	for _, one := range all {
+		sum.Messages += one.Messages
+		sum.Bytes += one.Bytes
+		sum.Segments += one.Segments
+	}
+	s.add(storedMessages, float64(sum.Messages))
+	s.add(storedBytes, float64(sum.Bytes))
+	s.add(segments, float64(sum.Segments))
+	named := largest(all, t.namesMax, func(one broker.TopicSize) uint64 { return one.Bytes })
+	s.add(omitted, float64(len(all)-len(named)), "topic")
+	for _, one := range named {
+		p := one.Path()
+		s.addOf(one.Topic, topicMessages, float64(one.Messages), p.Stream, p.Topic)
+		s.addOf(one.Topic, topicBytes, float64(one.Bytes), p.Stream, p.Topic)
+		s.addOf(one.Topic, topicAppended, float64(one.Arrived), p.Stream, p.Topic)
+	}
+}
+
+// lag is how far a consumer group is behind.
+type lag struct {
+	broker.Entry
+	messages uint64
+	age      time.Duration
+}
+
+func (t *topics) readLags(s *samples) {
+	all, unknown := t.measureLags()
+	var worst lag
+	for _, one := range all {
+		worst.messages, worst.age = max(worst.messages, one.messages), max(worst.age, one.age)
+	}
+	s.add(lagMax, float64(worst.messages))
+	s.add(ageMax, worst.age.Seconds())
+	s.add(lagUnknown, float64(unknown))
+	named := largest(all, t.namesMax, func(one lag) uint64 { return uint64(one.age) })
+	s.add(omitted, float64(len(all)-len(named)), "consumer_group")
+	for _, one := range named {
+		p := one.Path()
+		s.addOf(one.Topic, groupLag, float64(one.messages), p.Stream, p.Topic, p.Group)
+		s.addOf(one.Topic, groupAge, one.age.Seconds(), p.Stream, p.Topic, p.Group)
+	}
+}
+
+func (t *topics) measureLags() (all []lag, unknown int) {
+	ctx, cancel := context.WithTimeout(context.Background(), lagPatience)
+	defer cancel()
+	if slices.ContainsFunc(t.metrics.watched(), (*source).isHangingLoop) {
+		cancel() // questions would pile up there; the meter still has the partitions in which nothing has happened
+	}
+	for e, found := range t.lags.All(ctx) {
+		if !found.Known {
+			unknown++
+			continue
+		}
+		one := lag{Entry: e, messages: found.Messages}
+		if found.Oldest > 0 {
+			one.age = max(0, time.Since(time.UnixMicro(int64(found.Oldest)))) // the clock of another node has stamped it
+		}
+		all = append(all, one)
+	}
+	return all, unknown
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"galgo/internal/config"
+	"galgo/internal/disk"
+	"galgo/internal/httpapi"
+	"galgo/internal/shard"
+)
+
+// watchProcess adds the metrics that a node has before its recovery.
+func (n *Node) watchProcess(o *Options) {
+	n.metrics.WatchProcess(n.version, n.phase)
+	if o.LogDropped != nil {
+		n.metrics.WatchLog(o.LogDropped)
+	}
+}
+
+// watchDisk returns the disk to use in the place of d.
+func (n *Node) watchDisk(d disk.Disk) disk.Disk {
+	if !n.cfg.HTTP.Metrics.Enabled {
+		return d
+	}
+	return n.metrics.WatchDisk(d)
+}
+
+func (n *Node) watchPeers() {
+	if n.cluster == nil {
+		return
+	}
+	n.metrics.WatchPeers(func() map[string]bool {
+		connected := map[string]bool{}
+		for _, other := range n.cfg.Cluster.Nodes {
+			if id := uint8(other.ReplicaID); id != n.cluster.self {
+				connected[other.Name] = n.cluster.links.Status(id).Connected
+			}
+		}
+		return connected
+	})
+}
+
+// watchEngine adds the metrics of the broker and of the shards, whose loops run until work ends.
+func (n *Node) watchEngine(work context.Context) {
+	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
+	for i, l := range n.loops {
+		name := "metadata"
+		if i > 0 {
+			name = strconv.Itoa(i - 1)
+		}
+		n.metrics.WatchShard(name, func() (shard.Figures, bool) {
+			answer := make(chan shard.Figures, 1)
+			l.Post(func() { answer <- n.engine.Figures(i) })
+			select {
+			case f := <-answer:
+				return f, true
+			case <-work.Done():
+				return shard.Figures{}, false
+			}
+		})
+	}
+}
+
+// adminMetrics answers /metrics at admin.address.
+func (n *Node) adminMetrics() http.Handler {
+	if !n.cfg.HTTP.Metrics.Enabled {
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "the metrics are off; set http.metrics.enabled=true", http.StatusNotFound)
+		})
+	}
+	return n.metrics.Handler(n.cfg.Admin.ShowNames)
+}
+
+// addMetricsRoute must come after all other routes, to see whether one of them has the path.
+func (n *Node) addMetricsRoute(s *httpapi.Server) error {
+	c := n.cfg.HTTP.Metrics
+	if !c.Enabled {
+		return nil
+	}
+	if taken := s.RoutesAt(c.Endpoint); len(taken) > 0 {
+		return &config.Problem{Kind: config.ErrInvalid, Key: "http.metrics.endpoint", Value: c.Endpoint,
+			Want: fmt.Sprintf("the route %s has this path; choose another, such as /metrics", taken[0])}
+	}
+	s.Handle(n.metrics.Route(c.Endpoint))
+	return nil
+}

@@ -1,0 +1,71 @@
+package tracing
+
+import (
+	"context"
+	"net"
+	"net/http"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+var transports = map[broker.Transport]string{
+	broker.TransportTCP: "tcp", broker.TransportQUIC: "quic", broker.TransportHTTP: "http", broker.TransportWebSocket: "websocket",
+}
+
+// tracer makes the span of a request when it is answered.
+type tracer struct {
+	spans trace.Tracer
+	joins bool   // the traces of callers
+	quota *quota // of new traces; nil if the operator has chosen a sampler
+}
+
+func (t *tracer) trace(c *broker.Conn, r broker.Served) {
+	ctx := context.Background()
+	if r.HTTP != nil && t.joins {
+		ctx = propagation.TraceContext{}.Extract(ctx, propagation.HeaderCarrier(r.HTTP.Header))
+	}
+	if t.quota != nil && !trace.SpanContextFromContext(ctx).IsValid() && !t.quota.admits(&r) {
+		return
+	}
+	name := r.Kind.String()
+	if r.HTTP != nil {
+		name = r.HTTP.Method + " " + r.HTTP.Route
+	}
+	_, span := t.spans.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer), trace.WithTimestamp(r.Begun))
+	if span.IsRecording() {
+		span.SetAttributes(attributes(c, &r)...)
+		if isServerFault(&r) {
+			span.SetAttributes(attribute.String("error.type", r.Code.String()))
+			span.SetStatus(codes.Error, r.Code.Text())
+		}
+	}
+	span.End()
+}
+
+// attributes have no path of a URL, as it has the names of users' things.
+func attributes(c *broker.Conn, r *broker.Served) []attribute.KeyValue {
+	all := append(make([]attribute.KeyValue, 0, 7),
+		attribute.String("galgo.request.kind", r.Kind.String()), attribute.String("galgo.response.code", r.Code.String()),
+		attribute.String("galgo.transport", transports[c.Transport]))
+	if host, _, err := net.SplitHostPort(c.Address); err == nil {
+		all = append(all, attribute.String("client.address", host))
+	}
+	if h := r.HTTP; h != nil {
+		all = append(all, attribute.String("http.request.method", h.Method), attribute.String("http.route", h.Route))
+		if h.Status != 0 {
+			all = append(all, attribute.Int("http.response.status_code", h.Status))
+		}
+	}
+	return all
+}
+
+// isServerFault follows the conventions: a mistake of the client is no error of the server's span.
+func isServerFault(r *broker.Served) bool {
+	return r.Code == galgo.CodeError || r.Code.Retriable() || r.HTTP != nil && r.HTTP.Status >= http.StatusInternalServerError
+}
