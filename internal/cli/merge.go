@@ -2,14 +2,12 @@ package cli
 
 import (
 	"context"
+	"iter"
 	"slices"
 
 	"galgo"
+	"galgo/internal/bookmark"
 )
-
-// purgedAfter is how many polls in a row must end before the offset at which they begin until the partition
-// counts as purged. One alone may come from a node that is behind for a moment.
-const purgedAfter = 20
 
 // merger reads all partitions of a topic, in the order of time as far as messages are there.
 type merger struct {
@@ -22,7 +20,7 @@ type mergedPartition struct {
 	place
 	from    galgo.PollingStrategy
 	ahead   []tailed
-	beyond  int // polls in a row that ended before from
+	mark    bookmark.Bookmark
 	deleted bool
 }
 
@@ -92,26 +90,40 @@ func (m *merger) oldest() (oldest *mergedPartition) {
 }
 
 func (p *mergedPartition) poll(ctx context.Context) error {
-	b, err := p.read(ctx, p.from, tailPollCount)
+	err := p.readAhead(ctx)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodePartitionNotFound {
 		p.deleted = true
 		return nil
 	}
+	return err
+}
+
+// readAhead polls once. A partition that is not the one that was read is followed from its first message.
+func (p *mergedPartition) readAhead(ctx context.Context) error {
+	b, err := p.read(ctx, p.from, tailPollCount)
 	if err != nil {
 		return err
 	}
 	for m := range b.Messages() {
 		p.ahead = append(p.ahead, tailed{m, p.partition})
 	}
-	switch {
-	case b.Len() > 0:
-		p.from, p.beyond = galgo.FromOffset(b.LastOffset()+1), 0
-	case p.from.Kind != galgo.PollFromOffset || b.CurrentOffset+1 >= p.from.Value:
-		p.beyond = 0
-	default:
-		if p.beyond++; p.beyond == purgedAfter {
-			p.from, p.beyond = galgo.FromFirst(), 0
-		}
+	peek := func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
+		one, err := p.read(ctx, from, 1)
+		return one.Messages(), err
 	}
-	return nil
+	var v bookmark.Verdict
+	if b.Len() > 0 {
+		v, err = p.mark.Got(peek, p.ahead[0].Message, p.ahead[b.Len()-1].Message)
+	} else {
+		v, err = p.mark.GotNone(peek, p.from, b.CurrentOffset)
+	}
+	switch {
+	case v.Lost():
+		p.ahead, p.from, p.mark = nil, galgo.FromFirst(), bookmark.Bookmark{}
+	case v == bookmark.Unsure:
+		p.ahead = nil
+	case b.Len() > 0:
+		p.from = galgo.FromOffset(b.LastOffset() + 1)
+	}
+	return err
 }

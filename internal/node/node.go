@@ -75,6 +75,8 @@ type Node struct {
 	root   *rootUser // root user that this node tries to create, if any
 	health health
 
+	clock *clockWatch
+
 	stopping atomic.Bool
 	fatal    context.CancelCauseFunc
 }
@@ -102,6 +104,7 @@ func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
+	n.clock = newClockWatch(n.log, wallClock{}.Now)
 	return n.boundStop(ctx, work, func(patience context.Context) error { return n.run(ctx, work, patience, o) })
 }
 
@@ -118,8 +121,11 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	defer n.fatal(nil)
 	d := o.Disk
 	if d == nil {
-		opened, err := openDirectory(o.Config)
-		if err != nil {
+		var opened *disk.OS
+		if err := n.withRoom(ctx, work, func() (err error) { opened, err = openDirectory(o.Config); return err }); err != nil {
+			if ctx.Err() != nil { // it was stopped while it waited for room
+				return nil
+			}
 			return err
 		}
 		n.owned, d = opened, opened
@@ -157,7 +163,7 @@ func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 		run(n.loops[i], d)
 	}
 	n.health.running.Store(&loopSet{n.engine, n.loops})
-	loops.Go(func() error { n.applyRetention(work, n.engine.Retain); return nil })
+	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.balance(work, n.engine.Balance); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })

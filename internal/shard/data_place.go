@@ -88,18 +88,18 @@ func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
 	if prepare.Operation != partition.OpSend || !g.machine.Bulky(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
 		return nil
 	}
-	ahead, found, purged := uint64(0), false, false
+	ahead, found, ended := uint64(0), false, false
 	g.group.core().Uncommitted(func(h *vsr.Header, _ *vsr.Prepare) {
 		switch {
 		case h.Op >= prepare.Op:
 			found = found || h.Identity == prepare.Identity
 		case h.Operation == partition.OpSend:
 			ahead += uint64(h.Size)
-		case h.Operation == partition.OpPurge:
-			purged = true
+		case h.Operation == partition.OpPurge, h.Operation == partition.OpSeal:
+			ended = true // the batch belongs to a segment that has not begun
 		}
 	})
-	if !found || purged {
+	if !found || ended {
 		return nil
 	}
 	return g.machine.Place(prepare.Body, ahead)

@@ -135,6 +135,7 @@ func (d *Data) recoverGroup(dir string, s GroupSpec, row tableRow, log wal.Recov
 	if err != nil {
 		return err
 	}
+	machine.Recovered()
 	d.startCore(g, &r, promised)
 	g.anchored = s.Sync || r.head.Op > row.head.Op // what was recovered is durable
 	return nil
