@@ -86,7 +86,7 @@ groups:
           summary: 'A sync does not end'
           description: 'Read the log of the kernel. In a cluster, stop this node so that the others take over.'
       - alert: GalgoCheckpointsFail
-        expr: max without (shard) (galgo_checkpoint_consecutive_failures) > 0
+        expr: max without (shard) (delta(galgo_checkpoint_consecutive_failures[5m])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -107,7 +107,7 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'galgo_checkpoint_consecutive_failures{shard="0",instance="bad"}', values: '0+1x60'}
-      - {series: 'galgo_checkpoint_consecutive_failures{shard="0",instance="good"}', values: '0x60'}
+      - {series: 'galgo_checkpoint_consecutive_failures{shard="0",instance="good"}', values: '3x60'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m

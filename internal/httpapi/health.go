@@ -38,11 +38,11 @@ type Health interface {
 	Ready(ctx context.Context) Status
 }
 
-// Serve answers /livez and /readyz on a listener until ctx ends. It then closes the listener and
+// Serve answers /livez, /readyz and /metrics on a listener until ctx ends. It then closes the listener and
 // returns nil.
-func Serve(ctx context.Context, l net.Listener, h Health, log *slog.Logger) error {
+func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, log *slog.Logger) error {
 	server := &http.Server{
-		Handler: handler(h), MaxHeaderBytes: headerMax, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime,
+		Handler: handler(h, metrics), MaxHeaderBytes: headerMax, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime,
 		WriteTimeout: requestTime, IdleTimeout: idleTime, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}
@@ -56,8 +56,9 @@ func Serve(ctx context.Context, l net.Listener, h Health, log *slog.Logger) erro
 	return err
 }
 
-func handler(h Health) http.Handler {
+func handler(h Health, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", metrics)
 	for path, ask := range map[string]func(context.Context) Status{"/livez": h.Live, "/readyz": h.Ready} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), requestTime/2)

@@ -41,11 +41,11 @@ func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("admin.address: %w; is another server running?", err)
 	}
-	n.log.Info("health is told", "address", l.Addr().String(), "paths", "/livez /readyz")
+	n.log.Info("health is told", "address", l.Addr().String(), "paths", "/livez /readyz /metrics")
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if err := httpapi.Serve(work, l, n, n.log); err != nil {
+		if err := httpapi.Serve(work, l, n, n.adminMetrics(), n.log); err != nil {
 			n.log.Error("health is told no more; the node goes on", "err", err)
 		}
 	}()

@@ -169,6 +169,7 @@ func TestMetricsOfTheDisk(t *testing.T) {
 		w.scrape(0).is(1, `disk_full{shard="0"`).exceeds(0, "checkpoint_consecutive_failures")
 		d.ClearFaults()
 		time.Sleep(time.Minute)
+		checkpoint()
 		w.scrape(0).is(0, "disk_full", "checkpoint_consecutive_failures")
 	})
 }
@@ -206,7 +207,7 @@ func TestMetricsOfACluster(t *testing.T) {
 		c := w.openShop()
 		token := w.token(c)
 		w.must(nil, w.send(c, orders, 1, 10))
-		w.scrape(2).is(2, "peer_up").is(0, "view_changes_total", "elections_won_total", "highest_view", "primary_replicas", "leaderless_replicas")
+		w.scrape(2).is(2, "peer_up").is(0, "view_changes_total", "elections_won_total", "primary_replicas", "leaderless_replicas").is(1, "highest_view")
 		stop := func(i int) *memdisk.Disk {
 			nodes[i].stop()
 			d, err := nodes[i].ends(w.T)
@@ -221,7 +222,7 @@ func TestMetricsOfACluster(t *testing.T) {
 
 		d := stop(1) // it leads the partition
 		w.must(nil, w.send(c, orders, 5, 10))
-		w.scrape(2).is(1, "peer_up", "view_changes_total", "elections_won_total", "highest_view", "primary_replicas")
+		w.scrape(2).is(1, "peer_up", "view_changes_total", "elections_won_total", "primary_replicas").is(2, "highest_view")
 		w.scrape(0).is(1, "view_changes_total").is(0, "elections_won_total")
 		restart(1, d).exceeds(0, `repairs_total{shard="0"`).is(0, "checkpoint_transfers_total", "replication_lag_operations", "stale_replicas")
 
@@ -243,6 +244,7 @@ func TestMetricsOfACluster(t *testing.T) {
 func TestMetricsOfCertificates(t *testing.T) {
 	watch(t, 3, func(w *watched) {
 		file := filepath.Join(w.TempDir(), "all.pem")
+		w.options.Config.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
 		w.options.Config.Cluster.TLS = config.ClusterTLS{Enabled: true, CertFile: file, KeyFile: file, CAFile: file}
 		issue(w.T, file, time.Hour)
 		ends := float64(time.Now().Add(time.Hour).Unix())

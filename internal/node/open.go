@@ -56,6 +56,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if err := n.joinCluster(d); err != nil {
 		return err
 	}
+	n.watchPeers()
 	n.files = shareFiles(filesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
@@ -101,7 +102,7 @@ func (n *Node) makeBroker() error {
 		return err
 	}
 	n.broker = broker.New(broker.Options{
-		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: n,
+		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: n, Tracer: n.tracer,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), AnswerMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		LoginsUnslowed: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 	}, n.backend)

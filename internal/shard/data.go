@@ -92,6 +92,7 @@ type Data struct {
 	ckpt          dataCheckpoint
 	retries       retryQueue
 	reports       reportLimit
+	events        Events
 
 	unsynced int  // groups with segments written since their last sync
 	noRoom   bool // the last segment job or checkpoint that failed had no room

@@ -32,7 +32,7 @@ func (d *Data) addGroup(s GroupSpec, machine *partition.Machine, c groupCheckpoi
 		id: s.ID, ticks: &d.schedule.now, coreTick: d.schedule.now, log: d.log, writer: &g.placer, exec: d.cfg.Executor, net: d.cfg.Network, note: d.cfg.Note,
 		sync: s.Sync || d.cfg.Replicas > 1, wake: func() { d.activate(g) },
 		apply:    func(p *vsr.Prepare) partition.Result { return d.apply(g, p) },
-		reporter: viewReporter{note: d.cfg.Note, limit: &d.reports},
+		reporter: viewReporter{note: d.cfg.Note, limit: &d.reports, events: &d.events, replica: d.cfg.Replica},
 		persist:  func(s vsr.State, done func()) { g.placer.append(promise{State: s}.record(g.spec.ID), true, done) },
 	}
 	g.transfer = d.newTransfer(g)

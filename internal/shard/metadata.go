@@ -89,6 +89,7 @@ type Metadata struct {
 	install          metadataInstall
 	retries          retryQueue
 	reports          reportLimit
+	events           Events
 	handOversPending int // hand-overs under way
 	liveness         liveness
 	readers          readers

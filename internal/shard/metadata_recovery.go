@@ -66,7 +66,7 @@ func (m *Metadata) recover(store superblock.Store, state superblock.State, base 
 	m.ckpt.op = base.Op
 	m.group = group[metadata.Output]{
 		id: vsr.MetadataGroup, ticks: &m.ticks, log: m.log, writer: &m.writer, exec: m.cfg.Executor, net: m.cfg.Network, note: m.cfg.Note,
-		sync: true, apply: m.apply, wake: func() {}, persist: m.persist, recovered: replay.rest, reporter: viewReporter{note: m.cfg.Note, limit: &m.reports},
+		sync: true, apply: m.apply, wake: func() {}, persist: m.persist, recovered: replay.rest, reporter: viewReporter{note: m.cfg.Note, limit: &m.reports, events: &m.events, replica: m.cfg.Replica},
 	}
 	m.transfer = m.newTransfer()
 	m.group.transfer = m.transfer.do

@@ -37,11 +37,14 @@ func (l *reportLimit) tick(note func(string, ...any)) {
 // viewReporter writes records for an operator when the view of a group changes, and why, and
 // when the group repairs its log or takes a checkpoint.
 type viewReporter struct {
-	note  func(string, ...any)
-	limit *reportLimit
+	replica uint8
+	note    func(string, ...any)
+	limit   *reportLimit
+	events  *Events // also of what gets no record
 
 	view         vsr.View // the last that was reported
 	begun        bool     // it was reported that this view has begun
+	wanting      bool     // ops are missing, however few
 	repairing    bool
 	transferring bool
 }
@@ -55,9 +58,13 @@ func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	if s.View != r.view {
 		r.write("a view has ended", "group", id, "view", r.view, "next", s.View, "its primary", c.Primary(), "why", r.cause(c))
 		r.view, r.begun = s.View, false
+		r.events.ViewChanges++
 	}
 	if settled := s.LogView == s.View && c.Status() == vsr.StatusNormal; settled && !r.begun {
 		r.begun = true
+		if c.Primary() == r.replica {
+			r.events.ElectionsWon++
+		}
 		r.write("a view has begun here", "group", id, "view", s.View, "primary", c.Primary(), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
 	}
 	r.reportRepair(id, c)
@@ -74,12 +81,18 @@ func (r *viewReporter) reportRepair(id vsr.GroupID, c *vsr.Core) {
 	if now := c.Transferring(); now != r.transferring {
 		r.transferring = now
 		if now {
+			r.events.Transfers++
 			r.write("a checkpoint is taken from another replica: the others have freed the log that is missing here", "group", id, "head", c.Head(), "known to be committed", c.CommitMax())
 		} else {
 			r.write("the transfer of a checkpoint has ended", "group", id, "head", c.Head(), "applied", c.CommitMin())
 		}
 	}
-	switch wants := c.Wants(); {
+	wants := c.Wants()
+	if wants > 0 && !r.wanting {
+		r.events.Repairs++
+	}
+	r.wanting = wants > 0
+	switch {
 	case wants >= repairMin && !r.repairing:
 		r.repairing = true
 		r.write("ops of the log are missing here and asked for", "group", id, "missing", wants, "head", c.Head())

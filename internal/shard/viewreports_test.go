@@ -14,7 +14,7 @@ func TestNewsOfViews(t *testing.T) {
 	var told []string
 	note := func(msg string, args ...any) { told = append(told, fmt.Sprint(append([]any{msg}, args...)...)) }
 	rate := &reportLimit{}
-	n := viewReporter{note: note, limit: rate}
+	n := viewReporter{note: note, limit: rate, events: new(Events)}
 	n.startFrom(vsr.State{})
 	c := vsr.New(vsr.Config{Group: 7, Replicas: 3, Replica: 1, Pipeline: 8, Boot: 1}, vsr.Recovered{Fresh: true})
 	n.report(7, c)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,6 +48,8 @@ type file struct {
 	complain  func(error)                                                     // called with mu held
 	openFile  func(name string, flag int, mode os.FileMode) (*os.File, error) // os.OpenFile, except in tests
 
+	drops atomic.Uint64 // lines since the start; not under mu, which is held while the disk hangs
+
 	mu      sync.Mutex
 	phase   phase
 	out     *os.File // nil while it has to be opened
@@ -73,6 +76,7 @@ func (f *file) Write(line []byte) (int, error) {
 		f.waiting = append(f.waiting, line...)
 	} else {
 		f.missing++
+		f.drops.Add(1)
 	}
 	if f.phase == opened && !f.clock().Before(f.writeAgain) {
 		f.flush()

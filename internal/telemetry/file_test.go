@@ -93,6 +93,9 @@ func TestMissingRecordsAreCounted(t *testing.T) {
 	if gap := all[5]; gap["records"] != 2.0 || gap["level"] != "ERROR" {
 		t.Errorf("got %v where two records are missing, want their number", gap)
 	}
+	if _, file := b.Dropped(); file != 2 {
+		t.Errorf("%d records count as dropped, want 2", file)
+	}
 	if got := b.numbers()[6]; got != 3 {
 		t.Errorf("the last record is %d, want 3", got)
 	}

@@ -118,6 +118,14 @@ func (l *Logs) Start() {
 	}
 }
 
+// Dropped counts the records that standard error and the file did not take, since the start.
+func (l *Logs) Dropped() (stderr, file uint64) {
+	if l.file != nil {
+		file = l.lines.drops.Load() + l.file.drops.Load()
+	}
+	return l.stderr.drops.Load(), file
+}
+
 // Console is standard error, for text that is not a record: it comes in order with the records.
 func (l *Logs) Console() io.Writer { return l.stderr }
 

@@ -3,6 +3,7 @@ package telemetry
 import (
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,7 @@ const (
 type queue struct {
 	to      io.Writer
 	missing func(lines int) []byte // the line that tells of dropped ones
+	drops   atomic.Uint64          // since the start
 
 	mu      sync.Mutex
 	state   queueState
@@ -49,6 +51,7 @@ func (q *queue) Write(line []byte) (int, error) {
 		return len(line), nil
 	case q.dropped > 0 || q.bytes+len(line) > queueMax:
 		q.dropped++ // also what would have room: lines keep their order
+		q.drops.Add(1)
 	default:
 		q.waiting = append(q.waiting, append([]byte(nil), line...))
 		q.bytes += len(line)

@@ -57,6 +57,9 @@ func TestLogToAReaderThatStalls(t *testing.T) {
 			}
 			next++
 		}
+		if stderr, _ := logs.Dropped(); stderr < uint64(missing) {
+			t.Errorf("%d records count as dropped, but %d are missing", stderr, missing)
+		}
 		if next != records+1 || missing == 0 {
 			t.Errorf("%d records are told of, %d of them as missing; want all of %d", next, missing, records+1)
 		}

@@ -172,7 +172,7 @@ func TestWhereTracesGo(t *testing.T) {
 func TestWrongVariablesAreWarnings(t *testing.T) {
 	for _, setting := range []string{
 		"BSP_MAX_QUEUE_SIZE=9000000000000000000", "BSP_MAX_EXPORT_BATCH_SIZE=-1", "BSP_EXPORT_TIMEOUT=-5", "EXPORTER_OTLP_TIMEOUT=10s", "EXPORTER_OTLP_COMPRESSION=zstd",
-		"EXPORTER_OTLP_PROTOCOL=http/json", "EXPORTER_OTLP_HEADERS=hunter2", "TRACES_SAMPLER=xray", "RESOURCE_ATTRIBUTES=a,b=%ff",
+		"EXPORTER_OTLP_PROTOCOL=http/json", "EXPORTER_OTLP_HEADERS=Authorization: Basic hunter2==", "TRACES_SAMPLER=xray", "RESOURCE_ATTRIBUTES=a,b=%ff",
 	} {
 		t.Run(setting, func(t *testing.T) {
 			got := make(spans, 1)

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,11 +121,14 @@ func endpoint() (*url.URL, error) {
 	return u, nil
 }
 
+// headerName is checked here because net/http would quote a wrong one in its error, as in "Authorization: Basic secret==".
+var headerName = regexp.MustCompile("^\\s*[\\w!#$%&'*+.^`|~-]+\\s*$")
+
 func (v variables) headers(name string) http.Header {
 	h := http.Header{}
 	for pair := range strings.SplitSeq(value(name), ",") {
 		key, escaped, ok := strings.Cut(pair, "=")
-		if text, err := url.PathUnescape(strings.TrimSpace(escaped)); ok && err == nil {
+		if text, err := url.PathUnescape(strings.TrimSpace(escaped)); ok && err == nil && headerName.MatchString(key) {
 			h.Add(strings.TrimSpace(key), text)
 		} else if pair != "" {
 			v.ignore(name, "pairs such as key=value,other=two%20words")

@@ -241,12 +241,7 @@ func (l *Log) Stats() Stats {
 	defer l.mu.RUnlock()
 	s := l.stats
 	s.Files, s.Groups = len(l.files), len(l.groups)
-	for _, f := range l.files {
-		s.Bytes += f.size
-	}
-	for _, g := range l.groups {
-		s.Live += g.live
-	}
+	s.Bytes, s.Live = l.usage()
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
 	s.Spares = len(l.spares)
