@@ -169,6 +169,7 @@ func (n *Node) rootCredentials() (name, password string, generated bool) {
 	root := n.cfg.Root
 	switch {
 	case root.Username != "":
+		n.log.Info("root user made with the configured name and password", "username", root.Username)
 		return root.Username, root.Password, false
 	case !reachable(n.cfg.Listen()):
 		n.log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", auth.WellKnown)
