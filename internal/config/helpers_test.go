@@ -129,6 +129,8 @@ var others = map[string]string{
 	"http.jwt.use_base64_secret":                "true",
 	"http.metrics.enabled":                      "false",
 	"http.metrics.endpoint":                     "/figures",
+	"http.metrics.max_names":                    "7",
+	"admin.show_names":                          "true",
 	"http.tls.enabled":                          "true",
 	"http.tls.cert_file":                        "http.pem",
 	"http.tls.key_file":                         "http.key",
