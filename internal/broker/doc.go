@@ -19,5 +19,8 @@
 //	offsets.go      offsets of consumers
 //	polls.go        polls; claims.go and tenures.go for members of consumer groups, waits.go for polls that wait
 //	queries.go      reads of the metadata: entities.go, system.go, diagnostics.go
+//	catalog.go      streams, topics and groups by name, a page at a time
+//	lag.go          how far consumer groups are behind; seek.go moves them, peek.go looks into partitions for both
+//	reader.go       reads a topic in the order of time, for no consumer: reader_round.go; readers.go bounds all of them
 //	counters.go     what happened, for a page of figures; events.go writes the log
 package broker

@@ -87,7 +87,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Conn, p *metadata.Pa
 	m.mu.Lock()
 	was, remembered := m.kept[key]
 	m.mu.Unlock()
-	if remembered && was.applied == f.Arrived+1 && !f.Behind {
+	if remembered && was.applied == f.Applied && !f.Behind {
 		return was.PartitionLag
 	}
 	if ctx.Err() != nil {
@@ -107,7 +107,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Conn, p *metadata.Pa
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if remembered || len(m.kept) < lagsKeptMax {
-		m.kept[key] = keptLag{lag, f.Arrived, e.generation}
+		m.kept[key] = keptLag{lag, f.Applied, e.generation}
 	}
 	return lag
 }

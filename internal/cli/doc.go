@@ -20,5 +20,6 @@
 //   - data out and in: export*.go, import*.go, lines.go, progress.go;
 //   - what a server says of itself: health.go, system.go, stats.go, snapshot.go, cluster.go, stepdown.go;
 //   - data directories: inspect.go, inspect_files.go, verify.go, readonly.go;
+//   - for packages: manual.go (manual pages), commit.go;
 //   - load and faults: bench*.go with histogram.go, demo*.go with parent_*.go, sim*.go.
 package cli

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 // secondsOf2001 is the number from which on digits may as well be a time as an offset.
@@ -25,7 +26,7 @@ func parseSeekTo(s string) (f seekFlags, err error) {
 		f.end = true
 	case notNumber != nil:
 		f.timestamp = s
-		if _, isAge := parseAge(strings.TrimPrefix(s, "-")); isAge {
+		if _, isAge := when.ParseAge(strings.TrimPrefix(s, "-")); isAge {
 			f.timestamp = strings.TrimPrefix(s, "-")
 		}
 		if _, err := parseWhen("--to", f.timestamp, time.Now()); err != nil {

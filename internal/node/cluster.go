@@ -123,7 +123,9 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 		return nil
 	}
 	o.Replica, o.Replicas = c.self, c.replicas
-	phase, number, last, err := c.readPhase(o)
+	var phase peer.Phase
+	var number, last uint64
+	err := c.node.withRoom(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
 	if err != nil {
 		return err
 	}

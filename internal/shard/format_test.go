@@ -89,6 +89,7 @@ func TestFormatFollowsTheKey(t *testing.T) {
 	if err := format(1); err != nil {
 		t.Fatal(err)
 	}
+	d.Put("groups/used", nil)
 	d.Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate | memdisk.OpWrite, Times: memdisk.Forever})
 	if err := format(2, 1); err != nil {
 		t.Fatalf("on a full disk: %v", err)

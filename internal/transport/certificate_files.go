@@ -78,7 +78,7 @@ func (f *followed[T]) Check() {
 func (f *followed[T]) refresh() {
 	seen := f.versions() // before they are read, so that a change meanwhile is noticed later
 	changed := !slices.EqualFunc(seen, f.seen, sameVersion)
-	if !changed && !f.unusable {
+	if !changed && !f.unusable || slices.ContainsFunc(seen, isPipe) {
 		return
 	}
 	err := f.load()
@@ -95,6 +95,9 @@ func (f *followed[T]) versions() []os.FileInfo {
 	}
 	return versions
 }
+
+// isPipe reports whether a file can be read only once: a second read would wait for a writer.
+func isPipe(info os.FileInfo) bool { return info != nil && info.Mode()&os.ModeNamedPipe != 0 }
 
 func sameVersion(a, b os.FileInfo) bool {
 	if a == nil || b == nil {
