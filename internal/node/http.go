@@ -55,7 +55,7 @@ func (n *Node) listenHTTP() error {
 func (n *Node) addRoutes(s *httpapi.Server) error {
 	s.Handle(iggy.Routes()...)
 	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), &n.warnings)...)
-	return nil
+	return n.addMetricsRoute(s)
 }
 
 // serveHTTP serves until ctx ends or the listener fails.
