@@ -136,7 +136,7 @@ func (w *write) finish(o outcome) {
 }
 
 func (w *write) count(code galgo.Code) {
-	w.conn.server.broker.Counters().Answered(w.kind, w.begun, code)
+	w.conn.Served(broker.Served{Kind: w.kind, Begun: w.begun, Code: code})
 }
 
 // expire answers that the outcome is open.

@@ -20,7 +20,7 @@ func (r *Request) Begin(status int, contentType string) {
 	if contentType != "" {
 		r.w.Header().Set("Content-Type", contentType)
 	}
-	r.answering = true
+	r.answering, r.status = true, status
 	r.w.WriteHeader(status)
 }
 

@@ -20,6 +20,7 @@ type Request struct {
 
 	w         http.ResponseWriter
 	answering bool
+	status    int     // of the answer, for its trace
 	token     *claims // nil unless the credentials are a token of a login
 	body      body
 	attempt   *attempt

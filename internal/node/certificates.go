@@ -41,6 +41,7 @@ func (n *Node) openCertificate(source transport.CertificateSource) (*transport.C
 	c, err := transport.OpenCertificate(source, n.log)
 	if err == nil {
 		n.certificates.add(c.Check)
+		n.metrics.WatchCertificate(source.Setting, c.Expiry)
 	}
 	return c, err
 }
@@ -64,5 +65,6 @@ func (n *Node) linkTLS() (*peer.TLS, error) {
 		return nil, err
 	}
 	n.certificates.add(roots.Check)
+	n.metrics.WatchCertificate("cluster.tls.ca_file", roots.Expiry)
 	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
 }

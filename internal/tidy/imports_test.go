@@ -77,6 +77,10 @@ var table = map[string]row{
 		why: "real nodes, for the tests of routes"},
 	"internal/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/httpapi", "internal/position", "internal/telemetry", "internal/when"}), external: []string{"github.com/go-faster/jx"},
 		why: "galgo's own routes; jx reads and writes messages without reflection, and keeps the bytes of a value"},
+	"internal/metrics": {internal: []string{".", "internal/broker", "internal/disk", "internal/httpapi", "internal/layout", "internal/metadata", "internal/shard"}, external: []string{xsync, "github.com/prometheus/client_golang"},
+		why: "it reads what the parts of a node count; the library of Prometheus stays behind it"},
+	"internal/tracing": {internal: []string{".", "internal/broker"}, external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
+		why: "it makes spans of what the broker tells; the clients and services of OTLP would link gRPC"},
 	"internal/shard": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xxh3},
 		why: "the driver knows the core, the log, the stores and the two machines it drives, and nothing of clients or links"},
 	"internal/verify": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/disk/overlay", "internal/metadata", "internal/partition", "internal/shard", "internal/metadata/schema"}, external: []string{xxh3},
@@ -93,7 +97,7 @@ var table = map[string]row{
 	"client": {internal: []string{".", "internal/bookmark", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/wire", "internal/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
 	"client/galgotest": {internal: []string{".", "client", "internal/node", "internal/config", "internal/disk", "internal/disk/memdisk"},
 		why: "a node in process, for users' tests"},
-	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/node", "internal/position", "internal/sim", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xsync},
+	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xsync},
 		why: "commands use the client, start the node and print a data directory's files; x/sys tells whether a terminal listens"},
 	"cmd/galgo":         {internal: []string{"internal/cli"}, why: "main calls cli.Run and nothing else, so that tests can too"},
 	"internal/freeport": {why: "it finds ports, for whoever starts servers"},
@@ -111,7 +115,7 @@ var table = map[string]row{
 var aboveBroker = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/wire"}
 
 // routes are the packages that the node puts on its HTTP listener.
-var routes = []string{"internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/v1"}
+var routes = []string{"internal/metrics", "internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/v1"}
 
 // below is everything a node is made of.
 var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/cipher", "internal/codec", "internal/config", "internal/disk", "internal/edge", "internal/engine", "internal/httpapi", "internal/layout", "internal/metadata", "internal/metadata/schema",
