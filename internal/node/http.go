@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/httpapi"
+	"galgo/internal/httpapi/console"
 	"galgo/internal/httpapi/iggy"
 )
 
@@ -52,6 +53,7 @@ func (n *Node) listenHTTP() error {
 }
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
+	s.Handle(console.Routes(s)...)
 	s.Handle(iggy.Routes()...)
 	return nil
 }

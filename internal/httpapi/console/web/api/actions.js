@@ -1,0 +1,88 @@
+// What the console does, each as the request that it sends and the command of galgo that does the same, if there is one.
+import { groupPath, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
+import { fromText, toBase64 } from '../lib/payload.js';
+import { galgo, quote } from '../lib/shell.js';
+
+const topicArgs = (topic) => [streamOf(topic), topic];
+const groupArgs = (group) => [...topicArgs(topicOf(group)), group];
+const post = (path, body, command) => ({ method: 'POST', path, body, command });
+
+const kinds = {
+  stream: { path: streamPath, args: (stream) => [stream] },
+  topic: { path: topicPath, args: topicArgs },
+  group: { path: groupPath, args: groupArgs },
+};
+
+export const overview = { path: ['overview'], command: galgo('cluster status') };
+export const settings = { path: ['config'] };
+export const stepDown = (node) => post(['cluster', 'step-down'], { node }, galgo('cluster step-down', [node]));
+
+export const get = (kind, thing) => ({ path: kinds[kind].path(thing), command: galgo(`${kind} get`, kinds[kind].args(thing)) });
+export const remove = (kind, thing) => ({
+  method: 'DELETE',
+  path: kinds[kind].path(thing),
+  command: galgo(`${kind} delete`, kinds[kind].args(thing)),
+});
+export const purge = (kind, thing) => post([...kinds[kind].path(thing), 'purge'], undefined, galgo(`${kind} purge`, kinds[kind].args(thing)));
+
+export const listStreams = { path: ['streams'], command: galgo('stream list') };
+export const listTopics = (stream) => ({ path: ['topics'], query: { stream: stream?.name }, command: stream && galgo('topic list', [stream]) });
+
+export function listGroups(topic, sort) {
+  return { path: ['groups'], query: { stream: topic?.stream, topic: topic?.name, sort }, command: galgo('group lag', topic && topicArgs(topic)) };
+}
+
+export const groupLag = (group) => ({ path: groupPath(group), command: galgo('group lag', groupArgs(group)) });
+
+export const createStream = (name) => post(['streams'], { name }, galgo('stream create', [name]));
+export const createGroup = (topic, name) => post([...topicPath(topic), 'groups'], { name }, galgo('group create', [...topicArgs(topic), name]));
+
+export function createTopic(stream, { name, partitions, expiry, size }) {
+  const options = { message_expiry: expiry || undefined, max_topic_size: size || undefined };
+  const command = galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], { 'max-topic-size': size });
+  return post([...streamPath(stream), 'topics'], { name, partition_count: partitions, options }, command);
+}
+
+export function seek(group, body) {
+  const flags = { first: body.to === 'start', end: body.to === 'end', offset: body.offset, timestamp: body.time, partition: body.partitions };
+  return post([...groupPath(group), 'seek'], body, galgo('group seek', groupArgs(group), flags));
+}
+
+export function getMessage(topic, partition, offset) {
+  const command = galgo('message poll', [...topicArgs(topic), partition], { offset, 'show-headers': true });
+  return { path: [...topicPath(topic), 'partitions', partition, 'messages', offset], command };
+}
+
+function readCommand(topic, { partition, from, time, offset, contains, field, header, order, limit }) {
+  if (field || header) return undefined;
+  const only = partition ?? (topic.partition_count === 1 ? 0 : undefined);
+  if (only !== undefined && !contains) {
+    const flags = { first: from === 'start', last: order === 'newest', timestamp: time, offset, 'message-count': limit };
+    return galgo('message poll', [...topicArgs(topic), only], flags);
+  }
+  if (partition || offset) return undefined;
+  const start = order === 'newest' && !contains ? { lines: limit } : { since: time ?? topic.created_at };
+  return galgo('tail', topicArgs(topic), { ...start, grep: contains });
+}
+
+export const read = (topic, query) => ({ path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) });
+
+export function follow(topic, { partition, contains, field, header }) {
+  const command = partition || field || header ? undefined : galgo('tail', topicArgs(topic), { grep: contains });
+  return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header }, accept: 'text/event-stream', command };
+}
+
+const fitsFlag = ({ key, key_type = 'string', type, value }) =>
+  key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
+
+function sendCommand(topic, { text, base64, key, partition, headers = [], headers_base64 }) {
+  if (headers_base64 || !headers.every(fitsFlag)) return undefined;
+  const flags = { 'message-key': key, 'partition-id': partition, headers: headers.map((h) => `${h.key}:${h.type}:${h.value}`) };
+  if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
+  const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });
+  return `echo ${quote(base64 ?? toBase64(fromText(text)))} | base64 -d | ${command}`;
+}
+
+export const sendMessage = (topic, message) => post([...topicPath(topic), 'messages'], { messages: [message] }, sendCommand(topic, message));
+
+export const withQuery = (action, query) => ({ ...action, query: { ...action.query, ...query } });

@@ -1,0 +1,47 @@
+// Actions that cannot be undone. They name what is lost as of now, and want the name typed.
+import { get, purge, remove } from '../api/actions.js';
+import { useData } from '../api/changes.js';
+import { go, href, topicOf, topicPath } from '../lib/address.js';
+import { count, label, size } from '../lib/format.js';
+import { html } from '../lib/view.js';
+import { Button } from '../ui/controls.js';
+import { ActionDialog, opens } from '../ui/dialog.js';
+import { Notice, tell } from '../ui/notice.js';
+
+const messages = (thing) => `${count(thing.message_count ?? 0, 'message')} (${size(thing.size ?? 0)})`;
+
+const losses = {
+  stream: (stream) => `${count(stream.topic_count, 'topic')} with ${messages(stream)}, and all their groups and offsets.`,
+  topic: (topic) => `${messages(topic)} in ${count(topic.partition_count, 'partition')}, ${count(topic.group_count, 'group')}, and all offsets.`,
+  group: (group) => `the offsets of the group, which has ${count(group.member_count, 'member')}. The messages stay.`,
+};
+
+function Destroy({ verb, kind, thing, action, loss, done }) {
+  const { data = thing } = useData(get(kind, thing));
+  const fullName = [thing.stream, thing.topic, thing.name].filter(Boolean).map(label).join(' / ');
+  return html`
+    <${ActionDialog} title="${verb} ${fullName}" verb="${verb} ${kind}" confirm=${thing.name} build=${() => action(kind, thing)} done=${done}>
+      <${Notice} tone="critical" title="This cannot be undone">You lose ${loss(data)}<//>
+    <//>`;
+}
+
+export function Delete({ kind, thing }) {
+  const done = () => {
+    go(href(kind === 'group' ? [...topicPath(topicOf(thing)), 'groups'] : [`${kind}s`]), { replace: true });
+    tell(`The ${kind} ${label(thing.name)} is deleted.`);
+  };
+  return html`<${Destroy} verb="Delete" kind=${kind} thing=${thing} action=${remove} loss=${losses[kind]} done=${done} />`;
+}
+
+function Purge({ kind, thing }) {
+  const loss = (current) => `${messages(current)} and the offsets of consumers. The ${kind} stays, and offsets begin at 0 again.`;
+  const done = () => tell(`The ${kind} ${label(thing.name)} is purged.`);
+  return html`<${Destroy} verb="Purge" kind=${kind} thing=${thing} action=${purge} loss=${loss} done=${done} />`;
+}
+
+/** For a stream or a topic. */
+export function DestroyButtons({ kind, thing }) {
+  const button = ([text, dialog]) => html`
+    <${Button} class="critical toned" may=${thing.can.manage} right="manage_${kind}" onClick=${opens(dialog, { kind, thing })}>${text}…<//>`;
+  return Object.entries({ Purge, Delete }).map(button);
+}

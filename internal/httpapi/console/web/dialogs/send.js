@@ -1,0 +1,76 @@
+import { sendMessage } from '../api/actions.js';
+import { address, go, href, placeOf, topicPath } from '../lib/address.js';
+import { label } from '../lib/format.js';
+import { isJSON } from '../lib/json.js';
+import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
+import { html } from '../lib/view.js';
+import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
+import { ActionDialog } from '../ui/dialog.js';
+import { tell } from '../ui/notice.js';
+
+const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex' });
+const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
+const types = ['string', 'bool', ...integers, 'float32', 'float64', 'raw'].map((type) => [type, type]);
+
+function draftOf({ base64 = '', partition = '', headers = [], headers_base64 }) {
+  const bytes = fromBase64(base64);
+  const { text } = recognise(bytes);
+  return {
+    payload: text ?? toHex(bytes),
+    encoding: text === undefined ? 'hex' : 'text',
+    partition: String(partition),
+    key: '',
+    headers: headers.map((header) => ({ type: 'string', ...header })),
+    headers_base64,
+  };
+}
+
+function messageOf({ payload, encoding, partition, key, headers, headers_base64 }) {
+  const filled = headers.filter((header) => header.key || header.value);
+  return {
+    ...(encoding === 'hex' ? { base64: toBase64(fromHex(payload)) } : { text: payload }),
+    ...(partition ? { partition: Number(partition) } : { key: key || undefined }),
+    ...(filled.length > 0 ? { headers: filled } : { headers_base64 }),
+  };
+}
+
+function Headers({ headers, onChange }) {
+  const row = (header, i) => {
+    const bind = (name) => ({
+      'aria-label': `Header ${i + 1} ${name}`,
+      value: header[name],
+      onInput: (event) => onChange(headers.with(i, { ...header, [name]: event.target.value })),
+    });
+    return html`
+      <div class="header-editor">
+        <${Input} placeholder="key" ...${bind('key')} />
+        <${Select} options=${types} ...${bind('type')} />
+        <${Input} placeholder=${header.type === 'raw' ? 'value in hex' : 'value'} ...${bind('value')} />
+        <${Button} class="quiet" icon="close" name="Remove header ${i + 1}" onClick=${() => onChange(headers.toSpliced(i, 1))} />
+      </div>`;
+  };
+  const add = () => onChange([...headers, { key: '', type: 'string', value: '' }]);
+  return html`<div class="stack tight">${headers.map(row)}<div><${Button} class="quiet" icon="plus" onClick=${add}>Add a header<//></div></div>`;
+}
+
+/** original is a message to begin with. */
+export function SendMessage({ topic, original = {} }) {
+  const [draft, bind, change] = useForm(() => draftOf(original));
+  const done = ({ partitions: [stored] }) => {
+    tell(`Stored in partition ${stored.partition} at offset ${stored.offset}.`);
+    if (topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
+  };
+  const doubtful = /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
+  return html`
+    <${ActionDialog} title="Send a message to ${label(topic.name)}" verb="Send" build=${() => sendMessage(topic, messageOf(draft))} done=${done}>
+      <${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />
+      ${doubtful && html`<p class="warning toned">This is not valid JSON. It would be sent as it is.</p>`}
+      <div class="row">
+        <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />
+        <${Field} label="Partition" options=${partitionOptions('Any, or by key', topic.partition_count)} ...${bind('partition')} />
+        ${!draft.partition && html`<${Field} label="Key" placeholder="optional" ...${bind('key')} />`}
+      </div>
+      ${draft.headers_base64 && html`<p class="dim">The headers are copied as they are stored.</p>`}
+      ${!draft.headers_base64 && html`<${Headers} headers=${draft.headers} onChange=${(headers) => change({ headers })} />`}
+    <//>`;
+}

@@ -1,0 +1,47 @@
+// The address of the page, behind the #. It holds all that decides what a page shows.
+import { store } from './store.js';
+
+function decode(part) {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part; // typed by hand, with a bare %
+  }
+}
+
+// Tickets and chats end a link at these characters.
+const encode = (part) => encodeURIComponent(part).replace(/[!'()*]|\.$/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
+
+function read() {
+  const [, path, query] = /^#?([^?]*)(.*)$/s.exec(location.hash);
+  return { path: path.split('/').filter(Boolean).map(decode), query: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+export const address = store(read());
+addEventListener('hashchange', () => address.set(read()));
+
+export function queryString(query = {}) {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== '');
+  return given.map(([key, value], i) => `${i ? '&' : '?'}${encode(key)}=${encode(value)}`).join('');
+}
+
+export const href = (path, query) => `#/${path.map(encode).join('/')}${queryString(query)}`;
+
+/** This page, with some parameters changed. */
+export const here = (changes) => href(address.value.path, { ...address.value.query, ...changes });
+
+export const absolute = (target) => new URL(target, location.href).href;
+
+export function go(target, { replace = false } = {}) {
+  history[replace ? 'replaceState' : 'pushState'](null, '', target);
+  address.set(read());
+}
+
+// A thing has the same path in the console and below /v1.
+export const streamPath = (stream) => ['streams', stream.name];
+export const topicPath = (topic) => ['streams', topic.stream, 'topics', topic.name];
+export const groupPath = (group) => ['streams', group.stream, 'topics', group.topic, 'groups', group.name];
+
+export const streamOf = (thing) => ({ name: thing.stream, id: thing.stream_id });
+export const topicOf = (group) => ({ stream: group.stream, stream_id: group.stream_id, name: group.topic, id: group.topic_id });
+export const placeOf = (message) => `${message.partition}-${message.offset}`;

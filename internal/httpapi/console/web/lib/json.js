@@ -1,0 +1,62 @@
+// JSON as tokens of its own text. Parsing and printing it again would round large numbers, reorder keys and drop repeated ones.
+
+const indentMax = 40;
+
+export function isJSON(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function stringEnd(text, from) {
+  let at = from;
+  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+  return at + 1;
+}
+
+function kindOf(token) {
+  if ('{}[],:'.includes(token)) return 'sign';
+  return /^[-\d]/.test(token) ? 'number' : 'word';
+}
+
+/** Yields {kind, text} for JSON or a first part of it. */
+function* tokens(json) {
+  const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
+  const colon = /\s*:/y;
+  for (let found = next.exec(json); found; found = next.exec(json)) {
+    if (found[0] !== '"') {
+      yield { kind: kindOf(found[0]), text: found[0] };
+      continue;
+    }
+    next.lastIndex = colon.lastIndex = stringEnd(json, next.lastIndex);
+    yield { kind: colon.test(json) ? 'key' : 'string', text: json.slice(found.index, next.lastIndex) };
+  }
+}
+
+/** Tokens for a row: one line, and plain keys without their quotes. */
+export function oneLine(json) {
+  return Array.from(tokens(json), ({ kind, text }) => {
+    if (kind === 'key') return { kind, text: text.replace(/^"([\w.-]+)"$/, '$1') };
+    return { kind, text: text === ',' || text === ':' ? `${text} ` : text };
+  });
+}
+
+/** Tokens with line breaks and indentation. */
+export function indented(json) {
+  const out = [];
+  let depth = 0;
+  let last = '';
+  for (const token of tokens(json)) {
+    const opened = last === '{' || last === '[';
+    const closes = token.text === '}' || token.text === ']';
+    depth += opened - closes;
+    if (opened !== closes || last === ',') out.push({ text: `\n${'  '.repeat(Math.min(depth, indentMax))}` });
+    if (last === ':') out.push({ text: ' ' });
+    out.push(token);
+    last = token.text;
+  }
+  return out;
+}

@@ -1,0 +1,97 @@
+// The frame of the console, and which page an address leads to.
+import { outage, useChanges, useData } from './api/changes.js';
+import { session, signOut } from './api/session.js';
+import { address, href } from './lib/address.js';
+import { label, sentence } from './lib/format.js';
+import { useStore } from './lib/store.js';
+import { html, render, useErrorBoundary, useLayoutEffect, useRef } from './lib/view.js';
+import { GroupPage } from './pages/group.js';
+import { GroupsPage } from './pages/groups.js';
+import { OverviewPage } from './pages/overview.js';
+import { SettingsPage } from './pages/settings.js';
+import { SignInPage } from './pages/sign-in.js';
+import { StreamPage, StreamsPage } from './pages/streams.js';
+import { TopicPage } from './pages/topic.js';
+import { TopicsPage } from './pages/topics.js';
+import { Button } from './ui/controls.js';
+import { closeDialog, OpenDialog, opens } from './ui/dialog.js';
+import { KeysDialog, onKey } from './ui/keys.js';
+import { Heading, Links } from './ui/layout.js';
+import { Loaded, Notice, Toast, tell } from './ui/notice.js';
+import { switchTheme } from './ui/theme.js';
+
+const sections = { Overview: '#/', Streams: '#/streams', Topics: '#/topics', Groups: '#/groups', Settings: '#/settings' };
+
+// Every second part of a path is a name.
+const routes = {
+  '/': ['Overview', OverviewPage],
+  '/streams': ['Streams', StreamsPage],
+  '/streams/*': ['Streams', StreamPage],
+  '/topics': ['Topics', TopicsPage],
+  '/streams/*/topics/*': ['Topics', TopicPage],
+  '/streams/*/topics/*/groups': ['Topics', TopicPage],
+  '/streams/*/topics/*/details': ['Topics', TopicPage],
+  '/groups': ['Groups', GroupsPage],
+  '/streams/*/topics/*/groups/*': ['Groups', GroupPage],
+  '/settings': ['Settings', SettingsPage],
+};
+
+const NoPage = () => html`<${Heading} title="No such page" /><p>The address may be cut short. <a href="#/topics">See all topics</a>.</p>`;
+
+function Bar({ section, user = '' }) {
+  const leave = () => signOut().catch(() => tell('This browser has forgotten the login. The server could not end it, and lets it expire.'));
+  return html`
+    <header class="bar">
+      <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22" />galgo</a>
+      <${Links} class="sections" name="Sections" links=${Object.entries(sections).map(([name, to]) => [name, to, name === section])} />
+      <span class="user">${label(user)}</span>
+      <${Button} class="quiet wide" icon="keys" name="Keys" aria-keyshortcuts="?" onClick=${opens(KeysDialog)} />
+      <${Button} class="quiet" icon="theme" name="Light or dark" onClick=${switchTheme} />
+      <${Button} class="quiet" icon="leave" name="Sign out" onClick=${leave} />
+    </header>`;
+}
+
+function Outage() {
+  const error = useStore(outage);
+  if (!error) return undefined;
+  return html`
+    <${Notice} tone="critical" title=${sentence(error.message)}>
+      This page shows what was known last, and keeps trying. ${sentence(error.next ?? '')}
+    <//>`;
+}
+
+function Main({ children }) {
+  const element = useRef();
+  const [bug] = useErrorBoundary((error) => reportError(error));
+  useLayoutEffect(() => {
+    scrollTo(0, 0);
+    element.current.focus({ preventScroll: true });
+    return closeDialog;
+  }, []);
+  return html`
+    <main ref=${element} tabindex="-1">
+      <${Outage} />
+      ${bug ? html`<${Notice} tone="critical" title="The console has a fault; reload the page">${String(bug)}<//>` : children}
+    </main>`;
+}
+
+function Frame() {
+  const { path, query } = useStore(address);
+  const [section, page = NoPage] = routes[`/${path.map((part, i) => (i % 2 ? '*' : part)).join('/')}`] ?? [];
+  const me = useData({ path: ['me'] }, ['metadata']);
+  useChanges(path[1], path[3]);
+  return html`
+    <${Bar} section=${section} user=${me.data?.name} />
+    <${Main} key=${href(page === TopicPage ? path.slice(0, 4) : path)}>
+      <${Loaded} result=${me}>${({ can }) => html`<${page} can=${can} path=${path} query=${query} />`}<//>
+    <//>
+    <${OpenDialog} />`;
+}
+
+function Console() {
+  const { token, user, ended } = useStore(session);
+  return html`${token ? html`<${Frame} key=${user} />` : html`<${SignInPage} ended=${ended} />`}<${Toast} />`;
+}
+
+addEventListener('keydown', onKey);
+render(html`<${Console} />`, document.getElementById('console'));

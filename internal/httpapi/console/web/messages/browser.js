@@ -1,0 +1,119 @@
+// The messages of a topic: search, live view, and one message beside them.
+import { follow, read } from '../api/actions.js';
+import { changes, useTask } from '../api/changes.js';
+import { ExportHits } from '../dialogs/export.js';
+import { go, here, href, topicPath } from '../lib/address.js';
+import { count, number } from '../lib/format.js';
+import { useStore } from '../lib/store.js';
+import { html, useEffect, useMemo, useState } from '../lib/view.js';
+import { Gauge } from '../ui/charts.js';
+import { Button } from '../ui/controls.js';
+import { opens, ShowCommand } from '../ui/dialog.js';
+import { Notice, ReadFailure } from '../ui/notice.js';
+import { Detail } from './detail.js';
+import { Feed, pageSize, rowsMax } from './feed.js';
+import { Finder, filterOf, searchOf } from './finder.js';
+import { Rows } from './rows.js';
+
+/** Returns the feed of a search, its state, and the function that begins it anew, perhaps past some messages. */
+function useFeed(topic, search, live) {
+  const key = JSON.stringify(search);
+  const [run, setRun] = useState({});
+  const restart = (skipped) => setRun({ key, skipped });
+  const feed = useMemo(() => new Feed(topic, search), [key, run]);
+  const state = useStore(feed.state);
+  const hasHead = Boolean(state.head);
+  useEffect(() => {
+    feed.more();
+    return () => feed.stop();
+  }, [feed]);
+  useTask((signal) => hasHead && (live ? feed.follow(signal) : feed.count(signal)), [feed, live, hasHead]);
+  useEffect(() => changes.subscribe((kinds) => kinds.includes('own') && !live && restart()), [live]);
+  return [feed, { ...state, skipped: run.key === key && run.skipped }, restart];
+}
+
+function Progress({ feed, state: { rows, dropped, scanned, remaining, searching } }) {
+  const found = rows.length + dropped;
+  const total = scanned + remaining;
+  const text = filterOf(feed.search) ? `${count(found, 'hit')} in ${number(scanned)}` : number(found);
+  return html`
+    <span class="progress dim">
+      ${searching && scanned > 0 && html`<${Gauge} part=${scanned} whole=${total} />`}
+      ${remaining !== undefined && `${text} of ${count(total, 'message')}`}
+    </span>
+    ${searching && filterOf(feed.search) && html`<${Button} onClick=${() => feed.stop()}>Stop<//>`}`;
+}
+
+function gapText({ partition, reason, count: lost }) {
+  if (reason === 'retention') return `Retention deleted ${count(lost, 'message')} of partition ${partition}. `;
+  return `Partition ${partition} was ${reason}. `;
+}
+
+/** Tells of every message that the list does not show although it should. */
+function LeftOut({ state: { gaps, dropped, skipped } }) {
+  const texts = [
+    dropped > 0 && `${count(dropped, 'message')} left the list, which holds ${rowsMax}. Search and export still find them. `,
+    skipped > 0 && `You skipped about ${count(skipped, 'message')}. `,
+    ...gaps.map(gapText),
+  ];
+  return texts.some(Boolean) && html`<${Notice} tone=${gaps.length > 0 ? 'warning' : 'info'}>${texts}<//>`;
+}
+
+function LiveControls({ live, state: { head, behind }, restart }) {
+  const toggle = () => {
+    if (!live && !head) restart();
+    go(here({ live: live ? undefined : 1, from: undefined, time: undefined, offset: undefined }), { replace: true });
+  };
+  return html`
+    <${Button} icon=${live ? 'pause' : 'play'} aria-keyshortcuts="l" onClick=${toggle}>${live ? 'Pause' : 'Follow'}<//>
+    ${live && head && behind === 0 && html`<span class="badge dot good">live</span>`}
+    ${behind > 0 && html`<span class="badge ${live ? 'warning' : 'accent'}">${number(behind)} ${live ? 'behind' : 'new'}</span>`}
+    ${behind > rowsMax && html`<${Button} class="quiet" onClick=${() => restart(behind - pageSize)}>Skip to the newest<//>`}`;
+}
+
+function emptyText(search, { searching, remaining }, live) {
+  if (searching) return 'Reading…';
+  if (remaining !== 0) return 'Nothing was found so far.';
+  if (live) return 'Waiting for messages…';
+  return filterOf(search) ? 'No message matches.' : 'No messages here.';
+}
+
+function More({ feed, state: { searching, remaining, cursor } }) {
+  if (remaining === undefined ? searching : remaining === 0 || !cursor) return undefined;
+  const more = () => {
+    go(here({ live: undefined }), { replace: true }); // new rows would push out those that are asked for
+    feed.more();
+  };
+  return html`<div class="bottom row"><${Button} onClick=${more}>${filterOf(feed.search) ? 'Search on' : 'Show more'}<//></div>`;
+}
+
+export function Browser({ topic, query }) {
+  const search = searchOf(query);
+  const live = Boolean(query.live && search.order);
+  const [feed, state, restart] = useFeed(topic, search, live);
+  const onSearch = (wanted) => {
+    go(href(topicPath(topic), { ...wanted, live: searchOf(wanted).order && query.live }));
+    restart();
+  };
+  return html`
+    <${Finder} search=${search} partitions=${topic.partition_count} onSearch=${onSearch} />
+    <${ReadFailure} error=${state.error} />
+    <${LeftOut} state=${state} />
+    <div class="split">
+      <section class="card" aria-label="Messages" aria-busy=${state.searching}>
+        <div class="top row">
+          <${LiveControls} live=${live} state=${state} restart=${restart} />
+          <div class="grow row"><${Progress} feed=${feed} state=${state} /></div>
+          <div class="row tight">
+            <${Button} class="quiet" icon="download" name="Export" onClick=${opens(ExportHits, { topic, search })}>
+              <span class="wide">Export</span>
+            <//>
+            <${ShowCommand} action=${live ? follow(topic, search) : read(topic, { ...search, limit: pageSize })} />
+          </div>
+        </div>
+        <${Rows} rows=${state.rows} opened=${query.message} needle=${search.contains} empty=${emptyText(search, state, live)} />
+        <${More} feed=${feed} state=${state} />
+      </section>
+      ${query.message && html`<${Detail} topic=${topic} place=${query.message} needle=${search.contains} />`}
+    </div>`;
+}

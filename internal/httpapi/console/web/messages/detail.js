@@ -1,0 +1,119 @@
+// One whole message.
+import { getMessage, withQuery } from '../api/actions.js';
+import { useData } from '../api/changes.js';
+import { open } from '../api/session.js';
+import { SendMessage } from '../dialogs/send.js';
+import { absolute, go, here, href, placeOf, topicPath } from '../lib/address.js';
+import { save } from '../lib/export.js';
+import { label, localTime, sentence, size } from '../lib/format.js';
+import { indented } from '../lib/json.js';
+import { fromBase64, hexDump, recognise, toHex } from '../lib/payload.js';
+import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
+import { Button, Choice, Copy } from '../ui/controls.js';
+import { opens, ShowCommand } from '../ui/dialog.js';
+import { Facts } from '../ui/layout.js';
+import { Loaded, Notice, tell } from '../ui/notice.js';
+import { coloured, joined, marked } from './text.js';
+
+const shownBytesMax = 1 << 20;
+
+/** The ways to show a payload, the best first. Each returns what is shown and what is copied. */
+function viewsOf({ base64 = '', truncated }, needle) {
+  const bytes = fromBase64(base64);
+  const { format, json, text } = recognise(bytes, truncated);
+  const structure = () => {
+    const tokens = indented(json);
+    return [html`<pre>${coloured(tokens, needle)}</pre>`, text ?? joined(tokens)];
+  };
+  return {
+    ...(json && { [format]: structure }),
+    ...(text !== undefined && { Text: () => [html`<pre>${marked(text, needle)}</pre>`, text] }),
+    Hex: () => [html`<pre class="dump" tabindex="0">${hexDump(bytes)}</pre>`, toHex(bytes)],
+  };
+}
+
+async function download(topic, message) {
+  try {
+    const response = await open({ path: [...getMessage(topic, message.partition, message.offset).path, 'payload'] });
+    save(`${topic.name}-${placeOf(message)}.bin`, [await response.blob()]);
+  } catch (error) {
+    tell(sentence(error.message));
+  }
+}
+
+function Payload({ topic, message, needle }) {
+  const [chosen, choose] = useState();
+  const views = useMemo(() => viewsOf(message, needle), [message, needle]);
+  const view = chosen in views ? chosen : Object.keys(views)[0];
+  const [shown, copied] = useMemo(views[view], [views, view]);
+  return html`
+    <div class="stack tight">
+      <div class="row tight">
+        <${Choice} options=${Object.keys(views)} value=${view} onChange=${choose} />
+        <span class="grow" />
+        ${!message.truncated && html`<${Copy} name="Copy the payload" text=${copied}>Copy<//>`}
+        <${Button} class="quiet" icon="download" name="Download the payload" onClick=${() => download(topic, message)} />
+      </div>
+      ${message.truncated && html`<${Notice}>This is the first ${size(shownBytesMax)} of ${size(message.size)}. The download has all.<//>`}
+      ${shown}
+    </div>`;
+}
+
+function Headers({ topic, message: { headers, headers_base64 }, needle }) {
+  if (!headers && !headers_base64) return undefined;
+  const pair = ({ key, value, type = 'string' }) => {
+    const same = href(topicPath(topic), { header: `${key}=${value}` });
+    return [
+      html`<code>${label(key)}</code>`,
+      html`<a class="mono" href=${same} title="Find messages with this header">${marked(value, needle)}</a> <span class="badge">${type}</span>`,
+    ];
+  };
+  return html`
+    <div class="stack tight">
+      <h3>Headers</h3>
+      ${headers ? html`<${Facts} pairs=${headers.map(pair)} />` : html`<pre class="dump" tabindex="0">${hexDump(fromBase64(headers_base64))}</pre>`}
+    </div>`;
+}
+
+function Message({ topic, message, needle }) {
+  const { partition, offset } = message;
+  const around = href(topicPath(topic), { partition, offset: Math.max(offset - 10, 0), message: placeOf(message) });
+  const time = (text) => html`<span title=${text}>${localTime(text)}</span>`;
+  const facts = { Stored: time(message.time), Sent: time(message.sent_at), Size: size(message.size), Id: html`<code>${message.id}</code>` };
+  return html`
+    <${Payload} topic=${topic} message=${message} needle=${needle} />
+    <${Headers} topic=${topic} message=${message} needle=${needle} />
+    <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>
+    <div class="row">
+      <${Button} icon="send" may=${topic.can.send} right="send_messages" disabled=${message.truncated}
+        onClick=${opens(SendMessage, { topic, original: message })}>Send a copy…<//>
+      <${Button} onClick=${() => go(around)}>Show its neighbours<//>
+    </div>`;
+}
+
+function close() {
+  const row = document.querySelector('[aria-current="true"] [data-row]');
+  go(here({ message: undefined }));
+  requestAnimationFrame(() => row?.focus()); // on a phone the list is hidden until then
+}
+
+export function Detail({ topic, place, needle }) {
+  const [partition, offset = ''] = label(place).split('-');
+  const action = getMessage(topic, partition, offset);
+  const result = useData(withQuery(action, { encoding: 'base64', preview: shownBytesMax }), []);
+  const element = useRef();
+  // Tab goes on in the message, not through all rows before it.
+  useLayoutEffect(() => element.current.focus({ preventScroll: true }), [place]);
+  return html`
+    <section class="card detail" aria-label="Message" aria-busy=${result.stale} tabindex="-1" ref=${element}>
+      <div class="top row tight">
+        <h2 class="grow">Partition ${partition}, offset ${offset}</h2>
+        <${ShowCommand} action=${action} />
+        <${Copy} icon="link" name="Copy its address" text=${absolute(href(topicPath(topic), { message: place }))} />
+        <${Button} class="quiet" icon="close" name="Close the message" aria-keyshortcuts="Escape" onClick=${close} />
+      </div>
+      <div class="padded stack" inert=${result.stale}>
+        <${Loaded} result=${result}>${(message) => html`<${Message} topic=${topic} message=${message} needle=${needle} />`}<//>
+      </div>
+    </section>`;
+}

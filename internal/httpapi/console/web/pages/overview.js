@@ -1,0 +1,127 @@
+import { overview, stepDown } from '../api/actions.js';
+import { allKinds, outage, useData } from '../api/changes.js';
+import { clock } from '../lib/clock.js';
+import { count, label, localTime, number, sentence, size } from '../lib/format.js';
+import { useStore } from '../lib/store.js';
+import { html, useRef } from '../lib/view.js';
+import { Age, Curve, Gauge } from '../ui/charts.js';
+import { Button } from '../ui/controls.js';
+import { ActionDialog, opens, ShowCommand } from '../ui/dialog.js';
+import { Card, Figure, Heading } from '../ui/layout.js';
+import { Loaded, MissingRight, Notice, tell } from '../ui/notice.js';
+import { Table } from '../ui/table.js';
+import { groupColumns } from './groups.js';
+import { TopicList } from './topics.js';
+
+const tones = { error: 'critical', warning: 'warning', healthy: 'good', unreachable: 'critical' };
+
+// The server tells of messages each second, so no news for this long means that none come.
+const quietAfter = 4000;
+
+function Verdict({ data: { problems, cluster, totals } }) {
+  if (problems.length > 0) {
+    const notices = problems.map((p) => html`<${Notice} tone=${tones[p.severity]} title=${sentence(p.reason)}>${sentence(p.next)}<//>`);
+    return html`<div class="stack tight">${notices}</div>`;
+  }
+  return html`
+    <${Notice} tone="good" title="All is well">
+      ${cluster.nodes.length > 1 ? `All ${cluster.nodes.length} nodes are up, and every partition has a leader. ` : 'The server is up. '}
+      ${totals.streams === 0 && html`It holds nothing yet: <a href="#/streams">begin with a stream</a>.`}
+    <//>`;
+}
+
+function Rate({ name, time, total }) {
+  const now = useStore(clock);
+  const last = useRef({ time, total, rate: 0 });
+  if (time - last.current.time >= 500) {
+    last.current = { time, total, seen: now, rate: Math.max(0, Math.ceil((1000 * (total - last.current.total)) / (time - last.current.time))) };
+  }
+  const rate = now - last.current.seen < quietAfter ? last.current.rate : 0;
+  return html`<${Figure} name=${name} value="${number(rate)} / s"><${Curve} id=${name} value=${rate} /><//>`;
+}
+
+function Figures({ data: { time, problems, cluster, totals, traffic, disk, memory } }) {
+  const at = cluster.nodes.length > 1 ? ` at ${label(cluster.nodes.find((node) => node.answering).name)}` : '';
+  const tone = (word) => tones[problems.find((problem) => problem.code.includes(word))?.severity];
+  const usage = (name, used, total, rest) => html`
+    <${Figure} name=${name + at} tone=${tone(name.toLowerCase())} value=${total ? size(used) : 'unknown'}>
+      ${total > 0 && html`<${Gauge} part=${used} whole=${used + rest} />${size(rest)} free`}
+    <//>`;
+  return html`
+    <dl class="card figures">
+      <${Figure} name="Topics" value=${number(totals.topics)}>${count(totals.streams, 'stream')}, ${count(totals.partitions, 'partition')}<//>
+      <${Figure} name="Messages" value=${number(totals.messages)}>${size(totals.size)}<//>
+      <${Rate} name="Incoming${at}" time=${Date.parse(time)} total=${Number(traffic.messages_in)} />
+      <${Figure} name="Clients${at}" value=${number(totals.clients)}>${size(Number(traffic.bytes_in))} in, ${size(Number(traffic.bytes_out))} out<//>
+      ${usage('Disk', disk.total - disk.free, disk.total, disk.free)}
+      ${usage('Memory', memory.process, memory.total, memory.available)}
+    </dl>`;
+}
+
+function StepDown({ node }) {
+  const done = ({ handed_over, kept }) => tell(`${label(node)} has handed over ${count(handed_over, 'consensus group')}, and kept ${number(kept)}.`);
+  return html`
+    <${ActionDialog} title="Have ${label(node)} step down" verb="Step down" build=${() => stepDown(node)} done=${done}>
+      <p>It hands what it leads to nodes that are caught up, and goes on as a backup. Nothing is lost. Do this before you restart it.</p>
+    <//>`;
+}
+
+const nodeColumns = [
+  ['Node', (node) => html`<strong>${label(node.name)}</strong> ${node.leader && html`<span class="badge accent">leader</span>`}`, 'wraps'],
+  ['State', (node) => html`<span class="dot ${tones[node.status] ?? 'warning'}">${node.status}</span>`],
+  ['Address', (node) => `${node.address.includes(':') ? `[${node.address}]` : node.address}:${node.tcp_port}`, 'wide dim'],
+  ['Partitions led', (node) => number(node.partitions_led), 'num'],
+];
+
+function Nodes({ data: { cluster, started_at }, can }) {
+  const node = cluster.nodes.find((one) => one.answering).name;
+  const stepDownButton = html`
+    <${Button} class="quiet" may=${can.manage_server} right="manage_servers" onClick=${opens(StepDown, { node })}>Step down…<//>`;
+  return html`
+    <${Card} title="Nodes">
+      <${Table} columns=${nodeColumns} rows=${cluster.nodes} />
+      <div class="bottom row">
+        <span class="grow dim">You are at ${label(node)}, up for <${Age} since=${started_at} /></span>
+        ${cluster.nodes.length > 1 && stepDownButton}
+      </div>
+    <//>`;
+}
+
+const logEntry = (entry) => html`
+  <strong class="dot ${tones[entry.severity]}"><span class="unseen">${entry.severity}: </span>${sentence(entry.message)}</strong>
+  <p class="mono dim">${label(entry.details)}</p>
+  <p>${sentence(entry.next)}</p>`;
+
+const logColumns = [
+  ['What happened, and what to do', logEntry, 'wraps'],
+  ['Times', (entry) => number(entry.count), 'num wide'],
+  ['Last', (entry) => html`<span title=${localTime(entry.time)}><${Age} since=${entry.time} /> ago</span>`, 'num'],
+];
+
+function Health({ can }) {
+  const result = useData(overview, allKinds);
+  const current = !useStore(outage) && !result.error;
+  const cluster = result.data?.cluster;
+  const { name, topic, curve, lag, age } = groupColumns;
+  const page = (data) => html`
+    ${current && html`<${Verdict} data=${data} />`}
+    <${Figures} data=${data} />
+    <div class="halves">
+      <${Nodes} data=${data} can=${can} />
+      <${Card} title="Groups furthest behind" tools=${html`<a href="#/groups?sort=lag">All groups</a>`}>
+        <${Table} columns=${[name, topic, curve, lag, age]} rows=${data.groups_behind} empty="No group is known to be behind." />
+      <//>
+    </div>
+    <${Card} title="Errors and warnings of the last hour"><${Table} columns=${logColumns} rows=${data.log} empty="None at this node." /><//>`;
+  return html`
+    <${Heading} title="Overview" note=${cluster && [label(cluster.name), `galgo ${cluster.version}`]}><${ShowCommand} action=${overview} /><//>
+    <${Loaded} result=${result}>${page}<//>`;
+}
+
+export function OverviewPage({ can }) {
+  if (can.read_server) return html`<${Health} can=${can} />`;
+  return html`
+    <${Heading} title="Overview" />
+    <${MissingRight} to="see the state of the server" right="read_servers" />
+    <${TopicList} />`;
+}

@@ -1,0 +1,65 @@
+import { get } from '../api/actions.js';
+import { useData } from '../api/changes.js';
+import { NewGroup } from '../dialogs/create.js';
+import { DestroyButtons } from '../dialogs/destroy.js';
+import { SendMessage } from '../dialogs/send.js';
+import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
+import { count, label, localTime, number, size } from '../lib/format.js';
+import { html } from '../lib/view.js';
+import { Browser } from '../messages/browser.js';
+import { Button } from '../ui/controls.js';
+import { opens, ShowCommand } from '../ui/dialog.js';
+import { Card, Facts, Heading, Links } from '../ui/layout.js';
+import { Loaded, MissingRight } from '../ui/notice.js';
+import { RowLink, Table } from '../ui/table.js';
+import { GroupList } from './groups.js';
+
+function Messages({ topic, query }) {
+  if (!topic.can.read) return html`<${MissingRight} to="read the messages of this topic" right="poll_messages" />`;
+  return html`<${Browser} key=${topic.created_at} topic=${topic} query=${query} />`;
+}
+
+function Groups({ topic, query }) {
+  return html`
+    <${GroupList} topic=${topic} sort=${query.sort}>
+      <${Button} icon="plus" may=${topic.can.create_group} right="read_topic" onClick=${opens(NewGroup, { topic })}>New group<//>
+    <//>`;
+}
+
+function Details({ topic }) {
+  const columns = [
+    ['Partition', ({ partition }) => html`<${RowLink} to=${href(topicPath(topic), { partition })} name=${String(partition)} />`],
+    ['First offset', (p) => p.first_offset, 'num wide'],
+    ['Next offset', (p) => p.end_offset, 'num'],
+    ['Messages', (p) => number(p.message_count), 'num'],
+    ['Segments', (p) => number(p.segment_count), 'num wide'],
+    ['Size', (p) => size(p.size), 'num'],
+  ];
+  const options = Object.entries(topic.options ?? {}).map((pair) => pair.map(label));
+  const facts = [['id', `${topic.id} in stream ${topic.stream_id}`], ['created', localTime(topic.created_at).slice(0, 19)], ...options];
+  return html`
+    <div class="halves">
+      <${Card} title="Partitions"><${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." /><//>
+      <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />`}>
+        <div class="padded"><${Facts} pairs=${facts} /></div>
+        <div class="bottom row buttons"><${DestroyButtons} kind="topic" thing=${topic} /></div>
+      <//>
+    </div>`;
+}
+
+function Topic({ topic, tab, query }) {
+  const link = (text, ...part) => [text, href([...topicPath(topic), ...part]), part[0] === tab];
+  const links = [link('Messages'), link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'), link('Details', 'details')];
+  const note = [count(topic.message_count, 'message'), size(topic.size), count(topic.partition_count, 'partition')];
+  return html`
+    <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
+      <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
+    <//>
+    <${Links} class="tabs" name="Topic" links=${links} />
+    <${{ groups: Groups, details: Details }[tab] ?? Messages} topic=${topic} query=${query} />`;
+}
+
+export function TopicPage({ path, query }) {
+  const result = useData({ path: path.slice(0, 4) });
+  return html`<${Loaded} result=${result}>${(topic) => html`<${Topic} topic=${topic} tab=${path[4]} query=${query} />`}<//>`;
+}

@@ -1,0 +1,58 @@
+import { copy } from '../lib/export.js';
+import { html, useId, useState } from '../lib/view.js';
+import { Icon } from './icon.js';
+import { needs, tell } from './notice.js';
+
+/** A button that the user may not use stays reachable, and names the right. One without children has name for its label. */
+export function Button({ icon, name, may = true, right, onClick, children, ...rest }) {
+  const behaviour = may ? { onClick, title: name } : { onClick: () => tell(needs(right)), title: needs(right), 'aria-disabled': true };
+  const shown = may ? icon : 'lock';
+  return html`
+    <button type="button" aria-label=${name} ...${behaviour} ...${rest}>${shown && html`<${Icon} name=${shown} />`}${children}</button>`;
+}
+
+export function Copy({ text, icon = 'copy', name, children }) {
+  const [copied, setCopied] = useState(false);
+  const confirm = () => {
+    setCopied(true);
+    setTimeout(() => setCopied(false), 1500);
+  };
+  const click = () => copy(text).then(confirm, () => tell('The browser refuses to copy. Select the text and copy it yourself.'));
+  return html`<${Button} class="quiet" icon=${copied ? 'good' : icon} name=${name} onClick=${click}>${children}<//>`;
+}
+
+/** Returns the values of a form, a function that gives the properties of a control, and one that changes values. */
+export function useForm(initial) {
+  const [values, setValues] = useState(initial);
+  const change = (some) => setValues((old) => ({ ...old, ...some }));
+  const bind = (name) => ({ name, value: values[name], onInput: (event) => change({ [name]: event.target.value }) });
+  return [values, bind, change];
+}
+
+/** An input that the browser leaves as it is typed. */
+export const Input = ({ tag = 'input', ...rest }) => html`<${tag} autocomplete="off" autocapitalize="off" spellcheck=${false} ...${rest} />`;
+
+/** options are pairs of value and text. */
+export function Select({ options, ...rest }) {
+  return html`<select ...${rest}>${options.map(([value, text]) => html`<option value=${value}>${text}</option>`)}</select>`;
+}
+
+export const partitionOptions = (none, length) => [['', none], ...Array.from({ length }, (_, i) => [String(i), `Partition ${i}`])];
+
+export function Field({ label, ...rest }) {
+  const id = useId();
+  return html`<div class="field"><label for=${id}>${label}</label><${rest.options ? Select : Input} id=${id} ...${rest} /></div>`;
+}
+
+export function Choice({ options, value, onChange }) {
+  return options.map((option) => html`<${Button} class="quiet" aria-pressed=${option === value} onClick=${() => onChange(option)}>${option}<//>`);
+}
+
+/** Returns {value} of a function that reads what was typed, or {error}. */
+export function attempt(read) {
+  try {
+    return { value: read() };
+  } catch (error) {
+    return { error };
+  }
+}

@@ -1,0 +1,120 @@
+// The one dialog that can be open, and the form that runs an action in it.
+import { allKinds, changes } from '../api/changes.js';
+import { urlOf } from '../api/http.js';
+import { ask } from '../api/session.js';
+import { label } from '../lib/format.js';
+import { toHex } from '../lib/payload.js';
+import { curl } from '../lib/shell.js';
+import { store, useStore } from '../lib/store.js';
+import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
+import { attempt, Button, Copy, Field } from './controls.js';
+import { Failure, tell } from './notice.js';
+
+const shown = store(undefined);
+
+/** Returns a handler that opens a component whose root is a Dialog. */
+export const opens = (component, props) => () => shown.set(html`<${component} key=${{}} ...${props} />`);
+
+export function closeDialog() {
+  document.querySelector('dialog')?.close(); // gives the focus back
+  shown.set(undefined);
+}
+
+export const OpenDialog = () => useStore(shown);
+
+export function Dialog({ title, children }) {
+  const element = useRef();
+  useLayoutEffect(() => {
+    element.current.showModal();
+    element.current.querySelector('input, textarea, select')?.focus();
+  }, []);
+  return html`
+    <dialog ref=${element} aria-label=${title} onCancel=${closeDialog}>
+      <div class="stack">
+        <div class="row"><h2>${title}</h2><${Button} class="quiet" icon="close" name="Close" onClick=${closeDialog} /></div>
+        ${children}
+      </div>
+    </dialog>`;
+}
+
+function Command({ name, text }) {
+  return html`
+    <div class="command" role="group" aria-label=${name}>
+      <div class="row"><span class="grow dim">${name}</span><${Copy} name="Copy" text=${text} /></div>
+      <pre tabindex="0">${text}</pre>
+    </div>`;
+}
+
+export function Commands({ action }) {
+  return html`
+    <div class="stack tight">
+      ${action.command && html`<${Command} name="Command line" text=${action.command} />`}
+      <${Command} name="HTTP request" text=${curl(action, urlOf(action))} />
+      <p class="dim">
+        ${action.command ? 'galgo uses the server of its context or of GALGO_ADDRESS. ' : 'galgo has no command for exactly this. '}
+        <code>galgo pat create NAME</code> makes a token.
+      </p>
+    </div>`;
+}
+
+const CommandDialog = ({ action }) => html`<${Dialog} title="The same from a shell"><${Commands} action=${action} /><//>`;
+
+export function ShowCommand({ action }) {
+  return html`
+    <${Button} class="quiet" icon="command" name="Command" onClick=${opens(CommandDialog, { action })}><span class="wide">Command</span><//>`;
+}
+
+/** Runs an action. After a lost answer the same action has the same key, so a second click does not do it twice. */
+function useAction(action, done) {
+  const [{ busy, error }, setState] = useState({});
+  const [refusals, setRefusals] = useState(0);
+  const once = useMemo(() => toHex(crypto.getRandomValues(new Uint8Array(16)), ''), [JSON.stringify(action.value), refusals]);
+  const run = async () => {
+    if (action.error) return setState({ error: action.error });
+    const dialog = shown.value;
+    setState({ busy: true });
+    try {
+      const answer = await ask(action.value, { once });
+      if (shown.value === dialog) closeDialog();
+      done(answer);
+      changes.set([...allKinds, 'own']);
+    } catch (refusal) {
+      if (shown.value !== dialog) tell(refusal.message);
+      if (!refusal.passing) setRefusals(refusals + 1);
+      setState({ error: refusal });
+    }
+  };
+  return { busy, error, run };
+}
+
+// A page does not show how many spaces a name has, nor how its accents are encoded.
+const asSeen = (name) => label(name).normalize().replace(/\s+/g, ' ').trim();
+
+/** build returns the action, or throws what is wrong with the form. confirm is a name that the user has to type. */
+export function ActionDialog({ title, verb, build, done, confirm, ready = true, children }) {
+  const action = attempt(build);
+  const { busy, error, run } = useAction(action, done);
+  const [typed, setTyped] = useState('');
+  const allowed = ready && !busy && (!confirm || (typed !== '' && asSeen(typed) === asSeen(confirm)));
+  const submit = (event) => {
+    event.preventDefault();
+    if (allowed) run();
+  };
+  const prompt = confirm && html`Type <code class="typed">${label(confirm)}</code> to confirm`;
+  return html`
+    <${Dialog} title=${title}>
+      <form class="stack" onSubmit=${submit}>
+        ${children}
+        ${confirm && html`<${Field} label=${prompt} value=${typed} onInput=${(event) => setTyped(event.target.value)} />`}
+        <${Failure} error=${error} />
+        <details>
+          <summary>The same from a shell</summary>
+          ${action.value ? html`<${Commands} action=${action.value} />` : html`<p>${action.error.message}</p>`}
+        </details>
+        <div class="row buttons">
+          <${Button} onClick=${closeDialog}>Cancel<//>
+          <${Button} type="submit" class=${confirm ? 'primary critical' : 'primary'} disabled=${!allowed}>${verb}<//>
+        </div>
+      </form>
+    <//>`;
+}

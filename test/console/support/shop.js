@@ -1,0 +1,71 @@
+// The data of a made-up shop, and a tour of all pages and dialogs.
+import { encode } from '@msgpack/msgpack';
+import { range } from './server.js';
+
+const hash = (i) => Math.imul(i + 7, 2654435761) >>> 0;
+const pick = (i, list) => list[(hash(i) >>> 12) % list.length];
+
+export const order = (i) => ({
+  key: String(i),
+  json: {
+    order: 48200 + i,
+    status: pick(i, ['paid', 'paid', 'placed', 'shipped', 'refunded']),
+    total: (hash(i) % 24000) / 100,
+    customer: { id: hash(i) % 900, country: pick(i * 3, ['ES', 'DE', 'FR', 'PT', 'NL']) },
+    items: [pick(i * 5, ['collar-m', 'coat-l', 'lead-2m', 'bed-xl'])],
+    gift: i % 7 === 0,
+  },
+  headers: [
+    { key: 'source', value: pick(i * 7, ['web', 'ios', 'android']) },
+    { key: 'attempt', type: 'uint8', value: '1' },
+    { key: 'trace', type: 'raw', value: hash(i).toString(16).padStart(8, '0') },
+  ],
+});
+
+const mixed = (i) =>
+  [
+    { text: `level=warn msg="carrier timed out" parcel=${hash(i) % 99999} retry_in=30s` },
+    { base64: Buffer.from(encode({ scanner: `dock-${i % 4}`, weight: (hash(i) % 900) / 100, ok: true })).toString('base64') },
+    { base64: Buffer.from(range(72, (k) => hash(i * k) >>> 24)).toString('base64') },
+    order(i),
+  ][i % 4];
+
+export async function fillShop(node) {
+  const orders = await node.topic('shop', 'orders', 3);
+  await orders.send(range(6000, order));
+  for (const [group, seek] of Object.entries({ billing: { offset: 600 }, 'search-index': { offset: 1890 }, mailer: { to: 'end' } })) {
+    await orders.group(group);
+    await orders.ask('POST', `/groups/${group}/seek`, seek);
+  }
+  for (const [i, name] of ['shop/carts', 'shop/payments', 'shop/dead-letters', 'warehouse/scans', 'warehouse/stock', 'web/clicks'].entries()) {
+    await (await node.topic(...name.split('/'), 1 + (i % 2))).send(range(40 + (hash(i) % 900), mixed));
+  }
+  return orders;
+}
+
+/** Calls look(name) at each page and dialog. topic is an address; the topic has the group and a message 0:0. */
+export async function tour(tab, { topic, group, needle }, look) {
+  const stops = [
+    ['overview', '#/'],
+    ['streams', '#/streams', 'New stream'],
+    ['stream', topic.split('/topics/')[0], 'New topic'],
+    ['topics', '#/topics'],
+    ['messages', topic, 'Command'],
+    ['search', `${topic}?contains=${encodeURIComponent(needle)}`, 'Export'],
+    ['message', `${topic}?partition=0&from=start&message=0-0`, 'Send a copy…'],
+    ['topic-groups', `${topic}/groups`, 'New group'],
+    ['details', `${topic}/details`, 'Delete…'],
+    ['groups', '#/groups'],
+    ['group', `${topic}/groups/${encodeURIComponent(group)}`, 'Move…'],
+    ['settings', '#/settings'],
+  ];
+  for (const [name, address, button] of stops) {
+    await tab.go(address);
+    await look(name);
+    if (!button) continue;
+    await tab.click(button);
+    await tab.settled();
+    await look(`${name}-dialog`);
+    await tab.press('Escape');
+  }
+}
