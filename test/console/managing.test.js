@@ -111,10 +111,11 @@ test('a login is renewed, ends at the server with Sign out, and can come from an
   const at = await startServer('http.jwt.access_token_expiry = "8s"\nhttp.jwt.clock_skew = "5m"');
   t.after(() => at.kill());
   const tab = await visit(t, '#/', { at });
-  const { access_token } = await (await tab.page.waitForResponse(/refresh-token/)).json();
-  await eventually(async () => assert.ok((await tab.page.evaluate(() => JSON.stringify(localStorage))).includes(access_token.token)));
+  const renewed = async () => (await tab.page.waitForRequest(/refresh-token/)).postDataJSON().token;
+  const token = await renewed();
+  assert.notEqual(await renewed(), token);
   await tab.click('Sign out');
-  const headers = { Authorization: `Bearer ${access_token.token}` };
+  const headers = { Authorization: `Bearer ${token}` };
   await eventually(async () => assert.equal((await fetch(`${at.url}/v1/me`, { headers })).status, 401));
 
   await tab.click('Use an access token');

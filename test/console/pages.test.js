@@ -109,7 +109,7 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
 
 test('links and shown commands reach the thing, whatever its name', async (t) => {
   const tab = await visit(t, '#/');
-  for (const name of [`${hostile}2`, '..', '0', 'id:0']) {
+  for (const name of [`${hostile}2`, '..', '0', 'id:0', 'a\0b']) {
     const topic = await node.topic(name, name);
     await tab.go(topic.address.split('/topics/')[0]);
     await tab.page.locator('[data-row]').click();

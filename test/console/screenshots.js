@@ -23,6 +23,7 @@ async function trade(rounds, most) {
 
 async function look(name) {
   if (name === 'overview') await trade(50, 23);
+  await tab.page.mouse.move(0, 0);
   for (const [width, viewport] of Object.entries({ narrow, wide })) {
     await tab.page.setViewportSize(viewport);
     for (const colorScheme of ['dark', 'light']) {

@@ -138,12 +138,16 @@ export async function startCluster() {
   const first = await takePorts();
   const nodes = ['node-a', 'node-b', 'node-c'].map((name, i) => new Node(name, first + 3 * i));
   const entry = ({ name, port }, i) =>
-    `{name = "${name}", ip = "127.0.0.1", replica_id = ${i}, ports = {tcp = ${port}, http = ${port + 1}, tcp_replica = ${port + 2}}}`;
+    `[[cluster.nodes]]
+    name = "${name}"
+    ip = "127.0.0.1"
+    replica_id = ${i}
+    ports = {tcp = ${port}, http = ${port + 1}, tcp_replica = ${port + 2}}`;
   const cluster = `[cluster]
     enabled = true
     name = "shop"
     auth = {enabled = true, shared_secret = "${'0123456789abcdef'.repeat(4)}"}
-    nodes = [${nodes.map(entry)}]`;
+    ${nodes.map(entry).join('\n')}`;
   return Promise.all(nodes.map((node, i) => node.start(`replica_id = ${i}\n${cluster}`)));
 }
 

@@ -1,8 +1,9 @@
 // The data of a made-up shop, and a tour of all pages and dialogs.
+import { createHash } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import { range } from './server.js';
 
-const hash = (i) => Math.imul(i + 7, 2654435761) >>> 0;
+const hash = (i) => createHash('sha256').update(String(i)).digest().readUInt32BE();
 const pick = (i, list) => list[(hash(i) >>> 12) % list.length];
 
 export const order = (i) => ({

@@ -11,11 +11,16 @@ const restMax = 5000;
 
 export const allKinds = ['metadata', 'messages', 'cluster'];
 
-/** The kinds of the last change. */
+/** The kinds of the last change. Beside those of the server there are heartbeat, and own for an action of this tab. */
 export const changes = store([]);
 
 /** The error that keeps changes from coming, if any. */
 export const outage = store(undefined);
+
+function announce(line) {
+  if (line.startsWith(':')) changes.set(['heartbeat']);
+  if (line.startsWith('data:')) changes.set(JSON.parse(line.slice(5)).kinds ?? []); // the event that ends the stream has none
+}
 
 async function listen(query, signal) {
   const silence = new AbortController();
@@ -32,23 +37,17 @@ async function listen(query, signal) {
       timer = watch();
       const lines = (rest + value).split('\n');
       rest = lines.pop();
-      // The event that ends the stream has no kinds: a topic or a right is gone.
-      for (const line of lines) if (line.startsWith('data:')) changes.set(JSON.parse(line.slice(5)).kinds ?? allKinds);
+      lines.forEach(announce);
     }
   } finally {
     clearTimeout(timer);
   }
 }
 
-async function keepListening(scope, signal) {
-  for (let query = scope; !signal.aborted; await sleep(retryPause)) {
-    try {
-      await listen(query, signal);
-    } catch (error) {
-      if (query.stream && !error.passing)
-        query = {}; // the thing may yet be made, or the right granted
-      else if (!signal.aborted) outage.set(error);
-    }
+async function keepListening(query, signal) {
+  while (!signal.aborted) {
+    await listen(query, signal).catch((error) => signal.aborted || error.status === 401 || outage.set(error));
+    await sleep(retryPause);
   }
 }
 

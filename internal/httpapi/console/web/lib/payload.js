@@ -23,7 +23,11 @@ export function hexDump(bytes) {
   for (let at = 0; at < bytes.length; at += 16) {
     const row = bytes.subarray(at, at + 16);
     const letters = String.fromCharCode(...row).replace(/[^ -~]/g, '.');
-    lines.push(`${at.toString(16).padStart(4, '0')}  ${toHex(row).padEnd(47)}  ${letters}`);
+    lines.push(
+      `${at.toString(16).padStart(4, '0')}  ${toHex(row, '')
+        .replace(/.{4}(?=.)/g, '$& ')
+        .padEnd(39)}  ${letters}`,
+    );
   }
   return lines.join('\n');
 }

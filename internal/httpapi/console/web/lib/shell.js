@@ -12,10 +12,11 @@ export function quote(value) {
   return `$'${word.replace(escaped, (letter) => (letter === '\n' ? '\\n' : `\\x${toHex(fromText(letter), '\\x')}`))}'`;
 }
 
-/** A stream, topic or group as an argument: by id if the command would read its name as something else. */
+/** A stream, topic or group as an argument: with a prefix if the command would read its name as something else. */
 function argument(value) {
   if (typeof value !== 'object') return String(value);
-  return /^\d+$|^(id|name):|\0/.test(value.name) ? `id:${value.id}` : value.name;
+  if (value.name.includes('\0')) return `id:${value.id}`; // no argument can hold it
+  return /^\d+$|^(id|name):/.test(value.name) ? `name:${value.name}` : value.name;
 }
 
 function flagWords(name, value) {

@@ -1,6 +1,6 @@
 // The messages of a topic: search, live view, and one message beside them.
 import { follow, read } from '../api/actions.js';
-import { changes, useTask } from '../api/changes.js';
+import { changes, outage, useTask } from '../api/changes.js';
 import { ExportHits } from '../dialogs/export.js';
 import { go, here, href, topicPath } from '../lib/address.js';
 import { count, number } from '../lib/format.js';
@@ -37,7 +37,7 @@ function Progress({ feed, state: { rows, dropped, scanned, remaining, searching 
   const total = scanned + remaining;
   const text = filterOf(feed.search) ? `${count(found, 'hit')} in ${number(scanned)}` : number(found);
   return html`
-    <span class="progress dim">
+    <span class="dim">
       ${searching && scanned > 0 && html`<${Gauge} part=${scanned} whole=${total} />`}
       ${remaining !== undefined && `${text} of ${count(total, 'message')}`}
     </span>
@@ -59,14 +59,15 @@ function LeftOut({ state: { gaps, dropped, skipped } }) {
   return texts.some(Boolean) && html`<${Notice} tone=${gaps.length > 0 ? 'warning' : 'info'}>${texts}<//>`;
 }
 
-function LiveControls({ live, state: { head, behind }, restart }) {
+function LiveControls({ live, state: { head, behind, error }, restart }) {
+  const current = !useStore(outage) && !error && head && behind === 0;
   const toggle = () => {
     if (!live && !head) restart();
     go(here({ live: live ? undefined : 1, from: undefined, time: undefined, offset: undefined }), { replace: true });
   };
   return html`
     <${Button} icon=${live ? 'pause' : 'play'} aria-keyshortcuts="l" onClick=${toggle}>${live ? 'Pause' : 'Follow'}<//>
-    ${live && head && behind === 0 && html`<span class="badge dot good">live</span>`}
+    ${live && current && html`<span class="badge dot good">live</span>`}
     ${behind > 0 && html`<span class="badge ${live ? 'warning' : 'accent'}">${number(behind)} ${live ? 'behind' : 'new'}</span>`}
     ${behind > rowsMax && html`<${Button} class="quiet" onClick=${() => restart(behind - pageSize)}>Skip to the newest<//>`}`;
 }
@@ -75,6 +76,7 @@ function emptyText(search, { searching, remaining }, live) {
   if (searching) return 'Reading…';
   if (remaining !== 0) return 'Nothing was found so far.';
   if (live) return 'Waiting for messages…';
+  if (/[:=]/.test(search.contains ?? '')) return 'No message has exactly this text. For a value, search in JSON field or Header.';
   return filterOf(search) ? 'No message matches.' : 'No messages here.';
 }
 

@@ -103,7 +103,10 @@ export function Detail({ topic, place, needle }) {
   const result = useData(withQuery(action, { encoding: 'base64', preview: shownBytesMax }), []);
   const element = useRef();
   // Tab goes on in the message, not through all rows before it.
-  useLayoutEffect(() => element.current.focus({ preventScroll: true }), [place]);
+  useLayoutEffect(() => {
+    element.current.focus({ preventScroll: true });
+    if (getComputedStyle(element.current).position === 'static') scrollTo(0, 0); // it stands in place of the list
+  }, [place]);
   return html`
     <section class="card detail" aria-label="Message" aria-busy=${result.stale} tabindex="-1" ref=${element}>
       <div class="top row tight">

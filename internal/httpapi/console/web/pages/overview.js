@@ -18,10 +18,17 @@ const tones = { error: 'critical', warning: 'warning', healthy: 'good', unreacha
 // The server tells of messages each second, so no news for this long means that none come.
 const quietAfter = 4000;
 
+const problemsShown = 4; // the worst come first
+
 function Verdict({ data: { problems, cluster, totals } }) {
   if (problems.length > 0) {
     const notices = problems.map((p) => html`<${Notice} tone=${tones[p.severity]} title=${sentence(p.reason)}>${sentence(p.next)}<//>`);
-    return html`<div class="stack tight">${notices}</div>`;
+    const rest = notices.splice(problemsShown);
+    return html`
+      <div class="stack tight">
+        ${notices}
+        ${rest.length > 0 && html`<details><summary>${count(rest.length, 'more problem')}</summary><div class="stack tight">${rest}</div></details>`}
+      </div>`;
   }
   return html`
     <${Notice} tone="good" title="All is well">
@@ -32,7 +39,7 @@ function Verdict({ data: { problems, cluster, totals } }) {
 
 function Rate({ name, time, total }) {
   const now = useStore(clock);
-  const last = useRef({ time, total, rate: 0 });
+  const last = useRef({ time, total });
   if (time - last.current.time >= 500) {
     last.current = { time, total, seen: now, rate: Math.max(0, Math.ceil((1000 * (total - last.current.total)) / (time - last.current.time))) };
   }
@@ -43,9 +50,9 @@ function Rate({ name, time, total }) {
 function Figures({ data: { time, problems, cluster, totals, traffic, disk, memory } }) {
   const at = cluster.nodes.length > 1 ? ` at ${label(cluster.nodes.find((node) => node.answering).name)}` : '';
   const tone = (word) => tones[problems.find((problem) => problem.code.includes(word))?.severity];
-  const usage = (name, used, total, rest) => html`
-    <${Figure} name=${name + at} tone=${tone(name.toLowerCase())} value=${total ? size(used) : 'unknown'}>
-      ${total > 0 && html`<${Gauge} part=${used} whole=${used + rest} />${size(rest)} free`}
+  const usage = (name, value, used, free) => html`
+    <${Figure} name=${name + at} tone=${tone(name.toLowerCase())} value=${used > 0 ? value : 'unknown'}>
+      ${used > 0 && html`<${Gauge} part=${used} whole=${used + free} />${size(free)} free`}
     <//>`;
   return html`
     <dl class="card figures">
@@ -53,8 +60,8 @@ function Figures({ data: { time, problems, cluster, totals, traffic, disk, memor
       <${Figure} name="Messages" value=${number(totals.messages)}>${size(totals.size)}<//>
       <${Rate} name="Incoming${at}" time=${Date.parse(time)} total=${Number(traffic.messages_in)} />
       <${Figure} name="Clients${at}" value=${number(totals.clients)}>${size(Number(traffic.bytes_in))} in, ${size(Number(traffic.bytes_out))} out<//>
-      ${usage('Disk', disk.total - disk.free, disk.total, disk.free)}
-      ${usage('Memory', memory.process, memory.total, memory.available)}
+      ${usage('Disk', `${Math.ceil(100 - (100 * disk.free) / disk.total)} % used`, disk.total - disk.free, disk.free)}
+      ${usage('Memory', size(memory.process), memory.process, memory.available)}
     </dl>`;
 }
 
@@ -99,7 +106,7 @@ const logColumns = [
 ];
 
 function Health({ can }) {
-  const result = useData(overview, allKinds);
+  const result = useData(overview, [...allKinds, 'heartbeat']); // a disk fills and a lag ages without an event
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const { name, topic, curve, lag, age } = groupColumns;

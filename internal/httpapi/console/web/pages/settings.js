@@ -8,7 +8,7 @@ import { Loaded, MissingRight } from '../ui/notice.js';
 import { Filter, Table } from '../ui/table.js';
 
 const columns = [
-  ['Setting', ({ key }) => html`<code class="dim">${key}</code>`, 'name wraps'],
+  ['Setting', ({ key }) => html`<code class="dim">${key}</code>`, 'setting'],
   ['Value', ({ value }) => html`<code>${label(value)}</code>`, 'wraps'],
 ];
 

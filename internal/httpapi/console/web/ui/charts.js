@@ -5,12 +5,14 @@ import { useStore } from '../lib/store.js';
 import { html } from '../lib/view.js';
 
 const remembered = 15 * 60_000;
+const pauseMax = 60_000; // after a longer one a curve begins anew, or its line would claim what nobody saw
 const seriesMax = 300;
 const series = new Map();
 
 function useSeries(id, value) {
   const time = useStore(clock);
-  const points = (series.get(id) ?? []).filter((point) => point.time < time && point.time > time - remembered);
+  const known = series.get(id) ?? [];
+  const points = known.at(-1)?.time > time - pauseMax ? known.filter((point) => point.time < time && point.time > time - remembered) : [];
   points.push({ time, value });
   series.delete(id); // the one that was not used for the longest comes first
   series.set(id, points);

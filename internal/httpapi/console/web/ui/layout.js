@@ -9,7 +9,7 @@ export function Heading({ title, above = [], note, children }) {
   const crumbs = above.map(([name, to]) => html`<a class="crumb" href=${to}><bdi>${label(name)}</bdi></a><span class="crumb"> / </span>`);
   return html`
     <div class="row">
-      <div class="grow"><h1>${crumbs}<bdi>${label(title)}</bdi></h1>${note && html`<p class="dim">${note.join(' · ')}</p>`}</div>
+      <div class="grow title"><h1>${crumbs}<bdi>${label(title)}</bdi></h1>${note && html`<p class="dim">${note.join(' · ')}</p>`}</div>
       <div class="row">${children}</div>
     </div>`;
 }
