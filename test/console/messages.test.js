@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
 import { Tab } from './support/browser.js';
-import { eventually, range } from './support/server.js';
+import { eventually, range, startServer } from './support/server.js';
 import { suite } from './support/suite.js';
 
 const { node, visit } = await suite();
@@ -146,6 +146,24 @@ test('the live view misses nothing over a pause, or says how much it left out', 
   await topic.send([{ text: 'after the purge' }]);
   await tab.click('Follow');
   await tab.sees(/Partition 0 was purged.*after the purge/);
+});
+
+test('the live view of several partitions goes on after a crash of the server, with each hit once', async (t) => {
+  const at = await startServer(`http.jwt.encoding_secret = "${'0123456789abcdef'.repeat(4)}"`);
+  t.after(() => at.kill());
+  const topic = await at.topic('s', 'crash', 7);
+  const tab = await visit(t, `${topic.address}?live=1&contains=hit`, { at });
+  const send = (partition) => topic.send(['hit', 'miss'].map((text) => ({ text, partition })));
+  await send(0);
+  await tab.seesRows(['0:0']);
+  await at.kill();
+  await tab.sees(/does not answer.* Pause 1 hit/);
+  await at.start();
+  for (const partition of [6, 0]) await send(partition);
+  await tab.seesRows(['0:2', '6:0', '0:0']);
+  await tab.sees('Pause live 3 hits');
+  await topic.ask('POST', '/purge');
+  await tab.sees(/was purged\. 2 more gaps/);
 });
 
 test('a test message and its copy are stored exactly, and once even if the answer is lost', async (t) => {

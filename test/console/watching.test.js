@@ -76,7 +76,7 @@ async function traffic(t, at) {
   const sizes = {};
   tab.page.on('response', (response) => {
     const path = response.url().slice(at.url.length);
-    if (!/^\/v1\/(changes|me|config)\b|&preview=0/.test(path)) sizes[path] = Number(response.headers()['content-length']);
+    if (path.startsWith('/v1/') && !/^\/v1\/(changes|me|config)\b|&preview=0/.test(path)) sizes[path] = Number(response.headers()['content-length']);
   });
   for (const address of ['#/', '#/streams', '#/topics', '#/groups', '#/streams/s0', '#/streams/s0/topics/t00000']) await tab.go(address);
   await tab.page.close();

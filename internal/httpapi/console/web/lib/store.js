@@ -39,7 +39,8 @@ export function saved(name, fallback) {
   const kept = store(load());
   kept.subscribe((value) => {
     try {
-      localStorage.setItem(key, JSON.stringify(value));
+      const text = JSON.stringify(value);
+      if (text !== JSON.stringify(load())) localStorage.setItem(key, text);
     } catch {
       // Storage is blocked or full: the value lasts as long as the tab.
     }

@@ -50,11 +50,12 @@ function gapText({ partition, reason, count: lost }) {
 }
 
 /** Tells of every message that the list does not show although it should. */
-function LeftOut({ state: { gaps, dropped, skipped } }) {
+function LeftOut({ state: { gaps, gapCount, dropped, skipped } }) {
   const texts = [
     dropped > 0 && `${count(dropped, 'message')} left the list, which holds ${rowsMax}. Search and export still find them. `,
     skipped > 0 && `You skipped about ${count(skipped, 'message')}. `,
     ...gaps.map(gapText),
+    gapCount > gaps.length && `${count(gapCount - gaps.length, 'more gap')} came before.`,
   ];
   return texts.some(Boolean) && html`<${Notice} tone=${gaps.length > 0 ? 'warning' : 'info'}>${texts}<//>`;
 }

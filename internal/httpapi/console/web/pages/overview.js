@@ -20,7 +20,7 @@ const quietAfter = 4000;
 
 const problemsShown = 4; // the worst come first
 
-function Verdict({ data: { problems, cluster, totals } }) {
+function Verdict({ data: { problems, cluster } }) {
   if (problems.length > 0) {
     const notices = problems.map((p) => html`<${Notice} tone=${tones[p.severity]} title=${sentence(p.reason)}>${sentence(p.next)}<//>`);
     const rest = notices.splice(problemsShown);
@@ -32,8 +32,7 @@ function Verdict({ data: { problems, cluster, totals } }) {
   }
   return html`
     <${Notice} tone="good" title="All is well">
-      ${cluster.nodes.length > 1 ? `All ${cluster.nodes.length} nodes are up, and every partition has a leader. ` : 'The server is up. '}
-      ${totals.streams === 0 && html`It holds nothing yet: <a href="#/streams">begin with a stream</a>.`}
+      ${cluster.nodes.length > 1 ? `All ${cluster.nodes.length} nodes are up, and every partition has a leader.` : 'The server is up.'}
     <//>`;
 }
 
@@ -112,6 +111,7 @@ function Health({ can }) {
   const { name, topic, curve, lag, age } = groupColumns;
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
+    ${data.totals.streams === 0 && html`<${Notice}>The server holds nothing yet: <a href="#/streams">begin with a stream</a>.<//>`}
     <${Figures} data=${data} />
     <div class="halves">
       <${Nodes} data=${data} can=${can} />
