@@ -15,6 +15,7 @@
 //	network_test.go       a network of namespaces whose links can be cut and slowed
 //	device_test.go        a server whose disk loses what was not synced when it is killed
 //	forgetful_test.go     that disk
+//	filesystem_test.go    ext4, XFS and btrfs in images
 //
 // Faults at random:
 //
@@ -32,8 +33,12 @@
 //	secrets_test.go       no password or token is stored or logged
 //	transports_test.go    every transport of a process, and its certificates
 //	stop_test.go          an orderly stop, a locked directory, a port in use
+//	full_disk_test.go     servers on real filesystems that are full
+//	memory_limit_test.go  servers in control groups with little memory
 //	many_test.go          memory and stop with thousands of partitions
 //	dist_test.go          the files in dist
+//	kubernetes_*_test.go  the chart, the manifests and their pods
+//	first_hour_test.go    docs/first-hour.md; pages_test.go runs the commands of any page
 //	ratio_test.go         benchmarks against the bare machine
 package test
 
@@ -47,7 +52,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -187,9 +191,7 @@ func (s *server) connect(ctx context.Context, address string) (net.Conn, error) 
 
 // environment configures a server for this directory and address.
 func (s *server) environment() []string {
-	own := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "GALGO_CHAOS_")
-	})
+	own := os.Environ()
 	if s.device != nil {
 		own = append(own, s.device.environment(s.dir)...)
 	}

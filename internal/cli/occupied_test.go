@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -84,6 +85,10 @@ func TestFindOccupied(t *testing.T) {
 			t.Errorf("%s is taken: %v", setting, err)
 		}
 	}
+	c.HTTP.Address = tcp.Addr().String()
+	if err := findOccupied(c); err != nil {
+		t.Errorf("the start waits for the address of HTTP: %v", err)
+	}
 	d, err := disk.OpenOS(c.System.Path)
 	if err != nil {
 		t.Fatal(err)
@@ -92,4 +97,14 @@ func TestFindOccupied(t *testing.T) {
 	if err := findOccupied(c); !errors.Is(err, disk.ErrLocked) {
 		t.Errorf("the directory is held: %v", err)
 	}
+}
+
+func TestStopWhileTheDataDirectoryHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		hang := func() error { stop(); <-t.Context().Done(); return nil }
+		if err := waitUntilFree(ctx, slog.New(slog.DiscardHandler), hang); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 )
 
@@ -40,6 +41,32 @@ func (c Config) Listen() Bound {
 		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
 	}
+}
+
+// Listener is an address that a server binds.
+type Listener struct {
+	Setting  string // where it is configured
+	Network  string // tcp or udp
+	Address  string
+	Optional bool // the server starts without it if the address is taken
+}
+
+const adminSetting = "admin.address"
+
+// Listeners returns everything that a server binds: for clients, other nodes and operators.
+func (c Config) Listeners() []Listener {
+	at, peers := c.Listen(), ""
+	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {
+		peers = self.PeerBind()
+	}
+	return slices.DeleteFunc([]Listener{
+		{Setting: "tcp.address", Network: "tcp", Address: at.TCP},
+		{Setting: "http.address", Network: "tcp", Address: at.HTTP, Optional: true},
+		{Setting: "websocket.address", Network: "tcp", Address: at.WebSocket},
+		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
+		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
+		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, as validation compares it with those before
+	}, func(l Listener) bool { return l.Address == "" })
 }
 
 // ClusterName returns the name of the cluster that clients are told.

@@ -83,20 +83,10 @@ func (c *cluster) makeLinks() (err error) {
 	if cfg.Auth.Enabled {
 		o.Secret, o.Previous = []byte(cfg.Auth.SharedSecret), []byte(cfg.Auth.PreviousSharedSecret)
 	}
-	if o.TLS, err = linkTLS(&cfg.TLS); err == nil {
+	if o.TLS, err = c.node.linkTLS(); err == nil {
 		c.links, err = peer.New(o, c)
 	}
 	return err
-}
-
-func linkTLS(t *config.ClusterTLS) (*peer.TLS, error) {
-	switch {
-	case !t.Enabled:
-		return nil, nil
-	case t.SelfSigned:
-		return peer.SelfSigned()
-	}
-	return peer.LoadTLS(t.CertFile, t.KeyFile, t.CAFile)
 }
 
 // setOptions sets the options of the engine that only a node of a cluster needs.
@@ -138,7 +128,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 		return err
 	}
 	if phase == peer.Begun {
-		err = c.takePart(number, last)
+		err = c.node.withRoom(ctx, work, func() error { return c.takePart(number, last) })
 	} else {
 		c.links.SetState(number, last, phase)
 	}
@@ -148,11 +138,11 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if err := c.listen(work); err != nil || phase == peer.Begun {
 		return err
 	}
-	if err := c.awaitOthers(ctx, phase, number, o); err != nil {
+	if err := c.node.withRoom(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
 		return err
 	}
 	number = max(number, c.latestLife()+1)
-	return c.takePart(number, number-1)
+	return c.node.withRoom(ctx, work, func() error { return c.takePart(number, number-1) })
 }
 
 func (c *cluster) listen(work context.Context) error {
@@ -384,7 +374,9 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 
 // Asked implements peer.Handler.
 func (c *cluster) Asked(from, subject uint8, question []byte, answer func([]byte)) {
-	if r := c.router.Load(); r != nil {
+	if subject == router.SubjectSurvey {
+		answer(router.AppendSurvey(nil, c.node.clock.wall()))
+	} else if r := c.router.Load(); r != nil {
 		r.Asked(from, subject, question, answer)
 	} else {
 		answer(nil)
