@@ -126,6 +126,10 @@ openapi: build ## a client that is generated from the OpenAPI document, and sche
 clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 names some
 	@$(GO) run ./test/clients -clients "$(CLIENTS)"
 
+.PHONY: console
+console: build ## lint the web console and test it in Chromium; needs Node
+	cd test/console && npm ci --ignore-scripts --no-audit --no-fund && npm run lint && npm test
+
 .PHONY: bench
 bench: ## all benchmarks of the packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...

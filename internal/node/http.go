@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/httpapi"
+	"galgo/internal/httpapi/console"
 	"galgo/internal/httpapi/iggy"
 	"galgo/internal/httpapi/v1"
 )
@@ -53,6 +54,7 @@ func (n *Node) listenHTTP() error {
 }
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
+	s.Handle(console.Routes(s)...)
 	s.Handle(iggy.Routes()...)
 	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), &n.warnings)...)
 	return n.addMetricsRoute(s)

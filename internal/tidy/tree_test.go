@@ -139,7 +139,7 @@ func walkTree(visit func(name string) error) error {
 }
 
 func skipDir(full, name string) bool {
-	if strings.HasPrefix(name, ".") && name != ".ci" || slices.Contains([]string{"testdata", "bin", "local_data"}, name) {
+	if strings.HasPrefix(name, ".") && name != ".ci" || slices.Contains([]string{"testdata", "bin", "local_data", "node_modules"}, name) {
 		return true
 	}
 	_, err := os.Stat(filepath.Join(full, "go.mod"))
