@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"galgo"
@@ -148,15 +147,11 @@ func (o *overview) judgeGroup(g *group) {
 	o.report(severityWarning, "group_behind", fmt.Sprintf("group %q of topic %q of stream %q is %v behind", g.Name, g.Topic, g.Stream, time.Duration(*g.Seconds)*time.Second), next)
 }
 
-// addWarning lists a record of the log. Only errors are problems: any client can cause a warning.
+// addWarning lists a record of the log. Most warnings are no problems: any client can cause one.
 func (o *overview) addWarning(w *telemetry.Warning) {
-	e := logEntry{severityWarning, w.Message, w.Details, w.Count, moment(w.Time.UnixMicro()), "read the log of this node around this time; galgo snapshot fetches it"}
-	for _, detail := range strings.Fields(w.Details) {
-		if setting, ok := strings.CutPrefix(detail, "setting="); ok {
-			e.Next = "look at the setting " + setting
-		}
-	}
-	if w.Level >= slog.LevelError {
+	a := adviceOn(w)
+	e := logEntry{severityWarning, w.Message, w.Details, w.Count, moment(w.Time.UnixMicro()), a.next}
+	if w.Level >= slog.LevelError || a.grave {
 		e.Severity = severityError
 		o.report(severityError, "logged_error", w.Message, e.Next)
 	}
