@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
+	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -101,16 +103,42 @@ func findOccupied(c config.Config) error {
 	return nil
 }
 
-func bindOnce(network, address string) error {
-	var l io.Closer
-	var err error
+// errBound ends a Listen between its bind and its listen.
+var errBound = errors.New("bound")
+
+// bindOnce binds an address and gives it back. It does not listen: a program that waits for the port of the server would
+// connect, and be cut off.
+func bindOnce(network, address string) (err error) {
+	probe := net.ListenConfig{Control: func(family, resolved string, socket syscall.RawConn) error {
+		var err error
+		closed := socket.Control(func(fd uintptr) { err = bindSocket(syscall.Bind, fd, family, resolved) })
+		return cmp.Or(closed, os.NewSyscallError("bind", err), errBound)
+	}}
 	if network == "udp" {
-		l, err = net.ListenPacket(network, address)
+		_, err = probe.ListenPacket(context.Background(), network, address)
 	} else {
-		l, err = net.Listen(network, address)
+		_, err = probe.Listen(context.Background(), network, address)
 	}
+	if errors.Is(err, errBound) {
+		return nil
+	}
+	return err
+}
+
+// bindSocket takes bind as an argument since the type of its socket differs between systems.
+func bindSocket[S ~int | ~uintptr](bind func(S, syscall.Sockaddr) error, fd uintptr, family, address string) error {
+	at, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
 		return err
 	}
-	return l.Close()
+	if strings.HasSuffix(family, "4") {
+		four := &syscall.SockaddrInet4{Port: at.Port}
+		copy(four.Addr[:], at.IP.To4())
+		return bind(S(fd), four)
+	}
+	six := &syscall.SockaddrInet6{Port: at.Port}
+	if !at.IP.IsUnspecified() { // Go binds 0.0.0.0 as [::]
+		copy(six.Addr[:], at.IP)
+	}
+	return bind(S(fd), six)
 }

@@ -15,6 +15,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/disk"
+	"galgo/internal/freeport"
 )
 
 // TestStartWaitsUntilFree: for a while, in virtual time. What does not pass is left to the start.
@@ -107,4 +108,29 @@ func TestStopWhileTheDataDirectoryHangs(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestNobodyConnectsToTheProbeOfAnAddress(t *testing.T) {
+	ports, err := freeport.Take(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := freeport.Loopback(ports[0])
+	ctx, dialed := context.WithCancel(t.Context())
+	go func() {
+		defer dialed()
+		for range 2000 {
+			if c, err := net.Dial("tcp", address); err == nil {
+				c.Close()
+				t.Error("a client has connected, and takes the server for started")
+				return
+			}
+		}
+	}()
+	for ctx.Err() == nil && err == nil {
+		err = errors.Join(bindOnce("tcp", address), bindOnce("tcp", fmt.Sprint("0.0.0.0:", ports[0])))
+	}
+	if <-ctx.Done(); err != nil {
+		t.Error(err)
+	}
 }
