@@ -84,21 +84,26 @@ func resolve(what, arg string, look lookUp) (galgo.Identifier, error) {
 // what the prefix asks for.
 func resolvePrefixed(what, arg string, id galgo.Identifier, look lookUp) (galgo.Identifier, error) {
 	whole := galgo.NamedID(arg)
-	switch _, _, err := look(whole); {
+	first, _, err := look(whole)
+	switch {
 	case isMissing(err), isDenied(err):
 		return id, nil
 	case err != nil:
 		return id, err
 	}
-	switch number, _, err := look(id); {
-	case isMissing(err):
+	second, name, err := look(id)
+	switch {
+	case isMissing(err), err == nil && first == second:
 		return whole, nil
 	case err != nil:
 		return id, err
-	default:
-		return id, usagef("%s %s is the whole name of one and asks for another: write %s%s for the first, or %s%d for the second",
-			what, printable(arg), namePrefix, printable(arg), idPrefix, number)
 	}
+	otherWay := idPrefix + strconv.FormatUint(uint64(second), 10)
+	if id.Kind == galgo.IdentifierNumeric {
+		otherWay = namePrefix + printable(name)
+	}
+	return id, usagef("%s %s is the whole name of one and asks for another: write %s%s for the first, or %s for the second",
+		what, printable(arg), namePrefix, printable(arg), otherWay)
 }
 
 // resolveDigits returns the thing that has the digits as its id or as its name.

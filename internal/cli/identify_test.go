@@ -117,7 +117,7 @@ func TestNamesThatBeginWithAPrefix(t *testing.T) {
 		must(t, environ, line)
 	}
 	wantExit(t, environ, "stream delete name:shop", ExitUsage, "name:name:shop for the first", "id:0 for the second")
-	wantExit(t, environ, "stream delete id:0", ExitUsage, "name:id:0 for the first")
+	wantExit(t, environ, "stream delete id:0", ExitUsage, "name:id:0 for the first", "name:shop for the second")
 	for _, line := range []string{"stream delete name:store", "stream delete id:77", "stream delete name:id:0", "stream delete name:name:shop"} {
 		must(t, environ, line)
 	}
