@@ -65,8 +65,8 @@ func TestSBOMAndLicencesCoverTheBinary(t *testing.T) {
 		contains(t, read(t, inRepository(t, "go.mod")), "\ntoolchain "+info.GoVersion+"\n")
 
 		sbom, notices := read(t, built(t, arch, ".cdx.json")), read(t, filepath.Join(dir, "share/doc/galgo/copyright"))
-		contains(t, sbom, "pkg:golang/galgo@v"+version, "pkg:golang/std@"+info.GoVersion, fmt.Sprintf("%x", sha256.Sum256([]byte(read(t, binary)))))
-		contains(t, notices, read(t, inRepository(t, "LICENSE")), "==== the standard library of Go")
+		contains(t, sbom, "pkg:npm/preact@", "pkg:golang/galgo@v"+version, "pkg:golang/std@"+info.GoVersion, fmt.Sprintf("%x", sha256.Sum256([]byte(read(t, binary)))))
+		contains(t, notices, read(t, inRepository(t, "LICENSE")), "==== the standard library of Go", "preact", "msgpack")
 		for _, m := range info.Deps {
 			contains(t, strings.ToLower(sbom), strings.ToLower("pkg:golang/"+m.Path+"@"+m.Version))
 			contains(t, notices, "==== "+m.Path+" "+m.Version)

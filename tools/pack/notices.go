@@ -15,6 +15,9 @@ import (
 
 var noticeName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|copyright|notice|patents)([-_][a-z0-9]+)?(\.md|\.txt)?$`)
 
+// consoleNotices has the licences of the npm packages that the console embeds, each below a line "== NAME VERSION: FILES".
+const consoleNotices = "internal/httpapi/console/web/third-party/LICENSES.txt"
+
 // module is a module that is linked into the binary, or the standard library.
 type module struct {
 	root string
@@ -38,7 +41,8 @@ func collectNotices(arch string) ([]byte, error) {
 		}
 		text = append(text, notices...)
 	}
-	return text, nil
+	embedded, err := os.ReadFile(consoleNotices)
+	return fmt.Appendf(text, "\n==== the libraries of the console\n\n%s", embedded), err
 }
 
 func (m module) notices(name string) (text []byte, err error) {
