@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -109,12 +108,6 @@ func isProtectedURL(text string) bool {
 		return false
 	}
 	return u.Scheme == "https" || u.Scheme == "http" && IsLoopbackHost(u.Hostname())
-}
-
-// IsLoopbackHost reports whether a host, without a port, is this machine wherever it is looked up.
-func IsLoopbackHost(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && ip.IsLoopback()
 }
 
 func issuerRows(all []TrustedIssuer, sources Sources) (rows []Row) {

@@ -201,10 +201,10 @@ func (l *loader) checkReach() {
 		l.warn("tcp.address ", c.TCP.Address, " takes clients on every interface, but they are told to dial 127.0.0.1; set tcp.advertised_address")
 	}
 	self, ok := c.Cluster.Self()
-	if !ok || isLoopback(self.IP) {
+	if !ok || IsLoopbackHost(self.IP) {
 		return
 	}
-	if isLoopback(hostOf(c.TCP.Address)) {
+	if IsLoopbackHost(hostOf(c.TCP.Address)) {
 		l.warn("tcp.address ", c.TCP.Address, " takes clients of this machine only, but they are told to dial ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090")
 	}
 	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled {

@@ -192,7 +192,7 @@ func (c Cluster) Self() (Node, bool) {
 // binds all interfaces: at its start the name may not exist yet, or still have an earlier address.
 func (n Node) PeerBind() string {
 	host := n.IP
-	if isHostName(host) && !isLoopback(host) {
+	if isHostName(host) && !IsLoopbackHost(host) {
 		host = "0.0.0.0" // package net binds IPv6 as well
 	}
 	return net.JoinHostPort(host, strconv.Itoa(n.Ports.TCPReplica))

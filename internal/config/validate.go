@@ -273,7 +273,8 @@ func mask(secret string) string {
 	return hidden
 }
 
-func isLoopback(host string) bool {
+// IsLoopbackHost reports whether a host, without a port, is this machine wherever it is looked up.
+func IsLoopbackHost(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return canonicalHost(host) == "localhost" || err == nil && ip.IsLoopback()
 }
