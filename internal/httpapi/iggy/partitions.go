@@ -2,6 +2,7 @@ package iggy
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"galgo"
@@ -60,7 +61,7 @@ func oldestSegments(p *params) schema.Body {
 // namePartition puts the number into the refusal of a partition that the path does not have. Other errors stay as they are.
 func namePartition(err error, id uint32) error {
 	if e, ok := errors.AsType[*httpapi.Error](err); ok && e.Code == galgo.CodePartitionNotFound {
-		return galgo.Errorf(e.Code, "partition %d does not exist", id)
+		e.Reason += fmt.Sprintf(" (partition_id %d)", id)
 	}
 	return err
 }

@@ -70,6 +70,10 @@ func Routes() []httpapi.Route {
 		{Pattern: "GET " + topicPath + "/consumer-groups/{group}", Kind: read, Serve: getGroup},
 		{Pattern: "DELETE " + topicPath + "/consumer-groups/{group}", Kind: change, Serve: changing(schema.OperationDeleteConsumerGroup, groupInPath)},
 
+		{Pattern: "POST " + topicPath + "/messages", Kind: broker.KindSend, Serve: send},
+		{Pattern: "GET " + topicPath + "/messages", Kind: broker.KindPoll, Serve: poll},
+		{Pattern: "GET " + topicPath + "/messages/flush/{partition}/{fsync}", Kind: read, Serve: flush},
+
 		{Pattern: "GET " + topicPath + "/consumer-offsets", Kind: broker.KindOffset, Serve: getOffset},
 		{Pattern: "PUT " + topicPath + "/consumer-offsets", Kind: broker.KindOffset, Serve: storeOffset},
 		{Pattern: "DELETE " + topicPath + "/consumer-offsets/{consumer}", Kind: broker.KindOffset, Serve: deleteOffset},
