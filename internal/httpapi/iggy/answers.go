@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/go-faster/jx"
+
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/httpapi"
@@ -131,6 +133,8 @@ type pieces struct {
 	b     []byte
 	begun bool
 	err   error // nothing is written after it
+
+	quoter jx.Writer // a local one would be allocated for each use
 }
 
 var piecesPool = sync.Pool{New: func() any { return new(pieces) }}

@@ -2,8 +2,7 @@ package iggy
 
 import (
 	"strings"
-
-	"github.com/go-faster/jx"
+	"unicode/utf8"
 
 	"galgo"
 	"galgo/internal/codec"
@@ -39,11 +38,11 @@ func formsOf(c httpapi.Client) headerForms {
 func (f headerForms) choose(stored []byte) (form func(*pieces, []byte), length int) {
 	typed, named := true, 0
 	for b := stored; typed && len(b) > 0; {
-		h, rest, ok := codec.CutTypedHeader(b)
+		h, rest, ok := codec.CutHeader(b)
 		if h.Key.Kind == galgo.KindString {
 			named += len(b) - len(rest) - 1 // clients of the map have no byte for the kind of a key
 		}
-		typed, b = ok, rest
+		typed, b = ok && isTyped(h.Key) && isTyped(h.Value), rest
 	}
 	switch {
 	case !typed && f == listOrBase64:
@@ -56,10 +55,15 @@ func (f headerForms) choose(stored []byte) (form func(*pieces, []byte), length i
 	return nil, 0
 }
 
+// isTyped reports whether the kind is known and the data fit it. The binary protocols store headers unchecked.
+func isTyped(v galgo.Value) bool {
+	return v.Kind == galgo.KindRaw || v.Kind == galgo.KindString && utf8.Valid(v.Data) || v.Kind.Width() == len(v.Data)
+}
+
 func (w *pieces) headerList(stored []byte) {
 	for before := `[{"key":`; len(stored) > 0; before = `},{"key":` {
 		var h galgo.Header
-		h, stored, _ = codec.CutTypedHeader(stored)
+		h, stored, _ = codec.CutHeader(stored)
 		w.value(before, h.Key)
 		w.value(`,"value":`, h.Value)
 	}
@@ -69,12 +73,12 @@ func (w *pieces) headerList(stored []byte) {
 func (w *pieces) headerMap(stored []byte) {
 	for before := "{"; len(stored) > 0; {
 		var h galgo.Header
-		if h, stored, _ = codec.CutTypedHeader(stored); h.Key.Kind != galgo.KindString {
+		if h, stored, _ = codec.CutHeader(stored); h.Key.Kind != galgo.KindString {
 			continue
 		}
-		name := jx.Writer{Buf: append(w.b, before...)}
-		name.ByteStr(h.Key.Data)
-		w.b, before = name.Buf, ","
+		w.quoter.Buf = append(w.b, before...)
+		w.quoter.ByteStr(h.Key.Data)
+		w.b, before = w.quoter.Buf, ","
 		w.value(":", h.Value)
 	}
 	w.text("}")
