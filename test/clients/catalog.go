@@ -35,7 +35,7 @@ func catalog() (all []*published) {
 		}
 	}
 	python := published{
-		language: "Python", transports: "tcp tls ws wss quic",
+		language: "Python", transports: "tcp tls ws wss quic http",
 		build: [][]string{{"python3", "-m", "venv", "."}, {"bin/pip", "install", "--quiet", "--requirement", "requirements.txt"}},
 		run:   []string{"bin/python", "client.py"},
 	}
@@ -45,7 +45,7 @@ func catalog() (all []*published) {
 	python.transports = "tcp"
 	add(python, "0.5.0")
 	add(published{
-		language: "Java", transports: "tcp tls",
+		language: "Java", transports: "tcp tls http",
 		build: [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}},
 		run:   []string{"java", "-cp", "target/classes:target/dependency/*", "Client"},
 	}, "0.8.0", "0.7.0")
@@ -58,10 +58,10 @@ func catalog() (all []*published) {
 		build: [][]string{{"npm", "install", "--no-audit", "--no-fund", "apache-iggy@CLIENT_VERSION"}}, run: []string{"node", "client.js"},
 	}, "0.8.0")
 	add(published{
-		language: "Rust", transports: "tcp tls ws wss quic",
+		language: "Rust", transports: "tcp tls ws wss quic http",
 		build: [][]string{ // what both versions depend on is built once
-			{"cargo", "build", "--quiet", "--release", "--features", "CLIENT_VERSION", "--target-dir", "../rust-target"},
-			{"cp", "../rust-target/release/client", "client"},
+			{"cargo", "build", "--quiet", "--features", "CLIENT_VERSION", "--target-dir", "../rust-target"},
+			{"cp", "../rust-target/debug/client", "client"},
 		},
 		run: []string{"./client"},
 	}, "0.11.0", "0.10.0")

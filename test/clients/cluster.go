@@ -37,7 +37,7 @@ type node struct {
 }
 
 // portOf names the port of each transport.
-var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "wss": "WEBSOCKET", "quic": "QUIC"}
+var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "wss": "WEBSOCKET", "quic": "QUIC", "http": "HTTP"}
 
 func (n *node) address(transport string) string { return freeport.Loopback(n.ports[portOf[transport]]) }
 
@@ -48,7 +48,7 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // of other servers
 	})
-	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", "GALGO_HTTP_ENABLED=false",
+	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", fmt.Sprint("GALGO_HTTP_ENABLED=", transport == "http"),
 		fmt.Sprint("GALGO_CLUSTER_ENABLED=", size > 1), fmt.Sprint("GALGO_TCP_TLS_ENABLED=", transport == "tls"),
 		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"))
 	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "QUIC_CERTIFICATE"} {
@@ -58,7 +58,7 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		n := &node{name: fmt.Sprint("node-", i), ports: map[string]int{}}
 		key := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
 		env = append(env, key+"NAME="+n.name, key+"IP=127.0.0.1", fmt.Sprint(key, "REPLICA_ID=", i))
-		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "TCP_REPLICA"} {
+		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "TCP_REPLICA"} {
 			free, err := freeport.Take(1)
 			if err != nil {
 				return nil, err
@@ -71,7 +71,8 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 	for i, n := range c.nodes {
 		n.log = filepath.Join(dir, n.name+".log")
 		n.env = append(env[:len(env):len(env)], fmt.Sprint("GALGO_REPLICA_ID=", i), "GALGO_SYSTEM_PATH="+filepath.Join(dir, n.name),
-			"GALGO_TCP_ADDRESS="+n.address("tcp"), "GALGO_QUIC_ADDRESS="+n.address("quic"), "GALGO_WEBSOCKET_ADDRESS="+n.address("ws"))
+			"GALGO_TCP_ADDRESS="+n.address("tcp"), "GALGO_QUIC_ADDRESS="+n.address("quic"), "GALGO_WEBSOCKET_ADDRESS="+n.address("ws"),
+			"GALGO_HTTP_ADDRESS="+n.address("http"))
 		if err := c.start(n); err != nil {
 			c.end()
 			return nil, err

@@ -10,8 +10,8 @@
 //
 //	PROGRAM ADDRESS[,ADDRESS]... TRANSPORT STEP...
 //
-// The addresses are those of the nodes, the first one first; the transport is tcp, tls, ws, wss or
-// quic. CLIENT_CA in the environment is the file of the authority that signs the certificates. The
+// The addresses are those of the nodes, the first one first; the transport is tcp, tls, ws, wss, quic
+// or http. CLIENT_CA in the environment is the file of the authority that signs the certificates. The
 // user is iggy with password iggy.
 //
 // A program decides nothing: for each step it prints one line of JSON with what it saw, and the
@@ -26,6 +26,11 @@
 //	recreate   deletes topic and stream and makes them again
 //	errors     asks for what is missing
 //	feed       appends 100 messages to each of four partitions
+//
+// Only over HTTP (http.go):
+//
+//	manage     makes and reads a user, an access token and a group, and reads lists and statistics
+//	kinds      adds a message without headers to one with headers of all kinds, and reads both
 //
 // These run until they are killed, and print lines as they go, such as {"read": [7, 8]}:
 //

@@ -28,7 +28,7 @@ type runner struct {
 
 func main() {
 	clients := flag.String("clients", "", "only clients whose names begin like this: python,java-0.8")
-	transports := flag.String("transports", "tcp,tls,ws,wss,quic", "only these transports")
+	transports := flag.String("transports", "tcp,tls,ws,wss,quic,http", "only these transports")
 	sizes := flag.String("nodes", "1,3", "on how many nodes")
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
 	flag.Parse()
@@ -147,7 +147,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	for i, step := range scenario {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(ctx, step.max)
-		remarks, err := step.play(s, limited)
+		remarks, err := s.play(limited, step)
 		cancel()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

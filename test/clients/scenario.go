@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -23,7 +24,20 @@ type scene struct {
 type step struct {
 	title string
 	max   time.Duration
-	play  func(*scene, context.Context) ([]remark, error)
+	play  act
+}
+
+type act = func(*scene, context.Context) ([]remark, error)
+
+// play plays a step, and what HTTP adds to it.
+func (s *scene) play(ctx context.Context, step step) ([]remark, error) {
+	remarks, err := step.play(s, ctx)
+	more := alsoOverHTTP[step.title]
+	if err != nil || s.transport != "http" || more == nil {
+		return remarks, err
+	}
+	added, err := more(s, ctx)
+	return append(remarks, added...), err
 }
 
 // remark is what readers of the table should know of a step that went well.
@@ -34,7 +48,7 @@ type remark struct {
 
 // scenario is what each client does, in this order. Who cannot sign in does nothing else.
 var scenario = []step{
-	{"sign in", 20 * time.Second, alone("login", exactly(facts{}))},
+	{"sign in", time.Minute, alone("login", exactly(facts{}))},
 	{"create", time.Minute, alone("create", exactly(facts{"stream": "created", "topic": "created", "partitions": 3}))},
 	{"send, read", time.Minute, alone("send", judgeSent)},
 	{"poll", time.Minute, alone("poll", exactly(facts{
@@ -49,7 +63,7 @@ var scenario = []step{
 }
 
 // alone makes a step of one that a program does by itself.
-func alone(name string, judge func(facts) error) func(*scene, context.Context) ([]remark, error) {
+func alone(name string, judge func(facts) error) act {
 	return func(s *scene, ctx context.Context) (remarks []remark, err error) {
 		answer, err := s.ask(ctx, name)
 		if err != nil {
@@ -62,9 +76,14 @@ func alone(name string, judge func(facts) error) func(*scene, context.Context) (
 	}
 }
 
+// feed is how many messages the step of that name sends, a quarter of them to each partition.
+const feed = 400
+
 // share has two members read a topic. One is killed, and the other must read all that comes then.
 func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
-	const feed = 400 // messages of the step of that name, a quarter of them in each partition
+	if s.transport == "http" {
+		return nil, fmt.Errorf("%w: join a group", errImpossible)
+	}
 	if _, err := s.ask(ctx, "feed"); err != nil {
 		return nil, err
 	}

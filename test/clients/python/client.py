@@ -40,6 +40,8 @@ async def connect(address=ADDRESSES[0]):
         options = f"?tls=true&tls_domain=localhost&tls_ca_file={os.environ['CLIENT_CA']}"
     client = IggyClient.from_connection_string(f"iggy+{scheme}://iggy:iggy@{address}{options}")
     await client.connect()
+    if TRANSPORT == "http":  # the connection string signs nobody in there
+        await client.login_user("iggy", "iggy")
     return client
 
 
@@ -132,6 +134,8 @@ async def poll_each_way():
 
 async def store_offsets():
     """Reads the first message, stores offset 41 and reads on."""
+    if TRANSPORT == "http":
+        return {"impossible": "store an offset outside a group"}
     client = await connect()
     await create(client, "stored")
     await send(client, "stored", range(100))
@@ -198,6 +202,25 @@ async def ask_for_missing():
     return {"answers": answers}
 
 
+async def manage():
+    client = await connect()
+    await client.create_user("ada", "secret")
+    await client.create_consumer_group("created", "created", "managed")
+    await client.describe_options("topic")
+    return {
+        "users": len(await client.get_users()), "root": (await client.get_user(0)).username,
+        "streams": len(await client.get_streams()), "topics": len(await client.get_topics("created")),
+        "groups": len(await client.get_consumer_groups("created", "created")),
+        "partitions": (await client.get_stats()).partitions_count, "without": "access tokens and lists of clients",
+    }
+
+
+async def count_headers():
+    client = await connect()
+    await client.send_messages("kinds", "kinds", 0, [SendMessage("1")])
+    return {"headers": [len(m.user_headers() or {}) for m in await poll(client, "kinds", PollingStrategy.First(), 10)]}
+
+
 async def feed():
     """Sends 100 messages to each of four partitions, with numbers that follow those in the topic."""
     client = await connect()
@@ -258,6 +281,7 @@ async def read():
 STEPS = {
     "login": login, "create": create_both, "send": send_and_read, "poll": poll_each_way, "offsets": store_offsets,
     "recreate": recreate, "errors": ask_for_missing, "feed": feed, "member": member, "write": write, "read": read,
+    "manage": manage, "kinds": count_headers,
 }  # fmt: skip
 
 

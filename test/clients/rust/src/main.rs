@@ -41,6 +41,8 @@ async fn play(place: &Place, step: &str) -> Result<Value> {
         "offsets" => store_offsets(place).await,
         "recreate" => recreate(place).await,
         "errors" => ask_for_missing(place).await,
+        "manage" => manage(place).await,
+        "kinds" => count_headers(place).await,
         "feed" => feed(place).await,
         "member" => member(place).await,
         "write" => write(place).await,
@@ -50,7 +52,7 @@ async fn play(place: &Place, step: &str) -> Result<Value> {
 }
 
 impl Place {
-    /// Connects to one of the nodes. The client signs in by itself, also when it connects again.
+    /// Connects to one of the nodes. Except over HTTP, the client signs in by itself, also when it connects again.
     async fn connect(&self, node: usize) -> Result<IggyClient> {
         let scheme = match self.transport.as_str() {
             "tls" => "tcp",
@@ -64,6 +66,9 @@ impl Place {
         let address = &self.addresses[node % self.addresses.len()];
         let client = IggyClient::from_connection_string(&format!("iggy+{scheme}://iggy:iggy@{address}{options}"))?;
         client.connect().await?;
+        if scheme == "http" {
+            client.login_user("iggy", "iggy").await?;
+        }
         Ok(client)
     }
 }
@@ -232,6 +237,37 @@ async fn ask_for_missing(place: &Place) -> Result<Value> {
     take("delete stream", client.delete_stream(&missing).await.map(|_| "deleted".into()).map_err(Into::into));
     take("delete topic", client.delete_topic(&there, &missing).await.map(|_| "deleted".into()).map_err(Into::into));
     Ok(json!({ "answers": answers }))
+}
+
+async fn manage(place: &Place) -> Result<Value> {
+    let client = place.connect(0).await?;
+    let created = id("created");
+    let token = client.create_personal_access_token("managed", IggyExpiry::NeverExpire).await?;
+    client.login_with_personal_access_token(&token.token).await?;
+    let root = client.get_user(&Identifier::numeric(0)?).await?.ok_or("no user")?;
+    client.create_user("ada", "secret", UserStatus::Active, root.permissions).await?;
+    client.create_consumer_group(&created, &created, "managed").await?;
+    client.flush_unsaved_buffer(&created, &created, 0, true).await?;
+    client.get_cluster_metadata().await?;
+    client.snapshot(SnapshotCompression::Deflated, vec![SystemSnapshotType::Test]).await?;
+    for other in client.get_clients().await? {
+        client.get_client(other.client_id).await?;
+    }
+    Ok(json!({
+        "users": client.get_users().await?.len(), "root": root.username, "tokens": client.get_personal_access_tokens().await?.len(),
+        "streams": client.get_streams().await?.len(), "topics": client.get_topics(&created).await?.len(),
+        "groups": client.get_consumer_groups(&created, &created).await?.len(), "partitions": client.get_stats().await?.partitions_count,
+    }))
+}
+
+async fn count_headers(place: &Place) -> Result<Value> {
+    let client = place.connect(0).await?;
+    client.send_messages(&id("kinds"), &id("kinds"), &Partitioning::balanced(), &mut [IggyMessage::from_str("1")?]).await?;
+    let mut headers = Vec::new();
+    for message in poll(&client, "kinds", 0, PollingStrategy::first(), 10, false).await? {
+        headers.push(message.user_headers_map()?.map_or(0, |all| all.len()));
+    }
+    Ok(json!({ "headers": headers }))
 }
 
 /// Sends 100 messages to each of four partitions, with numbers that follow those in the topic.

@@ -12,6 +12,8 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
+import org.apache.iggy.client.blocking.IggyBaseClient;
+import org.apache.iggy.client.blocking.http.IggyHttpClient;
 import org.apache.iggy.client.blocking.tcp.IggyTcpClient;
 import org.apache.iggy.consumergroup.Consumer;
 import org.apache.iggy.identifier.ConsumerId;
@@ -23,6 +25,7 @@ import org.apache.iggy.message.Message;
 import org.apache.iggy.message.Partitioning;
 import org.apache.iggy.message.PollingStrategy;
 import org.apache.iggy.topic.CompressionAlgorithm;
+import org.apache.iggy.user.UserStatus;
 
 /** The scenario for the Java client: the package doc of test/clients has what is given and printed. */
 public class Client {
@@ -61,6 +64,8 @@ public class Client {
             case "offsets" -> offsets();
             case "recreate" -> recreate();
             case "errors" -> errors();
+            case "manage" -> manage();
+            case "kinds" -> kinds();
             case "feed" -> feed();
             case "member" -> member();
             case "write" -> write();
@@ -70,7 +75,10 @@ public class Client {
     }
 
     /** A client with one connection: only the one that joined a group can poll as its member. */
-    static IggyTcpClient connect(String address) {
+    static IggyBaseClient connect(String address) {
+        if (transport.equals("http")) {
+            return IggyHttpClient.builder().url("http://" + address).credentials("iggy", "iggy").buildAndLogin();
+        }
         var hostAndPort = address.split(":");
         var builder = IggyTcpClient.builder()
                 .host(hostAndPort[0])
@@ -85,29 +93,29 @@ public class Client {
 
     // A stream and its only topic have one name.
 
-    static void create(IggyTcpClient client, String name, long partitions) {
+    static void create(IggyBaseClient client, String name, long partitions) {
         client.streams().createStream(name);
         createTopic(client, name, name, partitions);
     }
 
-    static void createTopic(IggyTcpClient client, String stream, String name, long partitions) {
+    static void createTopic(IggyBaseClient client, String stream, String name, long partitions) {
         client.topics().createTopic(StreamId.of(stream), partitions, CompressionAlgorithm.None, BigInteger.ZERO, BigInteger.ZERO, Optional.empty(), name);
     }
 
-    static void send(IggyTcpClient client, String name, Partitioning to, int first, int count) {
+    static void send(IggyBaseClient client, String name, Partitioning to, int first, int count) {
         var messages = IntStream.range(first, first + count)
                 .mapToObj(n -> Message.of(String.valueOf(n), Map.of(NUMBER, HeaderValue.fromInt64(n))))
                 .toList();
         client.messages().sendMessages(StreamId.of(name), TopicId.of(name), to, messages);
     }
 
-    static List<Message> poll(IggyTcpClient client, String name, long partition, PollingStrategy strategy, long count, boolean commit) {
+    static List<Message> poll(IggyBaseClient client, String name, long partition, PollingStrategy strategy, long count, boolean commit) {
         return client.messages()
                 .pollMessages(StreamId.of(name), TopicId.of(name), Optional.of(partition), READER, strategy, count, commit)
                 .messages();
     }
 
-    static List<Message> poll(IggyTcpClient client, String name, PollingStrategy strategy, long count) {
+    static List<Message> poll(IggyBaseClient client, String name, PollingStrategy strategy, long count) {
         return poll(client, name, 0, strategy, count, false);
     }
 
@@ -242,6 +250,33 @@ public class Client {
         return Map.of("answers", answers);
     }
 
+    static Map<String, ?> manage() {
+        var client = connect(addresses[0]);
+        var stream = StreamId.of("created");
+        var topic = TopicId.of("created");
+        var tokens = client.personalAccessTokens();
+        tokens.loginWithPersonalAccessToken(tokens.createPersonalAccessToken("managed", BigInteger.ZERO).token());
+        var root = client.users().getUser(0L).orElseThrow();
+        client.users().createUser("ada", "secret", UserStatus.Active, root.permissions());
+        client.consumerGroups().createConsumerGroup(stream, topic, "managed");
+        client.system().getClients().forEach(other -> client.system().getClient(other.clientId()));
+        return Map.of(
+                "users", client.users().getUsers().size(),
+                "root", root.username(),
+                "tokens", tokens.getPersonalAccessTokens().size(),
+                "streams", client.streams().getStreams().size(),
+                "topics", client.topics().getTopics(stream).size(),
+                "groups", client.consumerGroups().getConsumerGroups(stream, topic).size(),
+                "partitions", client.system().getStats().partitionsCount());
+    }
+
+    static Map<String, ?> kinds() {
+        var client = connect(addresses[0]);
+        client.messages().sendMessages(StreamId.of("kinds"), TopicId.of("kinds"), Partitioning.balanced(), List.of(Message.of("1")));
+        var messages = poll(client, "kinds", PollingStrategy.first(), 10);
+        return Map.of("headers", messages.stream().map(m -> m.userHeaders().size()).toList());
+    }
+
     /** Sends 100 messages to each of four partitions, with numbers that follow those in the topic. */
     static Map<String, ?> feed() {
         var client = connect(addresses[0]);
@@ -274,10 +309,10 @@ public class Client {
 
     /** Returns what to do when the call has ended in time. */
     interface Call {
-        Runnable with(IggyTcpClient client);
+        Runnable with(IggyBaseClient client);
     }
 
-    record Done(IggyTcpClient client, Runnable next) {}
+    record Done(IggyBaseClient client, Runnable next) {}
 
     /**
      * Makes a call again and again. After an error, or 10 s without an answer, which the client does not always notice, it
@@ -285,7 +320,7 @@ public class Client {
      */
     static void forEver(Call call) throws InterruptedException {
         var threads = Executors.newCachedThreadPool();
-        IggyTcpClient client = null;
+        IggyBaseClient client = null;
         for (int node = 0; ; ) {
             var known = client;
             var address = addresses[node % addresses.length];
