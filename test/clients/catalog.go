@@ -40,8 +40,10 @@ func catalog() (all []*published) {
 		run:   []string{"bin/python", "client.py"},
 	}
 	add(python, "0.9.0")
-	python.transports = "tcp tls ws wss" // QUIC ends with CannotCreateEndpoint, whatever the server
-	add(python, "0.8.0", "0.7.0", "0.6.0")
+	python.transports = "tcp tls ws wss http" // QUIC ends with CannotCreateEndpoint, whatever the server
+	add(python, "0.8.0")
+	python.transports = "tcp tls ws wss"
+	add(python, "0.7.0", "0.6.0")
 	python.transports = "tcp"
 	add(python, "0.5.0")
 	add(published{

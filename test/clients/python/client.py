@@ -203,6 +203,8 @@ async def ask_for_missing():
 
 
 async def manage():
+    if not IS_WHOLE:
+        return {"without": "users, access tokens, lists and statistics"}
     client = await connect()
     await client.create_user("ada", "secret")
     await client.create_consumer_group("created", "created", "managed")
@@ -218,7 +220,10 @@ async def manage():
 async def count_headers():
     client = await connect()
     await client.send_messages("kinds", "kinds", 0, [SendMessage("1")])
-    return {"headers": [len(m.user_headers() or {}) for m in await poll(client, "kinds", PollingStrategy.First(), 10)]}
+    messages = await poll(client, "kinds", PollingStrategy.First(), 10)
+    if not IS_WHOLE:
+        return {"without": "a look at the headers that it has polled"}
+    return {"headers": [len(m.user_headers() or {}) for m in messages]}
 
 
 async def feed():
