@@ -40,6 +40,7 @@
 //	kubernetes_*_test.go  the chart, the manifests and their pods
 //	first_hour_test.go    docs/first-hour.md; pages_test.go runs the commands of any page
 //	ratio_test.go         benchmarks against the bare machine
+//	http_ratio_test.go    benchmarks of HTTP against TCP
 package test
 
 import (

@@ -37,7 +37,7 @@ func AppendPoll(b []byte, g Generation, p *Polled, sizeMax int) (reply []byte, c
 	for batches := p.Batches; len(batches) > 0 && !full; {
 		var header batch.Batch
 		var frames []byte
-		header, frames, batches = cutBatch(batches)
+		header, frames, batches = batch.CutChunks(batches)
 		for it := batch.FramesIn(frames); !full && it.Next(); {
 			f := it.Frame()
 			if full = count > 0 && len(b)-start+g.messageSize(f) > sizeMax; !full {
@@ -58,19 +58,10 @@ func (p *Polled) size(g Generation) int {
 	for batches := p.Batches; len(batches) > 0; {
 		var header batch.Batch
 		var frames []byte
-		header, frames, batches = cutBatch(batches)
+		header, frames, batches = batch.CutChunks(batches)
 		n += len(frames) + int(header.MessageCount())*(g.messageHeaderSize()-batch.FrameHeaderSize)
 	}
 	return n
-}
-
-// cutBatch takes the first batch off batches.
-func cutBatch(batches [][]byte) (header batch.Batch, frames []byte, rest [][]byte) {
-	first := batches[0]
-	if len(first) > batch.HeaderSize {
-		return first[:batch.HeaderSize], first[batch.HeaderSize:], batches[1:]
-	}
-	return first, batches[1], batches[2:]
 }
 
 // messageSize is the length in bytes of a message, or a little more.

@@ -2,8 +2,6 @@ package edge
 
 import (
 	"context"
-	"strconv"
-	"strings"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -27,27 +25,9 @@ func StatsOf(s *broker.Stats) wire.Stats {
 		MessagesSize: s.MessagesSize, StreamsCount: s.StreamsCount, TopicsCount: s.TopicsCount, PartitionsCount: s.PartitionsCount,
 		SegmentsCount: s.SegmentsCount, MessagesCount: s.MessagesCount, ClientsCount: s.ClientsCount, ConsumerGroupsCount: s.ConsumerGroupsCount,
 		Hostname: s.Hostname, OSName: s.OSName, OSVersion: s.OSVersion, KernelVersion: s.KernelVersion,
-		ServerVersion: s.ServerVersion, ServerSemver: semver(s.ServerVersion),
+		ServerVersion: s.ServerVersion, ServerSemver: wire.SemverOf(s.ServerVersion),
 		ThreadsCount: s.ThreadsCount, FreeDiskSpace: s.FreeDiskSpace, TotalDiskSpace: s.TotalDiskSpace,
 	}
-}
-
-// semver returns the numbers at the front of a version; 0 if there are none.
-func semver(version string) uint32 {
-	core, _, _ := strings.Cut(version, "-")
-	parts := strings.Split(core, ".")
-	if len(parts) != 3 {
-		return 0
-	}
-	var n [3]uint32
-	for i, p := range parts {
-		v, err := strconv.ParseUint(p, 10, 16)
-		if err != nil {
-			return 0
-		}
-		n[i] = uint32(v)
-	}
-	return wire.Semver(n[0], n[1], n[2])
 }
 
 func (a *reader) cluster([]byte) galgo.Code {

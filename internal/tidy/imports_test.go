@@ -73,6 +73,8 @@ var table = map[string]row{
 		why: "it stands between the edge and the engine, whose interface it declares, and asks peers"},
 	"internal/httpapi": {internal: aboveBroker, external: []string{xxh3, xsync, jose, cors},
 		why: "as the edge, in another language; what it needs of the node is asked through interfaces that it declares"},
+	"internal/httpapi/iggy": {internal: append([]string{"internal/httpapi"}, aboveBroker...), external: []string{"github.com/go-faster/jx", "github.com/segmentio/asm"},
+		why: "routes; messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
 	"internal/httpapi/apitest": {internal: []string{"client", "internal/auth", "internal/config", "internal/freeport", "internal/node"},
 		why: "real nodes, for the tests of routes"},
 	"internal/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/httpapi", "internal/position", "internal/telemetry", "internal/when"}), external: []string{"github.com/go-faster/jx"},
