@@ -51,6 +51,21 @@ func guestID(actor metadata.Actor, key string) (id galgo.ClientID) {
 	return id
 }
 
+// Recheck is what Destination checks, for a send that comes again and has to go to the same partition.
+func (c *Conn) Recheck(s *Session, to Place) galgo.Code {
+	if !c.broker.backend.Current() {
+		return galgo.CodeTransientNotAccepted
+	}
+	view := c.broker.backend.View()
+	switch _, exists := view.PartitionOf(to.group); {
+	case !exists:
+		return galgo.CodePartitionNotFound
+	case !view.Allows(s.Actor, metadata.RuleSend, to.Stream, to.Topic):
+		return galgo.CodeUnauthorized
+	}
+	return galgo.CodeOK
+}
+
 // onceTries bounds how often a change starts over because the same one was asked for at the same time.
 const onceTries = 5
 
@@ -73,7 +88,7 @@ func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte
 		case no.Refused():
 			return metadata.Answer{Outcome: metadata.OutcomeResult, Code: no.Code}
 		}
-		a = run(in.Session, Repeat{Number: 1, Sum: sum, guest: true})
+		a = run(in.Session, Repeat{Number: 1, Sum: sum, Entry: in.Born, guest: true})
 		if a.Outcome != metadata.OutcomeEvict || a.Reason != schema.EndReplaced {
 			c.broker.detacher.add(farewell{client, in.Session.Epoch, who.Actor.User, end})
 			return a

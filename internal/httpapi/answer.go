@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strconv"
 	"time"
+
+	"galgo"
 )
 
 // writePiece is how much of an answer a client has to take in each StallTime. An answer holds a share of the memory budget,
@@ -21,11 +23,18 @@ func (r *Request) Begin(status int, contentType string) {
 		r.w.Header().Set("Content-Type", contentType)
 	}
 	r.answering = true
+	if r.withheld = !r.acknowledge(); r.withheld {
+		writeError(r.w, r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, "")))
+		return
+	}
 	r.w.WriteHeader(status)
 }
 
 // Write adds to the answer. It fails if the client is gone or does not read.
 func (r *Request) Write(b []byte) (written int, err error) {
+	if r.withheld {
+		return len(b), nil
+	}
 	defer r.writeUntil(time.Time{})
 	for written < len(b) && err == nil {
 		r.writeUntil(time.Now().Add(StallTime))

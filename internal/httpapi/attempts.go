@@ -2,16 +2,17 @@ package httpapi
 
 import (
 	"container/list"
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
 )
 
 // HTTP has no request numbers, and clients repeat writes. A write is recognised in two ways:
@@ -45,10 +46,13 @@ type attempt struct {
 	keyed bool
 	open  bool // a try may have taken effect
 
-	send      sending
-	session   *broker.Session // of a change
-	changeKey string
-	polled    *uint64 // first offset of a poll that commits
+	send   sending
+	change changing
+	polled polledRange
+
+	// Of the request that has it: its context, and what is closed when it ends.
+	carrier context.Context
+	ended   chan struct{}
 
 	expires time.Time
 }
@@ -57,7 +61,7 @@ func (a *attempt) weight() int { return 1 + len(a.send.parts) }
 
 // hadEffect reports whether a repeat could do something twice.
 func (a *attempt) hadEffect() bool {
-	return a.open || a.session != nil || a.polled != nil || a.send.storedAny()
+	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny()
 }
 
 // shelf keeps attempts for their repeats, and drops the oldest.
@@ -105,24 +109,35 @@ func (s *shelf) take(name digest) *attempt {
 type attempts struct {
 	mu            sync.Mutex
 	keyed, untold shelf
-	running       map[digest]chan struct{} // keyed ones that a request has; closed when it ends
+	running       map[digest][]*attempt // those that a request has
 }
 
-// claim returns the earlier attempt that a repeats, or a itself. While another request has the key, it returns what to wait for.
-func (t *attempts) claim(a *attempt) (_ *attempt, taken <-chan struct{}) {
+// claim returns the earlier attempt that a repeats, or a itself. While the request that it repeats still runs, it returns
+// what to wait for. It returns neither if another request runs under its key.
+func (t *attempts) claim(ctx context.Context, a *attempt) (_ *attempt, taken <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	for _, other := range t.running[a.name] {
+		switch {
+		case other.sum != a.sum:
+			return nil, nil
+		case a.keyed || other.carrier.Err() != nil:
+			return nil, other.ended
+		}
+	}
 	from := &t.untold
 	if a.keyed {
-		if ended, ok := t.running[a.name]; ok {
-			return nil, ended
-		}
-		from, t.running[a.name] = &t.keyed, make(chan struct{})
+		from = &t.keyed
 	}
 	from.trim()
 	if earlier := from.take(a.name); earlier != nil {
-		return earlier, nil
+		a = earlier
 	}
+	a.carrier, a.ended = ctx, make(chan struct{})
+	if t.running == nil {
+		t.running = map[digest][]*attempt{}
+	}
+	t.running[a.name] = append(t.running[a.name], a)
 	return a, nil
 }
 
@@ -130,8 +145,9 @@ func (t *attempts) claim(a *attempt) (_ *attempt, taken <-chan struct{}) {
 func (t *attempts) settle(a *attempt, told bool) (kept bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if a.keyed {
-		close(t.running[a.name])
+	close(a.ended)
+	a.carrier, a.ended = nil, nil
+	if t.running[a.name] = slices.DeleteFunc(t.running[a.name], func(other *attempt) bool { return other == a }); len(t.running[a.name]) == 0 {
 		delete(t.running, a.name)
 	}
 	switch {
@@ -161,7 +177,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 	}
 	for {
 		var taken <-chan struct{}
-		if r.attempt, taken = r.Server.attempts.claim(a); taken == nil {
+		if r.attempt, taken = r.Server.attempts.claim(r.Context(), a); taken == nil {
 			break
 		}
 		select {
@@ -170,7 +186,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 			return nil, r.Refusal(galgo.CodeTransientNotCommitted)
 		}
 	}
-	if r.attempt.sum != a.sum {
+	if r.attempt == nil || r.attempt.sum != a.sum {
 		return nil, keyReused()
 	}
 	return r.attempt, nil
@@ -182,14 +198,35 @@ func keyReused() *Error {
 	return e.Advise("give each write a key of its own, such as a UUID")
 }
 
+// stillOpen replaces the refusal of a try after an earlier one may have taken effect. Clients take a 4xx for "nothing was done".
+func (r *Request) stillOpen(refusal error) *Error {
+	e := r.refusal(galgo.CodeTransientNotCommitted, "")
+	e.Reason += "; its repeat was refused: " + r.asError(refusal).Reason
+	return e.Advise("look whether it has taken effect before you send it again")
+}
+
+// acknowledge is called before a success is written, and reports whether it may be. A write without a key is either acknowledged
+// or kept for its repeat. If it were both, the client's next equal write would be acknowledged and not run.
+func (r *Request) acknowledge() bool {
+	switch a := r.attempt; {
+	case a == nil || a.keyed || !a.hadEffect():
+	case r.Context().Err() != nil: // a client that has closed only its half would read the answer
+		r.endAttempt(false)
+		return false
+	case a.polled.count == 0: // the status tells it all; the messages of a poll have yet to arrive
+		r.endAttempt(true)
+	}
+	return true
+}
+
 // endAttempt keeps the attempt for a repeat, or frees what it holds.
 func (r *Request) endAttempt(told bool) {
 	a := r.attempt
-	if r.Server.attempts.settle(a, told) {
+	if r.attempt = nil; a == nil || r.Server.attempts.settle(a, told) {
 		return
 	}
-	if a.session != nil {
-		r.Conn.Forget(a.session)
+	if a.change.session != nil {
+		r.Conn.Forget(a.change.session)
 	}
 	if a.send.sender != nil {
 		r.Server.senders.put(a.send.sender)
@@ -201,10 +238,10 @@ func (a *attempt) key() string {
 	if a.keyed {
 		return string(a.name[:])
 	}
-	if a.changeKey == "" {
-		a.changeKey = rand.Text()
+	if a.change.key == "" {
+		a.change.key = rand.Text()
 	}
-	return a.changeKey
+	return a.change.key
 }
 
 // persist runs a write that the node recognises when it is run again. It never says that nothing was done if any try, also of

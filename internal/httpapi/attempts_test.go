@@ -10,7 +10,6 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -139,20 +138,13 @@ func TestAChangeRunsOnce(t *testing.T) {
 				r.Fatalf("%d partitions and %d entries of the client table, want %d and %d", n.Partitions, n.Clients, partitions, clients)
 			}
 		}
+		r.onGrowth(never)
 		r.hangUp("POST /grow")
 		want(4, 1)
 		r.want(200, "POST /grow", "")
 		want(4, 0)
-		r.node.Between(func() {
-			r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
-				if req.Operation != schema.OperationCreatePartitions {
-					return false
-				}
-				r.node.OnMetadata = nil
-				r.node.Decide(req)
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
-				return true
-			}
+		r.onGrowth(func(done func(metadata.Answer)) {
+			done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
 		})
 		r.want(200, "POST /grow", "")
 		want(5, 0)

@@ -22,6 +22,7 @@ const clientTextMax = 40
 
 // authenticate finds out who asks: by the token of a login or of a trusted issuer, an access token, or name and password.
 func (r *Request) authenticate() (err error) {
+	r.checkedAt = r.Server.Broker.AppliedOp()
 	if name, password, ok := r.BasicAuth(); ok {
 		r.Who, err = r.checkPassword(&broker.NameAndPassword{Name: name, Password: password})
 	} else {
@@ -37,6 +38,40 @@ func (r *Request) authenticate() (err error) {
 	return nil
 }
 
+// AuthenticateKnownOrigin is for an open route that wants credentials, and refuses the pages of other sites before it looks at
+// them. * among the allowed origins does not count, nor an Origin that equals Host: a site can point its name at any address.
+func (r *Request) AuthenticateKnownOrigin() error {
+	if origin := r.Header.Get("Origin"); origin != "" && !r.isFromThisMachine() && !slices.Contains(r.Server.Config.HTTP.CORS.Origins, origin) {
+		return Refuse(http.StatusForbidden, "pages of the origin %q may not use %s", origin, r.URL.Path).Advise("name it in http.cors.allowed_origins")
+	}
+	return r.authenticate()
+}
+
+// stillSignedIn reports whether the credentials hold in what this node has learnt since they were checked. A node that was cut
+// off accepts a token that is long deleted, and serves the request once it has caught up.
+func (r *Request) stillSignedIn() (holds bool) {
+	op := r.Server.Broker.AppliedOp()
+	switch {
+	case r.Session == nil || op == r.checkedAt:
+		return true
+	case r.token != nil:
+		_, code := r.Conn.Redeem(r.Context(), &r.token.ticket)
+		holds = code == galgo.CodeOK
+	default:
+		_, holds = r.Conn.Ticket(&r.Who, "") // without the cost of another hash
+	}
+	if holds {
+		r.checkedAt = op
+	}
+	return holds
+}
+
+// catchUp comes before a token is given out, which all nodes accept whatever this one has missed.
+func (r *Request) catchUp() error {
+	_, err := r.Query()
+	return err
+}
+
 // Reauthenticate checks that the credentials of the request still hold. Routes that wait or stream call it before they give
 // out more.
 func (r *Request) Reauthenticate() error {
@@ -44,7 +79,7 @@ func (r *Request) Reauthenticate() error {
 		_, err := r.checkBearer()
 		return err
 	}
-	if _, holds := r.Conn.Ticket(&r.Who, ""); !holds { // without the cost of another hash
+	if !r.stillSignedIn() {
 		return loginEnded()
 	}
 	return nil
@@ -121,7 +156,7 @@ func (r *Request) SignIn(by broker.Credentials, client Client) (_ Login, err err
 	r.Client = Client{fmt.Sprintf("%.*s", clientTextMax, client.Version), fmt.Sprintf("%.*s", clientTextMax, client.Context)}
 	if by.Password != nil {
 		r.Who, err = r.checkPassword(by.Password)
-	} else {
+	} else if err = r.catchUp(); err == nil {
 		r.Who, err = r.checkAccessToken(*by.Token)
 	}
 	if err != nil {
@@ -136,6 +171,9 @@ func (r *Request) SignIn(by broker.Credentials, client Client) (_ Login, err err
 
 // Renew returns a token that expires later than a valid one. Both are of the same login, and a logout ends both.
 func (r *Request) Renew(token string) (Login, error) {
+	if err := r.catchUp(); err != nil {
+		return Login{}, err
+	}
 	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
@@ -150,5 +188,10 @@ func (r *Request) SignOut() error {
 	if r.token == nil {
 		return nil
 	}
-	return r.Refusal(r.Try(func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.ticket) }))
+	// Not by Try, which would refuse the repeat of a try that has ended the login.
+	code := r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.ticket) })
+	if code == galgo.CodeOK {
+		r.Server.tokens.signedOut.add(r.token.ID)
+	}
+	return r.Refusal(code)
 }

@@ -202,3 +202,45 @@ func TestTokensOfATrustedIssuer(t *testing.T) {
 		c.HTTP.JWT.TrustedIssuers = []config.TrustedIssuer{{Issuer: "idp", Audience: "galgo", JWKSURL: "https://idp.example/keys", UserID: 1}}
 	})
 }
+
+// The access token may have been deleted at the other nodes, and they would all accept the token of the login.
+func TestANodeThatIsCutOffGivesOutNoToken(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.node.AsRoot(t, schema.OperationCreateToken, metadata.NewToken{Name: "job", Hash: auth.HashToken("raw")})
+		login := r.signIn("token", "raw")
+		r.node.Stale.Store(true)
+		r.want(503, "POST /login/token/raw", "")
+		r.want(503, "POST /renew/"+login.token, "")
+	})
+}
+
+func TestCredentialsThatEndWhileANodeCatchesUp(t *testing.T) {
+	for _, line := range []string{send, "GET /query"} {
+		inRig(t, func(r *rig) {
+			r.Handle(Route{Pattern: "GET /query", Serve: func(r *Request) error {
+				_, err := r.Query()
+				return tell(r, nil, err)
+			}})
+			r.node.AsRoot(t, schema.OperationCreateToken, metadata.NewToken{Name: "job", Hash: auth.HashToken("raw")})
+			catchUp := func() {
+				r.node.AsRoot(t, schema.OperationDeleteToken, schema.DeleteTokenRequest{Name: "job"})
+				r.node.Stale.Store(false)
+			}
+			if r.node.Stale.Store(true); line == send {
+				time.AfterFunc(time.Second, catchUp)
+			} else {
+				r.node.OnFresh = catchUp
+			}
+			r.with("raw").want(401, line, "a")
+		})
+	}
+}
+
+func TestALogoutOutlastsItsEntryInTheClientTable(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.want(200, "POST /logout", "")
+		r.crowdOut()
+		r.want(401, me, "")
+		r.want(401, "POST /renew/"+r.token, "")
+	})
+}

@@ -7,6 +7,14 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
+// changing is what an attempt knows of a change.
+type changing struct {
+	key      string // unless the request has one
+	session  *broker.Session
+	entry    uint64 // of the client table, as Repeat.Entry, under which the change may have run
+	answered bool   // by the log
+}
+
 // Change runs a change of the metadata once, however often the request comes, and returns the payload of its answer. A route
 // makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
@@ -24,11 +32,33 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Ans
 	var answer metadata.Answer
 	code := r.persist(func() galgo.Code {
 		answer = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Answer {
-			a.session = s
-			return run(s, once)
+			if a.change.session = s; !r.stillSignedIn() {
+				return metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
+			}
+			return a.change.try(once, run)
 		})
 		return answer.Code
 	})
+	payload, err := r.resultOf(&answer, code)
+	if err != nil && a.change.entry != 0 && !a.change.answered && !code.Retriable() {
+		return nil, r.stillOpen(err)
+	}
+	return payload, err
+}
+
+// try runs the change, unless the client table has dropped the entry that would recognise it.
+func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repeat) metadata.Answer) metadata.Answer {
+	if c.entry != 0 && c.entry != once.Entry {
+		return metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
+	}
+	answer := run(c.session, once)
+	if c.answered = c.answered || answer.Outcome == metadata.OutcomeReply; c.answered || answer.Code == galgo.CodeTransientNotCommitted {
+		c.entry = once.Entry
+	}
+	return answer
+}
+
+func (r *Request) resultOf(answer *metadata.Answer, code galgo.Code) ([]byte, error) {
 	switch answer.Outcome {
 	case metadata.OutcomeEvict:
 		return nil, loginEnded()

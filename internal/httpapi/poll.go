@@ -5,6 +5,12 @@ import (
 	"galgo/internal/broker"
 )
 
+// polledRange is the messages that a poll has committed.
+type polledRange struct {
+	first uint64
+	count uint32
+}
+
 // Poll polls a partition. The messages are valid until the next Poll, Query or Unburden, or the end of the route.
 //
 // A poll that commits is a write: its repeat gets the messages of the first request, not those behind them.
@@ -15,8 +21,8 @@ func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
 		if err != nil {
 			return nil, err
 		}
-		if a.polled != nil {
-			p.Strategy = galgo.FromOffset(*a.polled)
+		if a.polled.count > 0 {
+			p.Strategy, p.Count, p.Commit = galgo.FromOffset(a.polled.first), a.polled.count, false
 		}
 	}
 	code := r.Try(func() (code galgo.Code) {
@@ -27,7 +33,7 @@ func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
 		return nil, r.Refusal(code)
 	}
 	if m := r.messages; p.Commit && m.Count > 0 {
-		r.attempt.polled = new(m.Last + 1 - uint64(m.Count))
+		r.attempt.polled = polledRange{m.Last + 1 - uint64(m.Count), m.Count}
 	}
 	return r.messages, nil
 }

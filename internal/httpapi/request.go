@@ -21,6 +21,8 @@ type Request struct {
 	w         http.ResponseWriter
 	answering bool
 	token     *claims // nil unless the credentials are a token of a login
+	checkedAt uint64  // op of the metadata at which the credentials held
+	withheld  bool    // a refusal was written in the place of the answer
 	body      body
 	attempt   *attempt
 	query     *broker.Query
@@ -39,10 +41,16 @@ func (r *Request) Identifier(wildcard string) (galgo.Identifier, error) {
 // Try runs a call of the broker that may be repeated, until the node takes it or some seconds have passed. Behind a load
 // balancer the client may have just made a thing or a right at another node, so this node catches up before it refuses.
 func (r *Request) Try(call func() galgo.Code) galgo.Code {
+	checked := func() galgo.Code {
+		if !r.stillSignedIn() {
+			return galgo.CodeUnauthenticated
+		}
+		return call()
+	}
 	r.Conn.Begin()
 	return r.Conn.Insist(r.Context(), func() galgo.Code {
 		known := r.Server.Broker.AppliedOp()
-		code := call()
+		code := checked()
 		if status := statusOf(code); status != http.StatusNotFound && status != http.StatusForbidden {
 			return code
 		}
@@ -52,7 +60,7 @@ func (r *Request) Try(call func() galgo.Code) galgo.Code {
 		case r.Server.Broker.AppliedOp() == known:
 			return code
 		}
-		return call()
+		return checked()
 	})
 }
 
@@ -63,6 +71,9 @@ func (r *Request) Query() (*broker.Query, error) {
 	code := r.Try(func() (code galgo.Code) {
 		if !r.Conn.Refresh(r.Context()) {
 			return galgo.CodeTransientNotAccepted
+		}
+		if !r.stillSignedIn() {
+			return galgo.CodeUnauthenticated
 		}
 		r.query, code = r.Conn.Query(r.Context(), r.Session)
 		return code

@@ -107,19 +107,23 @@ var testRoutes = []Route{
 	}},
 }
 
-// sendWords sends each word of the body as a balanced part.
 func sendWords(r *Request) error {
+	stored, err := storeWords(r)
+	return tell(r, stored, err)
+}
+
+// storeWords sends each word of the body as a balanced part.
+func storeWords(r *Request) ([]Stored, error) {
 	text, err := r.ReadBody()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	stored, err := r.Send(galgo.NamedID(r.PathValue("stream")), galgo.NamedID(r.PathValue("topic")), func(uint32) (parts []Part) {
+	return r.Send(galgo.NamedID(r.PathValue("stream")), galgo.NamedID(r.PathValue("topic")), func(uint32) (parts []Part) {
 		for word := range strings.FieldsSeq(string(text)) {
 			parts = append(parts, Part{galgo.Balanced(), func() (batch.Batch, error) { return batch.Append(nil, []galgo.Message{{Payload: []byte(word)}}) }})
 		}
 		return parts
 	})
-	return tell(r, stored, err)
 }
 
 func tell(r *Request, v any, err error) error {

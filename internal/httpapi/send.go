@@ -40,6 +40,7 @@ type sending struct {
 type sentPart struct {
 	Stored
 	done bool
+	open bool // a try may have stored it
 }
 
 func (s *sending) storedAny() bool {
@@ -116,8 +117,8 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uin
 // sendRefusal says what was stored in spite of the refusal.
 func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	e := r.refusal(code, "")
-	if r.attempt.open && !code.Retriable() {
-		e.Reason += "; an earlier try may have stored the messages"
+	if !code.Retriable() && slices.ContainsFunc(r.attempt.send.parts, func(p sentPart) bool { return p.open }) {
+		e = r.stillOpen(e)
 	}
 	if len(stored) > 0 {
 		e.Reason += "; stored are the messages for the partitions"
@@ -174,21 +175,34 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")
 		}
 	}
+	if !r.stillSignedIn() {
+		return galgo.CodeUnauthenticated, nil
+	}
 	replies, ok := r.handOver(batches)
 	if !ok {
-		return galgo.CodeTransientNotCommitted, nil
+		replies = slices.Repeat([]partition.SendReply{{Code: galgo.CodeTransientNotCommitted}}, len(parts))
 	}
-	worst := galgo.CodeOK
+	return s.note(replies), nil
+}
+
+// note records the replies to a try, and returns the worst code.
+func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 	for i, reply := range replies {
+		p := &s.parts[i]
 		switch {
-		case batches[i] == nil:
+		case p.done:
 		case reply.Code == galgo.CodeOK:
-			s.parts[i].Base, s.parts[i].done = reply.Base, true
-		case worst != galgo.CodeTransientNotCommitted:
+			p.Base, p.done, p.open = reply.Base, true, false
+		case reply.Code == galgo.CodeTransientNotCommitted, reply.Code == galgo.CodeRequestAlreadyApplied:
+			p.open = true
+		case reply.Code == galgo.CodePartitionNotFound:
+			p.open = false // whatever it had is gone
+		}
+		if !p.done && worst != galgo.CodeTransientNotCommitted {
 			worst = reply.Code
 		}
 	}
-	return worst, nil
+	return worst
 }
 
 // handOver gives the node the batches that are not nil, and waits for all replies.
@@ -206,6 +220,10 @@ func (r *Request) handOver(batches []batch.Batch) ([]partition.SendReply, bool) 
 			}
 			if records == nil {
 				reply(partition.SendReply{})
+				continue
+			}
+			if code := conn.Recheck(session, s.parts[i].Place); code != galgo.CodeOK {
+				reply(partition.SendReply{Code: code})
 				continue
 			}
 			conn.Send(session, s.parts[i].Place, broker.Batch{Records: records, Number: s.number + uint64(i), Once: true}, reply)

@@ -8,6 +8,7 @@ import (
 	"crypto/subtle"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,33 @@ type tokens struct {
 	// keys are all accepted, and the first one signs. A cluster without any secret has none: its nodes derive a key for each user
 	// from what they replicate. That is the last resort, since it lets whoever reads a data directory make tokens.
 	keys [][]byte
+
+	signedOut logouts
+}
+
+// logoutsMin is how many of its newest logouts a node remembers at least.
+const logoutsMin = 1 << 15
+
+// logouts are the ids of the tickets that were revoked at this node. The client table tells all nodes of them, but a full
+// table drops such entries first.
+type logouts struct {
+	mu           sync.RWMutex
+	newer, older map[string]bool
+}
+
+func (l *logouts) add(id string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.newer == nil || len(l.newer) == logoutsMin {
+		l.newer, l.older = map[string]bool{}, l.newer
+	}
+	l.newer[id] = true
+}
+
+func (l *logouts) has(id string) bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.newer[id] || l.older[id]
 }
 
 func newTokens(c *config.Config) *tokens {
@@ -124,7 +152,7 @@ func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
 		who, code = r.Conn.Redeem(r.Context(), &c.ticket)
 		return code
 	})
-	if code == galgo.CodeUnauthenticated {
+	if code == galgo.CodeUnauthenticated || r.Server.tokens.signedOut.has(c.ID) {
 		return who, loginEnded()
 	}
 	return who, r.Refusal(code)
