@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+
+	"galgo/client"
+	"galgo/internal/httpapi/mcp"
+)
+
+type mcpFlags struct {
+	url  string
+	send bool
+}
+
+func mcpCommand() *command {
+	var f mcpFlags
+	return &command{
+		use: "mcp", short: "Serve tools for assistants on stdin and stdout", args: exactly(0), connects: true, plain: true,
+		long: `Serve the Model Context Protocol on stdin and stdout: streams, topics, groups and
+their lag, reading and searching messages. The assistant's program starts it.
+
+The tools use the server's HTTP API, with the rights of the user who signs in.
+The server is asked for that port, unless --url names it. Credentials in variables
+go before a remembered login and the context.`,
+		example: "  galgo mcp\n  GALGO_TOKEN=... galgo mcp --url https://galgo.example.com:3000 --allow-send",
+		flags: func(fs *flagSet) {
+			fs.StringVar(&f.url, "url", "", "of the server's HTTP API, in place of its address")
+			fs.BoolVar(&f.send, "allow-send", false, "also offer the tool that sends messages")
+		},
+		run: f.run,
+	}
+}
+
+func (f *mcpFlags) run(ctx context.Context, e *env, _ []string) error {
+	t, err := e.transport()
+	if err != nil {
+		return err
+	}
+	scheme := "http"
+	if e.usesTLS() || t == client.QUIC {
+		scheme = "https"
+	}
+	if err := f.takeURL(e, scheme); err != nil {
+		return err
+	}
+	by, err := e.assistantCredentials()
+	if err != nil {
+		return err
+	}
+	remote := mcp.Remote{Token: by.token, Username: by.username, Password: by.password, Timeout: e.globals.timeout}
+	if remote.TLS, err = e.tlsConfig(); err != nil {
+		return err
+	}
+	// A later galgo context use must not take the credentials to another server.
+	e.globals.address = e.serverAddress()
+	remote.Locate = func(ctx context.Context) ([]string, error) {
+		if f.url != "" {
+			return []string{strings.TrimRight(f.url, "/")}, nil
+		}
+		return e.locateHTTP(ctx, by, t, scheme)
+	}
+	return remote.Serve(ctx, Version, f.send, e.program.Stdin, e.program.Stdout)
+}
+
+// takeURL makes the host of --url the address, so that the secrets of other servers are not sent there.
+func (f *mcpFlags) takeURL(e *env, scheme string) error {
+	u, err := url.Parse(f.url)
+	switch {
+	case f.url == "":
+		return nil
+	case e.flagAddress() != "":
+		return usagef("--url and the address of the server exclude each other")
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(f.url, "?#"):
+		return usagef("--url: want one such as http://127.0.0.1:3000, without a password or a query")
+	case scheme == "https" && u.Scheme != scheme:
+		return usagef("--url %s has no TLS, which a flag or a variable asks for: write https://", f.url)
+	}
+	e.globals.address = net.JoinHostPort(u.Hostname(), orElse(u.Port(), u.Scheme))
+	return nil
+}
+
+// assistantCredentials puts variables before the profile. They are how an assistant is given a user with few rights, and it
+// must not get those of whoever ran galgo login.
+func (e *env) assistantCredentials() (credentials, error) {
+	if g := &e.globals; g.username == "" && g.token == "" {
+		if g.token = e.getenv("GALGO_TOKEN"); g.token == "" {
+			g.username = orElse(e.getenv("GALGO_USERNAME"), e.getenv("IGGY_USERNAME"))
+		}
+	}
+	return e.credentials()
+}
+
+// locateHTTP returns the URLs of the nodes whose addresses were given.
+func (e *env) locateHTTP(ctx context.Context, by credentials, t client.Transport, scheme string) (urls []string, _ error) {
+	var roster client.ClusterMetadata
+	if err := e.withLogin(ctx, by.option(), func(ctx context.Context, c *client.Client) (err error) {
+		roster, err = c.ClusterMetadata(ctx)
+		return err
+	}); err != nil {
+		return nil, fmt.Errorf("%w. %s", err, strings.Join(hintsFor(err), " "))
+	}
+	for address := range strings.SplitSeq(e.serverAddress(), ",") {
+		if at, ok := httpAddress(roster.Nodes, t, address); ok {
+			urls = append(urls, scheme+"://"+at)
+		}
+	}
+	if urls == nil {
+		return nil, fmt.Errorf("the server at %s serves no HTTP, or its ports are forwarded; check its http.enabled and http.address, or start galgo mcp with --url", e.serverAddress())
+	}
+	return urls, nil
+}
+
+// httpAddress keeps the host that was given: the roster's may only hold inside the server's network. If no node has the port
+// that was given, it is forwarded, and the roster's port for HTTP may lead to another server.
+func httpAddress(nodes []client.ClusterNode, t client.Transport, address string) (_ string, ok bool) {
+	host, port, _ := net.SplitHostPort(address)
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n client.ClusterNode) bool {
+		return fmt.Sprint(map[client.Transport]uint16{client.TCP: n.TCP, client.QUIC: n.QUIC, client.WebSocket: n.WebSocket}[t]) != port
+	})
+	if len(nodes) == 0 {
+		return "", false
+	}
+	n := nodes[max(0, slices.IndexFunc(nodes, func(n client.ClusterNode) bool { return n.Address == host }))]
+	return net.JoinHostPort(host, fmt.Sprint(n.HTTP)), n.HTTP != 0
+}

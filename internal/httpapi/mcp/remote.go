@@ -1,0 +1,139 @@
+package mcp
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+)
+
+// Remote is a server that is asked over the network. It is first asked when a tool is called, so it may start later.
+type Remote struct {
+	// Locate returns the URLs at which the server may be, at least one. It is called again after a failure.
+	Locate func(context.Context) ([]string, error)
+	// Token is an access token. Without one, Username and Password sign in.
+	Token, Username, Password string
+	TLS                       *tls.Config
+	Timeout                   time.Duration // of a request
+
+	client http.Client
+	link   atomic.Pointer[link]
+}
+
+// link is a node and the credentials that it took last.
+type link struct{ url, authorization string }
+
+// Serve offers the tools to one client, until in or ctx ends.
+func (r *Remote) Serve(ctx context.Context, version string, send bool, in io.Reader, out io.Writer) error {
+	r.client = http.Client{
+		Transport: &http.Transport{TLSClientConfig: r.TLS, IdleConnTimeout: time.Minute}, Timeout: r.Timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a redirect would take the password along
+	}
+	defer r.client.CloseIdleConnections()
+	server := newServer(version, send, func(ofCall context.Context, c call) (object, error) {
+		ofCall, cancel := context.WithCancel(ofCall)
+		defer cancel()
+		defer context.AfterFunc(ctx, cancel)() // the SDK waits for calls when it ends
+		return r.ask(ofCall, c)
+	})
+	err := server.Run(ctx, &sdk.IOTransport{Reader: io.NopCloser(in), Writer: unclosed{out}})
+	if ctx.Err() != nil {
+		return nil // clients end a server by a signal too
+	}
+	return err
+}
+
+type unclosed struct{ io.Writer }
+
+func (unclosed) Close() error { return nil }
+
+// ask connects anew and repeats the call if the node has failed or the login has ended. Sends have a key, so that is safe.
+func (r *Remote) ask(ctx context.Context, c call) (object, error) {
+	var first error
+	if l := r.link.Load(); l != nil {
+		answer, err := r.askAt(ctx, l, c)
+		switch status := statusOf(err); {
+		case err == nil || ctx.Err() != nil:
+			return answer, err
+		case status == 0 || status >= http.StatusInternalServerError:
+			first = err // its outcome may be open, whatever the repeat says
+		case status != http.StatusUnauthorized:
+			return nil, err
+		}
+	}
+	urls, err := r.Locate(ctx)
+	failures := []error{first, err}
+	for _, url := range urls {
+		answer, err := r.askAnew(ctx, url, c)
+		if err == nil {
+			return answer, nil
+		}
+		failures = append(failures, err)
+		if status := statusOf(err); status > 0 && status < http.StatusInternalServerError {
+			break // the other nodes would say the same
+		}
+	}
+	return nil, errors.Join(failures...)
+}
+
+func (r *Remote) askAnew(ctx context.Context, url string, c call) (object, error) {
+	l := &link{url: url}
+	if err := r.recognise(ctx, l); err != nil {
+		return nil, fmt.Errorf("no HTTP API of galgo at %s: %w; check http.address and http.tls.enabled of the server, or start galgo mcp with --url", url, err)
+	}
+	token, err := r.signIn(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	l.authorization = "Bearer " + token
+	r.link.Store(l)
+	return r.askAt(ctx, l, c)
+}
+
+// recognise keeps the credentials from another program that has the port.
+func (r *Remote) recognise(ctx context.Context, l *link) error {
+	document, err := r.askAt(ctx, l, call{target: "/v1/openapi.json"})
+	var info struct{ Title string }
+	if err == nil && (json.Unmarshal(document["info"], &info) != nil || !strings.HasPrefix(info.Title, "galgo")) {
+		return errors.New("another program answers")
+	}
+	return err
+}
+
+func (r *Remote) signIn(ctx context.Context, l *link) (token string, _ error) {
+	if r.Token != "" {
+		return r.Token, nil
+	}
+	answer, err := r.askAt(ctx, l, call{target: "/users/login", body: string(encode(map[string]string{"username": r.Username, "password": r.Password}))})
+	if err != nil {
+		return "", err
+	}
+	var access struct{ Token string }
+	err = json.Unmarshal(answer["access_token"], &access)
+	return access.Token, err
+}
+
+func (r *Remote) askAt(ctx context.Context, l *link, c call) (object, error) {
+	request, err := c.request(ctx, l.url, l.authorization)
+	if err != nil {
+		return nil, err
+	}
+	response, err := r.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, answerMax+1))
+	if err != nil {
+		return nil, fmt.Errorf("the answer of %s broke off: %w", l.url, err)
+	}
+	return decodeAnswer(response.StatusCode, body)
+}
