@@ -206,7 +206,7 @@ func (q *Query) Activity(in Path) (sum uint64) {
 func (b *Broker) activity(partitions iter.Seq[*metadata.Partition]) (sum uint64) {
 	for p := range partitions {
 		f, _ := b.backend.Stats(p.Group)
-		sum += f.Arrived
+		sum += f.Applied
 	}
 	return sum
 }

@@ -31,8 +31,7 @@ func (c *Conn) fetch(ctx context.Context, p *metadata.Partition, request PollReq
 	if m.Count > 0 {
 		use(m)
 	}
-	f, _ := c.broker.backend.Stats(p.Group)
-	return extent{p.PurgeGeneration, f.FirstOffset, f.FirstOffset + f.Messages}, galgo.CodeOK
+	return extent{m.plan.Generation, m.plan.First, m.plan.End}, galgo.CodeOK
 }
 
 // peek finds where a poll would begin. PollLast is the end. It reads a message only to look for a time, or if the spot is to have one.

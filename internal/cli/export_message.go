@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 // exportTextMax is the longest payload that is exported as text, which JSON can make six times as long.
@@ -94,7 +95,7 @@ func (l *messageLine) origin() (µs uint64, err error) {
 	if l.Origin == "" || l.Origin == noTime {
 		return l.OriginMicros, nil
 	}
-	t, ok := parseZoned(l.Origin)
+	t, ok := when.ParseZoned(l.Origin)
 	if !ok || t.Before(time.Unix(0, 0)) {
 		return 0, fmt.Errorf("origin_timestamp %.40q: want a time from 1970 to 9999 with its zone, such as 2026-01-31T12:00:00Z", l.Origin)
 	}

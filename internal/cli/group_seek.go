@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/position"
 )
 
 type seekFlags struct {
@@ -211,20 +212,19 @@ func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint3
 		}
 		steps = append(steps, seekStep{
 			Partition: p.partition, From: from.offset, To: to.offset,
-			Again: from.offset - min(from.offset, to.offset), Passed: to.offset - min(from.offset, to.offset),
+			Again: position.Repeated(from.offset, to.offset), Passed: position.Skipped(from.offset, to.offset),
 			at: p, stored: stored,
 		})
 	}
 	return steps, nil
 }
 
-// do stores where the group goes on. What is stored is the last message that was read: before the first one of
-// all there is none, and the group gets no offset.
+// do stores where the group goes on.
 func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
 	consumer := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}
-	switch {
-	case s.To > 0:
-		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, s.To-1)
+	switch offset, store := position.Before(s.To); {
+	case store:
+		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, offset)
 	case s.stored:
 		return s.at.client.DeleteOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition)
 	}

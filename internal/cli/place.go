@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/position"
 )
 
 // place is a partition, as it is looked into.
@@ -28,7 +29,7 @@ type spot struct {
 }
 
 // unread is how many messages can be read from the spot on. Those that retention has removed do not count.
-func (s spot) unread() uint64 { return s.end - s.offset }
+func (s spot) unread() uint64 { return position.Spot{Offset: s.offset, End: s.end}.Unread() }
 
 // read polls messages for nobody: no offset of a consumer changes.
 func (p place) read(ctx context.Context, from galgo.PollingStrategy, count uint32) (*client.Batch, error) {
@@ -68,10 +69,6 @@ func (p place) next(ctx context.Context, consumer galgo.Consumer) (s spot, o cli
 	if err != nil {
 		return s, o, stored, err
 	}
-	from := galgo.FromFirst()
-	if stored {
-		from = galgo.FromOffset(o.Stored + 1)
-	}
-	s, err = p.find(ctx, from)
+	s, err = p.find(ctx, position.After(o.Stored, stored))
 	return s, o, stored, err
 }

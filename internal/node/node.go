@@ -19,6 +19,7 @@ import (
 	"galgo/internal/disk"
 	"galgo/internal/edge"
 	"galgo/internal/engine"
+	"galgo/internal/telemetry"
 )
 
 // Options is what a node is made of.
@@ -68,6 +69,8 @@ type Node struct {
 	root   *rootUser // root user that this node tries to create, if any
 	health health
 
+	warnings telemetry.Recent // of the log, for the overview
+
 	clock *clockWatch
 
 	stopping atomic.Bool
@@ -95,6 +98,7 @@ func randomUint64() uint64 {
 // the lock of the data directory, and the caller should end the process.
 func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
+	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
 	n.clock = newClockWatch(n.log, wallClock{}.Now)

@@ -49,7 +49,7 @@ func Format(d disk.Disk, cfg FormatConfig) error {
 	if err := checkFormatted(d, cfg); err != nil {
 		return err
 	}
-	return writeCurrentKey(d, cfg.Ring, id)
+	return writeCurrentKey(d, cfg, id)
 }
 
 // VaultOf returns what seals the data of a formatted directory; nil for one in the clear.
@@ -81,13 +81,18 @@ func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 // writeCurrentKey has FORMAT name the key that is used from now on. FORMAT is written in any
 // case: if the sync of the directory failed in the process before, its name may be gone after
 // a power loss, and no later sync tells. Where there is no room the next start writes it, as
-// the key that FORMAT names is still in the ring.
-func writeCurrentKey(d disk.Disk, ring *cipher.Ring, id superblock.Identity) error {
-	id.Key = ring.Current()
-	if err := superblock.ReplaceIdentity(d, id); err != nil && !errors.Is(err, disk.ErrNoSpace) {
+// the key that FORMAT names is still in the ring. That holds only for a directory that a node
+// has used: of any other, no FORMAT is known to be durable.
+func writeCurrentKey(d disk.Disk, cfg FormatConfig, id superblock.Identity) error {
+	id.Key = cfg.Ring.Current()
+	err := superblock.ReplaceIdentity(d, id)
+	if !errors.Is(err, disk.ErrNoSpace) {
 		return err
 	}
-	return nil
+	if untouched, unknown := Untouched(d, cfg); !untouched {
+		return unknown
+	}
+	return err
 }
 
 // format lays out the directory. An attempt that was cut short may have done any of the
