@@ -22,5 +22,6 @@
 //	catalog.go      streams, topics and groups by name, a page at a time
 //	lag.go          how far consumer groups are behind; seek.go moves them, peek.go looks into partitions for both
 //	reader.go       reads a topic in the order of time, for no consumer: reader_round.go; readers.go bounds all of them
-//	counters.go     what happened, for a page of figures; events.go writes the log
+//	counters.go     what happened, and served.go, by which protocols tell it; events.go writes the log
+//	usage.go        how much of the places and the budget is taken; inventory.go, what the node holds
 package broker

@@ -117,6 +117,7 @@ func (p *mergedPartition) readAhead(ctx context.Context) error {
 	}
 	var v bookmark.Verdict
 	if b.Len() > 0 {
+		p.mark.EndsAt(b.CurrentOffset)
 		v, err = p.mark.Got(peek, p.ahead[0].Message, p.ahead[b.Len()-1].Message)
 	} else {
 		v, err = p.mark.GotNone(peek, p.from, b.CurrentOffset)

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/telemetry"
+	"galgo/internal/tracing"
 )
 
 // ExitFailed is the exit status of a server that has stopped because it could otherwise lose data or
@@ -67,7 +68,9 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 		}
 		return logToFile(logs)
 	}
-	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), Version: Version, Opened: opened, Ready: s.serves}))
+	tracer, stopTracing := tracing.Start(Version, logs.Logger())
+	defer stopTracing()
+	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, Version: Version, Opened: opened, Ready: s.serves}))
 }
 
 // logToFile has the log written to its file, too, until closing is called.

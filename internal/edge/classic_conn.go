@@ -195,7 +195,7 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 }
 
 func (c *classicConn) count(kind broker.Kind, code galgo.Code) {
-	c.server.broker.Counters().Answered(kind, c.Begun(), code)
+	c.Served(broker.Served{Kind: kind, Begun: c.Begun(), Code: code})
 }
 
 // write writes an answer. Nobody else writes to the connection, so it has left when write returns.

@@ -22,9 +22,11 @@ func (r *Request) Begin(status int, contentType string) {
 	if contentType != "" {
 		r.w.Header().Set("Content-Type", contentType)
 	}
-	r.answering = true
+	r.answering, r.status = true, status
 	if r.withheld = !r.acknowledge(); r.withheld {
-		writeError(r.w, r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, "")))
+		open := r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, ""))
+		r.status = open.Status
+		writeError(r.w, open)
 		return
 	}
 	r.w.WriteHeader(status)

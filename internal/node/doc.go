@@ -11,5 +11,5 @@
 //   - listen.go, keys.go, files.go: listeners, encryption keys, limits on open files
 //   - loop.go, queue.go: the goroutines that own the shards
 //   - handover.go, tokens.go, every.go: periodic jobs
-//   - health.go, diagnostics.go, host.go, cpu.go: what the node tells of itself
+//   - health.go, metrics.go, diagnostics.go, host.go, cpu.go: what the node tells of itself
 package node

@@ -128,6 +128,16 @@ func (f *followed[T]) nextToEnd() *x509.Certificate {
 	return f.certificates[len(f.certificates)-1]
 }
 
+// Expiry is when the next certificate of the files ends; the zero time without files.
+func (f *followed[T]) Expiry() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.certificates) == 0 {
+		return time.Time{}
+	}
+	return f.nextToEnd().NotAfter
+}
+
 func (f *followed[T]) warnOfEnd() {
 	c := f.nextToEnd()
 	if time.Until(c.NotAfter) >= expirySoon || time.Since(f.warned) < warnInterval {
