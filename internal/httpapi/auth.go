@@ -38,13 +38,13 @@ func (r *Request) authenticate() (err error) {
 	return nil
 }
 
-// AuthenticateKnownOrigin is for an open route that wants credentials, and refuses the pages of other sites before it looks at
-// them. * among the allowed origins does not count, nor an Origin that equals Host: a site can point its name at any address.
-func (r *Request) AuthenticateKnownOrigin() error {
+// checkOrigin refuses the pages of other sites. * among the allowed origins does not count, nor an Origin that equals Host: a
+// site can point its name at any address.
+func (r *Request) checkOrigin() error {
 	if origin := r.Header.Get("Origin"); origin != "" && !r.isFromThisMachine() && !slices.Contains(r.Server.Config.HTTP.CORS.Origins, origin) {
 		return Refuse(http.StatusForbidden, "pages of the origin %q may not use %s", origin, r.URL.Path).Advise("name it in http.cors.allowed_origins")
 	}
-	return r.authenticate()
+	return nil
 }
 
 // stillSignedIn reports whether the credentials hold in what this node has learnt since they were checked. A node that was cut

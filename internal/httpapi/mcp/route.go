@@ -41,7 +41,7 @@ func Routes(version string) []httpapi.Route {
 	reading := sync.OnceValue(func() http.Handler { return newHandler(version, false) })
 	sending := sync.OnceValue(func() http.Handler { return newHandler(version, true) })
 	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, semaphore.NewWeighted(requestsMax)}
-	return []httpapi.Route{{Pattern: "POST /mcp", Open: true, Uncounted: true, Serve: e.serve}}
+	return []httpapi.Route{{Pattern: "POST /mcp", NamedOrigins: true, Uncounted: true, Serve: e.serve}}
 }
 
 func newHandler(version string, send bool) http.Handler {
@@ -53,9 +53,6 @@ func newHandler(version string, send bool) http.Handler {
 }
 
 func (e endpoint) serve(r *httpapi.Request) error {
-	if err := r.AuthenticateKnownOrigin(); err != nil {
-		return err
-	}
 	handler, ok := e.handlers[r.URL.RawQuery]
 	if !ok {
 		return httpapi.Invalid("", "the query is %q, want none or allow_send=true", r.URL.RawQuery)
