@@ -25,6 +25,9 @@ type Repeat struct {
 	Number uint64
 	Sum    [16]byte
 
+	// Entry is set by Once: the op that made the guest's entry in the client table. Under another one no repeat is recognised.
+	Entry uint64
+
 	guest bool // the change is that of a guest, see Once
 }
 

@@ -126,7 +126,21 @@ func (e *env) withLogin(ctx context.Context, login client.Option, do func(contex
 	return explainStall(ctx, c, do(limited, c))
 }
 
-// login returns the credentials: a token, or a user name and a password. It takes them from the first
+type credentials struct{ token, username, password string }
+
+func (c credentials) option() client.Option {
+	if c.token != "" {
+		return client.WithToken(c.token)
+	}
+	return client.WithPassword(c.username, c.password)
+}
+
+func (e *env) login() (client.Option, error) {
+	c, err := e.credentials()
+	return c.option(), err
+}
+
+// credentials returns a token, or a user name and a password. It takes them from the first
 // of these that has some:
 //
 //   - the flags
@@ -134,19 +148,19 @@ func (e *env) withLogin(ctx context.Context, login client.Option, do func(contex
 //   - the context in use
 //   - the environment
 //   - the defaults, if the server is on this machine
-func (e *env) login() (client.Option, error) {
+func (e *env) credentials() (credentials, error) {
 	if err := e.checkAddress(); err != nil { // before a password is asked for
-		return nil, err
+		return credentials{}, err
 	}
 	g := &e.globals
 	p, err := e.profile()
 	if err != nil {
-		return nil, err
+		return credentials{}, err
 	}
 	username, password, token := g.username, g.password, g.token
 	if username == "" && token == "" {
 		if session := p.Sessions[e.serverAddress()]; !e.ignoreLogin && session.holds(time.Now()) {
-			return client.WithToken(session.Token), nil
+			return credentials{token: session.Token}, nil
 		}
 		c := p.context()
 		if at := e.flagAddress(); at != "" && at != c.Address {
@@ -160,19 +174,19 @@ func (e *env) login() (client.Option, error) {
 	password = orElse(password, orElse(e.getenv("GALGO_PASSWORD"), e.getenv("IGGY_PASSWORD")))
 	switch {
 	case token != "" && g.username != "":
-		return nil, usagef("--token and --username exclude each other")
+		return credentials{}, usagef("--token and --username exclude each other")
 	case token != "":
-		return client.WithToken(token), nil
+		return credentials{token: token}, nil
 	case username == "" && password == "" && areLoopback(e.serverAddress()):
-		return client.WithPassword(defaultUsername, defaultPassword), nil
+		return credentials{username: defaultUsername, password: defaultPassword}, nil
 	case username == "":
-		return nil, usagef("no user name: give --username, or set GALGO_USERNAME")
+		return credentials{}, usagef("no user name: give --username, or set GALGO_USERNAME")
 	case password == "":
 		if password, err = e.askPassword(username); err != nil {
-			return nil, err
+			return credentials{}, err
 		}
 	}
-	return client.WithPassword(username, password), nil
+	return credentials{username: username, password: password}, nil
 }
 
 func isLoopback(addr string) bool {

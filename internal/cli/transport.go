@@ -92,18 +92,24 @@ func (e *env) transportOptions() ([]client.Option, error) {
 		return nil, err
 	}
 	options := []client.Option{client.WithTransport(t)}
-	c := &e.globals.transportFlags
-	caFile, name := orElse(c.caFile, e.getenv("GALGO_TLS_CA_FILE")), orElse(c.serverName, e.getenv("GALGO_TLS_DOMAIN"))
 	if !e.usesTLS() {
 		return options, nil
 	}
-	config := &tls.Config{ServerName: name, InsecureSkipVerify: c.insecure}
+	config, err := e.tlsConfig()
+	return append(options, client.WithTLS(config)), err
+}
+
+// tlsConfig says how the server's certificate is checked.
+func (e *env) tlsConfig() (config *tls.Config, err error) {
+	c := &e.globals.transportFlags
+	caFile, name := orElse(c.caFile, e.getenv("GALGO_TLS_CA_FILE")), orElse(c.serverName, e.getenv("GALGO_TLS_DOMAIN"))
+	config = &tls.Config{ServerName: name, InsecureSkipVerify: c.insecure}
 	if caFile != "" {
 		if config.RootCAs, err = readRoots(caFile); err != nil {
 			return nil, err
 		}
 	}
-	return append(options, client.WithTLS(config)), nil
+	return config, nil
 }
 
 func readRoots(name string) (*x509.CertPool, error) {

@@ -27,6 +27,8 @@ type Route struct {
 	Uncounted bool
 	// Open routes need no credentials, and take short bodies only.
 	Open bool
+	// NamedOrigins refuses pages that are neither local nor named in http.cors.allowed_origins, whatever their credentials.
+	NamedOrigins bool
 	// Serve writes the answer, or returns the refusal: an *Error or a *galgo.Error. An error after the answer has begun cuts
 	// the connection, so that the client does not take a part for the whole.
 	Serve func(*Request) error
@@ -96,6 +98,9 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))
 	code := refusal.counted()
+	if refusal != nil && refusal.Status >= http.StatusInternalServerError {
+		r.endAttempt(false) // before the refusal leaves: its repeat may follow at once
+	}
 	cut := refusal != nil && r.answering
 	if refusal != nil && !cut {
 		told := r.Client.adapt(refusal)
@@ -105,8 +110,7 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	r.count(route, begun, code)
 	if r.attempt != nil {
 		// The context is read first: after the flush a client may close because it has its answer.
-		told := !cut && r.Context().Err() == nil && r.Flush() == nil
-		r.endAttempt(told && (refusal == nil || refusal.Status < http.StatusInternalServerError))
+		r.endAttempt(!cut && r.Context().Err() == nil && r.Flush() == nil)
 	}
 	if cut {
 		panic(http.ErrAbortHandler)
@@ -137,6 +141,11 @@ func (r *Request) run(route *Route) (err error) {
 			r.Server.Log.Error("a route panicked", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 		}
 	}()
+	if route.NamedOrigins {
+		if err := r.checkOrigin(); err != nil {
+			return err
+		}
+	}
 	if !route.Open {
 		if err := r.authenticate(); err != nil {
 			return err

@@ -56,7 +56,6 @@ type Server struct {
 // New returns a server without routes.
 func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
 	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: newIssuers(c.HTTP.JWT.TrustedIssuers)}
-	s.attempts.running = map[digest]chan struct{}{}
 	s.serving = semaphore.NewWeighted(math.MaxInt64)
 	s.loopback = isLocal("//" + c.HTTP.Address)
 	s.stopping, s.stop = context.WithCancel(context.Background())

@@ -4,12 +4,14 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/config"
 	"galgo/internal/httpapi"
 	"galgo/internal/httpapi/console"
 	"galgo/internal/httpapi/iggy"
+	"galgo/internal/httpapi/mcp"
 	"galgo/internal/httpapi/v1"
 )
 
@@ -21,6 +23,7 @@ type httpListener struct {
 	server   *httpapi.Server
 	secure   *tls.Config
 	listener net.Listener // nil if the address was taken at the start
+	awaited  atomic.Bool  // the address is still taken
 }
 
 // listenHTTP opens the listener for HTTP. An address that is taken does not stop the start: many programs have port 3000, and
@@ -48,6 +51,7 @@ func (n *Node) listenHTTP() error {
 		n.log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
 	default:
 		n.http = h
+		h.awaited.Store(true)
 		n.log.Warn("the server runs without HTTP until http.address is free", "err", err)
 	}
 	return nil
@@ -56,6 +60,7 @@ func (n *Node) listenHTTP() error {
 func (n *Node) addRoutes(s *httpapi.Server) error {
 	s.Handle(console.Routes(s)...)
 	s.Handle(iggy.Routes()...)
+	s.Handle(mcp.Routes(n.version)...)
 	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), &n.warnings)...)
 	return n.addMetricsRoute(s)
 }
@@ -74,6 +79,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 		}
 		if free, err := n.listenStream(n.cfg.Listen().HTTP); err == nil {
 			l = free
+			n.http.awaited.Store(false)
 			bound := n.bound
 			bound.HTTP = l.Addr().String()
 			n.writeCurrent(bound)

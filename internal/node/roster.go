@@ -24,6 +24,9 @@ func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Rost
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status,
 		})
 	}
+	if n.http == nil || n.http.awaited.Load() {
+		roster.Nodes[roster.Self].HTTP = 0 // clients would take their credentials to whoever has the port
+	}
 	return roster
 }
 

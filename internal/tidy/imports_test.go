@@ -75,6 +75,8 @@ var table = map[string]row{
 		why: "as the edge, in another language; what it needs of the node is asked through interfaces that it declares"},
 	"internal/httpapi/iggy": {internal: append([]string{"internal/httpapi"}, aboveBroker...), external: []string{"github.com/go-faster/jx", "github.com/segmentio/asm"},
 		why: "routes; messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
+	"internal/httpapi/mcp": {internal: []string{"internal/httpapi"}, external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
+		why: "tools for assistants are a client of /v1, and know no broker"},
 	"internal/httpapi/apitest": {internal: []string{"client", "internal/auth", "internal/config", "internal/freeport", "internal/node"},
 		why: "real nodes, for the tests of routes"},
 	"internal/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/httpapi", "internal/position", "internal/telemetry", "internal/when"}), external: []string{"github.com/go-faster/jx"},
@@ -99,7 +101,7 @@ var table = map[string]row{
 	"client": {internal: []string{".", "internal/bookmark", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/wire", "internal/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
 	"client/galgotest": {internal: []string{".", "client", "internal/node", "internal/config", "internal/disk", "internal/disk/memdisk"},
 		why: "a node in process, for users' tests"},
-	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xsync},
+	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/httpapi/mcp", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xsync},
 		why: "commands use the client, start the node and print a data directory's files; x/sys tells whether a terminal listens"},
 	"cmd/galgo":         {internal: []string{"internal/cli"}, why: "main calls cli.Run and nothing else, so that tests can too"},
 	"internal/freeport": {why: "it finds ports, for whoever starts servers"},
@@ -117,7 +119,7 @@ var table = map[string]row{
 var aboveBroker = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/wire"}
 
 // routes are the packages that the node puts on its HTTP listener.
-var routes = []string{"internal/metrics", "internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/v1"}
+var routes = []string{"internal/metrics", "internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/mcp", "internal/httpapi/v1"}
 
 // below is everything a node is made of.
 var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/cipher", "internal/codec", "internal/config", "internal/disk", "internal/edge", "internal/engine", "internal/httpapi", "internal/layout", "internal/metadata", "internal/metadata/schema",

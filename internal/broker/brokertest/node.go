@@ -291,7 +291,7 @@ func (n *Node) Decide(req metadata.Request) metadata.Answer {
 		case metadata.LoginInactive:
 			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}
 		default:
-			return metadata.Answer{Outcome: metadata.OutcomeReply, Op: out.Session}
+			return metadata.Answer{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
 	case schema.OperationLogout, schema.OperationDetach:
 		n.Apply(in)
