@@ -28,6 +28,9 @@ func (c *Conn) fetch(ctx context.Context, p *metadata.Partition, request PollReq
 	if code != galgo.CodeOK {
 		return extent{}, code
 	}
+	if m.plan.Generation < p.PurgeGeneration { // these messages are purged, and their offsets will be those of others
+		return extent{}, galgo.CodeTransientNotAccepted
+	}
 	if m.Count > 0 {
 		use(m)
 	}

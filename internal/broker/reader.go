@@ -33,8 +33,10 @@ type Reading struct {
 	Topic     Path
 	Partition Chosen // absent: all
 	// From is where to begin; PollLast is the end. Marks, if not nil, count instead; they ascend by partition.
-	From     galgo.PollingStrategy
-	Marks    []Mark
+	From  galgo.PollingStrategy
+	Marks []Mark
+	// Created is Reader.Created of the marks. Other clusters, and one that has started over, have the same numbers in theirs.
+	Created  uint64
 	Backward bool
 	// Search says that the client gets few of the messages. Its speed then does not bound the work, so the reader is paced.
 	Search bool
@@ -51,6 +53,7 @@ type Reader struct {
 
 	lanes   []*lane
 	op      uint64 // of the metadata that the lanes follow
+	created uint64
 	gaps    []Gap
 	longest int // a message that the last round had no room for
 	charge  int64
@@ -87,13 +90,22 @@ func (rs *Readers) Open(ctx context.Context, c *Conn, s *Session, reading Readin
 			return nil, galgo.CodeInvalidOffset
 		}
 		if only := reading.Partition; !only.Present || only.ID == m.Partition {
-			r.lanes = append(r.lanes, &lane{Mark: m, arrived: math.MaxUint64})
+			r.lanes = append(r.lanes, r.resumedLane(t, m))
 		}
 	}
 	if reading.Marks != nil {
 		reading.From, r.reading.Marks = galgo.FromFirst(), nil
 	}
 	return r, r.follow(ctx, view, reading.From)
+}
+
+// resumedLane polls nothing. Until the first round, the figures of the partition say what remains.
+func (r *Reader) resumedLane(t *metadata.Topic, m Mark) *lane {
+	if r.reading.Created != t.CreatedAt {
+		return &lane{Mark: Mark{Partition: m.Partition}} // of no group, so follow replaces it and tells of the gap
+	}
+	f, _ := r.all.broker.backend.Stats(m.Group)
+	return &lane{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
 }
 
 func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
@@ -135,7 +147,7 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 		}
 		r.lanes = slices.Insert(r.lanes, i, l)
 	}
-	r.op = view.Op()
+	r.op, r.created = view.Op(), t.CreatedAt
 	return galgo.CodeOK
 }
 
@@ -172,6 +184,9 @@ func (r *Reader) Marks(yield func(Mark) bool) {
 		}
 	}
 }
+
+// Created is when the topic of the marks was made.
+func (r *Reader) Created() uint64 { return r.created }
 
 // Partitions is how many are read.
 func (r *Reader) Partitions() int { return len(r.lanes) }

@@ -52,7 +52,8 @@ func FuzzMessageComesBack(f *testing.F) {
 }
 
 func TestCursorsOfTheFirstVersionAreRead(t *testing.T) {
-	if got, want := parseCursor("AQIHAawCIeH3cA"), []broker.Mark{{Partition: 2, Group: 7, Generation: 1, Offset: 300}}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	got, created := parseCursor("AQCAxqR-jQMAAgcBrAI_ugIO")
+	if want := []broker.Mark{{Partition: 2, Group: 7, Generation: 1, Offset: 300}}; !slices.Equal(got, want) || created != 1e15 {
+		t.Errorf("got %v of %d, want %v of 1e15", got, created, want)
 	}
 }

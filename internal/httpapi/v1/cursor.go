@@ -14,12 +14,16 @@ import (
 //
 //	size  field
 //	   1  version   1
+//	   8  created   when the topic was made, µs
 //	   n  marks     ascending by partition; each as uvarints: partition, group, generation, offset
 //	   4  checksum  CRC-32 of the bytes before
-const cursorVersion = 1
+const (
+	cursorVersion = 1
+	cursorHead    = 9
+)
 
 func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
-	b := append(e.scratch[:0], cursorVersion)
+	b := le.AppendUint64(append(e.scratch[:0], cursorVersion), reader.Created())
 	for m := range reader.Marks {
 		for _, n := range [...]uint64{uint64(m.Partition), m.Group, m.Generation, m.Offset} {
 			b = binary.AppendUvarint(b, n)
@@ -29,15 +33,19 @@ func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
 	return base64.RawURLEncoding.AppendEncode(to, e.scratch)
 }
 
-// parseCursor returns nil if text is no cursor.
-func parseCursor(text string) []broker.Mark {
+// parseCursor returns nil marks if text is no cursor.
+func parseCursor(text string) (marks []broker.Mark, created uint64) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size
-	if err != nil || end < 1 || b[0] != cursorVersion || le.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) {
-		return nil
+	if err != nil || end < cursorHead || b[0] != cursorVersion || le.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) {
+		return nil, 0
 	}
+	return parseMarks(b[cursorHead:end]), le.Uint64(b[1:])
+}
+
+func parseMarks(b []byte) []broker.Mark {
 	marks, least := []broker.Mark{}, uint64(0)
-	for b = b[1:end]; len(b) > 0; {
+	for len(b) > 0 {
 		var n [4]uint64
 		for i := range n {
 			var size int

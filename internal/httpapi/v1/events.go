@@ -94,9 +94,11 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.out = nil
 		f.reader.Keep(0)
 	}()
-	if f.beat == 0 { // so that a client can resume before it has had any message
+	if f.beat == 0 { // so that a client can resume before it has had any message, also if the first read fails
 		f.tellGaps()
 		f.tellPosition()
+		f.Wake()
+		return f.send(r, f.out.Buf)
 	}
 	behind := f.reader.Remaining() > 0
 	if err := tryReading(r, func() galgo.Code { return f.reader.Read(r.Context(), math.MaxInt32, f.visit) }); err != nil {

@@ -49,7 +49,7 @@ func (r *request) openReader(reading broker.Reading, cursor string) (reader *bro
 	_, byOffset := r.value("offset")
 	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
 	reading.Topic, reading.Partition, reading.From = r.path, r.partition(), cmp.Or(from, reading.From)
-	if reading.Marks = parseCursor(cursor); reading.Marks == nil && cursor != "" {
+	if reading.Marks, reading.Created = parseCursor(cursor); reading.Marks == nil && cursor != "" {
 		r.refuse("cursor", "the cursor is not one that a read or an event has given, or it is cut short")
 	}
 	if r.wrong != nil {
@@ -113,6 +113,7 @@ func (p *messagePage) answerLines(r *request, wait time.Duration) error {
 	h.Set("Galgo-Cursor", string(p.appendCursor(nil, p.reader)))
 	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.Remaining()))
 	h.Set("Galgo-Gaps", fmt.Sprint(len(p.gaps)))
+	h.Add("Access-Control-Expose-Headers", "Galgo-Cursor, Galgo-Remaining, Galgo-Gaps")
 	return r.Bytes(http.StatusOK, ndjsonType, p.Buf)
 }
 
