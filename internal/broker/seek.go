@@ -15,6 +15,8 @@ import (
 type Move struct {
 	Partition uint32
 	From, To  uint64
+
+	group, generation uint64 // in which the offsets count, as in a Mark
 }
 
 // PlanSeek says how to move a group that the query has found in these partitions. PollLast is the end.
@@ -32,17 +34,18 @@ func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy)
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		target, _, code := q.conn.peek(q.ctx, p, to, false)
+		target, in, code := q.conn.peek(q.ctx, p, to, false)
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		moves = append(moves, Move{id, from.Offset, target.Offset})
+		moves = append(moves, Move{id, from.Offset, target.Offset, p.Group, in.generation})
 	}
 	return moves, galgo.CodeOK
 }
 
 // Seek makes moves, in order, and returns how many it made. Partitions take the offsets of a group from members only, so the
 // guest is one for a moment. CodeConsumerGroupPartitionNotOwned says that the group has others, who would go on from where they are.
+// CodeInvalidOffset says that a partition was purged since the plan, or that it or the group was made anew.
 func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (made int, code galgo.Code) {
 	if len(e.Group.Members) > 0 {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned
@@ -65,7 +68,7 @@ func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (
 		return 0, code
 	}
 	for i, m := range moves {
-		if code = step(func() galgo.Code { return c.move(ctx, s.Caller(uint64(i)+2), g, m) }); code != galgo.CodeOK {
+		if code = step(func() galgo.Code { return c.move(ctx, s.Caller(uint64(i)+2), g, e.Group.ID, m) }); code != galgo.CodeOK {
 			return i, code
 		}
 	}
@@ -91,9 +94,13 @@ func (c *Conn) joinAlone(ctx context.Context, s *Session, g schema.GroupRequest)
 	return galgo.CodeOK
 }
 
-func (c *Conn) move(ctx context.Context, who Caller, g schema.GroupRequest, m Move) galgo.Code {
+func (c *Conn) move(ctx context.Context, who Caller, g schema.GroupRequest, groupID uint32, m Move) galgo.Code {
 	target, code := c.OffsetTarget(who, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: g.Group}, g.Stream, g.Topic, Chosen{ID: m.Partition, Present: true})
 	if code == galgo.CodeOK {
+		p, exists := c.broker.backend.View().PartitionOf(target.group)
+		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.request.Key != groupID {
+			return galgo.CodeInvalidOffset
+		}
 		_, code = c.askOffset(ctx, func(done func(partition.OffsetReply)) {
 			if offset, store := position.Before(m.To); store {
 				c.StoreOffset(&target, offset, galgo.AckQuorum, done)

@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -149,11 +150,11 @@ func createGroup(r *request) error {
 }
 
 type seek struct {
-	To         *string  `json:"to"`
-	Offset     *uint64  `json:"offset"`
-	Time       *string  `json:"time"`
-	Partitions []uint32 `json:"partitions"`
-	DryRun     bool     `json:"dry_run"`
+	To         *string   `json:"to"`
+	Offset     *uint64   `json:"offset"`
+	Time       *string   `json:"time"`
+	Partitions []*uint32 `json:"partitions"` // the decoder would make 0 of a null
+	DryRun     bool      `json:"dry_run"`
 }
 
 type move struct {
@@ -169,20 +170,35 @@ func seekGroup(r *request) error {
 	if err := r.decode(&in); err != nil {
 		return err
 	}
-	e, moves, err := r.planSeek(&in)
+	run := func() ([]byte, error) { return r.seek(&in) }
+	var answer []byte
+	var err error
+	if in.DryRun {
+		answer, err = run()
+	} else {
+		answer, err = r.Remember(run) // a second seek to the end would skip what has come since the first
+	}
 	if err != nil {
 		return err
 	}
+	return r.JSON(http.StatusOK, json.RawMessage(answer))
+}
+
+func (r *request) seek(in *seek) ([]byte, error) {
+	e, moves, err := r.planSeek(in)
+	if err != nil {
+		return nil, err
+	}
 	if !in.DryRun {
 		if made, code := r.Conn.Seek(r.Context(), &r.Who, e, moves); code != galgo.CodeOK {
-			return r.seekRefusal(code, moves[:made])
+			return nil, r.seekRefusal(code, moves[:made])
 		}
 	}
 	told := []move{}
 	for _, m := range moves {
 		told = append(told, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
 	}
-	return r.JSON(http.StatusOK, map[string]any{"dry_run": in.DryRun, "member_count": len(e.Group.Members), "partitions": told})
+	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": len(e.Group.Members), "partitions": told})
 }
 
 func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err error) {
@@ -190,9 +206,7 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 	if to.Kind == 0 {
 		r.refuse("to", "want one of to, offset and time")
 	}
-	if in.Partitions != nil && len(in.Partitions) == 0 {
-		r.refuse("partitions", "partitions is empty; leave it out to move all")
-	}
+	ids := r.seekPartitions(in.Partitions)
 	if r.wrong != nil {
 		return e, nil, r.wrong
 	}
@@ -200,7 +214,6 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 	if err != nil {
 		return e, nil, err
 	}
-	ids := slices.Compact(slices.Sorted(slices.Values(in.Partitions)))
 	if in.Partitions == nil {
 		for id := range e.Topic.Partitions {
 			ids = append(ids, id)
@@ -215,6 +228,22 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 	return e, moves, err
 }
 
+// seekPartitions returns each one once, ascending.
+func (r *request) seekPartitions(given []*uint32) (ids []uint32) {
+	if given != nil && len(given) == 0 {
+		r.refuse("partitions", "partitions is empty; leave it out to move all")
+	}
+	for _, id := range given {
+		if id == nil {
+			r.refuse("partitions", "partitions has a null, want numbers")
+			return nil
+		}
+		ids = append(ids, *id)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
 	if code.Retriable() && len(made) > 0 {
 		code = galgo.CodeTransientNotCommitted // the other one says that nothing was done
@@ -223,6 +252,9 @@ func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
 	switch code {
 	case galgo.CodeTransientNotCommitted:
 		e.Advise("seek again")
+	case galgo.CodeInvalidOffset:
+		e = httpapi.Refuse(http.StatusConflict, "topic %q was purged during the seek, or it or group %q was made anew", r.path.Topic, r.path.Group)
+		e.Word, e.Next = "changed_meanwhile", "look at the group, and seek again"
 	case galgo.CodeConsumerGroupPartitionNotOwned:
 		e = httpapi.Refuse(http.StatusConflict, "group %q of topic %q has members, who would go on from where they are", r.path.Group, r.path.Topic)
 		e.Word, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
