@@ -38,13 +38,14 @@ type rig struct {
 	server       *httpapi.Server
 	transport    *http.Transport
 	url, token   string
+	bodyType     string
 	polls, looks atomic.Int64 // of partitions; at their figures
 	pollTime     atomic.Int64
 }
 
 // inRig runs a test, and checks that it leaves nothing behind. Tokens last for two minutes.
 func inRig(t *testing.T, http2 bool, test func(*rig)) {
-	r := &rig{transport: new(http.Transport), url: "http://localhost:1"}
+	r := &rig{transport: new(http.Transport), url: "http://localhost:1", bodyType: "application/json"}
 	var secure *tls.Config
 	if http2 {
 		donor := httptest.NewTLSServer(nil) // of a certificate
@@ -117,7 +118,7 @@ func (r *rig) open(line, body string) *http.Response {
 	r.Helper()
 	method, path, _ := strings.Cut(line, " ")
 	request, _ := http.NewRequestWithContext(r.Context(), method, r.url+path, strings.NewReader(body))
-	request.Header = http.Header{"Authorization": {"Bearer " + r.token}, "Content-Type": {"application/json"}}
+	request.Header = http.Header{"Authorization": {"Bearer " + r.token}, "Content-Type": {r.bodyType}}
 	answer, err := r.transport.RoundTrip(request)
 	must(r.T, err)
 	equal(r.T, "HTTP/2", answer.ProtoMajor == 2, r.transport.ForceAttemptHTTP2)

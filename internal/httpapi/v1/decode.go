@@ -25,7 +25,6 @@ var errHeaderForm = errors.New(`want a list such as [{"key": "n", "type": "uint3
 // eachValue calls take with the JSON value of the body, or with that of each line that is not blank. The values are valid, so what
 // reads them meets no error of syntax.
 func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) error {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if !lines {
 		return s.takeValue(body, take)
 	}
@@ -40,6 +39,7 @@ func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) er
 }
 
 func (s *sending) takeValue(text []byte, take func([]byte) error) error {
+	text = bytes.TrimPrefix(text, []byte("\ufeff")) // also of a later line, where files were joined
 	value := bytes.Trim(text, jsonSpace)
 	switch {
 	case len(value) == 0:
@@ -169,9 +169,15 @@ func (s *sending) text() (_ []byte, err error) {
 	if kind := s.parser.Next(); kind != jx.String {
 		return nil, fmt.Errorf("is a JSON %v, want a string", kind)
 	}
-	start := len(s.arena)
+	start, before := len(s.arena), s.parser
 	if s.arena, err = s.parser.StrAppend(s.arena); err != nil {
 		return nil, err
+	}
+	if bytes.Contains(s.arena[start:], []byte("\ufffd")) { // which the parser puts in the place of half a pair
+		s.parser = before
+		if written, _ := s.raw(); hasHalfPair(written) {
+			return nil, errHalfPair
+		}
 	}
 	return s.arena[start:], nil
 }

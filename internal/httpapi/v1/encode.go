@@ -178,36 +178,6 @@ func mayBeJSON(p []byte) bool {
 	return string(p) == "true" || string(p) == "false" || len(bytes.TrimLeft(p, "0123456789+-.eE")) == 0
 }
 
-// isPortable reports whether valid JSON has neither deep nesting nor half a surrogate pair, which strict parsers refuse.
-func isPortable(p []byte) bool {
-	if bytes.Count(p, []byte("["))+bytes.Count(p, []byte("{")) <= depthMax && bytes.IndexByte(p, '\\') < 0 {
-		return true
-	}
-	depth, quoted := 0, false
-	for i := 0; i < len(p); i++ {
-		switch c := p[i]; {
-		case c == '\\' && p[i+1] == 'u':
-			_, size := unescapeRune(p[i:])
-			if size == 0 {
-				return false
-			}
-			i += size - 1
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == ']' || c == '}':
-			depth--
-		case c == '[' || c == '{':
-			if depth++; depth > depthMax {
-				return false
-			}
-		}
-	}
-	return true
-}
-
 func (e *encoder) gap(g broker.Gap) {
 	e.number(`{"partition":`, uint64(g.Partition))
 	e.RawStr(`,"reason":`)

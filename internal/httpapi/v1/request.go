@@ -159,6 +159,9 @@ func (r *request) decode(v any) error {
 	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
 		return httpapi.JSONError(err)
 	}
+	if hasHalfPair(text) {
+		return httpapi.Invalid("", "the body %v", errHalfPair)
+	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err = d.Decode(v); err != nil {

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"math"
@@ -16,6 +17,9 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/httpapi"
 )
+
+// messageCost is about what a message takes in memory besides its bytes: an outgoing, a galgo.Message and the header of its frame.
+const messageCost = 320
 
 // sending is the messages of a request. Their bytes are in the body or in the arena.
 type sending struct {
@@ -48,8 +52,8 @@ func checkKey(key []byte) error {
 	return nil
 }
 
-// beginSend reads the last parameters and the body.
-func (r *request) beginSend() (s *sending, body []byte, err error) {
+// beginSend reads the last parameters and the body, and takes room for its messages. Each gets so many bytes of headers.
+func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 	s = new(sending)
 	key, keyed := r.value("key")
 	switch p := r.partition(); {
@@ -66,17 +70,33 @@ func (r *request) beginSend() (s *sending, body []byte, err error) {
 	if r.wrong != nil {
 		return nil, nil, r.wrong
 	}
-	body, err = r.ReadBody()
-	return s, body, err
+	if body, err = r.ReadBody(); err != nil {
+		return nil, nil, err
+	}
+	count := min(mostMessages(body, r.MediaType()), messagesMax)
+	return s, body, r.ReserveGrowth(count*messageCost + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
 }
 
+// mostMessages bounds how many a body has, without parsing it.
+func mostMessages(body []byte, mediaType string) int {
+	switch {
+	case mediaType == jsonType:
+		return 1 + bytes.Count(body, []byte("{"))
+	case isLines(mediaType):
+		return 1 + bytes.Count(body, []byte("\n"))
+	}
+	return 1
+}
+
+// isLines knows the usual spellings. Under any other, /payloads stores the whole file as one message.
 func isLines(mediaType string) bool {
-	return slices.Contains([]string{ndjsonType, "application/ndjson", "application/jsonl", "application/x-jsonlines", "application/jsonlines"}, mediaType)
+	_, subtype, _ := strings.Cut(mediaType, "/")
+	return slices.Contains([]string{"ndjson", "jsonl", "jsonlines", "json-lines"}, strings.TrimPrefix(subtype, "x-"))
 }
 
 func sendPayloads(r *request) error {
 	headers := r.headers()
-	s, body, err := r.beginSend()
+	s, body, err := r.beginSend(len(headers))
 	add := func(payload []byte) error { return s.add(outgoing{id: randomID(), payload: payload, headers: headers}) }
 	switch kind := r.MediaType(); {
 	case err != nil || len(body) == 0:
@@ -119,7 +139,7 @@ func sendMessages(r *request) error {
 	if kind != jsonType && !isLines(kind) {
 		return httpapi.Refuse(http.StatusUnsupportedMediaType, "the body has the type %q, want %s or %s", kind, jsonType, ndjsonType).Advise(toPayloads)
 	}
-	s, body, err := r.beginSend()
+	s, body, err := r.beginSend(0)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,19 @@
+package httpapi
+
+import "context"
+
+// ReserveGrowth takes n more bytes of the memory budget, for a route that makes much more of a body than its size tells. The
+// route calls it after ReadBody, before it allocates them.
+func (r *Request) ReserveGrowth(n int) error {
+	if n <= shortBody*bodyCopies {
+		return nil
+	}
+	want, ok := r.body.charge+int64(n), false
+	r.Unburden()
+	ctx, cancel := context.WithTimeout(r.Context(), budgetWait)
+	defer cancel()
+	if r.body.charge, ok = r.Conn.Acquire(ctx, want); !ok {
+		return busy()
+	}
+	return nil
+}
