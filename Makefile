@@ -27,7 +27,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/httpapi/v1 ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
+RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/httpapi/v1 ./internal/metrics ./internal/tracing ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
 
 .PHONY: help
 help: ## list the targets
@@ -125,6 +125,10 @@ openapi: build ## a client that is generated from the OpenAPI document, and sche
 .PHONY: clients
 clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 names some
 	@$(GO) run ./test/clients -clients "$(CLIENTS)"
+
+.PHONY: console
+console: build ## lint the web console and test it in Chromium; needs Node
+	cd test/console && npm ci --ignore-scripts --no-audit --no-fund && npm run lint && npm test
 
 .PHONY: bench
 bench: ## all benchmarks of the packages

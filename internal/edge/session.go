@@ -21,7 +21,7 @@ func (c *conn) serve(ctx context.Context, r *request) error {
 	c.dispatch(ctx, r)
 	c.Done()
 	if !r.handed {
-		c.server.broker.Counters().Answered(r.kind(), c.Begun(), r.code)
+		c.Served(broker.Served{Kind: r.kind(), Begun: c.Begun(), Code: r.code})
 	}
 	if r.charge > 0 {
 		c.Release(r.charge)
