@@ -4,6 +4,7 @@ package v1
 
 import (
 	"math"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -26,6 +27,13 @@ func TestNoAllocationForAMessage(t *testing.T) {
 			}
 		}
 	}); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestBrokenJSONCostsNoErrorForEachLevel(t *testing.T) {
+	e, payload := new(encoder), []byte(strings.Repeat("[", 1000)+"x]")
+	if n := testing.AllocsPerRun(20, func() { e.Buf = e.Buf[:0]; e.payload(payload, style{preview: math.MaxUint64}) }); n > 20 {
 		t.Errorf("%v allocations", n)
 	}
 }

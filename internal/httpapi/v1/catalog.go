@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -148,9 +149,9 @@ func createStream(r *request) error {
 
 func createTopic(r *request) error {
 	in := struct {
-		Name       string            `json:"name"`
-		Partitions uint32            `json:"partition_count"`
-		Options    map[string]string `json:"options"`
+		Name       string                     `json:"name"`
+		Partitions uint32                     `json:"partition_count"`
+		Options    map[string]json.RawMessage `json:"options"`
 	}{Partitions: 1}
 	if err := r.decode(&in); err != nil {
 		return err
@@ -160,7 +161,11 @@ func createTopic(r *request) error {
 	}
 	var entries []galgo.Header
 	for _, key := range slices.Sorted(maps.Keys(in.Options)) {
-		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(in.Options[key])})
+		var value string
+		if json.Unmarshal(in.Options[key], &value) != nil {
+			return httpapi.Invalid("options", "the value of option %.60q is no string", key).Advise("put it in quotes")
+		}
+		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
 	}
 	options, err := codec.NewOptions(entries)
 	if err == nil {

@@ -53,8 +53,11 @@ func (s *sending) takeValue(text []byte, take func([]byte) error) error {
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
 		no.Reason += fmt.Sprintf(": %v at byte %d", e, e.Offset)
 	}
-	return no.Advise("send one value as " + jsonType + ", or one on each line as " + ndjsonType + "; curl keeps lines with --data-binary, not with -d")
+	return no.Advise("send one value as " + jsonType + ", or one on each line as " + ndjsonType + "; curl keeps lines with --data-binary, not with -d; jq -c '.[]' makes lines of an array")
 }
+
+// brief is as much of a name in a body as a refusal repeats.
+func brief(name []byte) string { return string(name[:min(len(name), 60)]) }
 
 // within says where in the body a refusal is.
 func within(err error, format string, n int) error {
@@ -72,7 +75,7 @@ func (s *sending) decodeAll() error {
 		return httpapi.Invalid("", "the body is no object, %s", want).Advise(toPayloads)
 	}
 	for err == nil && members.Next() {
-		switch name := string(members.Key()); name {
+		switch name := brief(members.Key()); name {
 		case "messages":
 			err = s.decodeList()
 		case "gaps", "cursor", "start_cursor", "scanned", "remaining":
@@ -109,7 +112,7 @@ func (s *sending) decodeMessage() error {
 	m, n := outgoing{id: randomID()}, given{}
 	for members.Next() {
 		if err := s.decodeMember(members.Key(), &m, &n); err != nil {
-			return httpapi.Invalid(string(members.Key()), "%.60q: %v", members.Key(), err).Advise("correct the message; " + toPayloads)
+			return httpapi.Invalid(brief(members.Key()), "%.60q: %v", members.Key(), err).Advise("correct the message; " + toPayloads)
 		}
 	}
 	switch {

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
 	"strconv"
 	"sync"
@@ -32,7 +33,8 @@ type encoder struct {
 	parser       jx.Decoder
 	scratch      []byte
 	stored, sent timeText
-	count, bytes int // of the messages in it
+	count, bytes int  // of the messages in it
+	metBroken    bool // one of them only looked like JSON
 }
 
 // timeText keeps the last time, since the messages of a batch have the same.
@@ -57,7 +59,7 @@ func (e *encoder) done(b *broker.Broker) {
 	b.Counters().Served(e.count, e.bytes)
 	if cap(e.Buf)+cap(e.scratch) <= pooledMax {
 		e.parser.ResetBytes(nil)
-		e.Buf, e.count, e.bytes = e.Buf[:0], 0, 0
+		e.Buf, e.count, e.bytes, e.metBroken = e.Buf[:0], 0, 0, false
 		encoders.Put(e)
 	}
 }
@@ -152,7 +154,11 @@ func (e *encoder) embeds(p []byte) bool {
 	if !mayBeJSON(p) || bytes.IndexByte(p, '\n') >= 0 || bytes.IndexByte(p, '\r') >= 0 {
 		return false
 	}
-	return isValue(&e.parser, p) && isPortable(p)
+	if e.metBroken { // jx is faster on valid text, but wraps an error once for each level of nesting
+		return json.Valid(p) && isPortable(p)
+	}
+	e.metBroken = !isValue(&e.parser, p)
+	return !e.metBroken && isPortable(p)
 }
 
 // isValue reports whether text is one JSON value with nothing behind it.

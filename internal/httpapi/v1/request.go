@@ -167,7 +167,8 @@ func (r *request) decode(v any) error {
 	if err = d.Decode(v); err != nil {
 		if quoted, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
 			name, _ := strconv.Unquote(quoted)
-			return httpapi.Invalid(name, "there is no member %s", quoted).Advise("GET /v1/openapi.json lists the members")
+			name = brief([]byte(name))
+			return httpapi.Invalid(name, "there is no member %q", name).Advise("GET /v1/openapi.json lists the members")
 		}
 	}
 	return httpapi.JSONError(err)

@@ -58,3 +58,15 @@ func TestAShortBodyOfManyMessagesCountsAgainstTheBudget(t *testing.T) {
 		r.do("POST "+topic+"/payloads?header=a="+strings.Repeat("b", 200), strings.Repeat("1\n", 8000))
 	})
 }
+
+func TestRefusalsNameAMemberBriefly(t *testing.T) {
+	inRig(t, false, func(r *rig) {
+		long := `{"` + strings.Repeat("<", 100_000) + `":1}`
+		for _, request := range [][2]string{{topic + "/messages", long}, {topic + "/messages", `{"messages":[` + long + `]}`}, {"/v1/streams", long}} {
+			if n := len(r.do("POST "+request[0], request[1], "bad_request")); n > 2000 {
+				r.Errorf("%s: a refusal of %d bytes", request[0], n)
+			}
+		}
+		r.do("POST /v1/streams/s/topics", `{"name":"u","options":{"enforce_fsync":true}}`, `\"enforce_fsync\" is no string`)
+	})
+}
