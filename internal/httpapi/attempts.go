@@ -54,14 +54,16 @@ type attempt struct {
 	carrier context.Context
 	ended   chan struct{}
 
+	answer []byte // see Remember
+
 	expires time.Time
 }
 
-func (a *attempt) weight() int { return 1 + len(a.send.parts) }
+func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.answer)/answerWeight }
 
 // hadEffect reports whether a repeat could do something twice.
 func (a *attempt) hadEffect() bool {
-	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny()
+	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny() || a.answer != nil
 }
 
 // shelf keeps attempts for their repeats, and drops the oldest.

@@ -25,7 +25,6 @@ var errHeaderForm = errors.New(`want a list such as [{"key": "n", "type": "uint3
 // eachValue calls take with the JSON value of the body, or with that of each line that is not blank. The values are valid, so what
 // reads them meets no error of syntax.
 func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) error {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
 	if !lines {
 		return s.takeValue(body, take)
 	}
@@ -40,6 +39,7 @@ func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) er
 }
 
 func (s *sending) takeValue(text []byte, take func([]byte) error) error {
+	text = bytes.TrimPrefix(text, []byte("\ufeff")) // also of a later line, where files were joined
 	value := bytes.Trim(text, jsonSpace)
 	switch {
 	case len(value) == 0:
@@ -53,8 +53,11 @@ func (s *sending) takeValue(text []byte, take func([]byte) error) error {
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage))); ok {
 		no.Reason += fmt.Sprintf(": %v at byte %d", e, e.Offset)
 	}
-	return no.Advise("send one value as " + jsonType + ", or one on each line as " + ndjsonType + "; curl keeps lines with --data-binary, not with -d")
+	return no.Advise("send one value as " + jsonType + ", or one on each line as " + ndjsonType + "; curl keeps lines with --data-binary, not with -d; jq -c '.[]' makes lines of an array")
 }
+
+// brief is as much of a name in a body as a refusal repeats.
+func brief(name []byte) string { return string(name[:min(len(name), 60)]) }
 
 // within says where in the body a refusal is.
 func within(err error, format string, n int) error {
@@ -72,7 +75,7 @@ func (s *sending) decodeAll() error {
 		return httpapi.Invalid("", "the body is no object, %s", want).Advise(toPayloads)
 	}
 	for err == nil && members.Next() {
-		switch name := string(members.Key()); name {
+		switch name := brief(members.Key()); name {
 		case "messages":
 			err = s.decodeList()
 		case "gaps", "cursor", "start_cursor", "scanned", "remaining":
@@ -109,7 +112,7 @@ func (s *sending) decodeMessage() error {
 	m, n := outgoing{id: randomID()}, given{}
 	for members.Next() {
 		if err := s.decodeMember(members.Key(), &m, &n); err != nil {
-			return httpapi.Invalid(string(members.Key()), "%.60q: %v", members.Key(), err).Advise("correct the message; " + toPayloads)
+			return httpapi.Invalid(brief(members.Key()), "%.60q: %v", members.Key(), err).Advise("correct the message; " + toPayloads)
 		}
 	}
 	switch {
@@ -169,9 +172,15 @@ func (s *sending) text() (_ []byte, err error) {
 	if kind := s.parser.Next(); kind != jx.String {
 		return nil, fmt.Errorf("is a JSON %v, want a string", kind)
 	}
-	start := len(s.arena)
+	start, before := len(s.arena), s.parser
 	if s.arena, err = s.parser.StrAppend(s.arena); err != nil {
 		return nil, err
+	}
+	if bytes.Contains(s.arena[start:], []byte("\ufffd")) { // which the parser puts in the place of half a pair
+		s.parser = before
+		if written, _ := s.raw(); hasHalfPair(written) {
+			return nil, errHalfPair
+		}
 	}
 	return s.arena[start:], nil
 }

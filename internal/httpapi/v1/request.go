@@ -159,12 +159,16 @@ func (r *request) decode(v any) error {
 	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
 		return httpapi.JSONError(err)
 	}
+	if hasHalfPair(text) {
+		return httpapi.Invalid("", "the body %v", errHalfPair)
+	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err = d.Decode(v); err != nil {
 		if quoted, unknown := strings.CutPrefix(err.Error(), "json: unknown field "); unknown {
 			name, _ := strconv.Unquote(quoted)
-			return httpapi.Invalid(name, "there is no member %s", quoted).Advise("GET /v1/openapi.json lists the members")
+			name = brief([]byte(name))
+			return httpapi.Invalid(name, "there is no member %q", name).Advise("GET /v1/openapi.json lists the members")
 		}
 	}
 	return httpapi.JSONError(err)
