@@ -121,8 +121,11 @@ func (r *Request) Decode(v any) error {
 
 // JSONError is the refusal for an error of encoding/json, or nil.
 func JSONError(err error) error {
+	if err == nil {
+		return nil
+	}
 	switch e := err.(type) {
-	case nil, *Error, *galgo.Error: // the last two come from an UnmarshalJSON
+	case *Error, *galgo.Error: // from an UnmarshalJSON
 		return err
 	case *json.SyntaxError:
 		return Invalid("", "the body is not JSON: %v at byte %d", e, e.Offset)

@@ -121,7 +121,7 @@ var meanings = map[galgo.Code]meaning{
 		reason: "nothing was done: the node has no majority, no room on its disk or no free memory, or it is stopping",
 		next:   "try again, here or at another node; galgo cluster status shows the nodes"},
 	galgo.CodeTransientNotCommitted: {status: http.StatusGatewayTimeout, reason: "the request may or may not have taken effect",
-		next: "send the same request to this node within a minute, or with the same Idempotency-Key to any: it then runs once"},
+		next: "send the same request to this node within a minute, or to any node at once if it has an Idempotency-Key: a repeat that is recognised does not run again"},
 }
 
 func statusOf(code galgo.Code) int { return cmp.Or(meanings[code].status, http.StatusBadRequest) }

@@ -42,6 +42,10 @@ func store(r *httpapi.Request, stream, topic galgo.Identifier) (httpapi.Stored, 
 	if err != nil {
 		return httpapi.Stored{}, err
 	}
+	// Short messages grow: each has a frame header in the batch and in its copy, and begins with a brace.
+	if err := r.ReserveGrowth(2 * batch.FrameHeaderSize * min(bytes.Count(body, []byte("{")), len(body)/len(`{"payload":""}`))); err != nil {
+		return httpapi.Stored{}, err
+	}
 	s := sendDecoders.Get().(*sendDecoder)
 	defer s.recycle()
 	if err := s.decode(body); err != nil {
