@@ -12,7 +12,7 @@ import (
 
 // writePiece is how much of an answer a client has to take in each StallTime. An answer holds a share of the memory budget,
 // which a client must not keep by reading a byte now and then.
-const writePiece = 1 << 20
+const writePiece = 2 << 20
 
 // Writer is for headers of the answer, and for handlers of libraries. Its writes have no deadline unless the caller sets one.
 func (r *Request) Writer() http.ResponseWriter { return r.w }

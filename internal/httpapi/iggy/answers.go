@@ -4,9 +4,6 @@ import (
 	"encoding/json"
 	"iter"
 	"net/http"
-	"sync"
-
-	"github.com/go-faster/jx"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -115,60 +112,4 @@ func each[T, J any](all []T, as func(T) J) []J {
 		told[i] = as(all[i])
 	}
 	return told
-}
-
-// pieceSize is about how much of a long answer is in memory at a time. Each piece costs two system calls.
-const pieceSize = 128 << 10
-
-// answerer is what pieces needs of an httpapi.Request.
-type answerer interface {
-	Begin(status int, contentType string)
-	Write([]byte) (int, error)
-	Bytes(status int, contentType string, body []byte) error
-}
-
-// pieces gathers JSON and writes it piece by piece.
-type pieces struct {
-	to    answerer
-	b     []byte
-	begun bool
-	err   error // nothing is written after it
-
-	quoter jx.Writer // a local one would be allocated for each use
-}
-
-var piecesPool = sync.Pool{New: func() any { return new(pieces) }}
-
-func answerInPieces(to answerer, fill func(*pieces)) error {
-	w := piecesPool.Get().(*pieces)
-	defer func() {
-		*w = pieces{b: w.b[:0]}
-		piecesPool.Put(w)
-	}()
-	w.to = to
-	switch fill(w); {
-	case w.err != nil:
-		return w.err
-	case !w.begun:
-		return to.Bytes(http.StatusOK, jsonType, w.b)
-	}
-	_, err := to.Write(w.b)
-	return err
-}
-
-func (w *pieces) text(s string) { w.b = append(w.b, s...) }
-
-// spill writes what has gathered if it makes a piece.
-func (w *pieces) spill() {
-	if len(w.b) < pieceSize {
-		return
-	}
-	if !w.begun {
-		w.to.Begin(http.StatusOK, jsonType)
-		w.begun = true
-	}
-	if w.err == nil {
-		_, w.err = w.to.Write(w.b)
-	}
-	w.b = w.b[:0]
 }

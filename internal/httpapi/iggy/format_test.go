@@ -102,7 +102,7 @@ func TestMessagesAllocateNothing(t *testing.T) {
 	}
 	m, to := polledOf(decoded(t, sendOf(`{"payload":"Pj4+","user_headers":`+listed+`},{"payload":"","user_headers":"AAAA"}`, 500)).batch), new(sink)
 	for _, forms := range []headerForms{listOrBase64, listOnly, mapOnly} {
-		w := &pieces{to: to}
+		w := &pieces{to: to, size: pieceSize}
 		if n := testing.AllocsPerRun(3, func() { to.Reset(); w.polled(m, forms) }); n > 2 {
 			t.Errorf("forms %d: a poll of 1000 allocates %v times", forms, n)
 		}

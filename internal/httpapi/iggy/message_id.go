@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
-	"strconv"
 
 	"github.com/go-faster/jx"
 
@@ -90,19 +89,4 @@ func hexID(text []byte) (id galgo.MessageID, err error) {
 
 func appendID(b []byte, id galgo.MessageID) []byte {
 	return appendUint128(b, le.Uint64(id[8:]), le.Uint64(id[:]))
-}
-
-func appendUint128(b []byte, high, low uint64) []byte {
-	if high == 0 {
-		return strconv.AppendUint(b, low, 10)
-	}
-	const group = 1e18
-	low, rest := bits.Div64(high%group, low, group)
-	b = appendUint128(b, high/group, low)
-	// A leading 1 keeps the zeros of the group. It is written over the digit before, which is put back.
-	at := len(b) - 1
-	digit := b[at]
-	b = strconv.AppendUint(b[:at], group+rest, 10)
-	b[at] = digit
-	return b
 }

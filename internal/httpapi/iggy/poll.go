@@ -24,7 +24,7 @@ func poll(r *httpapi.Request) error {
 	if err != nil {
 		return namePartition(err, c.partition.ID)
 	}
-	return answerInPieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
+	return answerInLargePieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
 }
 
 // strategy also reads the parameters under the names that Java up to 0.7 has for them.

@@ -2,7 +2,6 @@ package iggy
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/segmentio/asm/base64"
 
@@ -20,7 +19,7 @@ func (w *pieces) polled(m *broker.Messages, forms headerForms) {
 		header, frames, rest := batch.CutChunks(chunks)
 		for it := batch.FramesIn(frames); it.Next(); comma = "," {
 			w.text(comma)
-			w.message(header, it.Frame(), forms)
+			w.message(header, &it, forms)
 			w.spill()
 		}
 		chunks = rest
@@ -28,18 +27,16 @@ func (w *pieces) polled(m *broker.Messages, forms headerForms) {
 	w.text("]}\n")
 }
 
-func (w *pieces) message(of batch.Batch, f batch.Frame, forms headerForms) {
+func (w *pieces) message(of batch.Batch, at *batch.FrameIterator, forms headerForms) {
+	f := at.Frame()
 	form, headersLength := forms.choose(f.UserHeaders())
-	w.number(`{"header":{"checksum":`, f.Checksum())
-	w.text(`,"id":`)
-	w.b = appendID(w.b, f.ID())
-	w.number(`,"offset":`, of.BaseOffset()+uint64(f.OffsetDelta()))
-	w.number(`,"timestamp":`, of.BaseTimestamp())
-	w.number(`,"origin_timestamp":`, of.OriginTimestamp()+uint64(f.TimestampDelta()))
-	w.number(`,"user_headers_length":`, uint64(headersLength))
-	w.number(`,"payload_length":`, uint64(len(f.Payload())))
-	w.text(`,"reserved":0},"payload":`)
-	w.base64(f.Payload())
+	// Not by w.number: the compiler copies a constant without a call.
+	b := appendUint(append(w.b, `{"header":{"checksum":`...), f.Checksum())
+	b = appendID(append(b, `,"id":`...), f.ID())
+	b = appendUint(append(b, `,"offset":`...), of.BaseOffset()+uint64(f.OffsetDelta()))
+	w.b = append(b, w.shared.text(sharedValues{of.BaseTimestamp(), of.OriginTimestamp() + uint64(f.TimestampDelta()), headersLength})...)
+	w.b = append(appendUint(w.b, uint64(len(f.Payload()))), `,"reserved":0},"payload":`...)
+	w.payload(at)
 	if form != nil {
 		w.text(`,"user_headers":`)
 		form(w, f.UserHeaders())
@@ -47,8 +44,29 @@ func (w *pieces) message(of batch.Batch, f batch.Frame, forms headerForms) {
 	w.text("}")
 }
 
+// sharedMembers are those of a header that a message often has in common with the one before.
+type sharedMembers struct {
+	of sharedValues
+	b  []byte
+}
+
+type sharedValues struct {
+	timestamp, origin uint64
+	headersLength     int
+}
+
+func (s *sharedMembers) text(v sharedValues) []byte {
+	if s.b == nil || v != s.of {
+		b := appendUint(append(s.b[:0], `,"timestamp":`...), v.timestamp)
+		b = appendUint(append(b, `,"origin_timestamp":`...), v.origin)
+		b = appendUint(append(b, `,"user_headers_length":`...), uint64(v.headersLength))
+		s.of, s.b = v, append(b, `,"payload_length":`...)
+	}
+	return s.b
+}
+
 func (w *pieces) number(before string, n uint64) {
-	w.b = strconv.AppendUint(append(w.b, before...), n, 10)
+	w.b = appendUint(append(w.b, before...), n)
 }
 
 // base64 writes a string in steps, so that a long payload needs no memory of its size.
