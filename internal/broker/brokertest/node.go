@@ -324,7 +324,7 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Answer 
 	}
 	in.Operation, in.Body = op, body
 	out := n.Apply(in)
-	return metadata.Answer{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.time}
+	return metadata.Answer{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}
 }
 
 func (n *Node) Send(req partition.SendRequest, done func(partition.SendReply)) {
