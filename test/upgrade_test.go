@@ -34,6 +34,9 @@ import (
 //	logged    of commit 39548e0, which has them in the log
 //	placed    of the first release that has them in their segments alone
 //
+// testdata/data-3/quiet is of the first release that seals quiet segments: one server, killed, with a seal in its log. A
+// consumer's offset holds the expired messages.
+//
 // Whoever changes a format adds a directory of the release before the change.
 func TestDataOfEarlierReleases(t *testing.T) {
 	synced := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}}
@@ -58,6 +61,7 @@ func TestDataOfEarlierReleases(t *testing.T) {
 		{"data-1/cluster", []string{"n0", "n1", "n2"}, synced, readerAndGroup, nil},
 		{"data-2/logged", []string{"."}, bulk(), nil, nil},
 		{"data-2/placed", []string{"."}, bulk(), nil, nil},
+		{"data-3/quiet", []string{"."}, map[string][]string{"synced/0": {"one", "two", "three"}}, twoSegments, nil},
 	} {
 		t.Run(test.archive, func(t *testing.T) {
 			f := fleet{newServer(t, "GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy")}
@@ -114,6 +118,13 @@ func sameMessages(t *testing.T, c *client.Client, expected map[string][]string) 
 		if !slices.Equal(got, payloads) {
 			t.Errorf("%s has %.20q, expected %.20q", at, got, payloads)
 		}
+	}
+}
+
+func twoSegments(t *testing.T, s *server) {
+	t.Helper()
+	if d, err := s.dial().Topic(t.Context(), galgo.NamedID("orders"), galgo.NamedID("synced")); err != nil || d.Partitions[0].SegmentsCount != 2 {
+		t.Errorf("topic synced: %+v, %v; expected 2 segments", d, err)
 	}
 }
 
