@@ -103,7 +103,7 @@ func report(e *env, f *benchFlags, kind string, sides []*side) error {
 	for _, s := range sides {
 		r := s.summary(f.size)
 		v.Sides = append(v.Sides, r)
-		t.add(r.Name, grouped(r.Messages), decimal(r.Seconds), grouped(uint64(r.PerSecond+0.5)), fmt.Sprintf("%.1f", r.MBps),
+		t.add(r.Name, numberCell(r.Messages), decimal(r.Seconds), numberCell(uint64(r.PerSecond+0.5)), fmt.Sprintf("%.1f", r.MBps),
 			decimal(r.Mean), decimal(r.P50), decimal(r.P90), decimal(r.P99), decimal(r.P999), decimal(r.Max))
 	}
 	return e.print(v, t)
@@ -120,7 +120,7 @@ func reportOperations(e *env, f *benchFlags, s *side) error {
 		latencies
 	}{"metadata", f.clients, r.Messages, r.Seconds, r.PerSecond, r.latencies}
 	t := table{{"Operations", "Seconds", "Operations/s", "Mean (ms)", "p50", "p90", "p99", "p99.9", "Max"}}
-	t.add(grouped(v.Operations), decimal(v.Seconds), grouped(uint64(v.PerSecond+0.5)), decimal(v.Mean), decimal(v.P50), decimal(v.P90), decimal(v.P99), decimal(v.P999), decimal(v.Max))
+	t.add(numberCell(v.Operations), decimal(v.Seconds), numberCell(uint64(v.PerSecond+0.5)), decimal(v.Mean), decimal(v.P50), decimal(v.P90), decimal(v.P99), decimal(v.P999), decimal(v.Max))
 	return e.print(v, t)
 }
 

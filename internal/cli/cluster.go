@@ -128,7 +128,7 @@ func (f *statusFilter) table(answers []nodeAnswer) table {
 	t := table{{"Group", "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
 	for _, a := range answers {
 		for _, g := range a.Groups {
-			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, grouped(g.Lag), g.Head)
+			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, numberCell(g.Lag), g.Head)
 		}
 	}
 	return t
@@ -142,7 +142,7 @@ func nodeTable(answers []nodeAnswer) table {
 		if len(a.Groups) > 0 && a.Groups[0].Group == 0 {
 			meta = a.Groups[0]
 		}
-		t.add(a.Name, a.Address, a.took(), a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, grouped(meta.Lag), a.Leads, a.Unwell, a.Error)
+		t.add(a.Name, a.Address, a.took(), a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, numberCell(meta.Lag), a.Leads, a.Unwell, a.Error)
 	}
 	return t
 }

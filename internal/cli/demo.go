@@ -268,7 +268,7 @@ func (d *demo) checkMessages(ctx context.Context, stream, topic galgo.Identifier
 	}{d.nodes, acked, read, d.kills.Load(), pause.Seconds()}
 	return d.e.print(v, table{
 		{"Nodes", "Acknowledged", "Read", "Lost, repeated, out of order", "Primary killed", "Longest pause"},
-		{fmt.Sprint(d.nodes), grouped(uint64(acked)), grouped(uint64(read)), "0", fmt.Sprint(d.kills.Load()), pause.Round(time.Millisecond).String()},
+		{fmt.Sprint(d.nodes), numberCell(uint64(acked)), numberCell(uint64(read)), "0", fmt.Sprint(d.kills.Load()), pause.Round(time.Millisecond).String()},
 	})
 }
 

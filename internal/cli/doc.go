@@ -11,9 +11,9 @@
 //   - the frame of all commands: run.go, root.go, cobra.go, exit.go (exit statuses and hints),
 //     output.go, parse.go, identify.go (which stream, topic, group or user an argument names), lose.go
 //     (questions before something is deleted), missing.go and diagnose.go (the reason for a refusal), words.go
-//     (amounts for people), letters.go and flag_values.go;
+//     and cells.go (amounts for people), letters.go and flag_values.go;
 //   - the connection to the server: globals.go (flags, sign-in), transport.go, profile.go (what is
-//     remembered between commands), login.go, context.go, terminal_*.go;
+//     remembered between commands), login.go, context.go, terminal.go;
 //   - the server itself: server.go, node.go, gc.go;
 //   - what a server has: stream.go, topic.go, option.go, partition.go, message.go, send.go, poll.go, offset.go,
 //     group.go, user.go, permissions.go, token.go;

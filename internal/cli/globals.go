@@ -34,7 +34,7 @@ type globals struct {
 }
 
 func (g *globals) outputFlags(fs *flagSet) {
-	fs.StringVarP(&g.output, "output", "o", orElse(g.output, outputTable), "how to print data: table or json")
+	fs.StringVarP(&g.output, "output", "o", orElse(g.output, outputTable), "how to print data: table, words or json")
 	fs.BoolVarP(&g.quiet, "quiet", "q", g.quiet, "say nothing on stderr but errors")
 }
 
@@ -63,7 +63,7 @@ func orElse(s, otherwise string) string {
 func (g *globals) check() error {
 	switch {
 	case g.output != "" && !isOutputFormat(g.output):
-		return usagef("--output %s: want table or json", g.output)
+		return usagef("--output %s: want table, words or json", g.output)
 	case g.timeout <= 0:
 		return usagef("--timeout %v: want more than 0", g.timeout)
 	}
@@ -204,30 +204,4 @@ func (e *env) askPassword(username string) (string, error) {
 		return "", usagef("no password for %s: give --password, or set GALGO_PASSWORD", username)
 	}
 	return e.ask("Password for " + username)
-}
-
-// ask reads a secret from the terminal. What is typed is not shown.
-func (e *env) ask(prompt string) (string, error) {
-	f, ok := e.program.Stdin.(*os.File)
-	if !ok || !isTerminal(f) {
-		return "", usagef("%s: give it as an argument, there is no terminal to ask at", prompt)
-	}
-	e.sayInline("%s: ", prompt)
-	restore, err := hideInput(f)
-	if err != nil {
-		return "", err
-	}
-	defer func() { restore(); e.say("") }()
-	return readPassword(f)
-}
-
-const passwordInputMax = 1024
-
-func readPassword(f *os.File) (string, error) {
-	b := make([]byte, passwordInputMax)
-	n, err := f.Read(b) // a terminal hands over whole lines
-	if err != nil {
-		return "", err
-	}
-	return strings.TrimRight(string(b[:n]), "\r\n"), nil
 }

@@ -72,11 +72,11 @@ func groupLag(ctx context.Context, e *env, over int64, args []string) error {
 func lagTable(views []lagView) table {
 	t := table{{"Stream", "Topic", "Group", "Partition", "Lag", "Oldest Unread"}}
 	for _, v := range views {
-		age := "-"
+		age := any("-")
 		if v.Age != nil {
-			age = ageInWords(uint64(*v.Age)) + " ago"
+			age = worded{durationOf(uint64(*v.Age)*1e6) + " ago", ageInWords(uint64(*v.Age)) + " ago"}
 		}
-		t.add(v.Stream, v.Topic, v.Group, v.Partition, grouped(v.Lag), age)
+		t.add(v.Stream, v.Topic, v.Group, v.Partition, numberCell(v.Lag), age)
 	}
 	return t
 }

@@ -234,12 +234,12 @@ func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
 func seekTable(steps []seekStep) table {
 	t := table{{"Partition", "From", "To", "Messages"}}
 	for _, s := range steps {
-		what := "-"
+		what := any("-")
 		switch {
 		case s.Again > 0:
-			what = grouped(s.Again) + " come again"
+			what = worded{fmt.Sprint(s.Again, " come again"), grouped(s.Again) + " come again"}
 		case s.Passed > 0:
-			what = grouped(s.Passed) + " are passed over"
+			what = worded{fmt.Sprint(s.Passed, " are passed over"), grouped(s.Passed) + " are passed over"}
 		}
 		t.add(s.Partition, s.From, s.To, what)
 	}

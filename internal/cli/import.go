@@ -178,7 +178,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	return m.e.print(struct {
 		Imported uint64 `json:"messages_imported"`
 		Passed   uint64 `json:"messages_already_there"`
-	}{sent, m.passed}, table{{"Imported", "Already There"}, {grouped(sent), grouped(m.passed)}})
+	}{sent, m.passed}, table{{"Imported", "Already There"}, {numberCell(sent), numberCell(m.passed)}})
 }
 
 func (m *importer) partitionOf(message inputMessage) (*importedPartition, error) {

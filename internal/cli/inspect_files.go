@@ -93,7 +93,7 @@ func (w *walReport) inspect(ctx context.Context, dir string) error {
 	}
 	for _, f := range w.order {
 		w.view = append(w.view, f)
-		w.table.add(f.File, grouped(uint64(f.Bytes)), grouped(uint64(f.Records)), f.Highest, f.Problem)
+		w.table.add(f.File, numberCell(uint64(f.Bytes)), numberCell(uint64(f.Records)), f.Highest, f.Problem)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (w *walReport) noteRecord(it wal.Item) {
 		r.Problem = it.Problem.Error()
 	}
 	w.view = append(w.view, r)
-	w.table.add(r.Position, r.Kind, r.Group, r.Op, r.View, r.Operation, grouped(uint64(r.Bytes)), r.Problem)
+	w.table.add(r.Position, r.Kind, r.Group, r.Op, r.View, r.Operation, numberCell(uint64(r.Bytes)), r.Problem)
 }
 
 type checkpointReport struct {
@@ -154,7 +154,7 @@ func inspectSnapshots(_ context.Context, in *inspection) error {
 		reports, err := in.checkpoints(snapshot.NewStore(in.disk, dir, ext, in.vault), visit)
 		for _, r := range reports {
 			all = append(all, r)
-			t.add(r.File, grouped(uint64(r.Bytes)), r.Op, r.CreatedAt, r.Sections, r.Sum, r.Problem)
+			t.add(r.File, numberCell(uint64(r.Bytes)), r.Op, r.CreatedAt, r.Sections, r.Sum, r.Problem)
 		}
 		return err
 	}
@@ -296,7 +296,7 @@ func inspectSegments(ctx context.Context, in *inspection, dirs []string) error {
 			}
 			v := in.segmentOf(r)
 			all = append(all, v)
-			t.add(v.File, v.Partition, grouped(v.Bytes), grouped(v.Sound), grouped(v.Messages), v.offsets(), v.LastTime, orElse(v.IndexProblem, strconv.Itoa(v.IndexEntries)), v.Problem)
+			t.add(v.File, v.Partition, numberCell(v.Bytes), numberCell(v.Sound), numberCell(v.Messages), v.offsets(), v.LastTime, orElse(v.IndexProblem, strconv.Itoa(v.IndexEntries)), v.Problem)
 		}
 	}
 	return in.e.print(all, t)

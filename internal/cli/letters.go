@@ -55,4 +55,4 @@ func (e *env) tellLetters(err error) {
 	}
 }
 
-func isOutputFormat(s string) bool { return s == outputJSON || s == outputTable }
+func isOutputFormat(s string) bool { return s == outputJSON || s == outputTable || s == outputWords }

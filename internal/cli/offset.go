@@ -88,7 +88,7 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			Lag       uint64 `json:"lag"`
 		}{p.consumer.ID.String(), o.PartitionID, max(next.end, 1) - 1, o.Stored, next.unread()}
 		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
-		t.add(v.Consumer, v.Partition, v.Current, v.Stored, grouped(v.Lag))
+		t.add(v.Consumer, v.Partition, v.Current, v.Stored, numberCell(v.Lag))
 		return e.print(v, t)
 	})
 }

@@ -15,31 +15,27 @@ import (
 
 const (
 	outputTable = "table"
+	outputWords = "words" // a table as a terminal gets it
 	outputJSON  = "json"
 )
 
 // table is data to print. Its first row is the header.
-type table [][]string
+type table [][]any
 
-// add adds a row. Values are printed as by fmt.Print.
-func (t *table) add(values ...any) {
-	row := make([]string, len(values))
-	for i, v := range values {
-		row[i] = fmt.Sprint(v)
-	}
-	*t = append(*t, row)
-}
+// add adds a row. Values are printed as by fmt.Print, unless they are worded.
+func (t *table) add(values ...any) { *t = append(*t, values) }
 
 // print prints data to stdout: v as JSON or the table t, as --output says.
 func (e *env) print(v any, t table) error {
 	if e.globals.output == outputJSON {
 		return e.printJSON(v)
 	}
+	inWords := e.globals.output == outputWords || isTerminal(e.program.Stdout)
 	w := tabwriter.NewWriter(e.program.Stdout, 0, 0, 2, ' ', 0)
 	for _, row := range t {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = printable(cell)
+			cells[i] = printable(cellText(cell, inWords))
 		}
 		fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}

@@ -46,9 +46,9 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		t := table{{"ID", "Created", "Segments", "Current Offset", "Size", "Messages"}}
+		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
 		for _, p := range d.Partitions {
-			t.add(p.ID, dateOf(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeOf(p.Size), grouped(p.MessagesCount))
+			t.add(p.ID, dateCell(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeCell(p.Size), numberCell(p.MessagesCount))
 		}
 		return e.print(partitionsOf(d.Partitions), t)
 	})

@@ -275,9 +275,12 @@ func messageTable(all []polled, withHeaders bool) table {
 			}
 		}
 	}
-	t := table{append([]string{"Offset", "Timestamp", "ID", "Length", "Payload"}, keys...)}
+	t := table{{"Offset", "Timestamp", "ID", "Length", "Payload"}}
+	for _, key := range keys {
+		t[0] = append(t[0], key)
+	}
 	for _, p := range all {
-		row := []any{p.Offset, p.Timestamp, p.ID, sizeOf(uint64(p.Length)), p.Payload.Text}
+		row := []any{p.Offset, p.Timestamp, p.ID, sizeCell(uint64(p.Length)), p.Payload.Text}
 		for _, key := range keys {
 			row = append(row, p.header(key))
 		}

@@ -248,7 +248,7 @@ func (s *sender) note(p placed) {
 func (s *sender) report() error {
 	t := table{{"Stream", "Topic", "Partition", "Base Offset", "Messages"}}
 	for _, p := range s.placed {
-		t.add(p.Stream, p.Topic, p.Partition, p.Base, grouped(uint64(p.Count)))
+		t.add(p.Stream, p.Topic, p.Partition, p.Base, numberCell(uint64(p.Count)))
 	}
 	if s.placed == nil {
 		s.placed = []placed{}

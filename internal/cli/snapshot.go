@@ -70,7 +70,7 @@ func saveSnapshot(ctx context.Context, e *env, method string, sections []string,
 		if err := writeNew(name, archive); err != nil {
 			return err
 		}
-		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", "Size"}, {name, sizeOf(uint64(len(archive)))}})
+		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", worded{"Bytes", "Size"}}, {name, sizeCell(uint64(len(archive)))}})
 	})
 }
 

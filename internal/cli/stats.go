@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 
 	"galgo/client"
 )
@@ -71,25 +70,25 @@ func statsTable(s client.Stats) table {
 	t.add("OS", s.OSName+" "+s.OSVersion)
 	t.add("Kernel", s.KernelVersion)
 	t.add("Process ID", s.ProcessID)
-	t.add("Started", dateOf(s.StartTime))
-	t.add("Run time", ageInWords(s.RunTime/1e6))
-	t.add("Threads", grouped(uint64(s.ThreadsCount)))
-	t.add("CPU usage", fmt.Sprintf("%.1f %%", s.CPUUsage))
-	t.add("CPU usage of the machine", fmt.Sprintf("%.1f %%", s.TotalCPUUsage))
-	t.add("Memory usage", sizeOf(s.MemoryUsage))
-	t.add("Memory of the machine", sizeOf(s.TotalMemory))
-	t.add("Memory available", sizeOf(s.AvailableMemory))
-	t.add("Read", sizeOf(s.ReadBytes))
-	t.add("Written", sizeOf(s.WrittenBytes))
-	t.add("Disk free", sizeOf(s.FreeDiskSpace))
-	t.add("Disk", sizeOf(s.TotalDiskSpace))
-	t.add("Clients", grouped(uint64(s.ClientsCount)))
-	t.add("Consumer groups", grouped(uint64(s.ConsumerGroupsCount)))
-	t.add("Streams", grouped(uint64(s.StreamsCount)))
-	t.add("Topics", grouped(uint64(s.TopicsCount)))
-	t.add("Partitions", grouped(uint64(s.PartitionsCount)))
-	t.add("Segments", grouped(uint64(s.SegmentsCount)))
-	t.add("Messages", grouped(s.MessagesCount))
-	t.add("Size of messages", sizeOf(s.MessagesSize))
+	t.add("Started", dateCell(s.StartTime))
+	t.add("Run time", worded{durationOf(s.RunTime), ageInWords(s.RunTime / 1e6)})
+	t.add("Threads", numberCell(uint64(s.ThreadsCount)))
+	t.add(inPercent("CPU usage"), percentCell(s.CPUUsage))
+	t.add(inPercent("CPU usage of the machine"), percentCell(s.TotalCPUUsage))
+	t.add(inBytes("Memory usage"), sizeCell(s.MemoryUsage))
+	t.add(inBytes("Memory of the machine"), sizeCell(s.TotalMemory))
+	t.add(inBytes("Memory available"), sizeCell(s.AvailableMemory))
+	t.add(inBytes("Read"), sizeCell(s.ReadBytes))
+	t.add(inBytes("Written"), sizeCell(s.WrittenBytes))
+	t.add(inBytes("Disk free"), sizeCell(s.FreeDiskSpace))
+	t.add(inBytes("Disk"), sizeCell(s.TotalDiskSpace))
+	t.add("Clients", numberCell(uint64(s.ClientsCount)))
+	t.add("Consumer groups", numberCell(uint64(s.ConsumerGroupsCount)))
+	t.add("Streams", numberCell(uint64(s.StreamsCount)))
+	t.add("Topics", numberCell(uint64(s.TopicsCount)))
+	t.add("Partitions", numberCell(uint64(s.PartitionsCount)))
+	t.add("Segments", numberCell(uint64(s.SegmentsCount)))
+	t.add("Messages", numberCell(s.MessagesCount))
+	t.add(inBytes("Size of messages"), sizeCell(s.MessagesSize))
 	return t
 }

@@ -36,9 +36,9 @@ func streamOf(s client.Stream) stream {
 }
 
 func streamTable(streams ...client.Stream) table {
-	t := table{{"ID", "Created", "Name", "Size", "Messages", "Topics"}}
+	t := table{{"ID", "Created", "Name", inBytes("Size"), "Messages", "Topics"}}
 	for _, s := range streams {
-		t.add(s.ID, dateOf(s.CreatedAt), s.Name, sizeOf(s.Size), grouped(s.MessagesCount), s.TopicsCount)
+		t.add(s.ID, dateCell(s.CreatedAt), s.Name, sizeCell(s.Size), numberCell(s.MessagesCount), s.TopicsCount)
 	}
 	return t
 }

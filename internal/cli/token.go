@@ -83,9 +83,9 @@ func tokenList(ctx context.Context, e *env, _ []string) error {
 		}
 		all, t := []tokenView{}, table{{"Name", "Token Expiry Time"}}
 		for _, token := range tokens {
-			v, shown := tokenView{token.Name, "never"}, "never"
+			v, shown := tokenView{token.Name, "never"}, any("never")
 			if token.ExpiresAt != 0 {
-				v.Expires, shown = timeOf(token.ExpiresAt), dateOf(token.ExpiresAt)
+				v.Expires, shown = timeOf(token.ExpiresAt), dateCell(token.ExpiresAt)
 			}
 			all = append(all, v)
 			t.add(v.Name, shown)

@@ -143,9 +143,9 @@ func topicOf(t client.Topic) topic {
 }
 
 func topicTable(topics ...client.Topic) table {
-	t := table{{"ID", "Created", "Name", "Size", "Max Topic Size", "Compression", "Message Expiry", "Messages", "Partitions"}}
+	t := table{{"ID", "Created", "Name", inBytes("Size"), inBytes("Max Topic Size"), "Compression", "Message Expiry", "Messages", "Partitions"}}
 	for _, v := range topics {
-		t.add(v.ID, dateOf(v.CreatedAt), v.Name, sizeOf(v.Size), limitInWords(v.MaxSize), v.Compression, durationInWords(v.MessageExpiry), grouped(v.MessagesCount), v.PartitionsCount)
+		t.add(v.ID, dateCell(v.CreatedAt), v.Name, sizeCell(v.Size), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), numberCell(v.MessagesCount), v.PartitionsCount)
 	}
 	return t
 }
@@ -179,18 +179,18 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		v.Partitions = partitionsOf(d.Partitions)
 		t := table{{"Property", "Value"}}
 		t.add("ID", d.ID)
-		t.add("Created", dateOf(d.CreatedAt))
+		t.add("Created", dateCell(d.CreatedAt))
 		t.add("Name", d.Name)
-		t.add("Size", sizeOf(d.Size))
-		t.add("Messages", grouped(d.MessagesCount))
+		t.add(inBytes("Size"), sizeCell(d.Size))
+		t.add("Messages", numberCell(d.MessagesCount))
 		t.add("Partitions", d.PartitionsCount)
 		for _, o := range d.Options {
-			t.add(o.Key, shownOption(o))
+			t.add(o.Key, optionCell(o, ""))
 		}
 		for _, o := range d.DefaultOptions {
 			// Servers answer false for an enforce_fsync that is not set. Given back, that would switch syncs off.
 			if o.Key.String() != galgo.OptionEnforceFsync {
-				t.add(o.Key, shownOption(o)+" (default)")
+				t.add(o.Key, optionCell(o, " (default)"))
 			}
 		}
 		return e.print(v, t)

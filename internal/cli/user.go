@@ -117,7 +117,7 @@ func printUser(e *env, d client.UserDetails) error {
 	v.Permissions = permissionsOf(d.Permissions)
 	t := table{{"Property", "Value"}}
 	t.add("ID", v.ID)
-	t.add("Created", dateOf(d.CreatedAt))
+	t.add("Created", dateCell(d.CreatedAt))
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
 	v.Permissions.addTo(&t)
@@ -134,7 +134,7 @@ func userList(ctx context.Context, e *env, _ []string) error {
 		for _, u := range users {
 			v := userOf(u)
 			all = append(all, v)
-			t.add(v.ID, dateOf(u.CreatedAt), v.Status, v.Username)
+			t.add(v.ID, dateCell(u.CreatedAt), v.Status, v.Username)
 		}
 		return e.print(all, t)
 	})

@@ -91,14 +91,14 @@ func (e *env) printReport(r *verify.Report) error {
 	for _, d := range r.Directories {
 		e.say("%s: replica %d of %d, view %d, metadata up to op %d, %s, %s in %s", d.Name, d.Replica, d.Replicas, d.View, d.Op, count(uint64(d.Groups), "partition"), count(d.Messages, "message"), sizeOf(d.Bytes))
 	}
-	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", "Size", "Verdict"}}
+	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", worded{"Bytes", "Size"}, "Verdict"}}
 	for _, g := range r.Groups {
 		held := fmt.Sprintf("%d of %d", g.Held, g.Of)
 		if g.Group == 0 {
 			t.add(g.Group, "-", "-", "-", g.Op, held, "-", "-", g.Verdict)
 			continue
 		}
-		t.add(g.Group, g.Stream, g.Topic, g.Partition, g.Op, held, grouped(g.Messages), sizeOf(g.Bytes), g.Verdict)
+		t.add(g.Group, g.Stream, g.Topic, g.Partition, g.Op, held, numberCell(g.Messages), sizeCell(g.Bytes), g.Verdict)
 	}
 	if err := e.print(r, t); err != nil {
 		return err

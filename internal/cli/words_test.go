@@ -37,10 +37,22 @@ func TestTablesHaveNoLongNumbers(t *testing.T) {
 	}
 	long := regexp.MustCompile(`(?m)^.*(  [0-9]{6,}\b|1970-|0m0s).*$`)
 	for _, line := range []string{"stream list", "topic list orders", "topic get orders events", "partition list orders events", "options topic", "stats", "user list", "group lag"} {
-		for _, row := range long.FindAllString(must(t, environ, line).stdout, -1) {
+		for _, row := range long.FindAllString(must(t, environ, line+" -o words").stdout, -1) {
 			if !strings.HasPrefix(row, "Process ID") && !strings.HasPrefix(row, "Hostname") {
 				t.Errorf("galgo %s prints %s", line, row)
 			}
 		}
+	}
+}
+
+func TestTablesInAPipeSplitIntoColumns(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "topic update orders events events none 7 days -m 10GiB")
+	if r := run(strings.Fields("message send orders events"), environ, strings.Repeat("x\n", 1000)); r.status != 0 {
+		t.Fatal(r.stderr)
+	}
+	got := must(t, environ, "topic list orders").stdout
+	if !regexp.MustCompile(`\n0 +\S+Z +events +[0-9]+ +10737418240 +none +168h0m0s +1000 +1\n`).MatchString(got) {
+		t.Errorf("a script cannot read\n%s", got)
 	}
 }

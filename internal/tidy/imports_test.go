@@ -23,6 +23,7 @@ const (
 	cobra  = "github.com/spf13/cobra"            // commands and flags
 	pflag  = "github.com/spf13/pflag"            // cobra's flags
 	xsys   = "golang.org/x/sys"                  // system calls
+	xterm  = "golang.org/x/term"                 // terminals
 	xsync  = "golang.org/x/sync"                 // errgroup, semaphore
 	xcrypt = "golang.org/x/crypto"               // argon2id
 	quicgo = "github.com/quic-go/quic-go"        // QUIC
@@ -101,8 +102,8 @@ var table = map[string]row{
 	"client": {internal: []string{".", "internal/bookmark", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/wire", "internal/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
 	"client/galgotest": {internal: []string{".", "client", "internal/node", "internal/config", "internal/disk", "internal/disk/memdisk"},
 		why: "a node in process, for users' tests"},
-	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/httpapi/mcp", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xsync},
-		why: "commands use the client, start the node and print a data directory's files; x/sys tells whether a terminal listens"},
+	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/httpapi/mcp", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xterm, xsync},
+		why: "commands use the client, start the node and print a data directory's files; x/term tells whether a terminal listens"},
 	"cmd/galgo":         {internal: []string{"internal/cli"}, why: "main calls cli.Run and nothing else, so that tests can too"},
 	"internal/freeport": {why: "it finds ports, for whoever starts servers"},
 	"internal/memnet":   {why: "a network for tests knows nobody"},

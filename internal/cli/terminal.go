@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"os"
+
+	"golang.org/x/term"
+)
+
+// isTerminal reports whether v is a file that is a terminal.
+func isTerminal(v any) bool {
+	f, ok := v.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// ask reads a secret from the terminal. What is typed is not shown.
+func (e *env) ask(prompt string) (string, error) {
+	f, ok := e.program.Stdin.(*os.File)
+	if !ok || !isTerminal(f) {
+		return "", usagef("%s: give it as an argument, there is no terminal to ask at", prompt)
+	}
+	e.sayInline("%s: ", prompt)
+	defer e.say("")
+	secret, err := term.ReadPassword(int(f.Fd()))
+	return string(secret), err
+}
