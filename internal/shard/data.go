@@ -93,6 +93,7 @@ type Data struct {
 	retries       retryQueue
 	reports       reportLimit
 	events        Events
+	findings      Findings
 
 	unsynced int  // groups with segments written since their last sync
 	noRoom   bool // the last segment job or checkpoint that failed had no room

@@ -11,6 +11,7 @@ type Events struct {
 // Figures describe a shard, for monitoring.
 type Figures struct {
 	Events
+	Findings           Findings
 	Groups             []Status
 	LogBytes, LogLive  int64 // see wal.Log.Usage
 	Tails, TailsLimit  int64 // bytes of batches in memory; the metadata have none
@@ -19,14 +20,14 @@ type Figures struct {
 
 // Figures describes the metadata as they are now. Call it on the loop.
 func (m *Metadata) Figures() Figures {
-	f := Figures{Events: m.events, Groups: []Status{m.Status()}, CheckpointFailures: m.ckpt.failures}
+	f := Figures{Events: m.events, Findings: m.findings.clone(), Groups: []Status{m.Status()}, CheckpointFailures: m.ckpt.failures}
 	f.LogBytes, f.LogLive = m.log.Usage()
 	return f
 }
 
 // Figures describes the shard as it is now, and wakes no group. Call it on the loop.
 func (d *Data) Figures() Figures {
-	f := Figures{Events: d.events, Groups: d.Statuses(), CheckpointFailures: d.ckpt.failures, Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
+	f := Figures{Events: d.events, Findings: d.findings.clone(), Groups: d.Statuses(), CheckpointFailures: d.ckpt.failures, Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
 	f.LogBytes, f.LogLive = d.log.Usage()
 	return f
 }

@@ -90,6 +90,7 @@ type Metadata struct {
 	retries          retryQueue
 	reports          reportLimit
 	events           Events
+	findings         Findings
 	handOversPending int // hand-overs under way
 	liveness         liveness
 	readers          readers
