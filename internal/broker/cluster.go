@@ -30,6 +30,7 @@ type Node struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
+	Older     bool // by its last handshake with this node it runs an earlier release
 }
 
 // Roster is the cluster; Self is the index of this node.
@@ -37,6 +38,17 @@ type Roster struct {
 	Name  string
 	Nodes []Node
 	Self  int
+}
+
+// Older names the nodes that are known to run an earlier release. Such a node stops at an
+// operation that it does not know. A node that this one has not met since its start is not named.
+func (r Roster) Older() (names []string) {
+	for _, n := range r.Nodes {
+		if n.Older {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // GroupStatus is how this node stands in a consensus group. Group 0 is the metadata.

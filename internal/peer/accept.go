@@ -97,6 +97,7 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, place *stranger) {
 	in := newIncoming(l.peers[h.from], h.lane, h.life, secured)
 	ended := context.AfterFunc(ctx, in.close)
 	defer ended()
+	in.link.spoke(commonVersion(h.versionMin, h.versionMax))
 	if !in.link.connected(in, h.phase) {
 		return
 	}

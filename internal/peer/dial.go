@@ -35,6 +35,7 @@ type outgoing struct {
 	retry  chan struct{} // holds a token when the peer has just connected: dial at once
 	logged string        // the last failure that was logged; it is not logged again
 
+	version uint16 // of the present connection
 	batch   []entry
 	scratch []byte
 }
@@ -150,6 +151,8 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 	}
 	conn.SetDeadline(time.Time{})
 	l.lobby.learn(sighting{o.link.id, true}, conn.RemoteAddr())
+	o.version = v.version
+	o.link.spoke(v.version)
 	o.link.accepted(o.lane)
 	return conn, v.own, nil
 }
@@ -217,6 +220,9 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 	var pieces []piece
 	b, total := o.scratch[:0], 0
 	for i := range o.batch {
+		if !o.batch[i].knownIn(o.version) {
+			continue
+		}
 		var body []byte
 		b, body = appendRecord(b, &o.batch[i])
 		if len(body) <= bodyCopied {

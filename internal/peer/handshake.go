@@ -71,7 +71,9 @@ func (l *Links) dialerHandshake(conn net.Conn, to uint8, lane Lane) (v verdict, 
 	if _, err := conn.Write(l.keys.sign(&t, sideDialed)); err != nil {
 		return v, err
 	}
-	return l.readVerdict(conn, &t)
+	v, err = l.readVerdict(conn, &t)
+	v.version = c.version
+	return v, err
 }
 
 func (l *Links) readVerdict(conn net.Conn, t *transcript) (v verdict, err error) {

@@ -12,7 +12,7 @@ import (
 // questions belong to the version.
 const (
 	VersionMin = 1
-	VersionMax = 1
+	VersionMax = 2
 )
 
 // Phase says how far a node has come in joining its cluster. Nodes exchange their phases when
@@ -117,6 +117,7 @@ type challenge struct {
 //	 16     8  own life     of the sender
 //	 24    32  proof        zero without a secret
 type verdict struct {
+	version   uint16 // that the challenge named; not among the bytes of the verdict
 	status    status
 	life, own uint64
 }

@@ -1,0 +1,58 @@
+package peer
+
+import (
+	"net"
+	"testing"
+
+	"galgo/internal/vsr"
+)
+
+// acceptAsVersion1 is the handshake of the release that knows only version 1.
+func acceptAsVersion1(t *testing.T, conn net.Conn) hello {
+	t.Helper()
+	raw, err := readHello(conn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, err := decodeHello(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, proof := challenge{version: 1, versionMin: 1, versionMax: 1}, make([]byte, macSize)
+	conn.Write(append(c.append(nil), proof...))
+	if err := readAll(conn, proof); err != nil {
+		t.Fatal(err)
+	}
+	conn.Write(append(verdict{own: 100}.append(nil), proof...))
+	return h
+}
+
+// A node of version 1 ends the connection at a kind of frame that it does not know.
+func TestOlderPeerGetsNoNewFrames(t *testing.T) {
+	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+	defer lb.Close()
+	a := run(t, options(0, la.Addr().String(), lb.Addr().String()), la)
+	b := mustNew(t, options(1, la.Addr().String(), lb.Addr().String()))
+	if a.Status(1).Older {
+		t.Error("a peer that was never met counts as older")
+	}
+	for range lanes {
+		conn, err := lb.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		h := acceptAsVersion1(t, conn)
+		go newIncoming(b.peers[0], h.lane, h.life, conn).read()
+	}
+	b.holds(t, "the known frames arrive", func() bool {
+		a.Send(vsr.Message{Kind: 255, To: 1})
+		a.Send(vsr.Message{Kind: vsr.MessageSuspect, To: 1})
+		return len(b.frames) > 2
+	})
+	if !a.Status(1).Older {
+		t.Error("a peer of version 1 does not count as older")
+	}
+	b.begin(t, listen(t, "127.0.0.1:0"))
+	a.holds(t, "the upgrade is noticed", func() bool { return !a.Status(1).Older })
+}
