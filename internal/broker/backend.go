@@ -44,6 +44,10 @@ type Backend interface {
 	// req.Tenure, count and no older ones any more: once done has run with CodeOK, reads of
 	// this node have all that were. CodeResourceNotFound: another member has the partition.
 	Claim(req partition.OffsetRequest, done func(partition.OffsetReply))
+	// Trim deletes the messages below req.Offset. CodeInvalidOffset: that is beyond the end.
+	Trim(req partition.OffsetRequest, done func(partition.OffsetReply))
+	// Confirm has reads of this node include all that any node had shown of the group before the call.
+	Confirm(req partition.OffsetRequest, done func(partition.OffsetReply))
 	// Poll resolves a poll against committed data into req.Plan, which the caller
 	// reads, off the node's loops (partition.Plan.Read), and may use again.
 	//

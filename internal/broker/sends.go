@@ -69,8 +69,9 @@ type Batch struct {
 	// the node from now on.
 	Records batch.Batch
 	// Number of the request. If Once is set, a batch that comes again under the same number is not stored again.
-	Number uint64
-	Once   bool
+	Number  uint64
+	Once    bool
+	Follows bool // see partition.SendRequest
 }
 
 // Send hands a batch to the node. done is called once, on a goroutine of the node, and must not block.
@@ -78,7 +79,7 @@ func (c *Conn) Send(s *Session, to Place, b Batch, done func(partition.SendReply
 	c.broker.counters.received(b.Records)
 	c.broker.backend.Send(partition.SendRequest{
 		Group: to.group, Batch: b.Records, Client: s.Client, Request: b.Number, Numbered: b.Once,
-		User: s.Actor.User, Born: s.Actor.Born,
+		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
 	}, done)
 }
 

@@ -27,6 +27,8 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return fmt.Sprintf("purges: generation %d and %d", c.Generation, o.Generation)
 	case c.Low != o.Low || c.Next != o.Next:
 		return fmt.Sprintf("messages: offsets %d to %d and %d to %d", c.Low, c.Next, o.Low, o.Next)
+	case c.hidden != o.hidden:
+		return fmt.Sprintf("trimmed messages: %d and %d", c.hidden, o.hidden)
 	case !slices.Equal(c.segments, o.segments):
 		return "the bounds of segments"
 	case !slices.Equal(c.consumers, o.consumers):

@@ -27,6 +27,7 @@ type Checkpoint struct {
 	consumers []storedOffset
 	producers []producerState
 	tenures   []tenure
+	hidden    uint64 // messages from Low on that are trimmed
 }
 
 // segmentState is a segment in a checkpoint.
@@ -41,7 +42,7 @@ type segmentState struct {
 //
 //	off  size  field
 //	  0     4  magic        "GPCK"
-//	  4     4  version      1
+//	  4     4  version      1; 2 if messages are hidden
 //	  8     8  length       of the whole, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -66,10 +67,12 @@ type segmentState struct {
 //	           tenures, ascending, 12 bytes each:
 //	             key of a consumer group u32, generation since when its member has
 //	             the partition u64
+//	           version 2 only: hidden u64, messages from low on that are trimmed
 //	end-8   8  checksum     XXH3-64 of all before
 const (
 	checkpointMagic   = 0x4b435047 // "GPCK"
 	checkpointVersion = 1
+	checkpointTrimmed = 2
 	checkpointHeader  = 88
 	checkpointTrailer = 8
 	segmentStateSize  = 48
@@ -88,6 +91,7 @@ func (m *Machine) state() *Checkpoint {
 		consumers: slices.Clone(m.consumers.sorted),
 		producers: m.producers.export(),
 		tenures:   slices.Clone(m.tenures.sorted),
+		hidden:    m.first() - m.low,
 	}
 	for i, s := range m.segments {
 		c.segments[i] = segmentState{
@@ -105,6 +109,9 @@ func (c *Checkpoint) Size() int {
 	for i := range c.producers {
 		n += producerStateSize + len(c.producers[i].ring)*sentSize
 	}
+	if c.hidden > 0 {
+		n += trimSize
+	}
 	return n
 }
 
@@ -114,7 +121,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	b = slices.Grow(b, c.Size())
 	start := len(b)
 	b = le.AppendUint32(b, checkpointMagic)
-	b = le.AppendUint32(b, checkpointVersion)
+	b = le.AppendUint32(b, c.version())
 	b = le.AppendUint64(b, uint64(c.Size()))
 	for _, v := range []uint64{c.Group, c.Incarnation, c.Op, c.Next, c.Low, c.Time, c.Generation} {
 		b = le.AppendUint64(b, v)
@@ -135,6 +142,9 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	}
 	for _, t := range c.tenures {
 		b = le.AppendUint64(le.AppendUint32(b, t.key), t.since)
+	}
+	if c.hidden > 0 {
+		b = le.AppendUint64(b, c.hidden)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -188,6 +198,9 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	c.consumers = d.consumers(consumers)
 	c.producers = d.producers(producers)
 	c.tenures = d.tenures(tenures)
+	if le.Uint32(b[4:]) == checkpointTrimmed {
+		c.hidden = d.hidden()
+	}
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: sections do not fill it, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
 	}
@@ -206,8 +219,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got != checkpointVersion {
-		return fmt.Errorf("%w: version %d, this program knows %d", ErrCheckpoint, got, checkpointVersion)
+	if got := le.Uint32(b[4:]); got != checkpointVersion && got != checkpointTrimmed {
+		return fmt.Errorf("%w: version %d, this program knows up to %d", ErrCheckpoint, got, checkpointTrimmed)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: %d bytes, want %d", ErrCheckpoint, len(b), got)
@@ -345,6 +358,9 @@ func (c *Checkpoint) validate() error {
 	}
 	if next != c.Next {
 		return fmt.Errorf("next offset %d, segments end before %d", c.Next, next)
+	}
+	if c.hidden > c.Next-c.Low {
+		return fmt.Errorf("%d of %d messages are hidden", c.hidden, c.Next-c.Low)
 	}
 	return c.validateTables()
 }

@@ -19,6 +19,8 @@
 //	consumers.go   stored offsets
 //	tenures.go     which member of a consumer group may store them
 //	producers.go   which numbered sends are recognised when they are repeated
+//	sequences.go   numbered sends that must come in order
+//	trim.go        deletes the messages below an offset
 //	retention.go   which segments may be dropped
 //	age.go         how old a segment is, whatever the wall clock does
 //	early_seal.go  ends a segment that is not full, so that it can expire

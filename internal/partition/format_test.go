@@ -84,9 +84,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 2
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 2") {
-		t.Fatalf("version 2: %v, want an error that says so", err)
+	future[4] = 3
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 3") {
+		t.Fatalf("version 3: %v, want an error that says so", err)
 	}
 }
 

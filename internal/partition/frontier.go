@@ -16,6 +16,8 @@ type frontier struct {
 	generation uint64                // of the last purge in the log
 	inFlight   map[numbered]struct{} // numbered sends in the log and not applied
 	stores     []uint64              // consumers' offsets in the log and not applied, in order
+
+	sequences map[galgo.ClientID]Sequence // the last of inFlight, of each sequenced producer
 }
 
 // numbered identifies a numbered send.
@@ -38,6 +40,9 @@ func (f *frontier) reset(m *Machine) {
 func (f *frontier) applied(m *Machine, e *Entry) {
 	if e.Operation == OpSend && e.Numbered {
 		delete(f.inFlight, numbered{e.Client, e.Request})
+		if f.sequences[e.Client] == Sequence(e.Request) {
+			delete(f.sequences, e.Client)
+		}
 	}
 	if e.Operation == OpStoreOffset && len(f.stores) > 0 {
 		f.stores = slices.Delete(f.stores, 0, 1)
@@ -71,6 +76,9 @@ func (m *Machine) Stamp(batch []byte, ts uint64) (base uint64) {
 // NoteInFlight says that a numbered send was given a place in the log.
 func (m *Machine) NoteInFlight(client galgo.ClientID, number uint64) {
 	m.frontier.inFlight[numbered{client, number}] = struct{}{}
+	if IsSequenced(client) {
+		m.frontier.noteSequence(client, Sequence(number))
+	}
 }
 
 // NoteStore says that an offset of a consumer was given a place in the log.

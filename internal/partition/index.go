@@ -148,13 +148,22 @@ type target struct {
 	byTime     bool
 	byPosition bool
 	value      uint64 // offset, byte, or µs
+	least      uint64 // byTime: no offset below it is wanted
+}
+
+// offset is the lowest that a search by offset or by time may find.
+func (t target) offset() uint64 {
+	if t.byTime {
+		return t.least
+	}
+	return t.value
 }
 
 // after reports whether the record of e starts behind the target.
 func (t target) after(e indexEntry) bool {
 	switch {
 	case t.byTime:
-		return e.time > t.value
+		return e.time > t.value && e.offset > t.least
 	case t.byPosition:
 		return e.pos > t.value
 	}

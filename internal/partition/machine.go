@@ -14,6 +14,7 @@ type Machine struct {
 	op         uint64 // last applied
 	next       uint64 // offset of the next message
 	low        uint64 // first retained offset; next if nothing is retained
+	trimmed    uint64 // messages below it are not served, see first
 	time       uint64 // µs, of the last batch; only grows, also across purges
 	generation uint64 // of the last purge applied
 	bytes      uint64 // of all retained records
@@ -124,6 +125,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyPurge(e)
 	case OpSeal:
 		return m.applySeal(e)
+	case OpTrim:
+		return m.applyTrim(e)
 	case OpTruncate:
 		return m.applyTruncate(e)
 	}
@@ -245,12 +248,17 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.producers.clear()
 	m.generation = generation
 	m.next, m.low, m.bytes, m.messages = 0, 0, 0, 0
+	m.trimmed = 0
 	return Result{}
 }
 
-// applyTruncate drops leading sealed segments that end at or below an offset.
 func (m *Machine) applyTruncate(e *Entry) Result {
-	upTo := decoded(m, e, DecodeTruncate)
+	m.dropUpTo(decoded(m, e, DecodeTruncate))
+	return Result{}
+}
+
+// dropUpTo drops leading sealed segments that end at or below an offset.
+func (m *Machine) dropUpTo(upTo uint64) {
 	n := 0
 	for n < len(m.segments) && m.segments[n].sealed && m.segments[n].last <= upTo {
 		seg := m.segments[n]
@@ -260,12 +268,11 @@ func (m *Machine) applyTruncate(e *Entry) Result {
 		n++
 	}
 	if n == 0 {
-		return Result{}
+		return
 	}
 	m.discard(m.segments[:n])
 	m.segments = append([]*segment(nil), m.segments[n:]...)
 	m.tail.dropBelow(m.low)
-	return Result{}
 }
 
 // discard marks segments as gone since the current op.

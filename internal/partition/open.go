@@ -64,6 +64,7 @@ func (m *Machine) load(c *Checkpoint) error {
 	}
 	m.op = c.Op
 	m.next, m.low, m.time, m.generation = c.Next, c.Low, c.Time, c.Generation
+	m.trimmed = c.Low + c.hidden
 	for i := range c.segments {
 		s := &c.segments[i]
 		seg := newSegment(&m.cfg, c.Generation, s.base)

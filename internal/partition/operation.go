@@ -8,8 +8,8 @@ import (
 	"galgo"
 )
 
-// Operations of a partition group's log. OpNone stands for an operation of the
-// consensus core: it takes an op number and changes nothing here.
+// Operations of a partition group's log. OpNone takes an op number and changes nothing:
+// its commit shows that the primary still leads.
 const (
 	OpNone         uint8 = 0
 	OpTruncate     uint8 = 68  // body: AppendTruncate
@@ -19,6 +19,7 @@ const (
 	OpDeleteOffset uint8 = 162 // body: DeleteOffset
 	OpClaim        uint8 = 163 // body: Claim
 	OpSeal         uint8 = 164 // body: AppendSeal
+	OpTrim         uint8 = 165 // body: AppendTrim
 )
 
 // Lengths in bytes of the bodies below.

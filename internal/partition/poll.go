@@ -51,7 +51,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.cfg = &m.cfg
 	p.Partition = m.cfg.Partition
 	p.Current, _ = m.CurrentOffset()
-	p.Generation, p.First, p.End = m.Generation(), m.low, m.next
+	p.Generation, p.First, p.End = m.Generation(), m.first(), m.next
 	p.count = req.Count
 	if p.bytes = req.Bytes; p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax
@@ -73,8 +73,8 @@ func (m *Machine) resolve(req PollRequest) (t target, any bool, code galgo.Code)
 	case galgo.PollFromOffset:
 		start = req.Strategy.Value
 	case galgo.PollFromTimestamp:
-		t = target{byTime: true, value: req.Strategy.Value}
-		return t, m.low < m.next && t.value <= m.time, galgo.CodeOK
+		t = target{byTime: true, value: req.Strategy.Value, least: m.first()}
+		return t, t.least < m.next && t.value <= m.time, galgo.CodeOK
 	case galgo.PollFirst:
 	case galgo.PollLast:
 		start = m.next - min(uint64(req.Count), m.next)
@@ -85,7 +85,7 @@ func (m *Machine) resolve(req PollRequest) (t target, any bool, code galgo.Code)
 	default:
 		return t, false, galgo.CodeInvalidCommand
 	}
-	start = max(start, m.low)
+	start = max(start, m.first())
 	return target{value: start}, start < m.next, galgo.CodeOK
 }
 
@@ -107,8 +107,11 @@ func (m *Machine) inMemory(t target) (i int, ok bool) {
 		return 0, false
 	}
 	front := m.tail.front()
+	if t.byTime && t.least > front.base {
+		return max(m.tail.findTime(t.value), m.tail.findOffset(t.least)), true
+	}
 	if t.byTime {
-		return m.tail.findTime(t.value), front.base == m.low || t.value > m.tail.before
+		return m.tail.findTime(t.value), front.base == t.least || t.value > m.tail.before
 	}
 	return m.tail.findOffset(t.value), t.value >= front.base
 }
@@ -121,8 +124,8 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 		p.memory = append(p.memory, r.body)
 		bytes += len(r.body)
 		messages += uint64(r.count)
-		if i == 0 && !p.want.byTime && p.want.value > r.base {
-			messages -= p.want.value - r.base
+		if i == 0 && p.want.offset() > r.base {
+			messages -= p.want.offset() - r.base
 		}
 		if messages >= uint64(p.count) || bytes >= p.bytes {
 			return

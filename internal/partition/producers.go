@@ -62,6 +62,10 @@ const (
 	// TooOld: the table only has newer numbers of this client, so it is unknown
 	// whether this send was stored. It must not be stored now.
 	TooOld
+	// Gap: a sequenced send does not continue the last one of its producer.
+	Gap
+	// Fenced: its producer has sent in a later epoch.
+	Fenced
 )
 
 func newProducers(limit, ring int) producers {
@@ -78,7 +82,7 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 			return Stored, p.ring[i].base
 		}
 	}
-	if p.anyForgotten && number <= p.floor {
+	if p.anyForgotten && number <= p.floor && !IsSequenced(client) { // sequences wrap around
 		return TooOld, 0
 	}
 	return Fresh, 0

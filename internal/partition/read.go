@@ -94,8 +94,8 @@ func (r *Reply) add(p *Plan, b []byte, h *recordHead) (full bool) {
 		return false
 	}
 	from := uint32(0)
-	if !p.want.byTime && p.want.value > h.base {
-		from = uint32(p.want.value - h.base)
+	if p.want.offset() > h.base {
+		from = uint32(p.want.offset() - h.base)
 	}
 	to := h.count
 	if left := p.count - r.Count; to-from > left {
@@ -126,7 +126,7 @@ func (r *Reply) add(p *Plan, b []byte, h *recordHead) (full bool) {
 // wants reports whether the plan wants any message of a record.
 func (p *Plan) wants(h *recordHead) bool {
 	if p.want.byTime {
-		return h.time >= p.want.value
+		return h.time >= p.want.value && h.end() > p.want.least
 	}
 	return h.end() > p.want.value
 }

@@ -12,7 +12,16 @@ type SendRequest struct {
 	User     uint32
 	Born     uint64 // of the user, see metadata.Actor
 	Gate     Gate   // nil: nothing is asked
+	// Follows says of a sequenced send that the one before it is under way, or has failed and will come again.
+	// It must not overtake that one.
+	Follows bool
 }
+
+// Refusals of sequenced sends, see Gap and Fenced.
+const (
+	CodeGap    = galgo.CodeInvalidOffset
+	CodeFenced = galgo.CodeStaleClient
+)
 
 // Gate keeps the writes of a client in order. It is asked on the loop of a group, just before a write goes
 // into the log: false means that an earlier write of the client is not in the log yet, and refuses this

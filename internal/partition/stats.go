@@ -48,11 +48,11 @@ func (s *Stats) Figures() Figures {
 func (m *Machine) publish() {
 	s := &m.stats
 	s.size.Store(m.bytes)
-	s.messages.Store(m.messages)
+	s.messages.Store(m.messages - (m.first() - m.low))
 	s.segments.Store(max(1, uint64(len(m.segments))))
 	current, _ := m.CurrentOffset()
 	s.current.Store(current)
-	s.first.Store(m.low)
+	s.first.Store(m.first())
 	s.resident.Store(uint64(m.tail.bytes))
 	s.unwritten.Store(m.tail.unwrittenBytes)
 	s.trash.Store(uint64(len(m.trash)))

@@ -22,6 +22,12 @@ const (
 	subjectSurvey
 )
 
+// Subjects that nodes with links of version 1 do not know.
+const (
+	subjectTrim uint8 = 16 + iota
+	subjectConfirm
+)
+
 // errMalformed: a question or an answer has a length that it cannot have.
 var errMalformed = errors.New("router: what another node sent is malformed")
 
@@ -121,7 +127,7 @@ func decodeMetadataReply(b []byte) (r metadata.Answer, err error) {
 
 // appendSend encodes all but the batch, which goes behind:
 // 8 group, 16 client, 8 request, 4 user, 4 zero, 8 born, 8 op up to which the forwarding
-// node had the metadata, 1 numbered.
+// node had the metadata, 1 kind.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
@@ -131,21 +137,42 @@ func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	b = le.AppendUint32(b, 0)
 	b = le.AppendUint64(b, r.Born)
 	b = le.AppendUint64(b, seen)
-	if r.Numbered {
-		return append(b, 1)
+	return append(b, kindOf(r))
+}
+
+// Kinds of sends. A release that would not check sequences refuses the last two.
+const (
+	sendPlain = iota
+	sendNumbered
+	sendSequenced
+	sendFollowing
+)
+
+func kindOf(r *partition.SendRequest) byte {
+	switch {
+	case !r.Numbered:
+		return sendPlain
+	case !partition.IsSequenced(r.Client):
+		return sendNumbered
+	case r.Follows:
+		return sendFollowing
 	}
-	return append(b, 0)
+	return sendSequenced
 }
 
 func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
-	if len(b) < sendSize || b[56] > 1 {
+	if len(b) < sendSize {
 		return r, 0, errMalformed
 	}
 	le := binary.LittleEndian
 	r = partition.SendRequest{
-		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Numbered: b[56] == 1, Batch: b[sendSize:],
+		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
+		Numbered: b[56] != sendPlain, Follows: b[56] == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
+	if b[56] != kindOf(&r) {
+		return r, 0, errMalformed
+	}
 	return r, le.Uint64(b[48:]), nil
 }
 

@@ -181,6 +181,16 @@ func (r *Router) Claim(req partition.OffsetRequest, done func(partition.OffsetRe
 	r.offset(req, subjectClaim, r.Local.Claim, done)
 }
 
+// Trim implements broker.Backend.
+func (r *Router) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	r.offset(req, subjectTrim, r.Local.Trim, done)
+}
+
+// Confirm implements broker.Backend.
+func (r *Router) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	r.offset(req, subjectConfirm, r.Local.Confirm, done)
+}
+
 func (r *Router) offset(req partition.OffsetRequest, subject uint8, here func(partition.OffsetRequest, func(partition.OffsetReply)), done func(partition.OffsetReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.OffsetReply]{
@@ -236,7 +246,7 @@ func (r *Router) Asked(from, subject uint8, question []byte, answer func([]byte)
 			r.freshHere(func(v freshness) { answer(appendFreshness(nil, &v)) })
 			return
 		}
-	case subjectSend, subjectStoreOffset, subjectDeleteOffset, subjectClaim:
+	case subjectSend, subjectStoreOffset, subjectDeleteOffset, subjectClaim, subjectTrim, subjectConfirm:
 		if process, attempt, rest, err := cutAttempt(question); err == nil && from < vsr.ReplicasMax {
 			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt}
 			r.executeRemote(w, subject, rest, answer)
@@ -290,12 +300,16 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, question []byte, a
 		return
 	}
 	w.key, req.Gate = queueKey{req.Client, req.Group}, w
-	here := r.Local.StoreOffset
+	here, rule := r.Local.StoreOffset, metadata.RulePoll
 	switch subject {
 	case subjectDeleteOffset:
 		here = r.Local.DeleteOffset
 	case subjectClaim:
 		here = r.Local.Claim
+	case subjectConfirm:
+		here = r.Local.Confirm
+	case subjectTrim:
+		here, rule = r.Local.Trim, metadata.RuleManageTopic
 	}
 	reply := func(v partition.OffsetReply) {
 		if v.Code == galgo.CodeTransientNotAccepted {
@@ -304,7 +318,7 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, question []byte, a
 			answer(appendOffsetReply(nil, &v))
 		}
 	}
-	r.ifAllowed(w, req.User, req.Born, metadata.RulePoll, seen, answer, func() { here(req, reply) },
+	r.ifAllowed(w, req.User, req.Born, rule, seen, answer, func() { here(req, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
 }
 

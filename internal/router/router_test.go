@@ -351,3 +351,21 @@ func TestReplyRoundTrips(t *testing.T) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
+
+func (n *fakeNode) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	n.Claim(req, done)
+}
+
+func (n *fakeNode) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	n.Claim(req, done)
+}
+
+func TestKindsOfSendsTravel(t *testing.T) {
+	id := partition.SequencedClient(1)
+	for kind, sent := range []partition.SendRequest{{}, {Numbered: true}, {Numbered: true, Client: id}, {Numbered: true, Client: id, Follows: true}} {
+		b := appendSend(nil, &sent, 0)
+		if got, _, err := decodeSend(b); err != nil || int(b[56]) != kind || got.Numbered != sent.Numbered || got.Follows != sent.Follows {
+			t.Errorf("%+v travels as kind %d and arrives as %+v: %v", sent, b[56], got, err)
+		}
+	}
+}

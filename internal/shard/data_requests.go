@@ -29,6 +29,10 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	if !ok {
 		return
 	}
+	if req.Numbered && partition.IsSequenced(req.Client) {
+		d.sendSequenced(g, req, done, refuse)
+		return
+	}
 	if req.Numbered && d.recognised(g, req, done) {
 		return
 	}
@@ -41,19 +45,24 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}
-			r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
-			r.Offset = g.machine.Stamp(req.Batch, ts)
-			if req.Numbered {
-				r.RequestSum = numberedSum
-				g.machine.NoteInFlight(req.Client, req.Request)
-			}
-			return r, true
+			return g.stamp(req, ts), true
 		},
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
 		refuse: refuse,
 	})
+}
+
+// stamp gives a batch its offsets, and makes the op that stores it.
+func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
+	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
+	r.Offset = g.machine.Stamp(req.Batch, ts)
+	if req.Numbered {
+		r.RequestSum = numberedSum
+		g.machine.NoteInFlight(req.Client, req.Request)
+	}
+	return r
 }
 
 // recognised answers a numbered send that was stored before, or is under way, instead of

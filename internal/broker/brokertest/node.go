@@ -399,6 +399,18 @@ func (n *Node) Claim(req partition.OffsetRequest, done func(partition.OffsetRepl
 	})
 }
 
+func (n *Node) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	n.Post(func() {
+		done(n.offsets(req, func(p *fakePartition) galgo.Code {
+			return p.apply(n, partition.Entry{Operation: partition.OpTrim, Body: partition.AppendTrim(nil, req.Offset)}).Code
+		}))
+	})
+}
+
+func (n *Node) Confirm(_ partition.OffsetRequest, done func(partition.OffsetReply)) {
+	n.Post(func() { done(partition.OffsetReply{}) })
+}
+
 // isMember is the fence of consumer groups.
 func (n *Node) isMember(group uint64, kind galgo.ConsumerKind, key uint32, client galgo.ClientID, has func(*metadata.ConsumerGroup, galgo.ClientID, uint32) bool) bool {
 	if kind != galgo.ConsumerGroup {

@@ -1,0 +1,59 @@
+package partition
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"galgo"
+)
+
+// TrimAll is the offset of a trim that takes all messages.
+const TrimAll = math.MaxUint64
+
+const trimSize = 8
+
+// AppendTrim appends the body of OpTrim: an offset, u64. Messages below it are no longer served, whoever has still
+// to read them. Their bytes go with their segment.
+func AppendTrim(b []byte, below uint64) []byte { return binary.LittleEndian.AppendUint64(b, below) }
+
+// DecodeTrim reads the body of OpTrim.
+func DecodeTrim(b []byte) (below uint64, err error) {
+	if len(b) != trimSize {
+		return 0, fmt.Errorf("partition: trim body has %d bytes, want %d", len(b), trimSize)
+	}
+	return binary.LittleEndian.Uint64(b), nil
+}
+
+func (m *Machine) applyTrim(e *Entry) Result {
+	below := decoded(m, e, DecodeTrim)
+	if below == TrimAll {
+		below = m.next
+	}
+	if below > m.next {
+		return Result{Code: galgo.CodeInvalidOffset}
+	}
+	if m.trimmed = max(m.trimmed, below); m.trimmed > 0 {
+		m.dropUpTo(m.trimmed - 1)
+	}
+	return Result{}
+}
+
+// first is the offset of the first message that is served.
+func (m *Machine) first() uint64 { return max(m.low, m.trimmed) }
+
+// version is the lowest that can hold the checkpoint, so that earlier releases read all that they can.
+func (c *Checkpoint) version() uint32 {
+	if c.hidden > 0 {
+		return checkpointTrimmed
+	}
+	return checkpointVersion
+}
+
+func (d *decoder) hidden() (n uint64) {
+	if d.fits(1, trimSize) {
+		n = binary.LittleEndian.Uint64(d.take(trimSize))
+	}
+	d.bad = d.bad || n == 0
+	return n
+}

@@ -1,0 +1,22 @@
+package shard
+
+import (
+	"galgo"
+	"galgo/internal/partition"
+)
+
+// Trim deletes the messages below req.Offset through the group's log.
+func (d *Data) Trim(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	d.writeOffset(req, allowed, partition.OpTrim, partition.AppendTrim(nil, req.Offset), noCheck, done)
+}
+
+// Confirm commits an empty op. Who has applied it has all that any replica had shown before.
+func (d *Data) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	if d.cfg.Replicas == 1 {
+		done(partition.OffsetReply{})
+		return
+	}
+	d.writeOffset(req, allowed, partition.OpNone, nil, noCheck, done)
+}
+
+func noCheck(*dataGroup) galgo.Code { return galgo.CodeOK }
