@@ -23,6 +23,7 @@ const (
 // Node is a node of the cluster, as clients are told of it. A port of 0 is not offered.
 type Node struct {
 	Name      string
+	Replica   uint8
 	Address   string // IP address or host name that clients can dial
 	TCP       uint16
 	QUIC      uint16

@@ -46,10 +46,11 @@ type Conn struct {
 	link   Link
 	source source
 	bound  atomic.Pointer[Session]
-	spoke  atomic.Bool // a request has come
-	life   life        // when the peer gave its last sign
-	quiet  bool        // silence says nothing of the peer
-	once   bool        // nobody comes back to its sessions
+	guest  atomic.Pointer[Session] // see Host
+	spoke  atomic.Bool             // a request has come
+	life   life                    // when the peer gave its last sign
+	quiet  bool                    // silence says nothing of the peer
+	once   bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
 	begun time.Time // when the request came that is being served

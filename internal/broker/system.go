@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 
@@ -81,7 +82,7 @@ func (q *Query) Clients() ([]Client, galgo.Code) {
 
 func (c *Conn) client(view *metadata.View) Client {
 	told := Client{ID: c.ID, Transport: c.Transport, Address: c.Address}
-	if s := c.Session(); s != nil {
+	if s := cmp.Or(c.Session(), c.guest.Load()); s != nil {
 		told.User, told.SignedIn = s.Actor.User, true
 		for g := range view.Memberships(s.Client) {
 			told.Groups = append(told.Groups, Membership{g.Stream, g.Topic, g.ID})

@@ -10,7 +10,7 @@ import (
 // Bound has the addresses of the listeners. If it is given to [Config.Roster] or [CurrentTOML], an
 // empty address stands for the configured one.
 type Bound struct {
-	TCP, HTTP, QUIC, WebSocket string
+	TCP, HTTP, QUIC, WebSocket, Kafka string
 }
 
 // Names of a node that runs alone. Apache Iggy's clients expect them.
@@ -37,9 +37,11 @@ func (c Config) Listen() Bound {
 		}
 		return net.JoinHostPort(hostOf(t.Address), strconv.Itoa(port))
 	}
+	c.Kafka.Enabled = c.Kafka.Enabled && (!clustered || self.Ports.Kafka != 0)
 	return Bound{
 		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
+		Kafka: at(c.Kafka.Transport, self.Ports.Kafka),
 	}
 }
 
@@ -53,7 +55,8 @@ type Listener struct {
 
 const adminSetting = "admin.address"
 
-// Listeners returns everything that a server binds: for clients, other nodes and operators.
+// Listeners returns everything that a server binds: for clients, other nodes and operators. Kafka's port is
+// left out: it gives way to all of these, see [Config.KafkaOptional].
 func (c Config) Listeners() []Listener {
 	at, peers := c.Listen(), ""
 	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {

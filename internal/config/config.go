@@ -18,6 +18,7 @@ type Config struct {
 	HTTP            HTTP
 	QUIC            QUIC
 	WebSocket       WebSocket
+	Kafka           Kafka
 	System          System
 	WAL             WAL
 	Metadata        Metadata
@@ -268,7 +269,7 @@ type ClusterTLS struct {
 // can run several servers.
 func (c *Config) TakeFreePorts() {
 	const free = "127.0.0.1:0"
-	c.TCP.Address, c.QUIC.Address, c.WebSocket.Address, c.HTTP.Address = free, free, free, free
+	c.TCP.Address, c.QUIC.Address, c.WebSocket.Address, c.HTTP.Address, c.Kafka.Address = free, free, free, free, free
 }
 
 // Default returns the compiled-in configuration, which is valid.

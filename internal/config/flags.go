@@ -22,6 +22,7 @@ const (
 	flagReplace     = "replace"
 	flagDefaultRoot = "with-default-root-credentials"
 	flagReplica     = "replica-id"
+	flagAnonymous   = "kafka-anonymous-user"
 	flagSet         = "set"
 )
 
@@ -33,6 +34,7 @@ func ServerFlags() []Flag {
 		{Name: flagReplace, Switch: true, Usage: "the disk of this replica is lost: begin with an empty one, which the other nodes fill"},
 		{Name: flagDefaultRoot, Switch: true, Usage: "make the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
 		{Name: flagReplica, Usage: "which entry of cluster.nodes this process is"},
+		{Name: flagAnonymous, Usage: "let Kafka clients without SASL act as this user, such as " + defaultRoot},
 		{Name: flagSet, Many: true, Usage: "key=value: set any key, such as tcp.address=0.0.0.0:8090"},
 	}
 }
@@ -72,6 +74,8 @@ func (l *loader) applyFlag(name, text string) {
 		}
 	case flagReplica:
 		l.setKeyText(byName["replica_id"], text, source)
+	case flagAnonymous:
+		l.setKeyText(byName["kafka.anonymous_user"], text, source)
 	default:
 		l.setByName(name, text, source)
 	}

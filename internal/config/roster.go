@@ -44,6 +44,7 @@ type Ports struct {
 	HTTP       int
 	WebSocket  int
 	TCPReplica int // for other replicas
+	Kafka      int
 }
 
 // nodeField is a field of an entry of the roster.
@@ -63,6 +64,7 @@ var nodeFields = []nodeField{
 	{"ports.http", func(n *Node) any { return &n.Ports.HTTP }, "port of HTTP, if enabled"},
 	{"ports.websocket", func(n *Node) any { return &n.Ports.WebSocket }, "port of WebSocket, if enabled"},
 	{"ports.tcp_replica", func(n *Node) any { return &n.Ports.TCPReplica }, "port for other replicas"},
+	{"ports.kafka", func(n *Node) any { return &n.Ports.Kafka }, "port for Kafka clients; without it the node serves none"},
 }
 
 var advertisedFields = []struct {

@@ -79,7 +79,7 @@ func (k *key) remark() string {
 func sampleRoster() string {
 	var b strings.Builder
 	b.WriteString("\n# One table for each node of the cluster.\n#[[" + rosterKey + "]]\n")
-	n := Node{Name: "node-0", IP: "127.0.0.1", Ports: Ports{8090, 8080, 3000, 8092, 9090}}
+	n := Node{Name: "node-0", IP: "127.0.0.1", Ports: Ports{8090, 8080, 3000, 8092, 9090, 9092}}
 	for _, f := range nodeFields {
 		b.WriteString("#" + f.name + " = " + valueTOML(f.at(&n)) + " # " + f.help + "\n")
 	}
@@ -91,6 +91,7 @@ func sampleRoster() string {
 func CurrentTOML(c Config, bound Bound) string {
 	c.TCP.Address = orElse(bound.TCP, c.TCP.Address)
 	c.HTTP.Address = orElse(bound.HTTP, c.HTTP.Address)
+	c.Kafka.Address = orElse(bound.Kafka, c.Kafka.Address)
 	c.QUIC.Address = orElse(bound.QUIC, c.QUIC.Address)
 	c.WebSocket.Address = orElse(bound.WebSocket, c.WebSocket.Address)
 	var b strings.Builder

@@ -167,6 +167,7 @@ func (v *validation) certificates(c *Config) {
 	}{
 		{"tcp.tls", c.TCP.Enabled && c.TCP.TLS.Enabled, c.TCP.TLS.Certificate},
 		{"websocket.tls", c.WebSocket.Enabled && c.WebSocket.TLS.Enabled, c.WebSocket.TLS.Certificate},
+		{"kafka.tls", c.Kafka.Enabled && c.Kafka.TLS.Enabled, c.Kafka.TLS.Certificate},
 		{"quic.certificate", c.QUIC.Enabled && !c.QUIC.Certificate.SelfSigned, c.QUIC.Certificate},
 	} {
 		switch cert, key := l.section+".cert_file", l.section+".key_file"; {
@@ -353,6 +354,7 @@ func (r *rosterCheck) ports(c *Config, n *Node) {
 		{"ports.tcp_replica", n.Ports.TCPReplica, true, "tcp"},
 		{"ports.http", n.Ports.HTTP, c.HTTP.Enabled, "tcp"},
 		{"ports.websocket", n.Ports.WebSocket, c.WebSocket.Enabled, "tcp"},
+		{"ports.kafka", n.Ports.Kafka, false, "tcp"},
 		{"ports.quic", n.Ports.QUIC, c.QUIC.Enabled, "udp"},
 	} {
 		switch {

@@ -39,6 +39,14 @@ func New(options Options, b *broker.Broker) *Server {
 // nil when the context ended.
 func (s *Server) Serve(ctx context.Context, listener transport.Listener) error {
 	s.start.Do(func() { s.began = time.Now() })
+	return s.ServeWith(ctx, listener, s.speak)
+}
+
+// Protocol serves an open connection that has its place and its number, and closes it.
+type Protocol func(ctx context.Context, id uint32, socket transport.Conn)
+
+// ServeWith is Serve for a listener of another protocol.
+func (s *Server) ServeWith(ctx context.Context, listener transport.Listener, speak Protocol) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stopped := context.AfterFunc(ctx, func() { listener.Stop() })
@@ -49,7 +57,7 @@ func (s *Server) Serve(ctx context.Context, listener transport.Listener) error {
 	var connections sync.WaitGroup
 	err := s.accept(ctx, listener, func(peer transport.Incoming) {
 		id := s.broker.NewID() // here, so that ids follow the order of arrival
-		connections.Go(func() { s.serveConn(ctx, peer, id) })
+		connections.Go(func() { s.serveConn(ctx, peer, id, speak) })
 	})
 	cancel()
 	listener.Stop()
@@ -113,10 +121,8 @@ func (s *Server) admit(peer transport.Incoming, serve func(transport.Incoming)) 
 	peer.Close()
 }
 
-func (s *Server) serveConn(ctx context.Context, peer transport.Incoming, id uint32) {
+func (s *Server) serveConn(ctx context.Context, peer transport.Incoming, id uint32, speak Protocol) {
 	defer s.broker.Leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	socket, err := s.open(ctx, peer)
 	if err != nil {
 		if ctx.Err() == nil {
@@ -124,6 +130,12 @@ func (s *Server) serveConn(ctx context.Context, peer transport.Incoming, id uint
 		}
 		return
 	}
+	speak(ctx, id, socket)
+}
+
+func (s *Server) speak(ctx context.Context, id uint32, socket transport.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	l := newLine(s, id, socket, cancel)
 	l.run(ctx, cancel)
 	l.Disconnect()

@@ -46,7 +46,13 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 		all = append(all, l)
 		*t.bound = l.Addr().String()
 	}
-	return all, n.listenHTTP()
+	if err := n.listenHTTP(); err != nil {
+		return all, err
+	}
+	if err = n.listenKafka(); err != nil && n.bound.HTTP != "" {
+		n.http.listener.Close()
+	}
+	return all, err
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {
@@ -121,12 +127,13 @@ func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) err
 		all.Go(func() error { return n.edge.Serve(ctx, l) })
 	}
 	all.Go(func() error { return n.serveHTTP(ctx) })
+	all.Go(func() error { return n.serveKafka(ctx) })
 	return all.Wait()
 }
 
 // reachable reports whether clients on other machines can connect to any of the addresses.
 func reachable(at config.Bound) bool {
-	for _, address := range []string{at.TCP, at.QUIC, at.WebSocket, at.HTTP} {
+	for _, address := range []string{at.TCP, at.QUIC, at.WebSocket, at.HTTP, at.Kafka} {
 		if address != "" && !isLoopback(address) {
 			return true
 		}

@@ -21,6 +21,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metrics"
 	"galgo/internal/telemetry"
+	"galgo/internal/transport"
 )
 
 // Options is what a node is made of.
@@ -64,9 +65,10 @@ type Node struct {
 	loops   []*loop        // the metadata's, then one for each data shard
 	broker  *broker.Broker
 	edge    *edge.Server
-	http    *httpListener // nil without HTTP
-	addr    net.Addr      // address of the first listener
-	bound   config.Bound  // addresses of all listeners
+	http    *httpListener      // nil without HTTP
+	kafka   transport.Listener // nil without Kafka's protocol
+	addr    net.Addr           // address of the first listener
+	bound   config.Bound       // addresses of all listeners
 
 	files        fileShares
 	certificates certificateWatch

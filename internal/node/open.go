@@ -127,7 +127,8 @@ func (n *Node) announce() {
 	n.engine.Announce(func(client netip.Addr) broker.Roster { return n.roster(n.bound, client) }, newHost(n.version, n.owned).stats)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
-		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "data", n.cfg.System.Path, "took", time.Since(processStart).Round(time.Millisecond),
+		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),
+		"data", n.cfg.System.Path, "took", time.Since(processStart).Round(time.Millisecond),
 		"version", n.version)
 }
 
@@ -137,7 +138,7 @@ func (n *Node) writeCurrent(bound config.Bound) {
 		return
 	}
 	c := n.cfg
-	c.HTTP.Enabled = bound.HTTP != ""
+	c.HTTP.Enabled, c.Kafka.Enabled = bound.HTTP != "", bound.Kafka != ""
 	if err := config.WriteCurrent(c.CurrentPath(), config.CurrentTOML(c, bound)); err != nil {
 		// A server on a full disk has to start, so that topics can be deleted. The
 		// file of an earlier run is outdated.

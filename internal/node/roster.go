@@ -20,7 +20,7 @@ func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Rost
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
 		roster.Nodes = append(roster.Nodes, broker.Node{
-			Name: m.Name, Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
+			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status,
 			Older: n.cluster != nil && n.cluster.links.Status(uint8(m.ReplicaID)).Older,
 		})

@@ -30,6 +30,7 @@ const (
 	wsock  = "github.com/coder/websocket"        // WebSocket
 	jose   = "github.com/go-jose/go-jose/v4"     // JSON Web Tokens and key sets
 	cors   = "github.com/rs/cors"                // requests across origins
+	franz  = "github.com/twmb/franz-go"          // Kafka's protocol
 	porcu  = "github.com/anishathalye/porcupine" // linearizability, of histories in the simulator
 )
 
@@ -82,6 +83,10 @@ var table = map[string]row{
 		why: "real nodes, for the tests of routes"},
 	"internal/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/httpapi", "internal/position", "internal/telemetry", "internal/when"}), external: []string{"github.com/go-faster/jx"},
 		why: "galgo's own routes; jx reads and writes messages without reflection, and keeps the bytes of a value"},
+	"internal/kafka": {internal: append([]string{"internal/transport"}, aboveBroker...), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+		why: "one more protocol above the broker; kmsg is generated from Kafka's own definitions, and batches come compressed"},
+	"internal/kafka/kafkatest": {internal: []string{"internal/auth", "internal/config", "internal/freeport", "internal/httpapi/apitest"}, external: []string{franz},
+		why: "real nodes and a published client, for the tests of Kafka's protocol"},
 	"internal/metrics": {internal: []string{".", "internal/broker", "internal/disk", "internal/httpapi", "internal/layout", "internal/metadata", "internal/shard"}, external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count; the library of Prometheus stays behind it"},
 	"internal/tracing": {internal: []string{".", "internal/broker"}, external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
@@ -123,7 +128,7 @@ var aboveBroker = []string{".", "internal/auth", "internal/batch", "internal/bro
 var routes = []string{"internal/metrics", "internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/mcp", "internal/httpapi/v1"}
 
 // below is everything a node is made of.
-var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/cipher", "internal/codec", "internal/config", "internal/disk", "internal/edge", "internal/engine", "internal/httpapi", "internal/layout", "internal/metadata", "internal/metadata/schema",
+var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/cipher", "internal/codec", "internal/config", "internal/disk", "internal/edge", "internal/engine", "internal/httpapi", "internal/kafka", "internal/layout", "internal/metadata", "internal/metadata/schema",
 	"internal/partition", "internal/peer", "internal/router", "internal/shard", "internal/snapshot", "internal/superblock", "internal/telemetry",
 	"internal/transport", "internal/vsr", "internal/wal", "internal/wire"}
 

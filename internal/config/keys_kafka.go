@@ -1,0 +1,62 @@
+package config
+
+import (
+	"net"
+	"strings"
+)
+
+// Kafka is the listener for clients of Apache Kafka's protocol.
+type Kafka struct {
+	Transport
+	AdvertisedAddress string // host or host:port that the clients of a single node are told
+	AnonymousUser     string // whom clients without SASL act as; empty: they are refused
+	AutoCreateTopics  bool
+	Partitions        int // of a topic whose creator names no number
+	TLS               TLS
+}
+
+var kafkaKeys = []key{
+	{name: "kafka.enabled", def: "true", at: func(c *Config) any { return &c.Kafka.Enabled },
+		help: "accept clients of Apache Kafka's protocol; a node of a cluster needs ports.kafka in cluster.nodes too"},
+	{name: "kafka.address", def: "127.0.0.1:9092", check: checkAddress, at: func(c *Config) any { return &c.Kafka.Address },
+		help: "host and port to bind for them; port 0 takes a free one. If port 9092 is taken, a single node runs without"},
+	{name: "kafka.advertised_address", def: "", check: optional(checkAdvertised), at: func(c *Config) any { return &c.Kafka.AdvertisedAddress },
+		help: "host or host:port that a single node tells them to use; empty: the address at which their connection arrived"},
+	{name: "kafka.anonymous_user", def: "", at: func(c *Config) any { return &c.Kafka.AnonymousUser },
+		help: "the user that Kafka clients without SASL act as; empty: they are refused. Anybody who reaches the port has this user's rights"},
+	{name: "kafka.auto_create_topics", def: "true", at: func(c *Config) any { return &c.Kafka.AutoCreateTopics },
+		help: "create a topic that a client asks for, if the client wants that and its user may"},
+	{name: "kafka.partitions", def: "1", min: "1", max: "1000", at: func(c *Config) any { return &c.Kafka.Partitions },
+		help: "of a topic for which the client names no number"},
+	{name: "kafka.tls.enabled", def: "false", at: func(c *Config) any { return &c.Kafka.TLS.Enabled },
+		help: "serve TLS only, on the same port"},
+	{name: "kafka.tls.self_signed", def: "true", at: func(c *Config) any { return &c.Kafka.TLS.SelfSigned },
+		help: "as tcp.tls.self_signed"},
+	{name: "kafka.tls.cert_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.CertFile },
+		help: certHelp},
+	{name: "kafka.tls.key_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.KeyFile },
+		help: keyHelp},
+}
+
+// KafkaOptional reports whether the server starts without Kafka's protocol if the address is taken. Servers that were set up
+// beside a Kafka have to keep starting; who has chosen a port wants to hear at once that it is taken.
+func (c *Config) KafkaOptional() bool {
+	return !c.Cluster.Enabled && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
+}
+
+// KafkaEndpoint is where a Kafka client finds the node with an index in [Config.Roster], which has the host told. The client's
+// connection has arrived at the address local. Port 0 says that the node does not serve such clients.
+func (c *Config) KafkaEndpoint(index int, told, local string) (host string, port int) {
+	advertised := c.Kafka.AdvertisedAddress
+	switch _, _, err := net.SplitHostPort(advertised); {
+	case c.Cluster.Enabled:
+		return told, c.Cluster.Nodes[index].Ports.Kafka
+	case err == nil:
+		return hostOf(advertised), portOf(advertised)
+	case advertised != "":
+		return strings.Trim(advertised, "[]"), portOf(local)
+	case c.TCP.AdvertisedAddress != "" && unspecified(c.Kafka.Address):
+		return told, portOf(local)
+	}
+	return hostOf(local), portOf(local)
+}

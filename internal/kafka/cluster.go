@@ -1,0 +1,62 @@
+package kafka
+
+import (
+	"slices"
+
+	"galgo/internal/broker"
+)
+
+// node is a node as this client reaches it. Its id is that of the replica.
+type node struct {
+	id   int32
+	host string
+	port int32
+}
+
+// cluster is the roster as this client is told of it.
+type cluster struct {
+	name     string
+	self     node
+	live     []node  // that serve Kafka's clients, and that this node hears
+	replicas []int32 // all nodes
+	heard    []int32
+	primary  int32 // of the metadata; -1 if none is known
+}
+
+func (r *request) cluster() cluster {
+	roster := r.conn.Cluster()
+	c := cluster{name: roster.Name, primary: -1}
+	for i, m := range roster.Nodes {
+		host, port := r.server.cfg.KafkaEndpoint(i, m.Address, r.link.socket.LocalAddr().String())
+		n := node{int32(m.Replica), host, int32(port)}
+		c.replicas = append(c.replicas, n.id)
+		if i == roster.Self {
+			c.self = n
+		} else if m.Status != broker.NodeHealthy {
+			continue
+		}
+		if c.heard = append(c.heard, n.id); port != 0 {
+			c.live = append(c.live, n)
+		}
+		if m.Role == broker.RoleLeader {
+			c.primary = n.id
+		}
+	}
+	return c
+}
+
+// node finds a node that the client can go to.
+func (c *cluster) node(id int32) (node, bool) {
+	if i := slices.IndexFunc(c.live, func(n node) bool { return n.id == id }); i >= 0 {
+		return c.live[i], true
+	}
+	return node{}, false
+}
+
+// orSelf is the id of a node that the client can go to, or else that of this one: every node passes requests on.
+func (c *cluster) orSelf(id int32) int32 {
+	if _, ok := c.node(id); ok {
+		return id
+	}
+	return c.self.id
+}

@@ -1,0 +1,11 @@
+// Package kafka serves clients of Apache Kafka's protocol from the broker, on the same topics as all other protocols.
+// Package kmsg reads and writes the bodies.
+//
+//	server.go       what all connections share
+//	conn.go         a connection: the order of its requests and answers; frames.go reads and writes them
+//	apis.go         the table of APIs and ApiVersions; request.go is what a handler is given
+//	sasl.go         who a client is
+//	names.go        streams and topics as flat names, and their ids; topics.go finds them
+//	metadata.go     topics and their leaders; cluster.go has the nodes
+//	errors.go       the broker's codes as Kafka's
+package kafka

@@ -1,0 +1,179 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/transport"
+)
+
+const (
+	lengthSize = 4
+	startSize  = 8  // length, key and version
+	headerMin  = 10 // key, version, correlation, length of the client id
+
+	strangerFrameMax = 16 << 10 // before the client is known
+	plainFrameMax    = 2 << 20  // of all requests but Produce
+	smallFrame       = 1 << 10  // takes no room, so that heartbeats never wait behind messages
+)
+
+// fault is what a client did wrong. The protocol has no answer for it, so the log tells.
+type fault struct{ error }
+
+func faultf(format string, args ...any) error { return fault{fmt.Errorf(format, args...)} }
+
+// read reads a request of which the first byte has come.
+func (c *connection) read(r *request) error {
+	c.socket.SetReadDeadline(time.Now().Add(frameTime))
+	size, err := c.readStart(r)
+	if err != nil {
+		return err
+	}
+	settle, err := c.takeRoom(r, size)
+	if err != nil {
+		return err
+	}
+	c.socket.SetReadDeadline(time.Now().Add(frameTime))
+	defer c.socket.SetReadDeadline(time.Time{})
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(c.in, frame); err != nil {
+		return err
+	}
+	entries, err := r.decode(frame)
+	if err != nil {
+		return faultf("%s version %d of client %.100q: %w", kmsg.NameForKey(r.api.key), r.version, r.clientID, err)
+	}
+	settle(entries)
+	return nil
+}
+
+// readStart finds the API and the length of a request, before any memory is spent on it.
+func (c *connection) readStart(r *request) (size int, err error) {
+	start, err := c.in.Peek(startSize)
+	if err != nil {
+		return 0, err
+	}
+	size, key := int(int32(binary.BigEndian.Uint32(start))), int16(binary.BigEndian.Uint16(start[lengthSize:]))
+	least := headerMin
+	if r.bare = c.login.step == stepBareToken; r.bare {
+		key, least = kmsg.SASLAuthenticate.Int16(), 0
+	}
+	r.api = c.server.apis[key]
+	switch most, why := c.frameMax(key); {
+	case transport.Known(start) || size < least || size > most && !c.login.spoke || r.api == nil && kmsg.RequestForKey(key) == nil:
+		return 0, fault{foreign(start)}
+	case r.api == nil:
+		return 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
+	case size > most:
+		return 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
+	}
+	c.login.spoke = true
+	_, err = c.in.Discard(lengthSize)
+	return size, err
+}
+
+func (c *connection) frameMax(key int16) (_ int, why string) {
+	switch {
+	case c.login.session == nil && c.server.cfg.Kafka.AnonymousUser == "":
+		return strangerFrameMax, "without a login: " + signInAdvice
+	case key == kmsg.Produce.Int16():
+		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"
+	}
+	return plainFrameMax, "at most: ask for less at a time"
+}
+
+func foreign(start []byte) error {
+	e := &transport.ForeignError{Spoke: transport.Spoken(start), Works: "this port speaks Kafka's protocol, clients of galgo and Apache Iggy use tcp.address"}
+	switch e.Spoke {
+	case transport.SpokenHTTP:
+		e.Works = "HTTP is served at http.address"
+	case transport.SpokenTLS:
+		e.Works = "turn TLS off in the client, or set kafka.tls.enabled"
+	}
+	return e
+}
+
+// takeRoom waits until there is room for the most that a request can grow to. settle gives back what it has not needed.
+func (c *connection) takeRoom(r *request, size int) (settle func(entries int), err error) {
+	s := c.server
+	if size <= smallFrame || c.login.session == nil && size <= strangerFrameMax { // strangers must not keep others waiting
+		return func(int) {}, nil
+	}
+	own := min(int64(size), int64(s.cfg.Limits.BytesPerConnection))
+	if err := c.held.Acquire(r.ctx, own); err != nil {
+		return nil, err
+	}
+	taken := min(decodedMax(r.api.key, size), s.roomMax)
+	if err := s.room.Acquire(r.ctx, taken); err != nil {
+		return nil, err
+	}
+	r.afterwards(func() { c.held.Release(own); s.room.Release(taken) })
+	return func(entries int) {
+		spare := max(0, taken-int64(size+entries*entrySize))
+		taken -= spare
+		s.room.Release(spare)
+	}, nil
+}
+
+// decode reads header and body, and returns how many entries the lists of the body have.
+func (r *request) decode(frame []byte) (entries int, err error) {
+	if r.bare {
+		r.body = &kmsg.SASLAuthenticateRequest{SASLAuthBytes: frame}
+		return 0, nil
+	}
+	b := kbin.Reader{Src: frame}
+	r.body = kmsg.RequestForKey(b.Int16())
+	r.version, r.correlation = b.Int16(), b.Int32()
+	if id := b.NullableString(); id != nil {
+		r.clientID = *id
+	}
+	switch {
+	case r.version > r.api.newest && r.api.key == kmsg.ApiVersions.Int16():
+		return 0, nil
+	case r.version < r.api.oldest || r.version > r.api.newest:
+		return 0, fmt.Errorf("versions %d to %d are served; if the client has a setting for Kafka's version, set it to 2.8.0", r.api.oldest, r.api.newest)
+	}
+	if r.body.SetVersion(r.version); r.body.IsFlexible() {
+		kmsg.SkipTags(&b)
+	}
+	if err := b.Complete(); err != nil {
+		return 0, errCutShort
+	}
+	return decodeBody(r.body, b.Src)
+}
+
+var answerBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// pooledMax is the size of the largest buffer that is used again.
+const pooledMax = 16 << 20
+
+func (c *connection) write(r *request, answer kmsg.Response) error {
+	buffer := answerBuffers.Get().(*[]byte)
+	*buffer = r.encode((*buffer)[:0], answer)
+	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
+	_, err := c.socket.Write(*buffer)
+	if cap(*buffer) <= pooledMax {
+		answerBuffers.Put(buffer)
+	}
+	return err
+}
+
+// encode writes the frame of an answer into an empty buffer.
+func (r *request) encode(b []byte, answer kmsg.Response) []byte {
+	if b = kbin.AppendInt32(b, 0); r.bare {
+		return b
+	}
+	b = kbin.AppendInt32(b, r.correlation)
+	if answer.SetVersion(r.version); answer.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
+		b = append(b, 0) // no tags
+	}
+	b = answer.AppendTo(b)
+	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthSize))
+	return b
+}

@@ -1,0 +1,103 @@
+package kafka
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+)
+
+// leaderEpoch says that there are none. Epochs let clients notice a truncation, and committed messages are never truncated.
+const leaderEpoch = -1
+
+var errCutOff = errors.New("this node hears no majority, so the client has to ask another one")
+
+func wantsAllTopics(q *kmsg.MetadataRequest) bool {
+	return q.Topics == nil || q.Version == 0 && len(q.Topics) == 0
+}
+
+func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
+	if !r.refresh() { // an answer would take the other nodes off the client's list
+		r.hangUp(errCutOff)
+		return nil
+	}
+	answer := kmsg.NewPtrMetadataResponse()
+	var found []broker.Entry
+	if wantsAllTopics(q) {
+		found = r.conn.Reachable(r.session)
+	} else {
+		found, answer.Topics = r.askedTopics(q)
+	}
+	if !r.reserve(partitionsOf(found)) {
+		return nil
+	}
+	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
+	answer.ClusterID, answer.ControllerID = &c.name, c.orSelf(c.primary)
+	for _, n := range c.live {
+		answer.Brokers = append(answer.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+	}
+	for i, e := range found {
+		answer.Topics = append(answer.Topics, c.describe(e, leaders[i]))
+	}
+	return answer
+}
+
+// askedTopics finds each topic once, however often it is asked for.
+func (r *request) askedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
+	seen := map[[16]byte]bool{}
+	for _, asked := range q.Topics {
+		e, code := r.topic(textOf(asked.Topic), asked.TopicID)
+		switch {
+		case code == kerr.NotLeaderForPartition.Code:
+			refused = append(refused, refusedTopic(asked, kerr.LeaderNotAvailable.Code))
+		case code != 0:
+			refused = append(refused, refusedTopic(asked, code))
+		case !seen[topicID(e.Topic)]:
+			seen[topicID(e.Topic)] = true
+			found = append(found, e)
+		}
+	}
+	return found, refused
+}
+
+func refusedTopic(asked kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
+	t := kmsg.NewMetadataResponseTopic()
+	t.Topic, t.TopicID, t.ErrorCode = asked.Topic, asked.TopicID, code
+	return t
+}
+
+func (c *cluster) describe(e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
+	t := kmsg.NewMetadataResponseTopic()
+	t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
+	offline := slices.DeleteFunc(slices.Clone(c.replicas), func(id int32) bool { return slices.Contains(c.heard, id) })
+	for i, leader := range leaders {
+		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{
+			Partition: int32(i), Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: c.replicas, ISR: c.heard, OfflineReplicas: offline,
+		})
+	}
+	return t
+}
+
+func partitionsOf(topics []broker.Entry) (n int) {
+	for _, e := range topics {
+		n += int(e.Topic.Partitions)
+	}
+	return n
+}
+
+// reserve holds room for an answer with so many entries. It reports false if the connection ended meanwhile.
+func (r *request) reserve(entries int) bool {
+	q, ok := r.conn.Reserve(r.ctx, r.session, entries*entrySize)
+	r.afterwards(q.Done)
+	return ok
+}
+
+func textOf(nullable *string) string {
+	if nullable == nil {
+		return ""
+	}
+	return *nullable
+}

@@ -1,0 +1,138 @@
+package kafka
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+const (
+	mechanism = "PLAIN"
+	// tokenName is the user name beside which the password is an access token.
+	tokenName = "token"
+	// loginTime is how long a connection may hold its place without a user.
+	loginTime = time.Minute
+)
+
+// step is how far SASL has come.
+type step uint8
+
+const (
+	stepNone      step = iota
+	stepToken          // SaslAuthenticate is due
+	stepBareToken      // the same, as a frame without a header
+)
+
+// login is who the client of a connection is. It writes nothing to the log: a client has several connections, and never signs out.
+type login struct {
+	spoke   bool // a request has come
+	step    step
+	overdue *time.Timer
+	ticket  broker.Ticket
+	session *broker.Session // nil until the user is known
+}
+
+// gate finds out on whose behalf a request is served. If it is not to be served, gate returns what refuses it.
+func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
+	switch kmsg.Key(r.api.key) {
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
+		if c.server.cfg.Kafka.AnonymousUser != "" {
+			c.login.overdue.Stop()
+		}
+		return nil
+	}
+	if c.login.session == nil {
+		name := c.server.cfg.Kafka.AnonymousUser
+		if name == "" || c.login.step != stepNone {
+			return refuseStranger
+		}
+		r.refresh()
+		if who, ok := r.conn.VouchedByName(name); !ok || !c.signIn(r, &who) {
+			return closing(fmt.Errorf("kafka.anonymous_user is %q, and this node knows no active user of that name", name))
+		}
+	}
+	who, code := r.conn.Redeem(r.ctx, &c.login.ticket)
+	if code != galgo.CodeOK {
+		return closing(errors.New("its user was deleted, made inactive or given another password"))
+	}
+	r.who, r.session = &who, c.login.session
+	return nil
+}
+
+func closing(why error) func(*request) kmsg.Response {
+	return func(r *request) kmsg.Response {
+		r.outcome = galgo.CodeUnauthenticated
+		r.hangUp(why)
+		return nil
+	}
+}
+
+// signIn reports false if the credentials have been replaced since they were checked.
+func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
+	if c.login.ticket, ok = r.conn.Ticket(who, ""); ok {
+		c.login.step, c.login.session = stepNone, c.conn.Host(who, r.clientID)
+		c.login.overdue.Stop()
+	}
+	return ok
+}
+
+func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
+	answer := &kmsg.SASLHandshakeResponse{SupportedMechanisms: []string{mechanism}}
+	switch l := &r.link.login; {
+	case l.session != nil || l.step != stepNone:
+		answer.ErrorCode = kerr.IllegalSaslState.Code
+		r.hangUp(errors.New("a connection signs in once, before its other requests"))
+	case q.Mechanism != mechanism:
+		answer.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+		r.hangUp(fmt.Errorf("the mechanism %.20q is not served: set sasl.mechanism=PLAIN in the client", q.Mechanism))
+	case q.Version == 0:
+		l.step = stepBareToken
+	default:
+		l.step = stepToken
+	}
+	return answer
+}
+
+func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response {
+	if r.link.login.step == stepNone {
+		return refuseLogin(r, kerr.IllegalSaslState, "SaslHandshake has to come first")
+	}
+	parts := strings.SplitN(string(q.SASLAuthBytes), "\x00", 3)
+	if len(parts) != 3 || parts[0] != "" && parts[0] != parts[1] {
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, "PLAIN wants a user name and a password, and no other authorization id")
+	}
+	who, no := authenticate(r, parts[1], parts[2])
+	switch {
+	case no.Code != galgo.CodeOK: // every error is final for clients, and after a close they come again
+		r.outcome = no.Code
+		r.hangUp(errors.New("the login cannot be checked now: there are too many, or this node hears no majority"))
+		return nil
+	case no.Refused() || !r.link.signIn(r, &who):
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, `wrong user name or password; an access token goes with the user name "`+tokenName+`"`)
+	}
+	return kmsg.NewPtrSASLAuthenticateResponse()
+}
+
+func authenticate(r *request, name, secret string) (broker.Identity, broker.Refusal) {
+	if name == tokenName { // a user may have this name too
+		if who, no := r.conn.Bearer(r.ctx, secret); no.End == 0 {
+			return who, no
+		}
+	}
+	return r.conn.Authenticate(r.ctx, broker.Credentials{Password: &broker.NameAndPassword{Name: name, Password: secret}})
+}
+
+func refuseLogin(r *request, e *kerr.Error, text string) kmsg.Response {
+	r.outcome = galgo.CodeInvalidCredentials
+	if r.hangUp(errors.New(text)); r.bare {
+		return nil
+	}
+	return &kmsg.SASLAuthenticateResponse{ErrorCode: e.Code, ErrorMessage: &text}
+}

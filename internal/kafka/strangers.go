@@ -1,0 +1,68 @@
+package kafka
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+)
+
+const signInAdvice = "sign in with SASL PLAIN, or set kafka.anonymous_user of the server to the user that clients without SASL act as"
+
+// refuseStranger answers a client that has not signed in. Kafka closes the connection, which clients take for a fault of the
+// network and repeat for ever. So the requests that clients begin with get errors that they show. No answer depends on
+// what is stored.
+func refuseStranger(r *request) kmsg.Response {
+	answer := strangerAnswer(r)
+	if answer == nil {
+		return closing(errors.New("not signed in: " + signInAdvice))(r)
+	}
+	r.outcome = galgo.CodeUnauthenticated
+	r.conn.Fault("Kafka client refused: "+signInAdvice, slog.String("request", kmsg.NameForKey(r.api.key)))
+	return answer
+}
+
+func strangerAnswer(r *request) kmsg.Response {
+	advice, denied := new(signInAdvice), kerr.ClusterAuthorizationFailed.Code
+	switch q := r.body.(type) {
+	case *kmsg.MetadataRequest:
+		return strangerMetadata(r, q)
+	case *kmsg.InitProducerIDRequest:
+		return &kmsg.InitProducerIDResponse{ErrorCode: denied, ProducerID: -1, ProducerEpoch: -1}
+	case *kmsg.DescribeClusterRequest:
+		return &kmsg.DescribeClusterResponse{ErrorCode: denied, ErrorMessage: advice, EndpointType: q.EndpointType, ControllerID: -1}
+	case *kmsg.ListGroupsRequest:
+		return &kmsg.ListGroupsResponse{ErrorCode: denied}
+	case *kmsg.FindCoordinatorRequest:
+		a := &kmsg.FindCoordinatorResponse{ErrorCode: kerr.GroupAuthorizationFailed.Code, ErrorMessage: advice, NodeID: -1}
+		for _, key := range q.CoordinatorKeys {
+			a.Coordinators = append(a.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, ErrorCode: a.ErrorCode, ErrorMessage: advice})
+			advice = nil // once, or a short request would have a long answer
+		}
+		return a
+	case *kmsg.CreateTopicsRequest:
+		a := kmsg.NewPtrCreateTopicsResponse()
+		for _, t := range q.Topics {
+			a.Topics = append(a.Topics, kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: denied, ErrorMessage: advice})
+		}
+		return a
+	}
+	return nil
+}
+
+// strangerMetadata names this node alone.
+func strangerMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
+	if wantsAllTopics(q) {
+		return nil // an empty list would pass for the truth
+	}
+	self := r.cluster().self
+	a := kmsg.NewPtrMetadataResponse()
+	a.ControllerID, a.Brokers = self.id, []kmsg.MetadataResponseBroker{{NodeID: self.id, Host: self.host, Port: self.port}}
+	for _, t := range q.Topics {
+		a.Topics = append(a.Topics, refusedTopic(t, kerr.TopicAuthorizationFailed.Code))
+	}
+	return a
+}

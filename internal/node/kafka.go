@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/internal/kafka"
+	"galgo/internal/transport"
+)
+
+// listenKafka opens the listener for Kafka's protocol. It comes last, since another one may have been given its default port.
+func (n *Node) listenKafka() error {
+	address := n.cfg.Listen().Kafka
+	if address == "" {
+		return nil
+	}
+	secure, err := n.secured("kafka.tls", n.cfg.Kafka.TLS, address)
+	if err != nil {
+		return err
+	}
+	l, err := n.listenStream(address)
+	switch {
+	case err != nil && n.cfg.KafkaOptional():
+		n.log.Warn("the server runs without Kafka's protocol: set kafka.address to a free address, or kafka.enabled=false", "err", err)
+		return nil
+	case err != nil:
+		return fmt.Errorf("kafka.address: %w; is another server running?", err)
+	}
+	n.kafka, n.bound.Kafka = transport.ListenTCP(l, secure), l.Addr().String()
+	n.warnOfKafka(address)
+	return nil
+}
+
+func (n *Node) warnOfKafka(address string) {
+	self, clustered := n.cfg.Cluster.Self()
+	if clustered && isLoopback(address) && !isLoopback(self.PeerAddress()) {
+		n.log.Warn("Kafka clients are told the host of cluster.nodes, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
+	}
+	if user := n.cfg.Kafka.AnonymousUser; user != "" && !isLoopback(address) {
+		n.log.Warn("Kafka clients on other machines need no password", "setting", "kafka.anonymous_user", "user", user)
+	}
+}
+
+// serveKafka serves until ctx ends or the listener fails.
+func (n *Node) serveKafka(ctx context.Context) error {
+	if n.kafka == nil {
+		return nil
+	}
+	return n.edge.ServeWith(ctx, n.kafka, kafka.New(n.broker, &n.cfg, n.log).Serve)
+}
+
+// kafkaDisplay is the bound address as the log shows it.
+func (n *Node) kafkaDisplay() string {
+	if n.cfg.Kafka.Enabled && n.cfg.Listen().Kafka == "" {
+		return "off (no ports.kafka in cluster.nodes)"
+	}
+	return displayAddress(n.bound.Kafka, n.cfg.Kafka.TLS.Enabled)
+}
