@@ -161,5 +161,5 @@ func (c *Conn) missing(code galgo.Code) galgo.Code {
 // made. Readers see it as empty.
 func (c *Conn) tooEarly(p *metadata.Partition) bool {
 	_, here := c.broker.backend.Stats(p.Group)
-	return !here
+	return !here && c.broker.backend.Current()
 }

@@ -214,7 +214,10 @@ func (e *Engine) Stats(group uint64) (partition.Figures, bool) {
 	if !ok {
 		return partition.Figures{}, false
 	}
-	return s.(*partition.Stats).Figures(), true
+	waking := e.data[e.shardOf(group)].Waking() // first: the figures are as new or newer
+	f := s.(*partition.Stats).Figures()
+	f.Behind = f.Behind || waking
+	return f, true
 }
 
 // Shown implements broker.Backend.
@@ -322,6 +325,10 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 // read runs f on the loop of a group, once the group has everything there that clients of this
 // node were told of. Otherwise it calls refuse.
 func (e *Engine) read(group uint64, f func(*shard.Data), refuse func()) {
+	if e.meta.Waking() { // the caller has found the group, and its right to read it, in old metadata
+		refuse()
+		return
+	}
 	e.onData(group, func(d *shard.Data) {
 		d.WhenReadable(vsr.GroupID(group), func(there bool) {
 			if there {

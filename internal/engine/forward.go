@@ -21,12 +21,14 @@ func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 // MetadataLeader tells which replica leads the metadata group. Any goroutine may call it.
 func (e *Engine) MetadataLeader() (replica uint8, known bool) {
 	l := e.leader.Load()
-	return uint8(l), l >= 0
+	return uint8(l), l >= 0 && !e.meta.Waking()
 }
 
 // Current implements broker.Backend. It is false while this replica of the metadata may be out of
 // date, or lacks an op that a client of this node was told of.
-func (e *Engine) Current() bool { return e.current.Load() && e.commit.Load() >= e.toldOp.Load() }
+func (e *Engine) Current() bool {
+	return !e.meta.Waking() && e.current.Load() && e.commit.Load() >= e.toldOp.Load()
+}
 
 // Fresh implements broker.Backend for a single node, which knows everything that was acknowledged.
 // In a cluster the router asks the leader instead.

@@ -65,6 +65,7 @@ type Options struct {
 	Network shard.Network
 	Timing  vsr.Timing
 	Clock   shard.Clock
+	Clocks  shard.Clocks  // by which a node of a cluster notices that it stood still
 	Random  func() uint64 // unguessable in production
 	// Keys encrypt the disk; nil for no encryption.
 	Keys  *cipher.Ring
@@ -187,7 +188,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 // replication is the part of the options that the shards hand to their cores.
 func (o *Options) replication() shard.Replication {
 	return shard.Replication{
-		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing,
+		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(),
 		Rand: rand.New(rand.NewPCG(o.Random(), o.Random())),
 	}
 }

@@ -59,7 +59,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	n.watchPeers()
 	n.files = shareFiles(filesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
-		Keys: keys, Config: n.cfg, Clock: wallClock{}, Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
+		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
 		SegmentFiles: n.files.segments, UnsyncedGroups: n.files.unsynced,
 		Loop: func() engine.Loop {
 			l := newLoop()

@@ -81,6 +81,7 @@ type Data struct {
 	groups   map[vsr.GroupID]*dataGroup
 	sorted   []*dataGroup // the same, by number
 	schedule tickSchedule // of the same groups, in the same order
+	pauses   pauseWatch
 	// active are the groups with input since the last turn: an idle group costs
 	// nothing, however many there are.
 	active        []*dataGroup
@@ -148,6 +149,7 @@ func (d *Data) activate(g *dataGroup) {
 
 // Turn does what the inputs since the last turn made due.
 func (d *Data) Turn() {
+	d.watchPauses(0)
 	d.unblock()
 	for len(d.active) > 0 {
 		batch := d.active
@@ -182,7 +184,9 @@ func (d *Data) turnGroup(g *dataGroup) {
 	}
 	d.restoreWhenIdle(g)
 	g.answerWaiting(false)
-	g.readers.runApplied(g.group.core().CommitMin())
+	if c := g.group.core(); !c.Waking() {
+		g.readers.runApplied(c.CommitMin())
+	}
 	g.endWatches(false)
 	d.startSegmentJob(g)
 	d.memory.measure(g)
@@ -233,6 +237,7 @@ func (d *Data) Groups() []vsr.GroupID {
 
 // Tick passes one unit of time, some 10 ms.
 func (d *Data) Tick() {
+	d.watchPauses(1)
 	d.writer.tick()
 	for _, p := range d.placers {
 		p.tick()

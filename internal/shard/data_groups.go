@@ -29,7 +29,7 @@ func (d *Data) addGroup(s GroupSpec, machine *partition.Machine, c groupCheckpoi
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
 	g.placer = placer{d: d, g: g}
 	g.group = group[partition.Result]{
-		id: s.ID, ticks: &d.schedule.now, coreTick: d.schedule.now, log: d.log, writer: &g.placer, exec: d.cfg.Executor, net: d.cfg.Network, note: d.cfg.Note,
+		id: s.ID, ticks: &d.schedule.now, pauses: &d.pauses, coreTick: d.schedule.now, log: d.log, writer: &g.placer, exec: d.cfg.Executor, net: d.cfg.Network, note: d.cfg.Note,
 		sync: s.Sync || d.cfg.Replicas > 1, wake: func() { d.activate(g) },
 		apply:    func(p *vsr.Prepare) partition.Result { return d.apply(g, p) },
 		reporter: viewReporter{note: d.cfg.Note, limit: &d.reports, events: &d.events, replica: d.cfg.Replica},

@@ -19,7 +19,7 @@ import (
 // ever given out. A group up to that which the metadata does not name was deleted, and leaves
 // the log; one above it is refused, as the metadata must then be older than the partitions.
 func OpenData(cfg DataConfig, specs []GroupSpec, issued uint64) (*Data, error) {
-	d := &Data{cfg: cfg, groups: make(map[vsr.GroupID]*dataGroup)}
+	d := &Data{cfg: cfg, pauses: pauseWatch{limits: cfg.Pauses}, groups: make(map[vsr.GroupID]*dataGroup)}
 	dir := logDir(cfg.Shard)
 	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,

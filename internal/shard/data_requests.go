@@ -148,7 +148,7 @@ func (d *Data) writeOffset(
 // client try again.
 func (d *Data) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
 	g := d.groups[id]
-	if g == nil || g.gone || d.writer.full() || d.tooFarBehind(g) && d.failing() || !g.group.core().Serving() {
+	if g == nil || g.gone || d.pauses.overdue() || d.writer.full() || d.tooFarBehind(g) && d.failing() || !g.group.core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
 	}

@@ -13,9 +13,10 @@ import (
 // applies what the core commits, answers whoever proposed it, and does for other replicas
 // what the core asks for. R is what applying an operation yields.
 type group[R any] struct {
-	rawCore  *vsr.Core // behind by the ticks since coreTick: use core()
-	coreTick uint64    // the last tick that it was told of
-	ticks    *uint64   // of the loop
+	rawCore  *vsr.Core   // behind by the ticks since coreTick: use core()
+	coreTick uint64      // the last tick that it was told of
+	ticks    *uint64     // of the loop
+	pauses   *pauseWatch // of the loop
 
 	id     vsr.GroupID
 	log    *wal.Log
@@ -118,6 +119,7 @@ func (g *group[R]) core() *vsr.Core {
 		}
 		g.coreTick = now
 	}
+	g.tellPauses()
 	return g.rawCore
 }
 

@@ -70,6 +70,7 @@ type Metadata struct {
 	writer  logWriter
 	group   group[metadata.Output]
 	ticks   uint64
+	pauses  pauseWatch
 	queue   []metadataCall
 	queued  int // bytes of bodies in the queue
 	// busy holds the clients with a request in the pipeline or the queue: each
@@ -99,6 +100,7 @@ type Metadata struct {
 // Turn does what the inputs since the last turn made due. The owner of the loop
 // calls it after each batch of inputs.
 func (m *Metadata) Turn() {
+	m.watchPauses(0)
 	for {
 		m.propose()
 		answers := m.group.turn()
@@ -116,6 +118,7 @@ func (m *Metadata) Turn() {
 		primary, known := m.Primary()
 		m.cfg.Leads(primary, known, m.Readable())
 	}
+	m.endWaking()
 	m.maybeCheckpoint()
 	m.writer.flush()
 }
@@ -137,6 +140,7 @@ func (m *Metadata) apply(p *vsr.Prepare) metadata.Output {
 
 // Tick passes one unit of time, some 10 ms.
 func (m *Metadata) Tick() {
+	m.watchPauses(1)
 	m.writer.tick()
 	m.ckpt.tick()
 	m.handOver()

@@ -19,7 +19,7 @@ const metadataShard = ^uint32(0)
 // compared with the superblock, then the log above it, through the same code as live commits.
 // What does not fit together is refused by name.
 func OpenMetadata(cfg MetadataConfig) (*Metadata, error) {
-	m := &Metadata{cfg: cfg, busy: make(map[galgo.ClientID]struct{})}
+	m := &Metadata{cfg: cfg, pauses: pauseWatch{limits: cfg.Pauses}, busy: make(map[galgo.ClientID]struct{})}
 	store, state, err := openSuperblock(cfg)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (m *Metadata) recover(store superblock.Store, state superblock.State, base 
 	m.super = superblockWriter{store: store, exec: m.cfg.Executor, state: state}
 	m.ckpt.op = base.Op
 	m.group = group[metadata.Output]{
-		id: vsr.MetadataGroup, ticks: &m.ticks, log: m.log, writer: &m.writer, exec: m.cfg.Executor, net: m.cfg.Network, note: m.cfg.Note,
+		id: vsr.MetadataGroup, ticks: &m.ticks, pauses: &m.pauses, log: m.log, writer: &m.writer, exec: m.cfg.Executor, net: m.cfg.Network, note: m.cfg.Note,
 		sync: true, apply: m.apply, wake: func() {}, persist: m.persist, recovered: replay.rest, reporter: viewReporter{note: m.cfg.Note, limit: &m.reports, events: &m.events, replica: m.cfg.Replica},
 	}
 	m.transfer = m.newTransfer()

@@ -24,7 +24,7 @@ type metadataCall struct {
 
 // Submit runs a request. done is called once, on the loop.
 func (m *Metadata) Submit(req metadata.Request, done func(metadata.Answer)) {
-	if !m.group.core().Serving() {
+	if m.pauses.overdue() || !m.group.core().Serving() {
 		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
 		return
 	}

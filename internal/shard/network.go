@@ -16,6 +16,7 @@ type Replication struct {
 	Network Network // nil for a single replica
 	Rand    vsr.Random
 	Timing  vsr.Timing
+	Pauses  PauseLimits
 }
 
 func (r *Replication) config(cluster [16]byte, group vsr.GroupID, incarnation uint64, pipeline int) vsr.Config {

@@ -74,10 +74,10 @@ func (d *Data) Told(id vsr.GroupID, op vsr.Op) {
 }
 
 // WhenReadable runs f on the loop once the group holds what clients of this node were
-// told of, or after some time with false.
+// told of and what was committed during a pause, or after some time with false.
 func (d *Data) WhenReadable(id vsr.GroupID, f func(there bool)) {
 	g := d.groups[id]
-	if g == nil || g.toldOp <= g.group.core().CommitMin() {
+	if g == nil || g.toldOp <= g.group.core().CommitMin() && !g.group.waking() {
 		f(true)
 		return
 	}
@@ -92,7 +92,7 @@ func (m *Metadata) Primary() (uint8, bool) { return primaryOf(m.group.core()) }
 // Primary is the same for a group of partitions.
 func (d *Data) Primary(id vsr.GroupID) (uint8, bool) {
 	g := d.groups[id]
-	if g == nil {
+	if g == nil || d.pauses.overdue() {
 		return 0, false
 	}
 	return primaryOf(g.group.core())
@@ -100,7 +100,7 @@ func (d *Data) Primary(id vsr.GroupID) (uint8, bool) {
 
 // Readable reports whether the metadata here is recent enough to be read: see
 // dataGroup.readable.
-func (m *Metadata) Readable() bool { return m.group.core().Current() }
+func (m *Metadata) Readable() bool { return !m.pauses.overdue() && m.group.core().Current() }
 
 func primaryOf(c *vsr.Core) (uint8, bool) {
 	return c.Primary(), c.Status() == vsr.StatusNormal && c.Hears()
@@ -129,5 +129,8 @@ func (d *Data) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (stor
 // readable reports whether the state here is recent enough to be read, as far as the core can
 // know.
 func (g *dataGroup) readable() bool {
+	if g.group.pauses.overdue() {
+		return false
+	}
 	return !g.gone && !g.install.active && g.group.core().Current()
 }

@@ -95,6 +95,7 @@ func (k *checks) turned(n *node, loop int) {
 	for _, s := range n.engine.Statuses(loop) {
 		was, ok := seen[s.Group]
 		seen[s.Group] = s
+		k.notOfThePast(n, &s)
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
 		}

@@ -218,22 +218,6 @@ func (s *nemesis) faultsAtStart(n *node) {
 	}
 }
 
-func (s *nemesis) pause() bool {
-	n := s.any(true)
-	if n == nil || n.paused {
-		return false
-	}
-	n.paused = true
-	s.w.say("n%d stands still", n.id)
-	life := n.life
-	s.w.after(between(s.rng, 10*millisecond, 5*second), func() {
-		if n.life == life && n.paused {
-			n.resume()
-		}
-	})
-	return true
-}
-
 func (s *nemesis) stepClock() bool {
 	n := s.w.nodes[s.rng.IntN(len(s.w.nodes))]
 	n.skew += between(s.rng, -5*second, 5*second)

@@ -61,6 +61,7 @@ type node struct {
 	loops  []*loop
 	held   []func() // to run after the pause
 	paused bool
+	still  standstill
 
 	unseen  bool  // while it ends: the others do not notice that its connections break
 	lags    bool  // its disk is slow at everything but the logs
@@ -186,7 +187,7 @@ func (n *node) start() {
 	p := &w.plan
 	e, err := engine.Open(n.tap, engine.Options{
 		Keys: n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
-		Clock: n, Random: n.chance[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced, SyncApart: p.apart, SegmentSize: p.segments,
+		Clock: n, Clocks: n.clocks, Random: n.chance[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced, SyncApart: p.apart, SegmentSize: p.segments,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
 			n.loops = append(n.loops, l)
@@ -395,6 +396,7 @@ func (n *node) resume() {
 	held := n.held
 	n.paused, n.held = false, nil
 	n.w.say("n%d goes on", n.id)
+	n.wakes()
 	for _, f := range held {
 		n.w.after(0, f)
 	}

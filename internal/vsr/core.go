@@ -167,6 +167,7 @@ type Core struct {
 	peers    []peer
 	now      uint64 // ticks since New, from 1: 0 is never
 	doze     doze
+	roll     rollCall
 	entered  uint64 // tick at which the present view was entered
 	cause    Cause  // why the view before it ended
 	clocks   clocks
@@ -360,6 +361,9 @@ func (c *Core) send(m *Message) {
 	if m.Kind.gated() && c.needsPersist() {
 		return
 	}
+	if c.roll.open && (m.Kind == MessageCommit || m.Kind == MessageStartView) { // they would have a backup answer reads
+		return
+	}
 	if m.Kind != MessageDoViewChange { // a vote names what its own log shows
 		m.Commit = c.commitMax
 	}
@@ -392,6 +396,9 @@ func (c *Core) Step(m Message) {
 		m.Rest = &emptyRest
 	}
 	c.Wake()
+	if c.tookRollCall(&m) {
+		return
+	}
 	switch m.Kind {
 	case MessageSuspect:
 		c.onSuspect(&m)
@@ -451,6 +458,9 @@ func (c *Core) Primary() uint8 { return c.primaryOf(c.view) }
 // IsPrimary reports whether this replica may propose: it leads a view that is
 // durable, and has heard a replication quorum within the election timeout.
 func (c *Core) IsPrimary() bool {
+	if c.roll.open {
+		return false
+	}
 	return c.leads() && !c.needsPersist() && !c.election.suspecting
 }
 
@@ -467,6 +477,9 @@ func (c *Core) Barrier() Op {
 // Hears reports whether the replica has heard of its view within the election timeout:
 // as a backup its primary, as the primary a quorum.
 func (c *Core) Hears() bool {
+	if c.roll.open {
+		return false
+	}
 	return c.cfg.Replicas == 1 || c.heard && c.settled() && !c.election.suspecting && c.clocks.silent < c.timing.ElectionTicks
 }
 

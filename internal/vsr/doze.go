@@ -46,6 +46,7 @@ func (c *Core) fallAsleep() {
 	c.doze.leads = c.leads()
 	switch {
 	case !c.settled() || c.target != nil || c.transferring():
+	case c.roll.open:
 	case c.doze.leads:
 		c.doze.left = c.dozeOfPrimary()
 	case c.log.base == c.commitMax: // 0 for a replica that suspects its primary

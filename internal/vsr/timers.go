@@ -42,6 +42,9 @@ func (t Timing) complete() Timing {
 // Election is ElectionTicks, or its default.
 func (t Timing) Election() int { return t.complete().ElectionTicks }
 
+// Heartbeat is HeartbeatTicks, or its default.
+func (t Timing) Heartbeat() int { return t.complete().HeartbeatTicks }
+
 // backoffMax bounds the doublings between repetitions of a prepare.
 const backoffMax = 4
 
@@ -136,6 +139,7 @@ func (c *Core) Tick() {
 	case StatusRecovering:
 		c.tickRecovering()
 	}
+	c.tickRollCall()
 	c.tickSuspicion()
 	c.tickRepair()
 	c.tickTransfer()

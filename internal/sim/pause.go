@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// standstill is what the pauses of a node have left.
+type standstill struct {
+	since     int64 // µs; when the last one began
+	suspended bool  // the monotonic clock stands still too
+	slept     int64 // µs that it has missed
+	// owed is what was answered of each group when the node went on after a long pause, in this life.
+	owed map[vsr.GroupID]vsr.Op
+	life int
+}
+
+// clocks implements shard.Clocks.
+func (n *node) clocks() (wall, monotonic int64) {
+	now := n.w.now
+	if n.paused && n.still.suspended {
+		now = n.still.since
+	}
+	return int64(n.Now()), now - n.still.slept
+}
+
+// pause has one node stand still, or a majority.
+func (s *nemesis) pause() (did bool) {
+	nodes := s.w.nodes
+	count := pick(s.rng, 1, 1, len(nodes)/2+1)
+	for _, i := range s.rng.Perm(len(nodes))[:count] {
+		if n := nodes[i]; n.engine != nil && !n.paused {
+			s.standStill(n)
+			did = true
+		}
+	}
+	return did
+}
+
+// standStill stops a process or suspends its machine. Only the wall clock shows the second, so that is
+// left out if the wall clock may be set back meanwhile.
+func (s *nemesis) standStill(n *node) {
+	n.paused, n.still.since = true, s.w.now
+	n.still.suspended = oneIn(s.rng, 2) && !s.w.plan.faults[faultClock]
+	s.w.say("n%d stands still, suspended %v", n.id, n.still.suspended)
+	life := n.life
+	s.w.after(between(s.rng, 10*millisecond, 5*second), func() {
+		if n.life == life && n.paused {
+			n.resume()
+		}
+	})
+}
+
+// wakes notes what a node has to know before it answers again, if it stood still for half an election
+// timeout or more. A loop that has never run has no clock reading to compare with.
+func (n *node) wakes() {
+	w, took := n.w, n.w.now-n.still.since
+	if n.still.suspended {
+		n.still.slept += took
+	}
+	long := w.plan.replicas > 1 && took > int64(max(w.plan.timing.ElectionTicks/2, 5))*10*millisecond
+	for _, l := range n.loops {
+		long = long && l.ticks > 0
+	}
+	if !long {
+		return
+	}
+	w.cover.LongPauses++
+	n.still.owed, n.still.life = map[vsr.GroupID]vsr.Op{}, n.life
+	for _, g := range w.model.order {
+		n.still.owed[g.id] = g.acked
+	}
+	for i := range n.loops { // a question may come before any loop runs
+		for _, s := range n.engine.Statuses(i) {
+			w.checks.notOfThePast(n, &s)
+		}
+	}
+}
+
+// notOfThePast checks that a node would answer no read of a group without what was answered anywhere
+// before its last long pause ended.
+func (k *checks) notOfThePast(n *node, s *shard.Status) {
+	if n.still.life != n.life {
+		return
+	}
+	answers := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
+	if owed := n.still.owed[s.Group]; answers && s.CommitMin < owed {
+		k.w.fail("past", "node %d would answer from op %d of group %d; op %d was answered before its pause ended", n.id, s.CommitMin, s.Group, owed)
+	}
+}
