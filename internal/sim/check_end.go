@@ -15,7 +15,7 @@ import (
 // waitsFor says what is still open: a request without an answer, or a node that lacks something. It returns
 // "" when all is done.
 func (w *world) waitsFor() string {
-	for _, c := range w.crowd.clients {
+	for _, c := range slices.Concat(w.crowd.clients, w.crowd.producers) {
 		if c.open > 0 {
 			return fmt.Sprintf("%v waits for %d answers", c, c.open)
 		}

@@ -84,6 +84,8 @@ type crowd struct {
 	clients []*client
 	sends   []*sendRecord // by serial - 1
 	twins   *rand.Rand
+
+	producers []*client // of Kafka
 }
 
 // client is one program that talks to the cluster: to one node at a time, and to
@@ -120,6 +122,7 @@ func (c *crowd) begin() {
 		cl.bootstrap()
 		cl.keepActing()
 	}
+	c.beginProducers()
 }
 
 func (c *client) keepActing() {

@@ -45,6 +45,7 @@ type Coverage struct {
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
 	GroupsChecked, HandOvers, SegmentsDeleted            int
+	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; exact deletions
 	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied
 	Changes, ChangesAcked, Recreated, Purges             int
 	AnsweredFromTable, Evictions, Fenced, Logins         int

@@ -174,6 +174,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		if generation, err = partition.DecodePurge(p.Body); err == nil {
 			g.purge(p.Op, generation)
 		}
+	case partition.OpTrim:
+		err = m.learnTrim(g, p)
 	case partition.OpSeal:
 		m.w.cover.Seals++
 		_, err = partition.DecodeSeal(p.Body)

@@ -26,6 +26,7 @@ type sendRecord struct {
 	refused  int // attempts that certainly stored nothing
 	stored   []storedSend
 	over     bool
+	sequence *sequence // of a Kafka producer; else nil
 }
 
 // payloadHead is the length of what each payload begins with: the serial of the send and the place
@@ -48,7 +49,7 @@ func (c *client) sendTo(group vsr.GroupID, numbered bool) {
 	if len(c.sending) >= p.window {
 		return
 	}
-	s := &sendRecord{serial: uint64(len(c.crowd.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(p.batchMax))}
+	s := c.newSend(group)
 	if numbered {
 		s.number = s.serial
 		for _, other := range c.sending {
@@ -57,6 +58,17 @@ func (c *client) sendTo(group vsr.GroupID, numbered bool) {
 			}
 		}
 	}
+	c.enter(s)
+	s.attempt()
+}
+
+func (c *client) newSend(group vsr.GroupID) *sendRecord {
+	return &sendRecord{serial: uint64(len(c.crowd.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(c.w.plan.work.batchMax))}
+}
+
+// enter gives a send its messages, and makes it known to the checks.
+func (c *client) enter(s *sendRecord) {
+	p := &c.w.plan.work
 	for range s.count {
 		size := payloadHead + c.rng.IntN(p.payloadMax)
 		if oneIn(c.rng, p.big) {
@@ -69,7 +81,6 @@ func (c *client) sendTo(group vsr.GroupID, numbered bool) {
 	c.w.cover.Sends++
 	c.begun()
 	s.floor = c.w.model.group(s.group).acked
-	s.attempt()
 }
 
 // numbersAfter counts the numbered sends that the client has begun after s.
@@ -259,6 +270,8 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.w.fail("order", "send %d is op %d of group %d, but op %d was answered before it was sent", s.serial, op, g.id, s.floor)
 	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
 		k.w.fail("once", "send %d, number %d, is op %d of group %d; it is stored already: %s", s.serial, s.number, op, g.id, s.places())
+	case s.sequence != nil:
+		k.inSequence(g, op, s)
 	}
 	s.stored = append(s.stored, storedSend{op: op, generation: generation, base: base, send: s})
 	k.attempted(s)

@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/engine"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// partProducers draws whether a run has Kafka producers; the parts above it are theirs.
+const partProducers part = 1 << 40
+
+// producerWindow is how many batches Kafka's clients have in flight.
+const producerWindow = 5
+
+// producer is an idempotent Kafka producer of one partition. Its batches pass the checks of all sends, and those here.
+// Now and then it also trims the partition, or asks for its end.
+type producer struct {
+	*client
+	group   vsr.GroupID
+	next    sequence
+	pending []*sendRecord // not acknowledged, in order
+	known   bool          // a batch of this epoch was acknowledged
+}
+
+// sequence is where a batch stands among those of its producer.
+type sequence struct {
+	epoch int16
+	first int32
+	wrong bool // on purpose: it has to be refused
+}
+
+func (c *crowd) beginProducers() {
+	for i := range pick(stream(c.w.seed, partProducers), 0, 0, 1, 2) {
+		p := &producer{client: &client{
+			w: c.w, crowd: c, index: len(c.clients) + i, id: partition.SequencedClient(uint64(i)),
+			rng: stream(c.w.seed, partProducers+1+part(i)), node: c.w.nodes[0],
+		}}
+		c.producers = append(c.producers, p.client)
+		p.begun()
+		p.later()
+	}
+}
+
+func (p *producer) later() { p.w.after(between(p.rng, millisecond, 4*p.w.plan.work.think), p.turn) }
+
+func (p *producer) turn() {
+	if !p.w.model.lives(p.group) {
+		p.newEpoch()
+		if g := p.anyGroup(); g != nil {
+			p.group = vsr.GroupID(g.Group)
+		}
+	}
+	switch d := p.w.nemesis.dance; {
+	case p.w.calm && len(p.pending) == 0:
+		p.done()
+	case p.w.calm:
+		p.flush()
+	case !p.w.model.lives(p.group), d != nil && (d.noRequests || d.onlyReads):
+		p.later()
+	case oneIn(p.rng, 25):
+		p.trim()
+	case oneIn(p.rng, 10):
+		p.confirm()
+	default:
+		p.fill()
+		p.flush()
+	}
+}
+
+// newEpoch gives up what is pending.
+func (p *producer) newEpoch() {
+	for _, s := range p.pending {
+		s.finish()
+	}
+	p.pending, p.known = nil, false
+	if p.next.first > 0 {
+		p.next = sequence{epoch: p.next.epoch + 1}
+	}
+}
+
+func (p *producer) fill() {
+	switch idle := p.known && len(p.pending) == 0; {
+	case idle && oneIn(p.rng, 10):
+		p.add(sequence{max(0, p.next.epoch-pick[int16](p.rng, 0, 1)), 1<<30 + int32(len(p.crowd.sends))<<8, true})
+		return
+	case idle && oneIn(p.rng, 10):
+		p.newEpoch()
+	case len(p.pending) > 0 && p.pending[0].sequence.wrong:
+		return
+	}
+	for n := 1 + p.rng.IntN(producerWindow); len(p.pending) < n; {
+		p.next.first += int32(p.add(p.next).count)
+	}
+}
+
+func (p *producer) add(at sequence) *sendRecord {
+	s := p.newSend(p.group)
+	s.sequence, s.number = &at, uint64(partition.NewSequence(at.epoch, at.first, int32(s.count)))
+	p.enter(s)
+	p.pending = append(p.pending, s)
+	return s
+}
+
+// flush sends all that is pending over one connection, without waiting in between.
+func (p *producer) flush() {
+	sent := slices.Clone(p.pending)
+	try(p.client, "produce", func(e *engine.Engine, done func([]partition.SendReply)) {
+		replies, left := make([]partition.SendReply, len(sent)), len(sent)
+		for i, s := range sent {
+			s.attempts++
+			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Numbered: true, Follows: i > 0}
+			req.Gate = gate(p.w.calm || !oneIn(p.rng, 12))
+			e.Send(req, func(r partition.SendReply) {
+				replies[i] = r
+				if left--; left == 0 {
+					done(replies)
+				}
+			})
+		}
+	}, func(replies []partition.SendReply, _ fate) {
+		for i := 0; i < len(replies) && p.take(sent[i], replies[i]); i++ {
+			p.pending = p.pending[1:]
+		}
+		if len(p.pending) == len(sent) || oneIn(p.rng, 4) { // also by old metadata, to a primary that is none any more
+			p.move()
+		}
+		p.later()
+	})
+}
+
+// gate refuses a single batch, as a queue does that is full for a moment.
+type gate bool
+
+func (g gate) Admit() bool { return bool(g) }
+
+// take handles the answer to the oldest batch, and reports whether that is settled.
+func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
+	p.w.say("send %d of producer %d, %+v, to group %d: %v", s.serial, p.index, *s.sequence, s.group, r.Code)
+	switch r.Code {
+	case galgo.CodeOK:
+		p.w.cover.Sequenced++
+		p.known = true
+		s.ack(r)
+		return true
+	case partition.CodeGap, partition.CodeFenced:
+		if !s.sequence.wrong && p.w.model.group(s.group).remembers() {
+			p.w.fail("sequences", "send %d to group %d continues what was acknowledged, and is refused with %v", s.serial, s.group, r.Code)
+		}
+		p.w.cover.OutOfSequence++
+		s.refuse()
+		p.newEpoch()
+	case galgo.CodeTransientNotAccepted:
+		s.refuse()
+	case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound:
+	default:
+		p.w.fail("sends", "send %d to group %d: answered with %v", s.serial, s.group, r.Code)
+	}
+	return false
+}
+
+// remembers reports whether a partition has had no reason to forget a producer.
+func (g *groupModel) remembers() bool { return len(g.purges) == 0 && !g.forgot }
+
+// inSequence checks that a batch which has just been stored continues the last one of its producer.
+func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
+	is := s.sequence
+	ok := is.first == 0 || !g.remembers()
+	earlier, _ := g.at(op - 1)
+	for _, e := range slices.Backward(earlier) {
+		if was := e.send.sequence; e.send.client == s.client {
+			ok = is.epoch > was.epoch && is.first == 0 || is.epoch == was.epoch && is.first == was.first+int32(e.send.count)
+			break
+		}
+	}
+	if !ok {
+		k.w.fail("sequences", "op %d of group %d stores send %d, %+v, out of order", op, g.id, s.serial, *is)
+	}
+}
+
+func (p *producer) trim() {
+	g := p.w.model.group(p.group)
+	below := min(g.lowAt(g.head())+p.rng.Uint64N(40), g.next+1)
+	try(p.client, "trim", func(e *engine.Engine, done func(partition.OffsetReply)) {
+		e.Trim(partition.OffsetRequest{Group: uint64(g.id), Offset: below}, done)
+	}, func(r partition.OffsetReply, f fate) {
+		if f == answered && r.Code == galgo.CodeOK && !g.forgot {
+			if low := g.lowAt(vsr.Op(r.Op)); low < below {
+				p.w.fail("truncated", "group %d answers at op %d that it begins at %d; the log says %d", g.id, r.Op, below, low)
+			}
+			g.answered(vsr.Op(r.Op), p.w.now)
+		}
+		p.later()
+	})
+}
+
+func (m *model) learnTrim(g *groupModel, p *vsr.Prepare) error {
+	below, err := partition.DecodeTrim(p.Body)
+	if below <= g.next {
+		m.w.cover.Trims++
+		g.truncations = append(g.truncations, storedTruncation{p.Op, g.generation(), max(below, g.lowAt(p.Op))})
+	}
+	return err
+}
+
+// confirm checks what a fetch relies on before it says that an offset is out of range.
+func (p *producer) confirm() {
+	g, n := p.w.model.group(p.group), p.node
+	shown := g.head()
+	try(p.client, "confirm", func(e *engine.Engine, done func(partition.OffsetReply)) {
+		e.Confirm(partition.OffsetRequest{Group: uint64(g.id)}, func(r partition.OffsetReply) {
+			if r.Code == galgo.CodeOK && p.w.plan.replicas > 1 && vsr.Op(r.Op) < shown {
+				p.w.fail("reads", "node %d confirms group %d at op %d; op %d was applied before", n.id, g.id, r.Op, shown)
+			}
+			done(r)
+		})
+	}, func(partition.OffsetReply, fate) { p.later() })
+}
