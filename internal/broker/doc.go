@@ -16,6 +16,7 @@
 //	changes.go      changes of streams, topics, groups and users; secrets.go for those with a secret,
 //	                once.go for callers without a session, tickets.go for how they prove who they are
 //	sends.go        where a batch goes, and sending it; turns.go spreads batches over partitions
+//	logs.go         partitions for clients that keep their own offsets: reads, waits, trims
 //	offsets.go      offsets of consumers
 //	polls.go        polls; claims.go and tenures.go for members of consumer groups, waits.go for polls that wait
 //	queries.go      reads of the metadata: entities.go, system.go, diagnostics.go

@@ -36,6 +36,9 @@ type connection struct {
 	held   *semaphore.Weighted // bytes of the requests in flight
 	alone  sync.WaitGroup      // the request that is served alone
 	login  login               // changed by such requests, and by the reader between them
+
+	lanes   lanes // of the reader
+	fetches fetchSession
 }
 
 // Serve serves a connection until it or the context ends, and closes it.
@@ -51,6 +54,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.login.overdue.Stop()
 	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
 	defer c.conn.Disconnect()
+	defer c.fetches.close(s.data)
 	var answering sync.WaitGroup
 	answering.Go(c.answerAll)
 	c.report(c.readAll(ctx))

@@ -22,6 +22,8 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeStreamIDNotFound:       kerr.UnknownTopicOrPartition,
 	galgo.CodeTopicIDNotFound:        kerr.UnknownTopicOrPartition,
 	galgo.CodePartitionNotFound:      kerr.UnknownTopicOrPartition,
+	galgo.CodeResourceNotFound:       kerr.UnknownTopicOrPartition,
+	galgo.CodeCannotReadMessage:      kerr.KafkaStorageError,
 	galgo.CodeUnauthorized:           kerr.TopicAuthorizationFailed,
 	galgo.CodeUnauthenticated:        kerr.TopicAuthorizationFailed,
 	galgo.CodeTransientNotAccepted:   kerr.NotLeaderForPartition,

@@ -15,6 +15,7 @@ type Server struct {
 	cfg    *config.Config
 	log    *slog.Logger
 	apis   map[int16]*api
+	data   *dataState
 
 	// room bounds the requests that are held. It is apart from the broker's budget, for which handlers wait while they hold
 	// their request.
@@ -28,6 +29,8 @@ func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s.roomMax = int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
 	s.room = semaphore.NewWeighted(s.roomMax)
 	s.add(frontAPIs())
+	s.data = newDataState(cfg)
+	s.add(dataAPIs())
 	return s
 }
 

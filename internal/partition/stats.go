@@ -37,11 +37,12 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 // Figures copies all figures.
 func (s *Stats) Figures() Figures {
 	expected, applied := s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
+	arrived := s.arrived.Load()                              // also before the others: who waits for more has seen the messages of these bytes
 	return Figures{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
 		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Trash: s.trash.Load(),
-		Arrived: s.arrived.Load(), Applied: applied, Behind: expected > applied,
+		Arrived: arrived, Applied: applied, Behind: expected > applied,
 	}
 }
 

@@ -38,9 +38,10 @@ const (
 // everybody. A package without a row has that of the nearest directory above it,
 // and may import its relatives there (disk/memdisk may import disk).
 var table = map[string]row{
-	".":              {why: "the vocabulary: values only, so that everybody can speak it"},
-	"internal/codec": {internal: []string{"."}, why: "values as bytes: below every format"},
-	"internal/batch": {internal: []string{".", "internal/codec"}, external: []string{xxh3}, why: "the format in which messages are sent, kept and polled; its checksum is XXH3"},
+	".":               {why: "the vocabulary: values only, so that everybody can speak it"},
+	"internal/codec":  {internal: []string{"."}, why: "values as bytes: below every format"},
+	"internal/batch":  {internal: []string{".", "internal/codec"}, external: []string{xxh3}, why: "the format in which messages are sent, kept and polled; its checksum is XXH3"},
+	"internal/record": {internal: []string{".", "internal/codec"}, why: "how user headers keep a key, for all who write or show one"},
 	"internal/metadata/schema": {internal: []string{".", "internal/codec"},
 		why: "what can be asked of the metadata, as the log keeps it: clients link it, so it knows no machine"},
 	"internal/wire": {internal: []string{".", "internal/batch", "internal/codec", "internal/metadata/schema"}, external: []string{xxh3},
@@ -83,7 +84,7 @@ var table = map[string]row{
 		why: "real nodes, for the tests of routes"},
 	"internal/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/httpapi", "internal/position", "internal/telemetry", "internal/when"}), external: []string{"github.com/go-faster/jx"},
 		why: "galgo's own routes; jx reads and writes messages without reflection, and keeps the bytes of a value"},
-	"internal/kafka": {internal: append([]string{"internal/transport"}, aboveBroker...), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+	"internal/kafka": {internal: append([]string{"internal/transport", "internal/kafka/records"}, aboveBroker...), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 		why: "one more protocol above the broker; kmsg is generated from Kafka's own definitions, and batches come compressed"},
 	"internal/kafka/kafkatest": {internal: []string{"internal/auth", "internal/config", "internal/freeport", "internal/httpapi/apitest"}, external: []string{franz},
 		why: "real nodes and a published client, for the tests of Kafka's protocol"},
@@ -107,7 +108,7 @@ var table = map[string]row{
 	"client": {internal: []string{".", "internal/bookmark", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/wire", "internal/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
 	"client/galgotest": {internal: []string{".", "client", "internal/node", "internal/config", "internal/disk", "internal/disk/memdisk"},
 		why: "a node in process, for users' tests"},
-	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/httpapi/mcp", "internal/node", "internal/position", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/httpapi/mcp", "internal/node", "internal/position", "internal/record", "internal/sim", "internal/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and print a data directory's files; x/term tells whether a terminal listens"},
 	"cmd/galgo":         {internal: []string{"internal/cli"}, why: "main calls cli.Run and nothing else, so that tests can too"},
 	"internal/freeport": {why: "it finds ports, for whoever starts servers"},
@@ -122,7 +123,7 @@ var table = map[string]row{
 }
 
 // aboveBroker is what routes of HTTP may know.
-var aboveBroker = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/wire"}
+var aboveBroker = []string{"internal/record", ".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/wire"}
 
 // routes are the packages that the node puts on its HTTP listener.
 var routes = []string{"internal/metrics", "internal/httpapi/console", "internal/httpapi/iggy", "internal/httpapi/mcp", "internal/httpapi/v1"}

@@ -1,0 +1,113 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Log is a partition for a client that keeps its own offsets, and asks about many partitions at a time.
+type Log struct {
+	partition *metadata.Partition
+	// Figures are those of this node when the log was opened. They may be out of date; a read is not.
+	Figures partition.Figures
+}
+
+// OpenLog finds a partition of a topic, and checks a right on it: that of what the caller is going to do.
+func (c *Conn) OpenLog(s *Session, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
+	if !c.broker.backend.Current() {
+		return Log{}, galgo.CodeTransientNotAccepted
+	}
+	view := c.broker.backend.View()
+	p, ok := view.Partition(t, id)
+	if !ok {
+		return Log{}, galgo.CodePartitionNotFound
+	}
+	switch now, ok := view.TopicOf(p); {
+	case !ok || now.CreatedAt != t.CreatedAt: // its numbers have gone to another topic
+		return Log{}, galgo.CodeTopicIDNotFound
+	case !view.Allows(s.Actor, rule, t.Stream, t.ID):
+		return Log{}, galgo.CodeUnauthorized
+	}
+	figures, _ := c.broker.backend.Stats(p.Group)
+	return Log{p, figures}, galgo.CodeOK
+}
+
+// Group tells the log from all others that ever were.
+func (l *Log) Group() uint64 { return l.partition.Group }
+
+// Place is where Send takes a batch for the log.
+func (l *Log) Place() Place {
+	return Place{l.partition.Stream, l.partition.Topic, l.partition.ID, l.partition.Group}
+}
+
+// Span is the offsets from First to before End, counted since the purge of this generation.
+type Span struct{ Generation, First, End uint64 }
+
+// ReadLog reads at most count messages, and bytes unless the first is longer. use gets their chunks if there are any,
+// and must not keep them. The caller takes what it needs of the budget.
+func (c *Conn) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
+	e, code := c.fetch(ctx, l.partition, PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, use)
+	return Span{e.generation, e.first, e.end}, code
+}
+
+// ConfirmLog has the next read include all that any node has shown of the log.
+func (c *Conn) ConfirmLog(ctx context.Context, s *Session, l *Log) galgo.Code {
+	return c.writeLog(ctx, s, l, 0, c.broker.backend.Confirm)
+}
+
+// TrimLog deletes the messages below an offset, or with partition.TrimAll all. CodeInvalidOffset: it is beyond the
+// end. CodeFeatureUnavailable: a node of an earlier release would stop at the op.
+func (c *Conn) TrimLog(ctx context.Context, s *Session, l *Log, below uint64) galgo.Code {
+	if len(c.Cluster().Older()) > 0 {
+		return galgo.CodeFeatureUnavailable
+	}
+	return c.writeLog(ctx, s, l, below, c.broker.backend.Trim)
+}
+
+func (c *Conn) writeLog(ctx context.Context, s *Session, l *Log, offset uint64, write func(partition.OffsetRequest, func(partition.OffsetReply))) galgo.Code {
+	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: s.Actor.User, Born: s.Actor.Born}
+	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { write(request, done) }, nil)
+	if !ok {
+		return galgo.CodeTransientNotCommitted
+	}
+	return reply.Code
+}
+
+// AwaitLogs waits until so many bytes have arrived in the logs together since they were opened. It reports false at
+// the deadline, and when one of the logs is gone or begins anew.
+func (c *Conn) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time) bool {
+	defer c.Begin() // what follows has its own time
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	woken, arrived, stops := make(chan int, len(logs)), make([]uint64, len(logs)), make([]func(), len(logs))
+	watch := func(i int, from uint64) {
+		arrived[i], stops[i] = from, c.broker.backend.Watch(logs[i].Group(), from+1, func() { woken <- i })
+	}
+	for i := range logs {
+		watch(i, logs[i].Figures.Arrived)
+	}
+	defer func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}()
+	for sum := uint64(0); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case i := <-woken:
+			now, _ := c.broker.backend.Stats(logs[i].Group())
+			if now.Arrived <= arrived[i] {
+				return false
+			}
+			if sum += now.Arrived - arrived[i]; sum >= bytes {
+				return true
+			}
+			watch(i, now.Arrived)
+		}
+	}
+}

@@ -1,0 +1,43 @@
+package kafka
+
+import (
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+)
+
+func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
+	answer := kmsg.NewPtrDeleteRecordsResponse()
+	for _, t := range q.Topics {
+		topic := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			first, code := r.trim(partitionName{topic: t.Topic, index: p.Partition}, p.Offset)
+			topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: first, ErrorCode: code})
+		}
+		answer.Topics = append(answer.Topics, topic)
+	}
+	return answer
+}
+
+func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
+	l, told := r.openLog(n, metadata.RuleManageTopic)
+	if told != 0 {
+		return -1, told
+	}
+	// Without its sign -1 is partition.TrimAll, and other negative offsets are beyond the end.
+	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
+	if code == galgo.CodeFeatureUnavailable { // the answer has no room for a text
+		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Older()))
+		r.outcome = code
+		return -1, kerr.PolicyViolation.Code
+	}
+	if code != galgo.CodeOK {
+		return -1, r.code(code)
+	}
+	span, told := r.span(&l)
+	return int64(span.First), told
+}

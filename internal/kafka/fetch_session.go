@@ -1,0 +1,102 @@
+package kafka
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// rememberedMax bounds the partitions in all fetch sessions of a node. Beyond it clients name theirs each time.
+	rememberedMax = 1 << 17
+	fetchIDsFrom  = 13
+)
+
+// fetchSession remembers what a consumer fetches, so that requests and answers name only what has changed. A connection
+// has one at most, which ends with it: clients begin a new one after any failure.
+type fetchSession struct {
+	id, epoch int32 // id 0: there is none
+	byID      bool
+	order     []*wanted
+	byName    map[partitionName]*wanted
+	counted   int // in dataState.remembered
+}
+
+// begin returns the partitions of a fetch, in the order in which they get their turn.
+func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*wanted, *kerr.Error) {
+	byID, data := q.Version >= fetchIDsFrom, r.server.data
+	switch {
+	case q.SessionEpoch <= 0:
+		s.close(data)
+		*s = fetchSession{id: 1 + rand.Int32N(math.MaxInt32), byID: byID, byName: map[partitionName]*wanted{}}
+	case s.id == 0 || q.SessionID != s.id:
+		return nil, kerr.FetchSessionIDNotFound
+	case q.SessionEpoch != s.epoch:
+		return nil, kerr.InvalidFetchSessionEpoch
+	case byID != s.byID:
+		return nil, kerr.FetchSessionTopicIDError
+	}
+	s.epoch = s.epoch%math.MaxInt32 + 1
+	s.update(q)
+	all := s.order
+	longName := slices.ContainsFunc(q.Topics, func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > math.MaxUint8 })
+	if q.SessionEpoch < 0 || longName || !s.count(data, len(all)) {
+		if s.close(data); q.SessionEpoch > 0 {
+			return nil, kerr.FetchSessionIDNotFound
+		}
+	}
+	return all, nil
+}
+
+func (s *fetchSession) update(q *kmsg.FetchRequest) {
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			name := partitionName{t.Topic, t.TopicID, p.Partition}
+			w := s.byName[name]
+			if w == nil {
+				w = &wanted{partitionName: name, told: noOffsets}
+				s.byName[name], s.order = w, append(s.order, w)
+			}
+			w.offset, w.bytes = p.FetchOffset, min(max(int(p.PartitionMaxBytes), 0), fetchBytesMax)
+		}
+	}
+	for _, t := range q.ForgottenTopics {
+		for _, index := range t.Partitions {
+			delete(s.byName, partitionName{t.Topic, t.TopicID, index})
+		}
+	}
+	if len(s.byName) < len(s.order) {
+		s.order = slices.DeleteFunc(s.order, func(w *wanted) bool { return s.byName[w.partitionName] == nil })
+	}
+}
+
+// count reports whether the node has room for a session of this size.
+func (s *fetchSession) count(data *dataState, partitions int) bool {
+	more := partitions - s.counted
+	s.counted = partitions
+	return data.remembered.Add(int64(more)) <= rememberedMax || more <= 0
+}
+
+// end moves the partitions that gave records behind the others, so that all get their turn. It returns the session's id.
+func (s *fetchSession) end(parts []fetched) int32 {
+	if s.id == 0 {
+		return 0
+	}
+	s.order = s.order[:0]
+	for _, served := range []bool{false, true} {
+		for i := range parts {
+			if p := &parts[i]; (p.to > p.from) == served {
+				s.order = append(s.order, p.wanted)
+			}
+		}
+	}
+	return s.id
+}
+
+func (s *fetchSession) close(data *dataState) {
+	s.count(data, 0)
+	*s = fetchSession{}
+}

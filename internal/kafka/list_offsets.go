@@ -1,0 +1,71 @@
+package kafka
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+)
+
+// What ListOffsets asks for in place of a time.
+const (
+	listEnd        = -1
+	listStart      = -2
+	listNewest     = -3
+	listLocalStart = -4
+	listTieredEnd  = -5
+)
+
+// listFrom has the first version that may ask for each.
+var listFrom = map[int64]int16{listEnd: 0, listStart: 0, listNewest: 7, listLocalStart: 8, listTieredEnd: 9}
+
+// spot is a record, with its time in ms.
+type spot struct{ offset, time int64 }
+
+var nowhere = spot{-1, -1}
+
+func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
+	answer := kmsg.NewPtrListOffsetsResponse()
+	for _, t := range q.Topics {
+		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			at, code := r.listOffset(partitionName{topic: t.Topic, index: p.Partition}, p.Timestamp)
+			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{
+				Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
+			})
+		}
+		answer.Topics = append(answer.Topics, topic)
+	}
+	return answer
+}
+
+func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
+	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
+		return nowhere, kerr.UnsupportedVersion.Code
+	}
+	l, told := r.openLog(n, metadata.RulePoll)
+	if told != 0 {
+		return nowhere, told
+	}
+	span, told := r.span(&l)
+	switch {
+	case told != 0, time == listTieredEnd:
+		return nowhere, told
+	case time == listEnd:
+		return spot{int64(span.End), -1}, 0
+	case time == listStart, time == listLocalStart:
+		return spot{int64(span.First), -1}, 0
+	}
+	return r.searchTime(&l, span, time)
+}
+
+// span waits for a partition that was just made, or has an election: tools do not ask again.
+func (r *request) span(l *partitionLog) (span broker.Span, told int16) {
+	told = r.readCode(r.conn.Insist(r.ctx, func() (code galgo.Code) {
+		span, code = r.conn.ReadLog(r.ctx, &l.Log, galgo.FromFirst(), 0, 0, nil)
+		return code
+	}))
+	return span, told
+}

@@ -1,0 +1,144 @@
+package records
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/s2"
+	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
+)
+
+// Codec is a compression, by Kafka's number.
+type Codec uint8
+
+// The codecs.
+const (
+	None Codec = iota
+	Gzip
+	Snappy
+	LZ4
+	Zstd
+)
+
+var codecNames = []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"}
+
+// CodecNamed is the codec of a value of compression.type. "producer" is None: messages are stored without compression.
+func CodecNamed(name string) Codec { return Codec(max(0, slices.Index(codecNames, name))) }
+
+// zstdWindowMax is the window of zstd's highest level.
+const zstdWindowMax = 128 << 20
+
+// The options here are constant and valid, so no constructor fails.
+var (
+	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
+	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
+	zstdReaders = sync.Pool{New: func() any {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax), zstd.WithDecodeBuffersBelow(0))
+		return d
+	}}
+	writers = [...]sync.Pool{
+		Gzip: {New: func() any { return gzip.NewWriter(nil) }},
+		LZ4: {New: func() any {
+			w := lz4.NewWriter(nil)
+			_ = w.Apply(lz4.BlockSizeOption(lz4.Block64Kb)) // readers allocate a block for each batch
+			return w
+		}},
+	}
+	zstdWriter = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(1<<20), zstd.WithSingleSegment(true))
+		return e
+	})
+)
+
+// compress fills an empty buffer.
+func (c Codec) compress(b, plain []byte) []byte {
+	switch c {
+	case Snappy:
+		return s2.EncodeSnappy(b[:cap(b)], plain)
+	case Zstd: // in one piece, so that the frame names its size: some clients guess too low without it
+		return zstdWriter().EncodeAll(plain, b)
+	}
+	w := writers[c].Get().(interface {
+		io.WriteCloser
+		Reset(io.Writer)
+	})
+	defer writers[c].Put(w)
+	out := bytes.NewBuffer(b)
+	w.Reset(out)
+	w.Write(plain) // writing to memory does not fail
+	w.Close()
+	return out.Bytes()
+}
+
+// decompress fills an empty buffer, with at most limit bytes.
+func (c Codec) decompress(b, packed []byte, limit int) (_ []byte, err error) {
+	switch c {
+	case Snappy:
+		b, err = unsnappy(b, packed, limit)
+	case Gzip:
+		b, err = inflate(&gzipReaders, (*gzip.Reader).Reset, b, packed, limit)
+	case LZ4:
+		b, err = inflate(&lz4Readers, func(r *lz4.Reader, in io.Reader) error { r.Reset(in); return nil }, b, packed, limit)
+	case Zstd:
+		b, err = inflate(&zstdReaders, (*zstd.Decoder).Reset, b, packed, limit)
+	}
+	if err != nil && !errors.Is(err, ErrTooLarge) {
+		err = invalid("its records do not open with %s: %v", codecNames[c], err)
+	}
+	return b, err
+}
+
+func inflate[R io.Reader](pool *sync.Pool, reset func(R, io.Reader) error, b, packed []byte, limit int) ([]byte, error) {
+	r, in, out := pool.Get().(R), bytes.NewReader(packed), bytes.NewBuffer(b)
+	if err := reset(r, in); err != nil {
+		return b, err
+	}
+	if _, err := out.ReadFrom(io.LimitReader(r, int64(limit)+1)); err != nil {
+		return b, err
+	}
+	if out.Len() > limit {
+		return b, tooLarge(limit)
+	}
+	in.Reset(nil)
+	pool.Put(r)
+	return out.Bytes(), nil
+}
+
+// Java and Sarama frame snappy: this magic, two versions, then blocks behind their lengths. Others write one bare block.
+const (
+	xerialMagic  = "\x82SNAPPY\x00"
+	xerialHeader = 16
+)
+
+func unsnappy(b, packed []byte, limit int) (_ []byte, err error) {
+	if len(packed) < xerialHeader || !bytes.HasPrefix(packed, []byte(xerialMagic)) {
+		return appendSnappyBlock(b, packed, limit)
+	}
+	for rest := packed[xerialHeader:]; len(rest) > 0 && err == nil; {
+		if len(rest) < 4 || uint64(be.Uint32(rest)) > uint64(len(rest)-4) {
+			return b, io.ErrUnexpectedEOF
+		}
+		end := 4 + int(be.Uint32(rest))
+		b, err = appendSnappyBlock(b, rest[4:end], limit)
+		rest = rest[end:]
+	}
+	return b, err
+}
+
+func appendSnappyBlock(b, block []byte, limit int) ([]byte, error) {
+	n, err := s2.DecodedLen(block)
+	if err != nil {
+		return b, err
+	}
+	if n > limit-len(b) {
+		return b, tooLarge(limit)
+	}
+	b = slices.Grow(b, n)[:len(b)+n]
+	_, err = s2.Decode(b[len(b)-n:], block)
+	return b, err
+}

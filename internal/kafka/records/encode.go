@@ -1,0 +1,138 @@
+package records
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"math/bits"
+
+	"galgo/internal/batch"
+	"galgo/internal/record"
+)
+
+// Style is how a topic shows its messages.
+type Style struct {
+	Codec      Codec
+	AppendTime bool // records have the server's time, not the producer's
+}
+
+// joinBelow is the size up to which stored batches are joined before they are compressed.
+const joinBelow = 64 << 10
+
+// Encoder shows the chunks of a poll as records. It can be used again.
+type Encoder struct {
+	record  record.Record
+	scratch []byte
+
+	// Of the record batch that is being written.
+	base, count       int64
+	baseTime, maxTime int64
+}
+
+// Append appends record batches with all messages of the chunks.
+func (e *Encoder) Append(b []byte, chunks [][]byte, s Style) []byte {
+	for len(chunks) > 0 {
+		start := len(b)
+		b, e.count = append(b, make([]byte, headerSize)...), 0
+		b, chunks = e.appendStored(b, chunks, s)
+		for len(chunks) > 0 && s.Codec != None && !s.AppendTime && len(b)-start < joinBelow {
+			b, chunks = e.appendStored(b, chunks, s)
+		}
+		if s.Codec != None {
+			e.scratch = s.Codec.compress(e.scratch[:0], b[start+headerSize:])
+			b = append(b[:start+headerSize], e.scratch...)
+		}
+		e.seal(b[start:], s)
+	}
+	return b
+}
+
+// appendStored appends the records of the first stored batch.
+func (e *Encoder) appendStored(b []byte, chunks [][]byte, s Style) (_ []byte, rest [][]byte) {
+	header, frames, rest := batch.CutChunks(chunks)
+	for it := batch.FramesIn(frames); it.Next(); e.count++ {
+		offset, time := e.read(header, it.Frame(), s)
+		if e.count == 0 {
+			e.base, e.baseTime, e.maxTime = offset, time, time
+		}
+		e.maxTime = max(e.maxTime, time)
+		b = e.appendRecord(b, time-e.baseTime, it.Frame().Payload())
+	}
+	return b, rest
+}
+
+// Times tells offset and time of each message, as Append would write them.
+func (e *Encoder) Times(chunks [][]byte, s Style, visit func(offset, time int64)) {
+	for len(chunks) > 0 {
+		header, frames, rest := batch.CutChunks(chunks)
+		for it := batch.FramesIn(frames); it.Next(); {
+			visit(e.read(header, it.Frame(), s))
+		}
+		chunks = rest
+	}
+}
+
+// read fills e.record.
+func (e *Encoder) read(header batch.Batch, f batch.Frame, s Style) (offset, time int64) {
+	e.record.Read(f.UserHeaders())
+	offset = int64(header.BaseOffset()) + int64(f.OffsetDelta())
+	µs := header.OriginTimestamp() + uint64(f.TimestampDelta())
+	switch {
+	case e.record.Timed && !s.AppendTime:
+		return offset, e.record.Time
+	case s.AppendTime || µs == 0:
+		µs = header.BaseTimestamp()
+	}
+	return offset, int64(µs / 1000)
+}
+
+func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
+	r := &e.record
+	if r.Null && len(value) == 0 {
+		value = nil
+	}
+	size := 1 + numberSize(timeDelta) + numberSize(e.count) + bytesSize(r.Key) + bytesSize(value) + numberSize(int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		size += bytesSize(h.Name) + bytesSize(h.Value)
+	}
+	b = append(binary.AppendVarint(b, int64(size)), 0)
+	b = binary.AppendVarint(binary.AppendVarint(b, timeDelta), e.count)
+	b = appendBytes(appendBytes(b, r.Key), value)
+	b = binary.AppendVarint(b, int64(len(r.Headers)))
+	for _, h := range r.Headers {
+		b = appendBytes(appendBytes(b, h.Name), h.Value)
+	}
+	return b
+}
+
+// seal writes the header. There are no leader epochs, and segments do not keep who produced a batch: all are -1.
+func (e *Encoder) seal(b []byte, s Style) {
+	attributes := uint16(s.Codec)
+	if s.AppendTime {
+		attributes |= appendTimeBit
+	}
+	be.PutUint64(b, uint64(e.base))
+	be.PutUint32(b[atLength:], uint32(len(b)-atLeaderEpoch))
+	be.PutUint32(b[atLeaderEpoch:], math.MaxUint32)
+	b[atMagic] = magic
+	be.PutUint16(b[atAttributes:], attributes)
+	be.PutUint32(b[atLastDelta:], uint32(e.count-1))
+	be.PutUint64(b[atBaseTime:], uint64(e.baseTime))
+	be.PutUint64(b[atMaxTime:], uint64(e.maxTime))
+	be.PutUint64(b[atProducer:], math.MaxUint64)
+	be.PutUint16(b[atEpoch:], math.MaxUint16)
+	be.PutUint32(b[atSequence:], math.MaxUint32)
+	be.PutUint32(b[atCount:], uint32(e.count))
+	be.PutUint32(b[atCRC:], crc32.Checksum(b[atAttributes:], castagnoli))
+}
+
+func appendBytes(b, data []byte) []byte {
+	if data == nil {
+		return binary.AppendVarint(b, -1)
+	}
+	return append(binary.AppendVarint(b, int64(len(data))), data...)
+}
+
+func bytesSize(data []byte) int { return numberSize(int64(len(data))) + len(data) }
+
+func numberSize(n int64) int { return (bits.Len64(uint64(n<<1^n>>63)|1) + 6) / 7 }

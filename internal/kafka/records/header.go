@@ -1,0 +1,99 @@
+// Package records translates between Kafka's record batches of format 2 and galgo's batches, without an allocation for
+// each record.
+//
+//	header.go    the header of a record batch, and what can be wrong with it
+//	decode.go    from a producer's records to a batch
+//	encode.go    from stored batches to what a consumer fetches
+//	compress.go  the four codecs
+package records
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+)
+
+// Each error of this package wraps one of these.
+var (
+	ErrCorrupt  = errors.New("the batch was damaged on its way")
+	ErrInvalid  = errors.New("the batch is not valid")
+	ErrTooLarge = errors.New("the batch is too large")
+)
+
+func invalid(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
+}
+
+// Positions in the header, which is big-endian. The base offset is at 0.
+const (
+	atLength      = 8 // of all from atLeaderEpoch on
+	atLeaderEpoch = 12
+	atMagic       = 16
+	atCRC         = 17 // of all from atAttributes on
+	atAttributes  = 21
+	atLastDelta   = 23
+	atBaseTime    = 27
+	atMaxTime     = 35
+	atProducer    = 43
+	atEpoch       = 51
+	atSequence    = 53
+	atCount       = 57
+	headerSize    = 61
+)
+
+const (
+	magic = 2
+
+	codecBits       = 0x07
+	appendTimeBit   = 0x08
+	transactionBits = 0x30 // transactional, control
+)
+
+var (
+	be         = binary.BigEndian
+	castagnoli = crc32.MakeTable(crc32.Castagnoli)
+)
+
+// Produced is a record batch that a producer has sent.
+type Produced struct {
+	Producer int64 // negative: it is not idempotent
+	Epoch    int16
+	Sequence int32
+	Count    int32
+	Codec    Codec
+
+	baseTime int64
+	records  []byte
+}
+
+// Parse checks header and checksum of exactly one batch. With an error it returns as much as it could read.
+func Parse(b []byte) (Produced, error) {
+	switch {
+	case len(b) > atMagic && b[atMagic] != magic:
+		return Produced{Producer: -1}, invalid("it has format %d, want 2; if the client has a setting for Kafka's version, set it to 2.8.0", b[atMagic])
+	case len(b) < headerSize:
+		return Produced{Producer: -1}, invalid("it has %d bytes, less than a header", len(b))
+	}
+	attributes := be.Uint16(b[atAttributes:])
+	p := Produced{
+		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
+		Count: int32(be.Uint32(b[atCount:])), Codec: Codec(attributes & codecBits),
+		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[headerSize:],
+	}
+	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
+	case length != int64(len(b)):
+		return p, invalid("it claims %d of %d bytes, want exactly one batch", length, len(b))
+	case be.Uint32(b[atCRC:]) != crc32.Checksum(b[atAttributes:], castagnoli):
+		return p, fmt.Errorf("%w: its checksum does not fit", ErrCorrupt)
+	case p.Count < 1 || last != p.Count-1:
+		return p, invalid("it has %d records, and %d as its last offset delta", p.Count, last)
+	case attributes&transactionBits != 0:
+		return p, invalid("galgo has no transactions; take transactional.id out of the client's settings")
+	case p.Codec > Zstd:
+		return p, invalid("there is no codec %d", p.Codec)
+	case p.Producer >= 0 && (p.Epoch < 0 || p.Sequence < 0):
+		return p, invalid("it has a producer id with epoch %d and sequence %d", p.Epoch, p.Sequence)
+	}
+	return p, nil
+}

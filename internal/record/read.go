@@ -1,0 +1,166 @@
+package record
+
+import (
+	"bytes"
+	"encoding/hex"
+	"math"
+	"strconv"
+	"unicode/utf8"
+
+	"galgo"
+	"galgo/internal/codec"
+)
+
+// Record is what the user headers of a message say to a Kafka client. Its bytes are valid until the next Read.
+type Record struct {
+	Key     []byte // nil: none
+	Headers []Header
+	Null    bool
+	Timed   bool
+	Time    int64 // ms, if Timed
+
+	scratch []byte
+}
+
+// Header is a header without types. A nil value is null.
+type Header struct{ Name, Value []byte }
+
+var rawName = []byte(nameRaw)
+
+// Read takes any bytes. Reserved headers that a Writer would not have made count as plain ones, and bytes that are no
+// list of headers are the value of one.
+func (r *Record) Read(headers []byte) {
+	r.reset()
+	for rest := headers; len(rest) > 0; {
+		h, next, ok := codec.CutHeader(rest)
+		if !ok {
+			r.reset()
+			r.Headers = append(r.Headers, Header{rawName, headers})
+			return
+		}
+		if rest, ok = r.takeReserved(h, next); !ok {
+			r.Headers, rest = append(r.Headers, Header{r.name(h.Key), r.text(h.Value)}), next
+		}
+	}
+}
+
+func (r *Record) reset() { *r = Record{Headers: r.Headers[:0], scratch: r.scratch[:0]} }
+
+func (r *Record) takeReserved(h galgo.Header, rest []byte) (_ []byte, ok bool) {
+	switch name, v := h.Key.Data, h.Value; {
+	case string(name) == nameKey:
+		key, rest, ok := r.field(v, rest)
+		if ok {
+			r.Key = key
+		}
+		return rest, ok
+	case string(name) == nameNull && is(v, galgo.KindBool):
+		r.Null = v.Data[0] != 0
+	case string(name) == nameTime && is(v, galgo.KindInt64):
+		r.Timed, r.Time = true, int64(le.Uint64(v.Data))
+	case bytes.HasPrefix(name, []byte(nameName)):
+		return r.takeEscaped(v, rest)
+	default:
+		return nil, false
+	}
+	return rest, true
+}
+
+func (r *Record) takeEscaped(first galgo.Value, rest []byte) (_ []byte, ok bool) {
+	var h Header
+	if h.Name, rest, ok = r.field(first, rest); !ok || h.Name == nil {
+		return nil, false
+	}
+	if first, rest, ok = cutNamed(rest, nameData); !ok {
+		return nil, false
+	}
+	if h.Value, rest, ok = r.field(first, rest); ok {
+		r.Headers = append(r.Headers, h)
+	}
+	return rest, ok
+}
+
+// field reads what Writer.field has written, from the value of its first entry on.
+func (r *Record) field(first galgo.Value, rest []byte) (data, _ []byte, ok bool) {
+	if !is(first, galgo.KindInt32) {
+		return first.Data, rest, first.Kind == galgo.KindString || first.Kind == galgo.KindRaw
+	}
+	length, start := int(int32(le.Uint32(first.Data))), len(r.scratch)
+	switch length {
+	case -1:
+		return nil, rest, true
+	case 0:
+		return []byte{}, rest, true
+	}
+	for len(r.scratch)-start < length {
+		var part galgo.Value
+		if part, rest, ok = cutNamed(rest, namePart); !ok {
+			return nil, nil, false
+		}
+		r.scratch = append(r.scratch, part.Data...)
+	}
+	return r.scratch[start:], rest, len(r.scratch)-start == length
+}
+
+func cutNamed(b []byte, prefix string) (_ galgo.Value, rest []byte, ok bool) {
+	h, rest, ok := codec.CutHeader(b)
+	return h.Value, rest, ok && bytes.HasPrefix(h.Key.Data, []byte(prefix))
+}
+
+func is(v galgo.Value, kind galgo.ValueKind) bool {
+	return v.Kind == kind && len(v.Data) == kind.Width()
+}
+
+// name is the text of a key. Some clients fail at one that is not UTF-8.
+func (r *Record) name(v galgo.Value) []byte {
+	if text := r.text(v); utf8.Valid(text) {
+		return text
+	}
+	start := len(r.scratch)
+	r.scratch = hex.AppendEncode(r.scratch, v.Data)
+	return r.scratch[start:]
+}
+
+// text is a number or a bool as text, which Kafka's tools can show; all else as it is.
+func (r *Record) text(v galgo.Value) []byte {
+	if v.Kind.Width() != len(v.Data) {
+		return v.Data
+	}
+	start := len(r.scratch)
+	r.scratch = appendScalar(r.scratch, v)
+	return r.scratch[start:]
+}
+
+// appendScalar appends what Value.String returns, without its allocations for up to 64 bits.
+func appendScalar(b []byte, v galgo.Value) []byte {
+	var wide [8]byte
+	unused := 64 - 8*copy(wide[:], v.Data)
+	switch n := le.Uint64(wide[:]); v.Kind {
+	case galgo.KindInt8, galgo.KindInt16, galgo.KindInt32, galgo.KindInt64:
+		return strconv.AppendInt(b, int64(n<<unused)>>unused, 10)
+	case galgo.KindUint8, galgo.KindUint16, galgo.KindUint32, galgo.KindUint64:
+		return strconv.AppendUint(b, n, 10)
+	case galgo.KindFloat32:
+		return strconv.AppendFloat(b, float64(math.Float32frombits(uint32(n))), 'g', -1, 32)
+	case galgo.KindFloat64:
+		return strconv.AppendFloat(b, math.Float64frombits(n), 'g', -1, 64)
+	}
+	return append(b, v.String()...)
+}
+
+// CutKey takes the key off the end of user headers. It is nil if none stands there.
+func CutKey(headers []byte) (others, key []byte) {
+	var r Record
+	for rest := headers; ; {
+		h, next, ok := codec.CutHeader(rest)
+		if !ok {
+			return headers, nil
+		}
+		if string(h.Key.Data) == nameKey {
+			if key, behind, ok := r.field(h.Value, next); ok && key != nil && len(behind) == 0 {
+				return headers[:len(headers)-len(rest)], key
+			}
+		}
+		rest = next
+	}
+}
