@@ -107,9 +107,9 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := e.openMetadata(d, cluster, o); err != nil {
 		return nil, err
 	}
-	view := e.View()
-	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
-	err = shard.SweepGroups(d, named, view.GroupsIssued(), o.Note)
+	if !e.meta.BehindGroups() {
+		err = e.sweepGroups(d, o)
+	}
 	for i := 0; i < c.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
 	}
@@ -145,7 +145,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes),
-		Publish:         e.publish, Changed: e.applyChanges, Busy: e.busy, HandOvers: e.mayHandOver, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		Publish:         e.publish, Changed: e.applyChanges, Busy: e.busy, HandOvers: e.mayHandOver, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())
@@ -162,33 +162,71 @@ func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 }
 
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {
-	c, view, l := o.Config, e.View(), o.Loop()
-	specs := e.specs(view, i, c.System.Shards)
+	c, l := o.Config, o.Loop()
 	var data *shard.Data
 	var err error
-	data, err = shard.OpenData(shard.DataConfig{
+	data, err = shard.OpenDataLog(shard.DataConfig{
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: e.groupDeleted, PlaceFrom: placeFrom(c.Partition),
 		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(data, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
-	}, specs, view.GroupsIssued())
+	})
 	if err != nil {
 		return err
 	}
-	e.catchUpPurges(data, specs, e.meta.Hold(0))
 	e.data = append(e.data, data)
 	e.dataLoops = append(e.dataLoops, l)
-	for _, id := range data.Groups() {
-		e.keepStats(data, id)
+	if e.meta.BehindGroups() {
+		return nil
 	}
-	return nil
+	return e.recovery(i, c.System.Shards)()
+}
+
+func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
+	view := e.View()
+	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
+	return shard.SweepGroups(d, named, view.GroupsIssued(), o.Note)
+}
+
+// recovery returns what recovers the groups of a shard, from the metadata as they are now. It belongs to the
+// loop of the metadata, and its result to that of the shard.
+func (e *Engine) recovery(i, shards int) func() error {
+	view, data := e.View(), e.data[i]
+	specs, settled := e.specs(view, i, shards), e.meta.Hold(0)
+	return func() error {
+		if err := data.Recover(specs, view.GroupsIssued()); err != nil {
+			return err
+		}
+		e.catchUpPurges(data, specs, settled)
+		for _, id := range data.Groups() {
+			e.keepStats(data, id)
+		}
+		return nil
+	}
+}
+
+// recoverLate recovers the partitions of a node that has started with a hole in its metadata. Each loop does
+// the I/O itself, so that all later changes of groups and all requests wait behind it.
+func (e *Engine) recoverLate(d disk.Disk, o Options) {
+	if err := e.sweepGroups(d, o); err != nil {
+		o.Fail(err)
+		return
+	}
+	for i, l := range e.dataLoops {
+		run := e.recovery(i, len(e.data))
+		l.Post(func() {
+			if err := run(); err != nil {
+				o.Fail(err)
+			}
+		})
+	}
 }
 
 // replication is the part of the options that the shards hand to their cores.
 func (o *Options) replication() shard.Replication {
 	return shard.Replication{
-		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(),
+		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), MendLogs: o.Replicas > 1,
 		Rand: rand.New(rand.NewPCG(o.Random(), o.Random())),
 	}
 }

@@ -226,7 +226,7 @@ func TestVerifyNoticesDamage(t *testing.T) {
 		return verified(t, disks)
 	}
 	for name, content := range c.disks[1].Files() {
-		if len(content) == 0 {
+		if len(content) == 0 || strings.HasSuffix(name, ".heads") { // which each start makes anew
 			continue
 		}
 		for range 12 {

@@ -14,6 +14,9 @@ import (
 // This file reads placed batches for the log, which has no copy of them: at a start, and for
 // other replicas. Of a Config it needs Group, Disk and Vault.
 
+// File returns the name of the file in which the batch of a group lies.
+func (p Placement) File(group uint64) string { return p.file(&Config{Group: group}) }
+
 // file returns the name of the file in which the batch lies.
 func (p Placement) file(cfg *Config) string {
 	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, logSuffix))

@@ -100,6 +100,8 @@ type Data struct {
 	noRoom   bool // the last segment job or checkpoint that failed had no room
 
 	memory memoryUse
+
+	unrecovered *wal.Recovered // what the log has held; nil once the groups are recovered
 }
 
 // dataGroup is one partition on this node.

@@ -64,6 +64,10 @@ func (d *Data) maybeCheckpoint() {
 
 // Checkpoint takes one now; if one is under way, done is called when that ends.
 func (d *Data) Checkpoint(done func(error)) {
+	if d.unrecovered != nil { // the table would have no groups
+		done(nil)
+		return
+	}
 	k := &d.ckpt
 	k.done = append(k.done, done)
 	if k.running {

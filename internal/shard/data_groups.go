@@ -13,7 +13,7 @@ import (
 // Create makes the group of a new partition. A group that is there already is left alone:
 // after a restart part of the metadata log is applied again.
 func (d *Data) Create(s GroupSpec) {
-	if _, ok := d.groups[s.ID]; ok {
+	if _, ok := d.groups[s.ID]; ok || d.unrecovered != nil {
 		return
 	}
 	machine, err := partition.New(d.machineConfig(s))
@@ -57,6 +57,7 @@ func (d *Data) startCore(g *dataGroup, log *replay, promised *promise) {
 	g.group.recovered = log.rest
 	g.group.reporter.startFrom(r.State)
 	g.group.rawCore = vsr.New(d.cfg.config(d.cfg.Cluster, g.spec.ID, g.spec.Incarnation, d.cfg.Pipeline), log.recovered(r))
+	g.group.watchHoles(log, d.writeMended, d.cfg.Fail, &d.findings)
 	if r.Fresh {
 		g.group.begin(d.cfg.Replica)
 	}

@@ -46,10 +46,8 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 	if first < 0 {
 		first = len(placed)
 	}
-	for _, p := range placed[:first] { // damage is refused before any file of the group is changed
-		if _, err := d.log.Read(s.ID, p.Op); err != nil {
-			return nil, err
-		}
+	if err := d.checkPlaced(cfg, placed[:first]); err != nil {
+		return nil, err
 	}
 	doubtful := placed[first:]
 	whole, err := d.rewritePlaced(cfg, doubtful, cfg.Placed[first:])
@@ -63,6 +61,20 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 		return nil, err
 	}
 	return machine, d.dropTorn(s.ID, doubtful[whole:])
+}
+
+// checkPlaced refuses damage to durable batches before any file of the group is changed. Where other
+// replicas can supply them, the replay finds them as holes.
+func (d *Data) checkPlaced(cfg partition.Config, durable []wal.Placed) error {
+	if d.cfg.MendLogs {
+		return partition.EnsurePlaced(cfg)
+	}
+	for _, p := range durable {
+		if _, err := d.log.Read(vsr.GroupID(cfg.Group), p.Op); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partition.Placement) (whole int, err error) {

@@ -19,21 +19,45 @@ import (
 // ever given out. A group up to that which the metadata does not name was deleted, and leaves
 // the log; one above it is refused, as the metadata must then be older than the partitions.
 func OpenData(cfg DataConfig, specs []GroupSpec, issued uint64) (*Data, error) {
+	d, err := OpenDataLog(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Recover(specs, issued); err != nil {
+		return nil, errors.Join(err, d.log.Close())
+	}
+	return d, nil
+}
+
+// OpenDataLog is the first half of OpenData. The shard can be driven, but until Recover has succeeded it has
+// no groups, makes none, and takes no checkpoint.
+func OpenDataLog(cfg DataConfig) (*Data, error) {
 	d := &Data{cfg: cfg, pauses: pauseWatch{limits: cfg.Pauses}, groups: make(map[vsr.GroupID]*dataGroup)}
 	dir := logDir(cfg.Shard)
 	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
-		Bodies: d.readPlaced,
+		Bodies: d.readPlaced, Mend: cfg.MendLogs,
 	})
 	if err != nil {
 		return nil, err
 	}
 	d.log = log
 	d.writer = logWriter{log: log, apart: cfg.SyncApart, exec: cfg.Executor, fail: cfg.Fail, note: cfg.Note, fileSize: cfg.WALFileSize}
-	if err := d.recover(dir, specs, recovered, vsr.GroupID(issued)); err != nil {
-		return nil, errors.Join(err, log.Close())
-	}
+	d.unrecovered = recovered
+	d.findings.restoredHeads(cfg.Note, recovered)
 	return d, nil
+}
+
+// Recover is the second half of OpenData. It reads and writes files, also when it is called on the loop.
+// After an error the node must stop.
+func (d *Data) Recover(specs []GroupSpec, issued uint64) error {
+	if err := d.recover(logDir(d.cfg.Shard), specs, d.unrecovered, vsr.GroupID(issued)); err != nil {
+		clear(d.groups) // the last one may be half made
+		d.sorted, d.active, d.placing, d.schedule = nil, nil, nil, tickSchedule{}
+		return err
+	}
+	d.unrecovered = nil
+	return nil
 }
 
 func (d *Data) recover(dir string, specs []GroupSpec, recovered *wal.Recovered, issued vsr.GroupID) error {
@@ -127,7 +151,7 @@ func (d *Data) recoverGroup(dir string, s GroupSpec, row tableRow, log wal.Recov
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
 		d.ckpt.wanted = true
 	}
-	r, err := replayFrom(d.log, dir, s.ID, row.head, d.cfg.Replicas, 0, func(p *vsr.Prepare) { d.apply(g, p) })
+	r, err := replayFrom(d.log, dir, s.ID, row.head, &d.cfg.Replication, 0, func(p *vsr.Prepare) { d.apply(g, p) })
 	if err != nil {
 		return err
 	}

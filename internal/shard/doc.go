@@ -39,7 +39,7 @@
 //   - retry.go: pauses between attempts at what failed
 //   - viewreports.go, status.go: what an operator is told
 //   - format.go, refusals.go: a new directory, and why a start refuses an old one
-//   - replay.go: the log of a group at start
+//   - replay.go, holes.go: the log of a group at start, and its ops that are damaged
 //   - audit.go: groups that are opened to be compared, and never driven
 //
 // # Files of partition groups

@@ -39,6 +39,7 @@ type group[R any] struct {
 	// recovered are the prepares that were in the log at start and are not applied
 	// yet, in order: the core has their headers only.
 	recovered []*vsr.Prepare
+	holes     *logHoles    // nil if none of them lacks its body
 	writing   int          // records that the log was given and has not acknowledged
 	beginning bool         // nothing may be sent yet, nor taken: see begin
 	reporter  viewReporter // of changes of views, repairs and transfers
@@ -160,6 +161,7 @@ func (g *group[R]) turn() []answer[R] {
 		}
 		g.core().Reuse(&r)
 		g.reporter.report(g.id, g.core())
+		g.reportHoles()
 	}
 	return g.answers
 }
@@ -167,6 +169,9 @@ func (g *group[R]) turn() []answer[R] {
 // store gives the log what has to be durable, in the order that the core asks for. The log
 // keeps that order.
 func (g *group[R]) store(r *vsr.Ready) {
+	for _, p := range r.Mend {
+		g.mend(p)
+	}
 	if r.Truncate != nil {
 		if !r.Fits() {
 			g.truncateLog(*r.Truncate)
@@ -290,6 +295,7 @@ func (g *group[R]) uncommitted(visit func(*vsr.Prepare)) {
 // code.
 func (g *group[R]) abandon(code galgo.Code) {
 	g.gone = true
+	g.reportHoles()
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 

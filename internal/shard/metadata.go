@@ -50,6 +50,8 @@ type MetadataConfig struct {
 	// Installed tells the node that the metadata was replaced by a later state,
 	// which came from a peer and is published: the groups have to be made to fit it.
 	Installed func(done func())
+	// CaughtUp tells the node to recover its partitions from the published view: see BehindGroups.
+	CaughtUp func()
 	// Leads is told after each turn who leads the group, as far as is known here, and
 	// whether the metadata here is recent enough to be read; nil where nobody asks.
 	Leads func(primary uint8, known, readable bool)
@@ -83,6 +85,8 @@ type Metadata struct {
 	promise           promise // as last given to the log
 	unsavedPromises   []unsavedPromise
 	unannounced       []groupChanges
+	groupsAt          vsr.Op // the groups on this disk are those of this op at the latest, as of the start
+	behindGroups      bool
 	// unfinished are the ops whose changes of groups are not made yet on this node,
 	// ascending. The client table repeats no answer to them before that.
 	unfinished       []vsr.Op
@@ -135,6 +139,7 @@ func (m *Metadata) apply(p *vsr.Prepare) metadata.Output {
 		Session: p.Session, Request: p.Request, RequestSum: p.RequestSum, User: p.User, Body: p.Body,
 	})
 	m.persistReplaced(p.Op)
+	m.catchUp(p.Op)
 	return out
 }
 

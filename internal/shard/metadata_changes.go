@@ -24,7 +24,7 @@ func (m *Metadata) answer(a answer[metadata.Output]) {
 			a.done(a.prepare, a.result)
 		}
 	}
-	if len(a.result.Changes) == 0 {
+	if len(a.result.Changes) == 0 || a.prepare.Op <= m.groupsAt { // the recovery of the partitions makes those
 		done()
 		return
 	}
@@ -68,4 +68,26 @@ func (m *Metadata) announceChanges() {
 			m.announceChanges()
 		}
 	})
+}
+
+// BehindGroups reports whether a hole in the log keeps the metadata older than the groups on this disk may
+// be. They cannot be recovered from it then. Neither Changed nor Installed is called before CaughtUp.
+func (m *Metadata) BehindGroups() bool { return m.behindGroups }
+
+// catchUp is told each op that the machine reaches.
+func (m *Metadata) catchUp(applied vsr.Op) {
+	if m.behindGroups && applied >= m.groupsAt {
+		m.behindGroups = false
+		m.cfg.Publish(m.machine.View(), applied)
+		m.cfg.CaughtUp()
+	}
+}
+
+// fitGroups has the node make its groups fit a snapshot from a peer.
+func (m *Metadata) fitGroups(op vsr.Op, done func()) {
+	if m.catchUp(op); m.behindGroups {
+		done()
+		return
+	}
+	m.cfg.Installed(done)
 }

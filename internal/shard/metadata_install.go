@@ -228,7 +228,7 @@ func (m *Metadata) useSnapshot() {
 	m.cfg.Publish(m.machine.View(), k.head.Op)
 	waiting := m.unannounced
 	m.unannounced = nil
-	m.cfg.Installed(func() {
+	m.fitGroups(k.head.Op, func() {
 		for _, o := range waiting {
 			o.done()
 		}

@@ -75,6 +75,9 @@ func (m *Metadata) recover(store superblock.Store, state superblock.State, base 
 	m.group.rawCore = vsr.New(m.cfg.config(m.cfg.Cluster, vsr.MetadataGroup, 0, m.cfg.Pipeline), replay.recovered(vsr.Recovered{
 		Fresh: fresh, State: promised.State, Checkpoint: base.Op,
 	}))
+	m.group.watchHoles(&replay, m.log.Mend, m.cfg.Fail, &m.findings)
+	m.groupsAt = vsr.Op(state.CommitMax)
+	m.behindGroups = replay.applied.Op < m.groupsAt
 	if fresh {
 		m.group.begin(m.cfg.Replica)
 	}
@@ -172,11 +175,13 @@ func (m *Metadata) loadSnapshot(state superblock.State) (vsr.Header, error) {
 func (m *Metadata) openLog() (wal.RecoveredGroup, error) {
 	log, recovered, err := wal.Open(m.cfg.Disk, layout.MetadataLog, wal.Options{
 		FileSize: m.cfg.WALFileSize, FilesSpare: m.cfg.WALSpare, Salt: m.cfg.Salt, Vault: m.cfg.Vault, Cluster: m.cfg.Cluster, Replica: m.cfg.Replica, Shard: metadataShard,
+		Mend: m.cfg.MendLogs,
 	})
 	if err != nil {
 		return wal.RecoveredGroup{}, err
 	}
 	m.log = log
+	m.findings.restoredHeads(m.cfg.Note, recovered)
 	m.writer = logWriter{log: log, apart: m.cfg.SyncApart, exec: m.cfg.Executor, fail: m.cfg.Fail, note: m.cfg.Note, fileSize: m.cfg.WALFileSize}
 	return recoveredGroup(recovered, vsr.MetadataGroup), nil
 }
@@ -185,7 +190,7 @@ func (m *Metadata) openLog() (wal.RecoveredGroup, error) {
 func (m *Metadata) replay(base vsr.Header, state superblock.State) (replay, error) {
 	m.ckpt.head = base
 	known := vsr.Op(state.CommitMax)
-	r, err := replayFrom(m.log, layout.MetadataLog, vsr.MetadataGroup, base, m.cfg.Replicas, known, func(p *vsr.Prepare) { m.apply(p) })
+	r, err := replayFrom(m.log, layout.MetadataLog, vsr.MetadataGroup, base, &m.cfg.Replication, known, func(p *vsr.Prepare) { m.apply(p) })
 	if err != nil {
 		return r, err
 	}

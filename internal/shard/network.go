@@ -17,6 +17,8 @@ type Replication struct {
 	Rand    vsr.Random
 	Timing  vsr.Timing
 	Pauses  PauseLimits
+	// MendLogs: a start goes on behind damage in a log that other replicas can mend.
+	MendLogs bool
 }
 
 func (r *Replication) config(cluster [16]byte, group vsr.GroupID, incarnation uint64, pipeline int) vsr.Config {

@@ -3,6 +3,7 @@ package shard
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"galgo/internal/vsr"
@@ -14,6 +15,7 @@ type replay struct {
 	applied vsr.Header // of the last op that was applied, or of the checkpoint
 	head    vsr.Header // of the last op
 	rest    []*vsr.Prepare
+	holes   map[vsr.Op]string // ops of rest without a body, and the files in which that is damaged
 }
 
 // recovered adds to what the core is told of a start: it goes on from the last op of the log.
@@ -22,20 +24,31 @@ func (r *replay) recovered(to vsr.Recovered) vsr.Recovered {
 	for _, p := range r.rest {
 		to.Suffix = append(to.Suffix, p.Header)
 	}
+	to.Holes = slices.Sorted(maps.Keys(r.holes))
 	return to
+}
+
+// read returns an op. With mend, one whose body is damaged becomes a hole.
+func (r *replay) read(log *wal.Log, group vsr.GroupID, op vsr.Op, mend bool) (vsr.Prepare, error) {
+	p, err := log.Read(group, op)
+	if file := damagedFile(err); file != "" && mend {
+		r.holes[op] = file
+		p.Header, err = log.Header(group, op)
+	}
+	return p, err
 }
 
 // replayFrom applies the prepares of a group above its checkpoint, in order, after checking
 // that log and checkpoint belong together. A single replica is its own quorum: all that its
 // log holds is committed. Among several, an op is applied only if a prepare names it as
 // committed, or the caller knows it to be; the core decides on the rest.
-func replayFrom(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header, replicas int, known vsr.Op, apply func(*vsr.Prepare)) (replay, error) {
-	r := replay{applied: base, head: base}
+func replayFrom(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header, among *Replication, known vsr.Op, apply func(*vsr.Prepare)) (replay, error) {
+	r := replay{applied: base, head: base, holes: map[vsr.Op]string{}}
 	last, err := checkReach(log, dir, group, base)
 	if err != nil || last == 0 {
 		return r, err
 	}
-	if replicas == 1 {
+	if among.Replicas == 1 {
 		known = last
 	} else if last > base.Op {
 		h, err := log.Header(group, last)
@@ -45,7 +58,7 @@ func replayFrom(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header, re
 		known = max(known, h.Commit)
 	}
 	for op := base.Op + 1; op <= last; op++ {
-		p, err := log.Read(group, op)
+		p, err := r.read(log, group, op, among.MendLogs)
 		if err != nil {
 			return r, err
 		}
@@ -54,7 +67,7 @@ func replayFrom(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header, re
 			return r, fmt.Errorf("%w: %s: group %d op %d follows %v, but op %d is %v", ErrLogForks, dir, group, op, p.Parent, r.head.Op, r.head.Identity)
 		}
 		r.head = p.Header
-		if op > known {
+		if op > known || len(r.holes) > 0 {
 			r.rest = append(r.rest, &p)
 			continue
 		}

@@ -14,6 +14,7 @@ type Status struct {
 	CommitMax    vsr.Op
 	Primary      bool // it may propose now
 	Transferring bool // it takes a checkpoint from another replica
+	Holes        int  // ops of its log whose bodies are damaged
 	Nacked       int  // see vsr.Core.Nacked
 	Leader       uint8
 	Led          bool   // Leader leads, as far as is known here
@@ -23,10 +24,11 @@ type Status struct {
 }
 
 func statusOf(group vsr.GroupID, incarnation uint64, c *vsr.Core) Status {
+	holes, _ := c.Holes()
 	return Status{
 		Group: group, Incarnation: incarnation, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
 		CommitMin: c.CommitMin(), CommitMax: c.CommitMax(), Primary: c.IsPrimary(), Transferring: c.Transferring(), Nacked: c.Nacked(),
-		Barrier: c.Barrier(),
+		Barrier: c.Barrier(), Holes: holes,
 	}
 }
 

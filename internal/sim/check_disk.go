@@ -63,7 +63,7 @@ func firstView(group vsr.GroupID, replicas int) vsr.View {
 func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.State, err error) {
 	found := false
 	_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {
-		if i.Record && i.Kind == wal.KindState && i.Group == group && i.Problem == nil {
+		if i.Record && i.Kind == wal.KindState && i.Group == group && !i.Torn { // also behind a hole
 			found = true
 			state, err = decodeState(i.State)
 		}

@@ -53,6 +53,7 @@ func (k *checks) started(n *node) {
 					n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
 			}
 			k.keeps(n, s)
+			k.holeHasACause(n, s)
 			if applied := n.applied[s.Group]; applied != 0 && applied != s.CommitMin {
 				k.w.fail("order", "node %d comes back with op %d of group %d applied, but commit_min %d", n.id, applied, s.Group, s.CommitMin)
 			}
@@ -96,6 +97,7 @@ func (k *checks) turned(n *node, loop int) {
 		was, ok := seen[s.Group]
 		seen[s.Group] = s
 		k.notOfThePast(n, &s)
+		k.holeIsNotHeld(n, s)
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
 		}
@@ -125,6 +127,7 @@ func (k *checks) turned(n *node, loop int) {
 		}
 	}
 	k.heal(n)
+	k.holesFilled(n)
 }
 
 // compareState compares the metadata of a node with the model at the same op.
@@ -180,10 +183,11 @@ func (k *checks) leaves(n *node, m *vsr.Message) {
 		return
 	}
 	if m.Kind == vsr.MessageDoViewChange && !m.Unknown {
-		if s, _ := n.status(m.Group); s.Transferring {
+		if s, _ := n.status(m.Group); s.Transferring && k.seen[n.id][m.Group].Transferring { // not begun behind the vote, in this turn
 			k.w.fail("vote", "node %d takes a checkpoint and votes as if it could tell: %s", n.id, describe(m))
 		}
 	}
+	k.nacksNothingHeld(n, m)
 	if m.Kind == vsr.MessagePrepareOk {
 		k.acknowledges(n, m)
 	}

@@ -15,6 +15,7 @@ import (
 type Coverage struct {
 	Starts, StartsFailed, Kills, PowerLosses, Stops, GaveUp int
 	Refused, Replacements, Healed, LogsRotten               int
+	HeadsRotten, BodiesRotten, PlacedRotten, HolesFilled    int
 	FramesCut, FramesLost, FramesRepeated, FramesLate       int
 
 	// Deeds of the nemesis.
@@ -154,6 +155,8 @@ func keysOf(field string) (keys []string) {
 		for _, d := range newNemesis(&world{plan: plan{faults: everyFault()}}).deeds {
 			keys = append(keys, string(d.fault))
 		}
+		keys = append(keys, string(faultHoles))
+
 		return append(keys, string(faultFork), string(faultStray), string(faultAstray), string(faultDecay), string(faultDoubt))
 	case "Ambushes":
 		return keysOfAmbushes()

@@ -279,7 +279,7 @@ func (d *dance) gather(patience int) {
 	ready := len(d.leaders()) == 1
 	robs := slices.ContainsFunc(d.steps, func(s step) bool { return s.harm == robbed })
 	for _, n := range w.nodes {
-		ready = ready && (!robs || !n.rotten && !n.replaced) // else nobody may lose a disk
+		ready = ready && (!robs || !n.rotten && !n.replaced && !n.holed) // else nobody may lose a disk
 		if n.engine == nil && !w.calm {
 			n.start()
 		}

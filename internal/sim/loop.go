@@ -87,6 +87,9 @@ func (l *loop) tick() {
 // waits for one.
 func (l *loop) finish() {
 	l.driver.Turn()
+	if l.node.diedOfDisk() { // in a late recovery
+		return
+	}
 	l.node.w.checks.turned(l.node, l.index)
 	if l.node.failing != nil {
 		l.node.giveUp()

@@ -68,6 +68,9 @@ func (s *nemesis) begin() {
 	if len(s.deeds) > 0 {
 		s.next()
 	}
+	if s.w.plan.faults[faultHoles] {
+		s.beginHoles(atlas{})
+	}
 	if s.w.plan.faults[faultFork] {
 		s.beginDance()
 	}
@@ -303,7 +306,7 @@ func (w *world) mayLose(n *node) bool {
 		return false
 	}
 	for _, other := range w.nodes {
-		if other != n && (other.rotten || other.replaced) {
+		if other != n && (other.rotten || other.replaced || other.holed) {
 			return false
 		}
 	}

@@ -69,6 +69,7 @@ const (
 	faultForeign   fault = "foreign"    // a disk is started as that of another node
 	faultAstray    fault = "astray"     // writes that never reached the disk, or reached another place of it
 	faultDecay     fault = "decay"      // a bit of a segment flips under a node that runs
+	faultHoles     fault = "holes"      // logs rot, on any number of nodes at once
 	faultDoubt     fault = "doubt"      // names of log files, and bytes of segments, that no later sync makes durable
 )
 
@@ -77,10 +78,11 @@ var allFaults = []fault{
 	faultCrash, faultPower, faultPowerAll, faultDoom, faultStop, faultPause, faultClock, faultIO, faultSync, faultSpace, faultRot,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir,
 	faultFork, faultEcho, faultAmbush, faultStray, faultForeign, faultAstray, faultDecay, faultDoubt,
+	faultHoles,
 }
 
 // damages are drawn from a random stream of their own. One run of three has each of them.
-var damages = []fault{faultAstray, faultDecay}
+var damages = []fault{faultAstray, faultDecay, faultHoles}
 
 // targeted are the faults that wait for a certain moment. They are drawn from a random stream of their
 // own. Two runs of three have each of them.
@@ -88,6 +90,7 @@ var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForei
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
+	faultHoles,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray, faultDecay,
 }
 

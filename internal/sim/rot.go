@@ -102,7 +102,7 @@ func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	held, doubtful := map[vsr.GroupID]vsr.Op{}, unvouched{}
 	for _, dir := range logDirs(w.plan.config.System.Shards) {
-		_ = wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
+		damage := wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
 			if !i.Record || i.Problem != nil {
 				return nil
 			}
@@ -115,6 +115,9 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			}
 			return nil
 		})
+		if damage != nil {
+			return nil // what lies behind it may have cut any group
+		}
 	}
 	for id, ops := range doubtful { // order-free: each group by itself
 		if len(ops) > 0 {

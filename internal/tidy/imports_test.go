@@ -92,7 +92,7 @@ var table = map[string]row{
 		why: "it reads what the parts of a node count; the library of Prometheus stays behind it"},
 	"internal/tracing": {internal: []string{".", "internal/broker"}, external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of what the broker tells; the clients and services of OTLP would link gRPC"},
-	"internal/shard": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xxh3},
+	"internal/shard": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/disk/overlay", "internal/layout", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xxh3},
 		why: "the driver knows the core, the log, the stores and the two machines it drives, and nothing of clients or links"},
 	"internal/verify": {internal: []string{".", "internal/cipher", "internal/batch", "internal/vsr", "internal/wal", "internal/superblock", "internal/snapshot", "internal/disk", "internal/layout", "internal/disk/overlay", "internal/metadata", "internal/partition", "internal/shard", "internal/metadata/schema"}, external: []string{xxh3},
 		why: "it opens data directories as the driver does, on an overlay, and compares what the machines make of them"},

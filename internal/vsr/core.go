@@ -101,6 +101,8 @@ type Recovered struct {
 	// Suffix holds the headers Commit+1..Head in order. It is empty where one
 	// replica is a quorum.
 	Suffix []Header
+	// Holes are the ops of Suffix whose bodies are damaged, in order.
+	Holes []Op
 }
 
 // Committed names a prepare that is chosen for ever.
@@ -121,7 +123,8 @@ type Read struct {
 
 // Ready is the work that inputs caused. It belongs to the host once taken.
 type Ready struct {
-	Truncate *Op // drop everything above it, before anything is appended; see Fits
+	Mend     []*Prepare // write each over its damaged body, before the truncation; answered by Mended
+	Truncate *Op        // drop everything above it, before anything is appended; see Fits
 	Append   []*Prepare
 	Persist  *State
 	Send     []Message
@@ -138,7 +141,7 @@ func (r *Ready) Fits() bool { return len(r.Append) > 0 && r.Append[0].Op <= *r.T
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
 	return len(r.Append) == 0 && r.Truncate == nil && r.Persist == nil && len(r.Send) == 0 &&
-		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0
+		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Mend) == 0
 }
 
 // Core is the consensus of one group on one replica.
@@ -155,7 +158,8 @@ type Core struct {
 	durable       State
 	persisting    bool // Persist was handed out and is not answered yet
 
-	log log
+	log   log
+	holes holes
 
 	// verified is the last op of the log that is known to be in the log of the
 	// view that commitMax was learned from. Nothing above it is applied.
@@ -214,6 +218,7 @@ func New(cfg Config, r Recovered) *Core {
 		c.commitMax = max(c.commitMax, min(r.Suffix[n-1].Commit, r.Head))
 	}
 	c.verified = c.commitMax
+	c.openHoles(r.Holes)
 	if cfg.Replicas > 1 {
 		c.peers = make([]peer, cfg.Replicas)
 	}

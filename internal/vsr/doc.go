@@ -7,7 +7,8 @@
 //
 // A host (the shard in production, a script or the simulator in tests) owns a
 // Core, feeds it inputs one at a time and after each batch of inputs takes
-// Ready and performs it, in this order:
+// Ready and performs it. Mend comes first: each of its writes must have ended before the
+// log gets a later truncation. The rest follows in this order:
 //
 //  1. Truncate: drop the suffix above the op from the log, unless Fits reports that the log ends below it.
 //     It must be durable before a Persist of this or a later Ready is.
@@ -77,5 +78,6 @@
 //
 //	probe.go       the question for the present view; restarts and replaced disks
 //	repair.go      headers and bodies that are missing
+//	holes.go       bodies that are damaged
 //	transfer.go    checkpoints of other replicas
 package vsr

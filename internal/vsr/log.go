@@ -177,6 +177,7 @@ func (c *Core) truncate(op Op) {
 		panic(fmt.Sprintf("vsr: group %d: truncation to op %d would drop op %d, which is applied", c.cfg.Group, op, c.commitOut))
 	}
 	c.log.cut(op)
+	c.forgetHoles()
 	c.verified = min(c.verified, op)
 	kept := c.out.Append[:0]
 	for _, p := range c.out.Append {

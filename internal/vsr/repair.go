@@ -234,13 +234,15 @@ func (c *Core) missing() []Ref {
 }
 
 // nextSource turns to another replica.
-func (t *target) nextSource(c *Core) {
-	t.waiting = 0
+func (t *target) nextSource(c *Core) { t.waiting, t.source = 0, c.replicaAfter(t.source) }
+
+// replicaAfter goes round the other replicas.
+func (c *Core) replicaAfter(r uint8) uint8 {
 	n := uint8(c.cfg.Replicas)
-	t.source = (t.source + 1) % n
-	if t.source == c.cfg.Replica {
-		t.source = (t.source + 1) % n
+	if r = (r + 1) % n; r == c.cfg.Replica {
+		return (r + 1) % n
 	}
+	return r
 }
 
 // tickRepair asks another source when one is silent.
@@ -275,7 +277,7 @@ func (c *Core) onHeaders(m *Message) {
 // onRepairPrepare takes a prepare that the target names, from whichever replica it comes.
 func (c *Core) onRepairPrepare(m *Message) {
 	t := c.target
-	if t == nil || !c.ofThisGroup(m.Prepare) {
+	if !c.ofThisGroup(m.Prepare) || c.fillHole(m.Prepare) || t == nil {
 		return
 	}
 	it := t.at(m.Prepare.Op)
@@ -306,7 +308,7 @@ func (c *Core) progress() {
 // When no replica has the prepare, the next attempt waits for the timer.
 func (c *Core) onGone(m *Message) {
 	t := c.target
-	if t == nil || m.From != t.source || t.waiting == 0 {
+	if c.holeIsGone(m) || t == nil || m.From != t.source || t.waiting == 0 {
 		return
 	}
 	if m.Low >= m.Op && m.Low > c.log.base {
@@ -351,6 +353,8 @@ func (c *Core) onRequestPrepares(m *Message) {
 		e := c.log.entry(r.Op)
 		switch {
 		case r.Op == 0: // no such op
+		case c.holeAt(r.Op, r.Identity) >= 0:
+			c.sendGone(m.From, r.Op, r.Identity)
 		case r.Op <= c.log.base || e != nil && e.prepare == nil && e.header.Identity == r.Identity:
 			c.read(Read{To: m.From, Op: r.Op, Identity: r.Identity})
 		case e == nil || e.header.Identity != r.Identity:

@@ -141,6 +141,7 @@ func (c *Core) Tick() {
 	}
 	c.tickRollCall()
 	c.tickSuspicion()
+	c.tickHoles()
 	c.tickRepair()
 	c.tickTransfer()
 	c.advance()

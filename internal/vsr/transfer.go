@@ -268,6 +268,7 @@ func (c *Core) installed(t transfer) {
 		c.log.held = max(c.log.held, t.offer.Op)
 		c.log.applied(t.offer.Op)
 	}
+	c.forgetHoles()
 	c.commitOut = c.log.base
 	c.commitMax = max(c.commitMax, c.log.base)
 	c.verified = max(c.verified, c.log.base)

@@ -159,6 +159,10 @@ func (c *Core) tryVote() {
 		return
 	}
 	c.election.voted = true
+	c.castVote()
+}
+
+func (c *Core) castVote() {
 	if c.Primary() == c.cfg.Replica {
 		own := c.vote()
 		own.From, own.View, own.LogView, own.Boot = c.cfg.Replica, c.view, c.logView, c.cfg.Boot
@@ -173,8 +177,8 @@ func (c *Core) tryVote() {
 //
 //   - it has the op, with this header;
 //   - it never had it: above its head and above Doubt;
-//   - it cannot tell: above its head and up to Doubt. While a checkpoint replaces the log, or
-//     if the log is longer than a vote can describe, it cannot tell about any op (Unknown).
+//   - it cannot tell: above its head and up to Doubt, or from a hole on. While a checkpoint
+//     replaces the log, or if the log is longer than a vote can describe, it cannot tell about any op (Unknown).
 func (c *Core) vote() Message {
 	m := Message{Kind: MessageDoViewChange, Op: c.log.head, Identity: c.log.headIdentity, Doubt: c.doubt, Rest: &Rest{Boots: c.boots()}}
 	commit := min(c.commitMax, c.verified)
@@ -185,6 +189,7 @@ func (c *Core) vote() Message {
 	m.Commit = commit
 	m.CommitIdentity, _ = c.log.identity(commit)
 	m.Headers = c.log.headers(commit+1, c.log.head)
+	c.endBeforeHole(&m)
 	return m
 }
 
@@ -203,7 +208,7 @@ func (c *Core) onDoViewChange(m *Message) {
 func (c *Core) recordVote(m *Message) {
 	for i := range c.election.votes {
 		if v := &c.election.votes[i]; v.From == m.From {
-			if m.Boot <= v.Boot && (!v.Unknown || m.Unknown) {
+			if m.Boot <= v.Boot && !tellsMore(m, v) {
 				return
 			}
 			*v = *m
@@ -213,6 +218,11 @@ func (c *Core) recordVote(m *Message) {
 	}
 	c.election.votes = append(c.election.votes, *m)
 	c.tryMerge()
+}
+
+// tellsMore reports whether a vote can tell about ops of which an earlier one of its sender could not.
+func tellsMore(m, earlier *Message) bool {
+	return !m.Unknown && (earlier.Unknown || m.Boot == earlier.Boot && m.Doubt < earlier.Doubt)
 }
 
 // tryMerge decides the log of the view, if the votes suffice, and starts to install it.

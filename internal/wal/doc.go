@@ -24,6 +24,7 @@
 //   - open.go: Open; checks the files and rebuilds the index
 //   - scan.go: reads records in order, and searches for later ones
 //   - judge.go: decides whether the end is torn or damaged
+//   - heads.go, restore.go, holes.go: with Options.Mend, goes on behind damage
 //   - resume.go: makes what was recovered durable, without the torn tail
 //
 // For all of them:
@@ -58,7 +59,8 @@
 // synced > P, then P was durable once and has changed since: Open refuses, and changes
 // nothing. Otherwise nothing from P on was ever known to be synced. It is the rest of
 // a write that was never acknowledged, even if whole records lie behind the hole, and
-// it is cut.
+// it is cut. With Options.Mend, Open refuses only if the head of a record is lost together
+// with its copy.
 //
 // The last acknowledged batch has no later record as a witness; where batches are
 // written during the sync of earlier ones, neither has the one before it. Mark writes

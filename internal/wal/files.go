@@ -24,6 +24,7 @@ type file struct {
 	f    disk.File
 	name string
 	fileHeader
+	patches []patch // only during Open
 	// readers is read-locked while f is read or synced, so that the file is not recycled
 	// meanwhile. Lock order: Log.mu before readers.
 	readers sync.RWMutex

@@ -12,14 +12,15 @@ import (
 // Item is a file or a record that Inspect found. Problem is nil if nothing is wrong with
 // it.
 type Item struct {
-	File   string
-	Record bool     // a record, or the place where one should be; false: a file
-	At     Position // of the record
-	Size   int64    // bytes of record or file
-	Kind   Kind     // 0 if there is no record
-	Synced Position
-	Group  vsr.GroupID
-	Op     vsr.Op // of a prepare, truncation, reset, floor or vouch
+	File       string
+	Record     bool     // a record, or the place where one should be; false: a file
+	At         Position // of the record
+	Size       int64    // bytes of record or file
+	Head, Body int64    // bytes of the two parts of a sound record, which padding follows
+	Kind       Kind     // 0 if there is no record
+	Synced     Position
+	Group      vsr.GroupID
+	Op         vsr.Op // of a prepare, truncation, reset, floor or vouch
 	// Header is that of a prepare, reset or floor. It is valid until visit returns.
 	Header *vsr.Header
 	Place  Place  // of a placed prepare; Inspect does not look at the body there
@@ -130,6 +131,7 @@ func (in *inspector) visitRecord(f *file, r *record) error {
 	it := Item{
 		File: f.name, Record: true, At: Position{f.sequence, r.at}, Size: r.size(), Kind: r.kind,
 		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, Place: r.place,
+		Head: r.headBytes(), Body: frameSize + int64(r.length) - r.headBytes(),
 	}
 	switch {
 	case r.closed != nil:
@@ -192,11 +194,17 @@ func (in *inspector) behind(s *scanner, v verdict) error {
 	for _, f := range in.l.files[v.index:] {
 		var stopped error
 		err := s.search(f, from, func(fr frame) bool {
-			stopped = in.visit(Item{
+			it := Item{
 				File: f.name, Record: true, At: Position{f.sequence, fr.at}, Size: fr.size(), Kind: fr.kind,
 				Synced: fr.synced, Group: fr.group, Torn: v.damage == nil,
 				Problem: &Error{Kind: ErrDamaged, File: f.name, Offset: fr.at, Reason: "lies behind the end of the readable log"},
-			})
+			}
+			if fr.kind == KindState {
+				it.State, stopped = s.win.bytes(f, fr.at+frameSize, int64(fr.head))
+			}
+			if stopped == nil {
+				stopped = in.visit(it)
+			}
 			return stopped == nil
 		})
 		if err := errors.Join(stopped, err); err != nil {

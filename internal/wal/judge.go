@@ -11,6 +11,8 @@ type verdict struct {
 	torn   bool     // there are remains of a write that was not finished
 	bytes  int64    // from end to the end of the last frame behind it
 	frames int      // readable frames at or behind end
+	stop   Position // where reading has stopped; set by Log.scan
+	synced Position // the most that a frame behind end knows as synced
 	damage *Error   // nil unless something that was durable is gone
 }
 
@@ -86,6 +88,7 @@ func (s *scanner) judge(index int, flt *fault) (verdict, error) {
 
 // withFault adds the fault to the verdict if it is damage.
 func (v verdict) withFault(flt *fault, damage bool, high Position) verdict {
+	v.synced = high
 	if damage {
 		v.damage = flt.asError(fmt.Sprintf("a later record witnesses that the log was synced up to %v", high))
 	}

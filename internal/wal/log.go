@@ -41,6 +41,9 @@ type Options struct {
 	// Bodies reads the body of a prepare from its segment, and verifies it against the
 	// header. Read calls it for records of KindPlaced; Open does not.
 	Bodies func(*vsr.Header, Place) ([]byte, error)
+	// Mend says that others can supply the bodies of prepares. The log then keeps a copy of all
+	// else (heads.go), and Open goes on behind damage that leaves only holes (holes.go).
+	Mend bool
 
 	// Whose log this is. All must be equal at each Open.
 	Cluster [16]byte
@@ -108,6 +111,7 @@ type Log struct {
 	neededFrom uint64   // lowest file that is needed, as the last mark said
 	unfinished unfinished
 	batch      batch
+	heads      headsWriter
 
 	syncing  sync.Mutex // held during a sync; lock order: before all but freeing
 	progress progress
@@ -153,6 +157,7 @@ func (l *Log) Close() error {
 	defer l.mu.Unlock()
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
+	l.heads.close()
 	for _, f := range append(l.files, l.spares...) {
 		f.readers.Lock()
 		err = errors.Join(err, f.f.Close())

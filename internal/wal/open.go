@@ -18,6 +18,10 @@ type Recovered struct {
 	Groups []RecoveredGroup // by number
 	Cut    *Cut             // nil if no torn tail was found
 	Strays []string         // names in the directory that are not the log's; left alone
+
+	// Only with Options.Mend:
+	Restored []string // files in which damaged heads were restored
+	Holes    []Hole
 }
 
 // RecoveredGroup is what the log holds of one group. It does not say which ops are
@@ -65,6 +69,7 @@ func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 		if _, refused := errors.AsType[*Error](err); refused && len(left) > 0 { // the missing files are needed after all
 			err = l.gap(left[len(left)-1], kept[0])
 		}
+		l.heads.close()
 		for _, f := range append(l.files, l.spares...) {
 			f.f.Close()
 		}
@@ -76,6 +81,7 @@ func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 // dirNames are the names in a log's directory.
 type dirNames struct {
 	sequences []uint64 // of files, in order
+	heads     []uint64 // of files that have heads
 	temps     []string // files that were being made when the process ended
 	strays    []string // names that are not the log's
 }
@@ -94,6 +100,8 @@ func listDir(d disk.Disk, dir string) (dirNames, error) {
 			n.sequences = append(n.sequences, sequence)
 		} else if _, ok := parseName(e.Name, tempSuffix); (ok || e.Name == "spare"+tempSuffix) && !e.Dir {
 			n.temps = append(n.temps, path.Join(dir, e.Name))
+		} else if sequence, ok := parseName(e.Name, headsSuffix); ok && !e.Dir {
+			n.heads = append(n.heads, sequence)
 		} else {
 			n.strays = append(n.strays, e.Name)
 		}
@@ -115,6 +123,7 @@ func (l *Log) create(temps []string) error {
 	}
 	l.files, l.cur, l.end, l.nextSequence = []*file{f}, f, blockSize, 2
 	l.neededFrom = 1
+	l.beginHeads(f)
 	l.progress.start(Position{1, blockSize}, Position{1, blockSize})
 	return nil
 }
@@ -140,12 +149,10 @@ func (l *Log) recover(names dirNames, rec *Recovered) error {
 		return err
 	}
 	states := map[vsr.GroupID][]byte{}
-	s := newScanner(l.files, &l.o, func(f *file, r *record) error { return l.replay(f, r, states) })
-	index, flt, err := s.walk()
-	if err != nil {
-		return err
+	s, v, err := l.scan(states, Position{})
+	if err == nil && l.o.Mend {
+		s, v, err = l.scanBehindDamage(states, s, v)
 	}
-	v, err := s.judge(index, flt)
 	if err != nil {
 		return err
 	}
@@ -162,8 +169,48 @@ func (l *Log) recover(names dirNames, rec *Recovered) error {
 	if err := l.dropTemps(names.temps); err != nil {
 		return err
 	}
-	rec.Groups = l.recovered(states)
-	return l.resume(s, v)
+	if rec.Restored, err = l.writePatches(); err != nil {
+		return err
+	}
+	rec.Groups, rec.Holes = l.recovered(states), s.holes
+	if err := l.resume(s, v); err != nil {
+		return err
+	}
+	return l.renewHeads(names.heads)
+}
+
+// scan builds the index and states from all records, and judges where they end. The log is known to have
+// been synced up to durable.
+func (l *Log) scan(states map[vsr.GroupID][]byte, durable Position) (*scanner, verdict, error) {
+	clear(l.groups)
+	clear(states)
+	s := newScanner(l.files, &l.o, func(f *file, r *record) error { return l.replay(f, r, states) })
+	s.durable = durable
+	index, flt, err := s.walk()
+	if err != nil {
+		return nil, verdict{}, err
+	}
+	v, err := s.judge(index, flt)
+	if v.stop = flt.position(); v.damage == nil && v.stop.Less(durable) {
+		v = v.withFault(flt, true, durable)
+	}
+	return s, v, err
+}
+
+// scanBehindDamage scans once more, with restored heads and past holes, if the first scan has stopped in
+// what was durable. The copies of the heads may know that where the log has lost all its witnesses.
+func (l *Log) scanBehindDamage(states map[vsr.GroupID][]byte, s *scanner, v verdict) (*scanner, verdict, error) {
+	witness, durable := l.copiedWitness(int(v.stop.File-l.files[0].sequence)), v.synced
+	if durable.Less(witness.synced) {
+		durable = witness.synced
+	}
+	if !v.stop.Less(durable) {
+		return s, v, nil
+	}
+	if err := l.restoreHeads(s, v.stop, durable, witness); err != nil {
+		return nil, v, err
+	}
+	return l.scan(states, durable)
 }
 
 // splitAtGap splits the files of a log before and behind the last gap. Files before a gap
@@ -195,7 +242,10 @@ func (l *Log) gap(before, after uint64) *Error {
 func (l *Log) openFiles(sequences []uint64) error {
 	for _, sequence := range sequences {
 		f, err := openFile(l.d, l.fileName(sequence, fileSuffix))
-		if err != nil {
+		if _, refused := errors.AsType[*Error](err); refused && l.o.Mend {
+			f = l.withRestoredHeader(sequence)
+		}
+		if f == nil {
 			return err
 		}
 		l.files = append(l.files, f)

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"io"
 
@@ -22,17 +23,25 @@ func (l *Log) Header(g vsr.GroupID, op vsr.Op) (vsr.Header, error) {
 	return p.Header, err
 }
 
-func (l *Log) readOp(id vsr.GroupID, op vsr.Op, headerOnly bool) (vsr.Prepare, error) {
+// lockOp finds an op and read-locks its file.
+func (l *Log) lockOp(id vsr.GroupID, op vsr.Op, headerOnly bool) (*file, entry, error) {
 	l.mu.RLock()
+	defer l.mu.RUnlock()
 	e, ok := l.find(id, op, headerOnly)
 	if !ok {
-		l.mu.RUnlock()
-		return vsr.Prepare{}, fmt.Errorf("%w: group %d op %d", ErrNotFound, id, op)
+		return nil, e, fmt.Errorf("%w: group %d op %d", ErrNotFound, id, op)
 	}
 	f := l.fileOf(e.at)
 	f.readers.RLock() // before mu is unlocked, so that f is not recycled in between
+	return f, e, nil
+}
+
+func (l *Log) readOp(id vsr.GroupID, op vsr.Op, headerOnly bool) (vsr.Prepare, error) {
+	f, e, err := l.lockOp(id, op, headerOnly)
+	if err != nil {
+		return vsr.Prepare{}, err
+	}
 	defer f.readers.RUnlock()
-	l.mu.RUnlock()
 	p, err := l.readAt(f, e.at, headerOnly)
 	if err == nil && (p.Group != id || p.Op != op || p.Identity != e.id) {
 		err = fmt.Errorf("%w: found group %d op %d %v, want %v", errPayload, p.Group, p.Op, p.Identity, e.id)
@@ -80,6 +89,11 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 		return vsr.Prepare{}, err
 	}
 	payload, err := l.openRead(&r, b[frameSize:])
+	if headerOnly && l.o.Mend && errors.Is(err, errSealedSum) {
+		if h, ok := peekHeader(l.o.Vault, b[frameSize:]); ok {
+			return vsr.Prepare{Header: h}, nil
+		}
+	}
 	if err != nil {
 		return vsr.Prepare{}, err
 	}

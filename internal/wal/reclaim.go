@@ -226,6 +226,7 @@ func (l *Log) freeOldest() error {
 	l.mu.Unlock()
 	f.readers.Lock() // waits for readers; new ones no longer find the file
 	defer f.readers.Unlock()
+	l.removeHeads(f.sequence)
 	if l.spareCount() < l.o.FilesSpare && f.size == l.o.FileSize {
 		return l.recycle(f)
 	}

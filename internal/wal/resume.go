@@ -103,7 +103,7 @@ func (l *Log) replaceTail(s *scanner, v verdict) (witness Position, err error) {
 		if end == blockSize {
 			start = s.chain
 		}
-		err = l.verifyCopy(copied, start, v.index > 0)
+		err = l.verifyCopy(copied, start, v.index > 0, s.durable)
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return witness, fmt.Errorf("wal: replace the tail of %s: %w", old.name, err)
@@ -235,9 +235,9 @@ func (l *Log) markCopy(to *file, synced Position) error {
 // offset, with the same last checksum, as the log that was recovered. start is the
 // checksum of the record before the first one. It is compared only if chained, which is
 // false for the first file of a log whose beginning was freed.
-func (l *Log) verifyCopy(f *file, start uint64, chained bool) error {
+func (l *Log) verifyCopy(f *file, start uint64, chained bool, durable Position) error {
 	s := newScanner([]*file{f}, &l.o, func(*file, *record) error { return nil })
-	s.chain, s.chained = start, s.chained || chained
+	s.chain, s.chained, s.durable = start, s.chained || chained, durable
 	_, flt, err := s.walk()
 	if err != nil {
 		return err

@@ -40,6 +40,7 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 		}
 		return nil, fmt.Errorf("wal: read %s at %d: %w", f.name, off, err)
 	}
+	f.overlay(w.buf, off)
 	return w.buf[:n], nil
 }
 
@@ -84,7 +85,9 @@ type scanner struct {
 	lenient bool                           // go on behind a sealed record that does not open
 	visit   func(f *file, r *record) error // an error means that the record cannot follow
 	win     window
-	plain   []byte // the decrypted payload of the last record
+	plain   []byte   // the decrypted payload of the last record
+	durable Position // a damaged body below it is a hole, and no fault
+	holes   []Hole
 
 	chain        uint64   // checksum of the last record
 	chained      bool     // false before the first record of a log whose beginning was freed
@@ -253,7 +256,7 @@ func (s *scanner) readPrepare(f *file, r *record, head []byte) (error, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.header.CheckBody(body), nil
+	return s.passHole(f, r, r.header.CheckBody(body)), nil
 }
 
 func (s *scanner) decodeHeader(r *record, head []byte) error {
@@ -281,7 +284,7 @@ func (s *scanner) readSealed(f *file, r *record) (error, error) {
 	}
 	if r.sealed {
 		if err := checkSealed(payload); err != nil {
-			return err, nil
+			return s.passSealedHole(f, r, payload, err), nil
 		}
 		r.key = keyOf(payload)
 	}

@@ -261,6 +261,7 @@ func (l *Log) roll() error {
 		return err
 	}
 	l.cur, l.end = l.takeSpare(), blockSize
+	l.beginHeads(l.cur)
 	l.mu.Lock()
 	l.files = append(l.files, l.cur)
 	l.mu.Unlock()
@@ -283,6 +284,7 @@ func (l *Log) writeSpan(u *unfinished) error {
 	if err := l.cur.f.WritevAt(l.batch.bufs, u.start); err != nil {
 		return l.poisonUnlessFull(err)
 	}
+	l.heads.flush()
 	clear(l.batch.bufs) // frees the bodies
 	if l.o.Vault != nil && cap(l.batch.scratch) > scratchKeep {
 		l.batch.scratch = nil
@@ -357,6 +359,9 @@ func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
 	l.putPayload(b[start+frameSize:], r)
 	l.chain = seal(b[start:start+frameSize+int(head)], l.cur.salt)
 	l.batch.scratch = b
+	if l.o.Mend {
+		l.heads.pending = appendHead(l.heads.pending, b[start:][:f.headBytes()])
+	}
 }
 
 func (l *Log) putPayload(b []byte, r *Record) {

@@ -1,0 +1,51 @@
+package partition
+
+import (
+	"errors"
+	"fmt"
+	"path"
+
+	"galgo/internal/disk"
+)
+
+// EnsurePlaced makes the files of cfg.Placed that are lost, empty and durably, so that MendPlaced and the
+// machine find them. It runs before Open.
+func EnsurePlaced(cfg Config) error {
+	last := ""
+	for _, p := range cfg.Placed {
+		if name := p.file(&cfg); name != last {
+			if err := ensureFile(cfg.Disk, name); err != nil {
+				return fmt.Errorf("partition: group %d: make %s anew: %w", cfg.Group, name, err)
+			}
+			last = name
+		}
+	}
+	return nil
+}
+
+func ensureFile(d disk.Disk, name string) error {
+	f, err := d.Open(name)
+	if err == nil {
+		return f.Close()
+	}
+	if errors.Is(err, disk.ErrNotExist) {
+		err = d.MkdirAll(path.Dir(name))
+	}
+	if err == nil {
+		f, err = d.Create(name, 0)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Close(), d.SyncDir(path.Dir(name)))
+}
+
+// MendPlaced writes a placed batch over its damaged bytes, and syncs it. Its operation must be in the log and
+// not applied: then nothing else writes there. After an error that wraps ErrSync the host must stop.
+func MendPlaced(cfg Config, p Placement, body []byte) error {
+	j := &PlaceJob{Placement: p, cfg: &cfg, name: p.file(&cfg), body: body}
+	if err := j.Run(false); err != nil {
+		return err
+	}
+	return SyncPlaced([]*PlaceJob{j})
+}
