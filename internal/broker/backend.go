@@ -89,6 +89,9 @@ type PollRequest struct {
 	Bytes    int             // of batch records, at most; 0: what a frame holds
 	Plan     *partition.Plan // filled by the node, the caller's again when done has run
 	Ticket   any             // what the reply had, for Polled
+	// Suspect is where the last plan could not be read (partition.Plan.ReadOrSuspect). The node gets that batch from its
+	// peers before it plans again. If it cannot, the plan is lenient.
+	Suspect *partition.Spot
 }
 
 // PollReply answers a PollRequest.

@@ -261,10 +261,11 @@ func (c *Conn) polled(request *PollRequest, last uint64, any bool) bool {
 }
 
 // readPlanned asks the node for a plan and reads the messages in it. If a file was deleted in between, it asks again,
-// pollTries times in all.
+// pollTries times in all. If a batch is damaged, it has the node mend that first.
 func (c *Conn) readPlanned(ctx context.Context, request *PollRequest, into *Messages) (code galgo.Code, err error) {
 	ended := *request // for an answer that nobody waits for any more
-	for try := range pollTries {
+	request.Suspect = nil
+	for try, stale := 0, 0; try < mendTries; try++ {
 		if try > 0 {
 			c.polled(request, 0, false)
 		}
@@ -284,12 +285,21 @@ func (c *Conn) readPlanned(ctx context.Context, request *PollRequest, into *Mess
 			return reply.Code, nil
 		}
 		request.Ticket = reply.Ticket
-		if err = into.plan.Read(&into.Reply); !errors.Is(err, partition.ErrStale) {
+		if request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply); errors.Is(err, partition.ErrStale) {
+			if stale++; stale < pollTries {
+				continue
+			}
+		}
+		if request.Suspect == nil {
 			return galgo.CodeOK, err
 		}
 	}
-	return galgo.CodeOK, err
+	c.polled(request, 0, false)
+	return galgo.CodeTransientNotAccepted, nil // each try has mended a part
 }
+
+// mendTries bounds the damaged places for which one poll waits.
+const mendTries = 64
 
 // estimate is about how many bytes a poll will hold.
 func estimate(request *PollRequest, f *partition.Figures) int64 {

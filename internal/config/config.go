@@ -196,6 +196,7 @@ type Heartbeat struct {
 // DataMaintenance is about jobs that work on stored messages in the background.
 type DataMaintenance struct {
 	Messages Messages
+	Scrub    Cleaner // reads all files again within the interval
 }
 
 // Messages is the job that applies message_expiry and max_topic_size.

@@ -188,6 +188,8 @@ var others = map[string]string{
 	"heartbeat.interval":                        "5s",
 	"data_maintenance.messages.cleaner_enabled": "false",
 	"data_maintenance.messages.interval":        "10s",
+	"data_maintenance.scrub.enabled":            "false",
+	"data_maintenance.scrub.interval":           "24h",
 	"data_maintenance.messages.keep_unread":     "false",
 
 	"personal_access_token.max_tokens_per_user":      "7",

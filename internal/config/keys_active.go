@@ -177,6 +177,10 @@ var maintenanceKeys = []key{
 		help: "how often message_expiry and max_topic_size are applied"},
 	{name: "data_maintenance.messages.keep_unread", def: "true", at: func(c *Config) any { return &c.DataMaintenance.Messages.Hold },
 		help: "keep messages that a consumer or group with a stored offset has not read yet, whatever their age and size"},
+	{name: "data_maintenance.scrub.enabled", def: "true", at: func(c *Config) any { return &c.DataMaintenance.Scrub.Enabled },
+		help: "read all files again in the background, compare segments with other nodes, and mend what is damaged"},
+	{name: "data_maintenance.scrub.interval", def: "168h", min: "1s", at: func(c *Config) any { return &c.DataMaintenance.Scrub.Interval },
+		help: "the time within which the scrub reads everything again"},
 }
 
 // levels are the values of system.logging.level, least output first.

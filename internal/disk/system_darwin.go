@@ -31,3 +31,10 @@ func allocateBlocks(fd int, size int64) error {
 func reserveBlocks(int, int64, int64) {}
 func beginWrite(int, int64, int64)    {}
 func dropCache(int, int64, int64)     {}
+
+// bypassCache keeps reads of a descriptor from filling the cache. What is in it already is still read from there.
+func bypassCache(fd uintptr, on bool) {
+	if on {
+		unix.FcntlInt(fd, unix.F_NOCACHE, 1)
+	}
+}

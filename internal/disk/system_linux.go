@@ -18,3 +18,12 @@ func beginWrite(fd int, off, n int64) { unix.SyncFileRange(fd, off, n, unix.SYNC
 
 // dropCache takes a range that is on the device out of the page cache.
 func dropCache(fd int, off, n int64) { unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) }
+
+// bypassCache has reads of a descriptor go to the device, if the filesystem can do that.
+func bypassCache(fd uintptr, on bool) {
+	flags := 0
+	if on {
+		flags = unix.O_DIRECT
+	}
+	unix.FcntlInt(fd, unix.F_SETFL, flags)
+}

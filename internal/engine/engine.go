@@ -304,6 +304,10 @@ func (e *Engine) Poll(req broker.PollRequest, done func(broker.PollReply)) {
 func (e *Engine) poll(req broker.PollRequest, done func(broker.PollReply)) {
 	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes}
 	refuse := func() { done(broker.PollReply{Code: galgo.CodeTransientNotAccepted}) }
+	if req.Suspect != nil {
+		e.pollMended(req, r, done)
+		return
+	}
 	e.read(req.Group, func(d *shard.Data) { done(broker.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
 }
 

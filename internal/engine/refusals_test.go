@@ -204,12 +204,12 @@ func partitionRefusals() []refusal {
 			names := filesOf(d, "shards/0/checkpoint", ".ckpt")
 			d.FlipBit(names[len(names)-1], 100, 1)
 		}, snapshot.ErrChecksum, []string{".ckpt"}},
-		{"segment shorter than its checkpoint says", func(t *testing.T, d *memdisk.Disk) {
-			name := filesOf(d, "groups", ".log")[0]
-			d.Put(name, d.Bytes(name)[:100])
+		{"directory of a partition missing", func(t *testing.T, d *memdisk.Disk) {
+			dir, _, _ := strings.Cut(strings.TrimPrefix(filesOf(d, "groups", ".log")[0], "groups/"), "/")
+			if err := partition.RemoveDir(d, "groups/"+dir); err != nil {
+				t.Fatal(err)
+			}
 		}, partition.ErrMissing, []string{"groups/", ".log"}},
-		{"segment missing", func(t *testing.T, d *memdisk.Disk) { d.Delete(filesOf(d, "groups", ".log")[0]) },
-			partition.ErrMissing, []string{"groups/", ".log"}},
 		{"group that the metadata never gave out", func(t *testing.T, d *memdisk.Disk) {
 			d.Put("groups/00000000000000009999/00000000000000000000.log", []byte("x"))
 		}, shard.ErrMetadataLost, []string{"groups/00000000000000009999", "metadata"}},

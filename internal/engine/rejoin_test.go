@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"galgo"
@@ -282,9 +283,12 @@ func TestRotDoesNotTravel(t *testing.T) {
 		}
 	}
 	sound := slices.Clone(b.disks[1-rotten].Bytes(log))
-	b.disks[rotten].FlipBit(log, int64(len(sound))/2, 4)
 	offers := map[uint8]int{}
+	rot := sync.OnceFunc(func() { b.disks[rotten].FlipBit(log, int64(len(sound))/2, 4) })
 	b.lost = func(m vsr.Message) bool {
+		if m.Kind == vsr.MessageSum && int(m.To) == rotten {
+			rot() // right after the node has examined the segment
+		}
 		if m.Kind == vsr.MessageOffer && uint64(m.Group) == b.group && m.Offer.Op > 0 {
 			offers[m.From]++
 		}
@@ -321,11 +325,14 @@ func TestCheckpointIsReadOnceForAllWhoAsk(t *testing.T) {
 	for range questions {
 		b.nodes[source].engine.Deliver(ask)
 	}
-	for b.nodes[source].step() {
-	}
-	for _, m := range b.mail {
-		b.lost(m)
-	}
+	b.until("the offers are sent", func() bool {
+		for b.nodes[source].step() {
+		}
+		for _, m := range b.mail {
+			b.lost(m)
+		}
+		return offers > 0
+	})
 	if reads := b.disks[source].Reads() - before; offers != questions || reads > questions {
 		t.Errorf("%d offers for %d questions, with %d reads of the disk", offers, questions, reads)
 	}

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // A node that takes a checkpoint from a peer reuses the part of it that is on its own disk and
@@ -60,6 +61,7 @@ func TestWhatIsHereIsNotFetched(t *testing.T) {
 			c.harm(n.disks[2], fmt.Sprintf("groups/%020d/%020d.log", g, 0))
 			send(after)
 			n.checkpoints()
+			n.lost = func(m vsr.Message) bool { return m.Kind.AboutRange() } // or it is mended before the transfer
 			n.start(2, false)
 			n.all(g, before+after)
 			if got := n.everything(2, g); !slices.Equal(got, want) {

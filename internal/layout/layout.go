@@ -32,5 +32,8 @@ func ShardLog(i uint32) string { return Shard(i) + "/wal" }
 // ShardCheckpoints is the directory of a shard's checkpoints.
 func ShardCheckpoints(i uint32) string { return Shard(i) + "/checkpoint" }
 
+// ShardScrub is the file in which the scrub of a shard keeps its place.
+func ShardScrub(i uint32) string { return Shard(i) + "/SCRUB" }
+
 // Group is the directory of a partition, by the number of its consensus group.
 func Group(id uint64) string { return fmt.Sprintf("%s/%020d", Groups, id) }

@@ -171,6 +171,7 @@ func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 	n.health.running.Store(&loopSet{n.engine, n.loops})
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.balance(work, n.engine.Balance); return nil })
+	loops.Go(func() error { n.scrub(work); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
 	return lanes, loops

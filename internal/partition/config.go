@@ -68,6 +68,8 @@ type Config struct {
 	// Placed are the batches of the operations above the checkpoint that the log names and
 	// does not hold. It is for Open and Restore.
 	Placed []Placement
+	// Mending has Open go on if a segment is missing or too short. The host asks Machine.Lacks.
+	Mending bool
 
 	Consumers    int // stored offsets, 1..ConsumersMax; 0 is ConsumersMax
 	Producers    int // clients remembered, 1..ProducersMax; 0 is 1024

@@ -53,6 +53,13 @@
 //	restore.go     installs a checkpoint that came from another replica
 //	present.go     finds the messages of such a checkpoint that are here already
 //
+// Damage:
+//
+//	examine.go     reads a segment for the scrub, and for other replicas
+//	rover.go       reads around damage
+//	judge.go       decides between the copies of replicas
+//	patch.go       holds the right bytes for polls, and writes them
+//
 // Tools for stopped nodes:
 //
 //	inspect.go     examines a segment by itself

@@ -37,6 +37,8 @@ type Machine struct {
 	passed   []passedRange // oldest first
 	uncut    []*segment    // sealed early, see addCuts
 	unsynced []*segment    // written since the last sync, oldest first
+	patched  []*segment    // with patches that are not durable yet
+	lacks    []Spot        // see Lacks
 	dirMade  bool          // the directory exists, and its name is durable
 	dirTried bool          // the directory may exist, but its name may not be durable
 	newNames bool          // files were made since the directory was synced
@@ -49,7 +51,7 @@ type Machine struct {
 	stats Stats
 }
 
-// job is a *WriteJob or a *SyncJob.
+// job is a *WriteJob, a *SyncJob or a *MendJob.
 type job interface{ Run() error }
 
 // Entry is a committed operation of the group's log.

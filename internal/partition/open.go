@@ -49,6 +49,9 @@ func Open(cfg Config, c *Checkpoint, logFrom uint64) (*Machine, error) {
 	if err := r.cut(); err != nil {
 		return nil, err
 	}
+	if err := r.remakeNewest(); err != nil {
+		return nil, err
+	}
 	return m, nil
 }
 
@@ -120,6 +123,10 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 	}
 	for _, s := range r.m.segments {
 		size, ok := r.logs[s.base]
+		if size < s.size && r.m.cfg.Mending {
+			r.m.lacks = append(r.m.lacks, s.spot(size, 0))
+			continue
+		}
 		if !ok {
 			return r.damage(ErrMissing, s.logName, 0, "the file is not there, the checkpoint names it")
 		}

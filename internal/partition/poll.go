@@ -14,6 +14,9 @@ type PollRequest struct {
 	// Kind and Key name the consumer: PollNext starts after its stored offset.
 	Kind galgo.ConsumerKind
 	Key  uint32
+	// Lenient is for damage that cannot be mended now: the answer ends before it, or begins behind it. It is
+	// still an error if the first wanted message may be damaged.
+	Lenient bool
 }
 
 // Plan says where the messages of a poll are, in files and in memory, as of the moment
@@ -31,16 +34,25 @@ type Plan struct {
 	bytes  int
 	spans  []span   // on disk, in order
 	memory [][]byte // whole records that follow those of the spans, without a gap
+
+	lenient bool
+	careful bool // damage is expected: see readAround
+	suspect Spot
 }
 
 // span is the part of a segment that the plan reads from disk: records that are
 // committed, written, and not in the memory part of the plan.
 type span struct {
-	seg    *segment
-	end    uint64 // bytes
-	onDisk uint32 // index entries that are only in the file
-	fresh  []indexEntry
-	size   uint64 // mean bytes of a message
+	seg     *segment
+	end     uint64 // bytes
+	onDisk  uint32 // index entries that are only in the file
+	fresh   []indexEntry
+	size    uint64 // mean bytes of a message
+	patches []Patch
+}
+
+func (s *segment) span(end uint64) span {
+	return span{seg: s, end: end, onDisk: s.onDisk, fresh: s.fresh[:len(s.fresh):len(s.fresh)], size: s.size / s.messages(), patches: s.patches}
 }
 
 // Poll plans the answer to a request from committed messages. It does no I/O; Plan.Read
@@ -52,7 +64,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.Partition = m.cfg.Partition
 	p.Current, _ = m.CurrentOffset()
 	p.Generation, p.First, p.End = m.Generation(), m.first(), m.next
-	p.count = req.Count
+	p.count, p.lenient, p.careful = req.Count, req.Lenient, req.Lenient
 	if p.bytes = req.Bytes; p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax
 	}
@@ -142,9 +154,7 @@ func (m *Machine) takeSpans(p *Plan) bool {
 		if end == 0 {
 			return true
 		}
-		p.spans = append(p.spans, span{
-			seg: s, end: end, onDisk: s.onDisk, fresh: s.fresh[:len(s.fresh):len(s.fresh)], size: s.size / s.messages(),
-		})
+		p.spans = append(p.spans, s.span(end))
 		if len(p.spans) > 1 { // of the first, perhaps only the last message is wanted
 			messages += s.messages()
 			bytes += end

@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"fmt"
+	"io"
 
 	"galgo/internal/batch"
 	"galgo/internal/disk"
@@ -158,6 +159,10 @@ func (r *Reply) slice(b []byte, from, to uint32) {
 // readSpan adds the wanted messages of span i.
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]
+	p.suspect = s.seg.spot(0, 0)
+	if p.careful || len(s.patches) > 0 {
+		return p.readAround(s, r)
+	}
 	log, err := p.open(s.seg, s.seg.logName)
 	if err != nil {
 		return false, err
@@ -301,7 +306,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 }
 
 // buildIndex makes the index entries of a span from its log, by the rule of segment.append.
-func buildIndex(s *span, log disk.File, cfg *Config) ([]indexEntry, error) {
+func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,
 		sealer: cfg.sealer(s.seg.generation), readSize: windowMax, buffer: reusedBuffer(),

@@ -41,11 +41,13 @@ type segment struct {
 	onDisk    uint32
 	fresh     []indexEntry
 	freshDone int
-	dirty     bool   // in Machine.unsynced: written since the last sync
-	named     bool   // the file exists, and its name is durable
-	placedEnd uint64 // no batch was placed behind this position
-	reused    bool   // the file was that of an older segment, and may still have records of it
-	cutting   bool   // the file is to be cut behind its last message: nothing is placed until then
+	dirty     bool    // in Machine.unsynced: written since the last sync
+	named     bool    // the file exists, and its name is durable
+	placedEnd uint64  // no batch was placed behind this position
+	reused    bool    // the file was that of an older segment, and may still have records of it
+	cutting   bool    // the file is to be cut behind its last message: nothing is placed until then
+	patches   []Patch // of the log, in order; replaced and never changed, so plans may keep them
+	newIndex  []Patch // the patch of the index, if any
 	age       age
 	removed   uint64 // op that purged or truncated it
 

@@ -116,5 +116,5 @@ func sumOf(head, body []byte) uint64 {
 
 // bulky reports whether a message has a body. Those and no others go on the bulk lane.
 func bulky(k vsr.MessageKind) bool {
-	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk
+	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk || k == vsr.MessageCopy
 }

@@ -102,6 +102,9 @@ type Data struct {
 	memory memoryUse
 
 	unrecovered *wal.Recovered // what the log has held; nil once the groups are recovered
+
+	mender mender
+	scrub  scrub
 }
 
 // dataGroup is one partition on this node.
@@ -139,6 +142,7 @@ type dataGroup struct {
 	deletions
 	transfer checkpointTransfer
 	install  groupInstall
+	mending  groupMending
 }
 
 func (d *Data) activate(g *dataGroup) {
@@ -153,6 +157,7 @@ func (d *Data) activate(g *dataGroup) {
 func (d *Data) Turn() {
 	d.watchPauses(0)
 	d.unblock()
+	d.tend()
 	for len(d.active) > 0 {
 		batch := d.active
 		d.active = nil
@@ -190,6 +195,7 @@ func (d *Data) turnGroup(g *dataGroup) {
 		g.readers.runApplied(c.CommitMin())
 	}
 	g.endWatches(false)
+	d.writePatches(g)
 	d.startSegmentJob(g)
 	d.memory.measure(g)
 }
@@ -252,6 +258,7 @@ func (d *Data) Tick() {
 		return
 	}
 	d.retries.tick()
+	d.mender.tick()
 	d.reports.tick(d.cfg.Note)
 	d.schedule.now++
 	for at := 0; at < len(d.schedule.due); at++ {

@@ -51,6 +51,8 @@ func (d *Data) newTransfer(g *dataGroup) checkpointTransfer {
 		newest:  func(above vsr.Op, done func(vsr.Header, parts)) { d.newestCheckpoint(g, above, done) },
 		install: func(o vsr.Offer, reset bool) { d.beginInstall(g, o, reset) },
 	}
+	t.unreadable = func() { d.distrust(g) }
+	t.rejected = func() { d.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) }
 	if d.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
 		local := localSegments{config: d.machineConfig(g.spec), spec: g.spec, staging: place}
 		t.copyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
@@ -75,11 +77,13 @@ func (d *Data) stagingInUse(g *dataGroup) bool {
 // above op.
 func (d *Data) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, parts)) {
 	found := func() {
-		var p parts
-		if g.synced.head.Op > above {
-			p = partsOf(d.machineConfig(g.spec), g)
-		}
-		done(g.synced.head, p)
+		d.whenExamined(g, func(sound bool) {
+			var p parts
+			if sound && g.synced.head.Op > above {
+				p = partsOf(d.machineConfig(g.spec), g)
+			}
+			done(g.synced.head, p)
+		})
 	}
 	if g.synced.head.Op > above {
 		found()

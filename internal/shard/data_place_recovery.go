@@ -56,6 +56,7 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 	}
 	// The files are cut before the log: it explains what they have behind the checkpoint.
 	cfg.Placed = cfg.Placed[:first+whole]
+	cfg.Mending = d.mayLackSegments(s, c)
 	machine, err := partition.Open(cfg, c, logFrom)
 	if err != nil {
 		return nil, err

@@ -89,6 +89,7 @@ func (d *Data) recover(dir string, specs []GroupSpec, recovered *wal.Recovered, 
 			return err
 		}
 	}
+	d.loadScrub()
 	return nil
 }
 

@@ -87,6 +87,9 @@ func (d *Data) jobFailed(g *dataGroup, err error) {
 		if g.failures++; !rare(g.failures) {
 			return
 		}
+		if errors.Is(err, disk.ErrNotExist) {
+			d.distrust(g)
+		}
 		d.cfg.Note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", d.noRoom, "err", err)
 	}
 }

@@ -64,6 +64,12 @@
 //   - metadata_checkpoint.go, metadata_snapshot.go: the checkpoint, and its file
 //   - metadata_recovery.go, metadata_install.go: state from this disk, and from a peer
 //
+// # Files about damage
+//
+//   - findings.go: what was found and mended, for operators
+//   - mend.go, mend_ask.go: damaged segments get the batches of other replicas
+//   - scrub.go, scrub_place.go, scrub_sweep.go: segments are read again, and compared
+//
 // # Files of the transfer of checkpoints
 //
 //   - transfer.go: the steps of both sides, for one group

@@ -15,6 +15,8 @@ const (
 	LaneCheckpoint
 	// LaneTransfer serves other replicas from this disk, and takes checkpoints from them.
 	LaneTransfer
+	// LaneScrub reads files again, and looks at damage.
+	LaneScrub
 	// LanePlace is the first of placeLanes lanes that write large batches to their segments.
 	LanePlace
 	// LanePlaceSync is the first of as many that sync them.

@@ -43,7 +43,9 @@ func (m *Metadata) LinkDown(replica uint8) {
 // Deliver hands a partition group a message from another replica. One for a group
 // that is not here, yet or any more, is dropped: the sender repeats what matters.
 func (d *Data) Deliver(msg vsr.Message) {
-	if g := d.groups[msg.Group]; g != nil {
+	if msg.Kind.AboutRange() {
+		d.deliverRange(msg)
+	} else if g := d.groups[msg.Group]; g != nil {
 		g.group.step(msg)
 	}
 }

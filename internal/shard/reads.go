@@ -109,7 +109,7 @@ func primaryOf(c *vsr.Core) (uint8, bool) {
 // Poll plans a poll against what is committed; the plan is read off the loop.
 func (d *Data) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.Plan) galgo.Code {
 	g := d.groups[id]
-	if g == nil || !g.readable() {
+	if g == nil || !g.readable() || g.mending.disputed > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
 	return g.machine.Poll(req, plan)

@@ -20,6 +20,7 @@ type Status struct {
 	Led          bool   // Leader leads, as far as is known here
 	Readable     bool   // what is applied here is not of the past
 	Barrier      vsr.Op // that reads wait for after a start; 0: none
+	Saved        vsr.Op // of a partition: the checkpoint that a start would open
 	DiskFull     bool   // writes to the group are refused for want of room
 }
 
@@ -47,6 +48,7 @@ func (d *Data) Statuses() []Status {
 	for i, g := range d.sorted {
 		all[i] = statusOf(g.spec.ID, g.spec.Incarnation, g.group.core())
 		all[i].Leader, all[i].Led = d.Primary(g.spec.ID)
+		all[i].Saved = g.saved.head.Op
 		all[i].Readable = g.readable()
 		all[i].DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
 	}

@@ -30,6 +30,8 @@ type checkpointTransfer struct {
 	copyLocal func(o vsr.Offer, stored uint64) func() (more uint64, err error)
 	// install makes the staged checkpoint the state. It ends with a call of installed.
 	install func(o vsr.Offer, reset bool)
+	// unreadable and rejected, if set, are told that the files here, or those of a peer, may be damaged.
+	unreadable, rejected func()
 
 	offered vsr.Offer // the last one, and what it consists of
 	parts   parts
@@ -106,7 +108,7 @@ func (c *checkpointTransfer) readAndOffer(head vsr.Header, p parts) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			c.note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
+			c.readFailed(o, err)
 			o = vsr.Offer{}
 		} else {
 			c.offered, c.parts = o, p
@@ -136,13 +138,20 @@ func (c *checkpointTransfer) read(t vsr.Transfer) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			if !errors.Is(err, disk.ErrNotExist) { // removed since by a purge
-				c.note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", t.Offer.Op, "err", err)
-			}
+			c.readFailed(t.Offer, err)
 			data = nil
 		}
 		c.core().ChunkRead(t, data)
 	})
+}
+
+func (c *checkpointTransfer) readFailed(o vsr.Offer, err error) {
+	if !errors.Is(err, disk.ErrNotExist) { // mostly removed since by a purge
+		c.note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
+	}
+	if c.unreadable != nil {
+		c.unreadable()
+	}
 }
 
 func (c *checkpointTransfer) begin(o vsr.Offer) {
@@ -249,6 +258,9 @@ func (c *checkpointTransfer) discardStaged() {
 func (c *checkpointTransfer) reject(o vsr.Offer, why error) {
 	c.note("a checkpoint from a peer cannot be used; another will be asked for", "group", c.staging.name, "op", o.Op, "err", why)
 	c.peerOnly = !c.resumed
+	if c.rejected != nil {
+		c.rejected()
+	}
 	c.run(c.staging.discard, func(error) { c.core().TransferDone(o, false) })
 }
 

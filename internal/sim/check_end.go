@@ -34,7 +34,7 @@ func (w *world) waitsFor() string {
 			return left
 		}
 	}
-	return ""
+	return w.atlas.waitsFor()
 }
 
 func (w *world) statuses(n *node) (all []shard.Status) {
@@ -77,7 +77,8 @@ func (w *world) finish() {
 	for until := w.now + 3*second; w.now < until && w.step(); {
 		continue // so that files which are not needed any more are removed, spare ones too
 	}
-	if w.failure == nil {
+	w.atlas.forge()
+	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.scars) == 0) {
 		w.compareFiles()
 	}
 	if w.failure == nil {

@@ -29,6 +29,7 @@ type Coverage struct {
 	DiedInLog, DiedInSegment, DiedAtStart                int
 	DiedInSnapshot, DiedInSuperblock, DiedInPrune        int // the metadata's checkpoint: its phases
 	DiedInTable, DiedInFreeing                           int // the partitions'
+	SegmentsMended, PollsMended, Forged                  int
 	TornTails                                            int
 	Placed, Vouches                                      int // records of these kinds that starts have found
 	Reused                                               int // files of dropped segments that became new ones

@@ -62,7 +62,7 @@ func (s *nemesis) beginHoles(a atlas) {
 
 // whole reports whether no node has damage that it needs the others for.
 func (w *world) whole() bool {
-	return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.rotten || n.replaced || n.holed })
+	return !w.atlas.needs(nil) && !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.rotten || n.replaced || n.holed })
 }
 
 // logged is a record of a log.

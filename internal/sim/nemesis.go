@@ -75,7 +75,7 @@ func (s *nemesis) begin() {
 		s.beginDance()
 	}
 	if s.w.plan.faults[faultDecay] {
-		s.beginDecay()
+		s.w.atlas.beginDecay()
 	}
 }
 
@@ -310,7 +310,7 @@ func (w *world) mayLose(n *node) bool {
 			return false
 		}
 	}
-	return w.plan.replicas == 1 || !n.replaced
+	return w.plan.replicas == 1 || !n.replaced && !w.atlas.needs(n)
 }
 
 // foreign starts the disk of a node that is down as that of another node, or of another

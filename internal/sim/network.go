@@ -58,7 +58,7 @@ func (t *network) send(from *node, m *vsr.Message, frame []byte) {
 	w.markBytes(markFrame, uint64(from.id)<<8|uint64(to), frame[:min(len(frame), vsr.EnvelopeSize)])
 	p := &w.plan.network
 	w.echoes.passes(m, frame)
-	if t.cut[[2]uint8{from.id, to}] || w.nemesis.dance != nil && w.nemesis.dance.sees(m) {
+	if t.cut[[2]uint8{from.id, to}] || w.nemesis.dance != nil && w.nemesis.dance.sees(m) || w.atlas.apart != nil && w.atlas.apart(m) {
 		w.cover.FramesCut++
 		return
 	}

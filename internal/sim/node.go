@@ -178,6 +178,7 @@ func (n *node) start() {
 	w := n.w
 	n.life++
 	n.boots++
+	w.atlas.excused(n)
 	n.failing, n.faulted, n.paused, n.held = nil, false, false, nil
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
@@ -196,7 +197,10 @@ func (n *node) start() {
 		},
 		Observe: func(p *vsr.Prepare) { w.model.applies(n, p) },
 		Fail:    func(err error) { n.failing = errors.Join(n.failing, err) },
-		Note:    func(msg string, args ...any) { w.say("n%d notes: %s %v", n.id, msg, args) },
+		Note: func(msg string, args ...any) {
+			w.say("n%d notes: %s %v", n.id, msg, args)
+			w.atlas.noted(n, msg, args)
+		},
 	})
 	if err != nil {
 		n.refused(err)
@@ -443,6 +447,7 @@ func (n *node) replace() {
 	clear(n.served)
 	clear(n.doubting)
 	n.w.checks.replaced(n)
+	n.w.atlas.replaced(n)
 }
 
 func (n *node) String() string { return fmt.Sprintf("n%d", n.id) }

@@ -68,7 +68,7 @@ const (
 	faultStray     fault = "stray"      // a bit flips in a checkpoint from a peer before it is installed
 	faultForeign   fault = "foreign"    // a disk is started as that of another node
 	faultAstray    fault = "astray"     // writes that never reached the disk, or reached another place of it
-	faultDecay     fault = "decay"      // a bit of a segment flips under a node that runs
+	faultDecay     fault = "decay"      // segments are damaged at one node, at some or at all
 	faultHoles     fault = "holes"      // logs rot, on any number of nodes at once
 	faultDoubt     fault = "doubt"      // names of log files, and bytes of segments, that no later sync makes durable
 )
@@ -91,7 +91,7 @@ var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForei
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
 	faultHoles,
-	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray, faultDecay,
+	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 }
 
 // FaultNames lists what Options.Faults takes.

@@ -29,6 +29,9 @@ const (
 // those above partNode belong to nodes.
 const partKeys part = 1 << 32
 
+// partAtlas draws the damage of segments.
+const partAtlas part = 1 << 27
+
 // Streams of a node.
 const (
 	nodeLoops = iota // how long loops take

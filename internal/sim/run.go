@@ -68,7 +68,7 @@ func play(o Options, traced bool) (*world, error) {
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
-	w.crowd = newCrowd(w)
+	w.crowd, w.atlas = newCrowd(w), newSegmentAtlas(w)
 	w.guard(func() {
 		for _, n := range w.nodes {
 			n.start()

@@ -83,6 +83,7 @@ type pollCheck struct {
 	bytes     int
 	plan      partition.Plan
 	op        vsr.Op // the last one that the node had applied
+	repeated  bool   // after damage
 }
 
 // from returns the offset at which the answer must begin. next is the offset after the last message.
@@ -111,13 +112,18 @@ func (q *pollCheck) read() {
 		w.cover.PollsOfDisk++
 	}
 	var reply partition.Reply
-	if err := q.plan.Read(&reply); err != nil {
-		q.failed(err)
+	if suspect, err := q.plan.ReadOrSuspect(&reply); err != nil {
+		if q.failed(err); suspect != nil {
+			q.pollAgain(suspect)
+		}
 		return
+	}
+	if q.repeated && !q.plan.Lenient() {
+		w.cover.PollsMended++
 	}
 	q.readWithFault(reply.Count)
 	sends, next := w.model.group(q.group).at(q.op)
-	from := max(q.from(next), w.model.group(q.group).lowAt(q.op))
+	from := q.first()
 	got := uint64(0)
 	for rest := slices.Concat(reply.Chunks...); len(rest) > 0; {
 		record, tail, err := batch.Split(rest)
@@ -141,7 +147,7 @@ func (q *pollCheck) read() {
 	if next > from {
 		want = min(uint64(q.count), next-from)
 	}
-	if got > want || got < want && (q.bytes == 0 || got == 0) {
+	if got > want || got < want && (q.bytes == 0 && !q.plan.Lenient() || got == 0) {
 		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, from, got, want, next, q.op)
 	}
 }
@@ -173,7 +179,7 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 // nemesis meet a poll too rarely.
 func (q *pollCheck) readWithFault(count uint32) {
 	w := q.c.w
-	if !q.plan.OnDisk() || w.calm || !w.plan.faults[faultIO] || q.n.faulted || w.cover.PollsOfDisk%8 != 0 {
+	if !q.plan.OnDisk() || w.calm || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.excused(q.n) || w.cover.PollsOfDisk%8 != 0 {
 		return
 	}
 	q.n.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
@@ -192,11 +198,10 @@ func (q *pollCheck) readWithFault(count uint32) {
 // or is damaged.
 func (q *pollCheck) failed(err error) {
 	w := q.c.w
-	var damage *partition.DamageError
 	switch {
 	case errors.Is(err, partition.ErrStale):
 		w.cover.PollsStale++
-	case q.n.rotten && errors.As(err, &damage):
+	case w.atlas.mayFail(q, err):
 		w.cover.PollsDamaged++
 	case q.n.faulted:
 		w.cover.PollsFailed++

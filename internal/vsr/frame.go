@@ -53,6 +53,7 @@ const (
 //	   8  offset
 //	   4  length
 //	  56  offer      op, identity, timestamp, sum, size
+//	  64  range      question, generation, base, position, offset, end, sum
 //	  16  data sum   XXH3-128 over the data
 //	 8 n  boots
 //
@@ -90,6 +91,7 @@ const (
 	fieldOffset
 	fieldLength
 	fieldOffer
+	fieldRange
 	fieldDataSum
 	fieldBoots
 	restPrepare
@@ -99,7 +101,7 @@ const (
 )
 
 // fieldsOfRest are those that lie in Message.Rest.
-const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldBoots | restHeaders | restRefs | restData
+const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldRange | fieldBoots | restHeaders | restRefs | restData
 
 var fieldsOf = [...]fieldSet{
 	MessageSuspect:          0,
@@ -120,6 +122,11 @@ var fieldsOf = [...]fieldSet{
 	MessageOffer:            fieldOffer,
 	MessageRequestChunk:     fieldOffset | fieldLength | fieldOffer,
 	MessageChunk:            fieldOffset | fieldOffer | fieldDataSum | restData,
+	MessageRequestCopy:      fieldRange,
+	MessageCopy:             fieldRange | fieldDataSum | restData,
+	MessageRequestSum:       fieldRange,
+	MessageSum:              fieldRange,
+	MessageRecheck:          fieldRange,
 }
 
 // AppendFrame appends the frame of m to b, without the body of its prepare or its data. It
@@ -196,6 +203,9 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 		b = append(le.AppendUint64(b, o.Timestamp), o.Sum[:]...)
 		b = le.AppendUint64(b, o.Size)
 	}
+	if fields&fieldRange != 0 {
+		b = m.Range.append(b)
+	}
 	if fields&fieldDataSum != 0 {
 		sum := sum128(m.Data)
 		b = append(b, sum[:]...)
@@ -211,7 +221,7 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 // fieldsSize returns the bytes of the fields of a kind.
 func fieldsSize(fields fieldSet, boots uint8) int {
 	n := 0
-	for i, size := range [...]int{24, 16, 8, 8, 8, 8, 8, 4, 56, 16, 8 * int(boots)} {
+	for i, size := range [...]int{24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, 16, 8 * int(boots)} {
 		if fields>>i&1 != 0 {
 			n += size
 		}
@@ -255,6 +265,8 @@ func (e *frameEnvelope) checkSize() error {
 		most, unit = least+HeadersMax*HeaderSize, HeaderSize
 	case fields&restRefs != 0:
 		most, unit = least+RefsMax*refSize, refSize
+	case e.kind == MessageCopy:
+		most = least + BodyMax
 	case fields&restData != 0:
 		most = least + ChunkMax
 	}
@@ -337,6 +349,9 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 		m.Offer = Offer{
 			Op: Op(le.Uint64(f)), Identity: Identity(f[8:24]), Timestamp: le.Uint64(f[24:]), Sum: [16]byte(f[32:48]), Size: le.Uint64(f[48:]),
 		}
+	}
+	if f := take(fieldRange, rangeSize); f != nil {
+		m.Range = decodeRange(f)
 	}
 	if f := take(fieldDataSum, 16); f != nil {
 		sum = [16]byte(f)

@@ -34,6 +34,11 @@ func samples() []Message {
 		{Kind: MessageOffer, Rest: &Rest{Offer: offer}},
 		{Kind: MessageRequestChunk, Offset: 64, Length: 1000, Rest: &Rest{Offer: offer}},
 		{Kind: MessageChunk, Offset: 64, Rest: &Rest{Offer: offer, Data: []byte("state")}},
+		{Kind: MessageRequestCopy, Rest: &Rest{Range: Range{Question: 1, Generation: 2, Base: 3, Pos: 4, Offset: 5}}},
+		{Kind: MessageCopy, Rest: &Rest{Range: Range{Question: 1, Pos: 4}, Data: []byte("batches")}},
+		{Kind: MessageRequestSum, Rest: &Rest{Range: Range{Question: 1, End: 6}}},
+		{Kind: MessageSum, Rest: &Rest{Range: Range{Question: 1, End: 6, Sum: [16]byte{7, 15: 8}}}},
+		{Kind: MessageRecheck, Rest: &Rest{Range: Range{Pos: 4, End: 6}}},
 	}
 }
 

@@ -25,6 +25,11 @@ const (
 	MessageRequestChunk     MessageKind = 24
 	MessageChunk            MessageKind = 25
 	MessageHeaders          MessageKind = 26
+	MessageRequestCopy      MessageKind = 27 // this and the next four: see Range
+	MessageCopy             MessageKind = 28
+	MessageRequestSum       MessageKind = 29
+	MessageSum              MessageKind = 30
+	MessageRecheck          MessageKind = 31
 )
 
 var messageNames = [...]string{
@@ -35,6 +40,7 @@ var messageNames = [...]string{
 	MessageRequestPrepares:  "request_prepares", MessageRepairPrepare: "repair_prepare",
 	MessageRequestHeaders: "request_headers", MessageGone: "gone", MessageRequestOffer: "request_offer",
 	MessageOffer: "offer", MessageRequestChunk: "request_chunk", MessageChunk: "chunk", MessageHeaders: "headers",
+	MessageRequestCopy: "request_copy", MessageCopy: "copy", MessageRequestSum: "request_sum", MessageSum: "sum", MessageRecheck: "recheck",
 }
 
 func (k MessageKind) String() string {
@@ -124,6 +130,7 @@ type Message struct {
 type Rest struct {
 	CommitIdentity Identity
 	Offer          Offer
+	Range          Range
 	Headers        []Header
 	Refs           []Ref
 	Data           []byte

@@ -1,0 +1,58 @@
+//go:build linux || darwin
+
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"golang.org/x/sys/unix"
+)
+
+// A read past the cache has its position, length and memory aligned to directBlock, and at most directMax bytes.
+const (
+	directBlock = 4 << 10
+	directMax   = 512 << 10
+)
+
+// directFile reads past the cache, for one goroutine at a time.
+type directFile struct {
+	*osFile
+	buf []byte // mapped, and so aligned
+}
+
+// Uncached is for Device.
+func (o *osFile) Uncached() File {
+	buf, err := unix.Mmap(-1, 0, directMax, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	if err != nil {
+		return o
+	}
+	bypassCache(o.f.Fd(), true)
+	return &directFile{o, buf}
+}
+
+func (f *directFile) ReadAt(p []byte, off int64) (n int, err error) {
+	for n < len(p) {
+		at := off + int64(n)
+		skip, got := int(at%directBlock), 0
+		size := min(directMax, (skip+len(p)-n+directBlock-1)/directBlock*directBlock)
+		err := retry(func() (err error) {
+			got, err = unix.Pread(int(f.f.Fd()), f.buf[:size], at-int64(skip))
+			return err
+		})
+		switch {
+		case errors.Is(err, unix.EINVAL): // the filesystem wants another alignment
+			bypassCache(f.f.Fd(), false)
+			return f.osFile.ReadAt(p, off)
+		case err != nil:
+			return n, f.d.wrap(fmt.Sprintf("read %d bytes at %d of", len(p), off), f.name, err)
+		case got <= skip:
+			return n, io.EOF
+		}
+		n += copy(p[n:], f.buf[skip:got])
+	}
+	return n, nil
+}
+
+func (f *directFile) Close() error { return errors.Join(unix.Munmap(f.buf), f.osFile.Close()) }

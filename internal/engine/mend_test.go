@@ -1,0 +1,272 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/broker"
+	"galgo/internal/disk/memdisk"
+	"galgo/internal/partition"
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// shelf is a cluster whose messages are in one segment and nowhere else, in batches of one size.
+type shelf struct {
+	*cluster
+	t     *testing.T
+	group uint64
+	file  string
+	sent  []string
+	right []byte // the segment, decrypted
+	size  int    // of a batch
+}
+
+func newShelf(t *testing.T, nodes, payload int) *shelf {
+	s := &shelf{cluster: newCluster(t, nodes, worldConfig()), t: t}
+	admin, group := s.begin()
+	s.createTopic(admin, "t")
+	s.group = group("t", 0)
+	for i := range 20 {
+		s.sent = append(s.sent, fmt.Sprintf("%0*d", payload, i))
+		s.send(s.group, s.sent[i])
+	}
+	s.all(s.group, len(s.sent))
+	s.checkpoints()
+	s.file = partition.Dir(s.group) + "/00000000000000000000.log"
+	s.right = s.durable(0)
+	s.size = len(s.right) / len(s.sent)
+	for i := range nodes {
+		s.restart(i)
+	}
+	return s
+}
+
+func (s *shelf) restart(i int) {
+	s.kill(i)
+	s.start(i, false)
+}
+
+func (s *shelf) durable(i int) []byte {
+	d := s.disks[i].Clone().PowerLoss(nil)
+	if keysOf(i) == nil {
+		return d.Bytes(s.file)
+	}
+	return openedLog(s.t, d, keysOf(i), s.file, d.Bytes(s.file))
+}
+
+func (s *shelf) flip(node, batch, at int) { s.disks[node].FlipBit(s.file, int64(batch*s.size+at), 3) }
+
+// forge changes the payload of a batch, and its checksums.
+func (s *shelf) forge(node, n int) {
+	all := s.disks[node].Bytes(s.file)
+	b := batch.Batch(all[n*s.size:][:s.size])
+	b[len(b)-1] = 'x'
+	binary.LittleEndian.PutUint64(b[batch.HeaderSize:], xxh3.Hash(b[batch.HeaderSize+8:]))
+	b.Stamp(b.PartitionID(), b.BaseOffset(), b.BaseTimestamp())
+	s.disks[node].Put(s.file, all)
+}
+
+func (s *shelf) plan(node int, req broker.PollRequest) (code galgo.Code) {
+	answered := false
+	req.Group, req.Count = s.group, 100
+	s.nodes[node].engine.Poll(req, func(r broker.PollReply) { answered, code = true, r.Code })
+	s.until("the poll is answered", func() bool { return answered })
+	return code
+}
+
+// read polls as the broker does.
+func (s *shelf) read(node int, from uint64) ([]string, error) {
+	req := broker.PollRequest{Strategy: galgo.FromOffset(from), Plan: new(partition.Plan)}
+	s.until("the node is read", func() bool {
+		if s.plan(node, req) != galgo.CodeOK {
+			return false
+		}
+		req.Suspect, _ = req.Plan.ReadOrSuspect(new(partition.Reply))
+		return req.Suspect == nil
+	})
+	return payloadsOf(req.Plan, from)
+}
+
+func (s *shelf) wantRead(node, from, to int) {
+	s.t.Helper()
+	if got, err := s.read(node, uint64(from)); err != nil || !slices.Equal(got, s.sent[from:to]) {
+		s.t.Fatalf("node %d from %d: %d messages, want %d: %v", node, from, len(got), to-from, err)
+	}
+}
+
+func (s *shelf) figures(node int) shard.Figures {
+	e := s.nodes[node].engine
+	return e.Figures(1 + e.shardOf(s.group))
+}
+
+func (s *shelf) scrubUntil(what string, period time.Duration, cond func() bool) {
+	s.t.Helper()
+	s.until(what, func() bool {
+		if cond() {
+			return true
+		}
+		for _, w := range s.nodes {
+			if w != nil {
+				w.engine.Scrub(shard.ScrubStep{Elapsed: time.Second, Period: period})
+			}
+		}
+		return false
+	})
+}
+
+func (s *shelf) wantMended(node int, period time.Duration) {
+	s.t.Helper()
+	s.scrubUntil("the file is mended", period, func() bool {
+		f := s.figures(node).Findings
+		return f.Mended[0] > 0 && len(f.Waiting) == 0
+	})
+	if !bytes.Equal(s.durable(node), s.right) {
+		s.t.Fatalf("node %d calls its segment mended, and it is not", node)
+	}
+}
+
+func TestDamagedSegmentIsMended(t *testing.T) {
+	for name, damage := range map[string]func(*shelf){
+		"payload":          func(s *shelf) { s.flip(0, 7, s.size-1) },
+		"length":           func(s *shelf) { s.flip(0, 0, 33) },
+		"zeros":            func(s *shelf) { s.disks[0].Put(s.file, make([]byte, len(s.right))) },
+		"cut":              func(s *shelf) { s.disks[0].Put(s.file, s.disks[0].Bytes(s.file)[:1000]) },
+		"removed":          func(s *shelf) { s.disks[0].Delete(s.file) },
+		"removed at rest":  func(s *shelf) { s.disks[0].Delete(s.file); s.restart(0) },
+		"a peer is away":   func(s *shelf) { s.flip(0, 7, 300); s.kill(1) },
+		"at two nodes":     func(s *shelf) { s.flip(0, 7, 300); s.flip(1, 7, 300) },
+		"each at its node": func(s *shelf) { s.disks[0].Delete(s.file); s.flip(1, 7, 300); s.flip(2, 8, 9) },
+	} {
+		for _, by := range []string{"poll", "scrub", "poll, encrypted"} {
+			t.Run(name+", by "+by, func(t *testing.T) {
+				if strings.HasSuffix(by, "encrypted") {
+					sealed(t)
+				}
+				s := newShelf(t, 3, 3000)
+				if damage(s); by == "scrub" {
+					s.wantMended(0, time.Hour)
+				}
+				s.wantRead(0, 0, 20)
+				s.wantMended(0, 0)
+			})
+		}
+	}
+}
+
+func TestPollIsAnsweredWhileTheFileCanBeNeitherReadNorWritten(t *testing.T) {
+	s := newShelf(t, 3, 150_000) // several rounds of copies
+	s.disks[0].Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead | memdisk.OpWrite, Match: memdisk.Named(s.file), Times: memdisk.Forever})
+	s.wantRead(0, 0, 20)
+	if f := s.figures(0).Findings; len(f.Waiting) != 1 || f.Mended[0] > 0 {
+		t.Errorf("findings: %+v", f)
+	}
+	s.disks[0].ClearFaults()
+	s.wantMended(0, 0)
+}
+
+func TestBatchThatIsDamagedEverywhere(t *testing.T) {
+	for _, tc := range []struct{ nodes, at int }{{1, 300}, {1, 33}, {1, 8}, {3, 33}} {
+		t.Run(fmt.Sprint(tc), func(t *testing.T) {
+			s := newShelf(t, tc.nodes, 10)
+			for i := range tc.nodes {
+				s.flip(i, 7, tc.at)
+			}
+			if tc.nodes > 1 {
+				s.disks[0].Delete(s.file) // what lies behind the hole has to come from the others
+			}
+			s.wantRead(0, 0, 7)
+			s.wantRead(0, 8, 20)
+			if got, err := s.read(0, 7); !errors.Is(err, partition.ErrDamaged) {
+				t.Errorf("the damaged batch: %q, %v", got, err)
+			}
+			s.scrubUntil("the wound is saved", 0, func() bool { return slices.ContainsFunc(s.disks[0].Names(), named("SCRUB")) })
+			s.restart(0)
+			s.until("it is named again", func() bool { return len(s.figures(0).Findings.Waiting) == 1 })
+			s.flip(tc.nodes-1, 7, tc.at) // from a backup
+			s.wantMended(0, 0)
+		})
+	}
+}
+
+func TestReplicasThatDiffer(t *testing.T) {
+	s := newShelf(t, 3, 10)
+	s.forge(0, 7)
+	s.kill(2)
+	s.scrubUntil("both dispute", time.Hour, func() bool {
+		return len(s.figures(0).Findings.Waiting) == 1 && len(s.figures(1).Findings.Waiting) == 1
+	})
+	rounds := 0
+	s.scrubUntil("that is saved", 0, func() bool { rounds++; return rounds > 3 })
+	s.lost = func(m vsr.Message) bool { return m.Kind.AboutRange() } // silence is no agreement
+	s.restart(0)
+	for i := range 400 {
+		if code := s.plan(i%2, broker.PollRequest{Strategy: galgo.FromFirst(), Plan: new(partition.Plan)}); code == galgo.CodeOK {
+			t.Fatalf("node %d answers without a majority", i%2)
+		}
+	}
+	s.lost = func(vsr.Message) bool { return false }
+	s.start(2, false)
+	for i := range 3 {
+		s.wantRead(i, 0, 20)
+	}
+	s.wantMended(0, 0)
+}
+
+func TestCheckpointComesFromDamagedSources(t *testing.T) {
+	s := newShelf(t, 3, 10)
+	for i := range 2 { // the second time the source has examined the group lately
+		s.flip(0, 3+i, 300)
+		s.flip(1, 9+i, 300)
+		s.lose(2)
+		s.start(2, true)
+		s.all(s.group, 20)
+		s.wantRead(2, 0, 20)
+	}
+}
+
+func TestWrongBatchGetsNoSecondVoteByACheckpoint(t *testing.T) {
+	s := newShelf(t, 3, 10)
+	s.forge(0, 7)
+	s.lose(2)
+	s.start(2, true)
+	for range 400 {
+		s.round()
+	}
+	if s.disks[2].Bytes(s.file) != nil {
+		t.Fatal("the new disk has got one of two versions")
+	}
+	s.disks[0].Delete(s.file) // the operator decides
+	s.all(s.group, 20)
+	for i := range 3 {
+		s.wantRead(i, 0, 20)
+	}
+}
+
+func TestScrubIsPacedAndKeepsItsPlace(t *testing.T) {
+	s := newShelf(t, 1, 250_000)
+	index := strings.TrimSuffix(s.file, "log") + "index"
+	want := s.disks[0].Bytes(index)
+	s.disks[0].FlipBit(index, 100, 1)
+	lives := 0
+	for ; s.figures(0).Scrub.Ended == 0; lives++ {
+		steps := 0
+		s.scrubUntil("some seconds pass", 40*time.Second, func() bool { steps++; return steps > 4 })
+		if s.restart(0); lives > 10 {
+			t.Fatal("a node that restarts often does not come round")
+		}
+	}
+	if lives < 4 || !bytes.Equal(s.disks[0].Bytes(index), want) {
+		t.Errorf("a round of 20 s took %d lives of 4 s, or left the index damaged", lives)
+	}
+}

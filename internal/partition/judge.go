@@ -1,0 +1,185 @@
+package partition
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"galgo/internal/batch"
+	"galgo/internal/cipher"
+	"galgo/internal/disk"
+)
+
+// Hearing is what other replicas have of a segment from a spot on.
+type Hearing struct {
+	From     Spot
+	Copies   []Copy
+	Replicas int // of the group, heard or not
+	// Contested: batches before this position need a majority even if the copies agree, as a replica that is
+	// known to differ may be among those that were not heard.
+	Contested uint64
+}
+
+// Judgement says what the batches from Hearing.From up to Next are.
+type Judgement struct {
+	Patches []Patch // for those that are wrong here
+	Fault   string  // what is wrong with the first of them, or with the one at Open
+	Dissent []uint8 // replicas with a sound batch that is not known to be the right one
+	// Open is a batch that is not decided: sound copies differ (Disputed), or there is none.
+	Open     *Spot
+	Disputed bool
+	Next     Spot
+	More     bool // the batch at Next may be damaged here
+}
+
+// vote is a sound batch of another replica.
+type vote struct {
+	replica uint8
+	batch   []byte
+}
+
+// court has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
+type court struct {
+	Hearing
+	Judgement
+	device, cache *rover
+	others        []*rover // of Copies
+}
+
+// Judge decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
+func (x *Examination) Judge(h Hearing) (Judgement, error) {
+	c := court{Hearing: h, Judgement: Judgement{Next: h.From}}
+	for _, o := range h.Copies {
+		r := x.rover(patched{bytes.NewReader(nil), []Patch{{pos: o.From.Pos, bytes: o.Batches}}}, o.From)
+		r.sealer, r.end = nil, min(x.end, o.From.Pos+uint64(len(o.Batches)))
+		c.others = append(c.others, r)
+	}
+	err := x.with(disk.Device(x.cfg.Disk), h.From, func(device *rover) error {
+		return x.with(x.cfg.Disk, h.From, func(cache *rover) error {
+			c.device, c.cache = device, cache
+			c.sit()
+			return nil
+		})
+	})
+	return c.Judgement, err
+}
+
+func (c *court) sit() {
+	for voters := 0; c.Next.Pos < c.device.end; {
+		own, fault := c.own()
+		votes := c.votes()
+		if len(votes) < voters || c.Next.Pos-c.From.Pos >= CopyBytes { // a copy has ended: its replica is asked again
+			c.More = fault != ""
+			return
+		}
+		voters = len(votes)
+		if own == nil && voters == 0 {
+			c.lose(fault)
+			return
+		}
+		right := c.elect(own, votes)
+		if right == nil {
+			c.Open, c.Disputed, c.Fault = new(c.Next), true, c.describe("replicas have different batches, and none has a majority")
+			return
+		}
+		if own != nil && !bytes.Equal(own, right) {
+			fault = c.describe("the batch has right checksums, but most replicas have another")
+		}
+		if fault != "" {
+			c.patch(right, fault)
+		}
+		c.Next.Pos += uint64(len(right))
+		c.Next.Offset += uint64(batch.Batch(right).MessageCount())
+	}
+}
+
+func (c *court) describe(what string) string {
+	return fmt.Sprintf("at byte %d, offset %d: %s", c.Next.Pos, c.Next.Offset, what)
+}
+
+// own returns this replica's batch if it has a sound one, and why the file has to be written if it has to.
+func (c *court) own() (sound []byte, fault string) {
+	for _, r := range []*rover{c.cache, c.device} {
+		r.moveTo(c.Next.Pos, c.Next.Offset)
+		r.time = 0 // the batch before may have been outvoted
+		b, err := r.batch()
+		if err == nil {
+			sound = b
+		} else if damage, ok := err.(*DamageError); ok {
+			fault = c.describe(damage.Reason)
+		}
+	}
+	return sound, fault
+}
+
+func (c *court) votes() (votes []vote) {
+	for i, r := range c.others {
+		if r.spot() != c.Next || r.pos >= r.end {
+			continue
+		}
+		if b, err := r.batch(); err == nil {
+			votes = append(votes, vote{c.Copies[i].Replica, b})
+		}
+	}
+	return votes
+}
+
+// elect returns the right batch; nil if that is disputed.
+func (c *court) elect(own []byte, votes []vote) (right []byte) {
+	var all [][]byte
+	if own != nil {
+		all = append(all, own)
+	}
+	for _, v := range votes {
+		all = append(all, v.batch)
+	}
+	for _, b := range all {
+		if n := countEqual(all, b); n > c.Replicas/2 || n == len(all) && c.Next.Pos >= c.Contested {
+			right = b
+			break
+		}
+	}
+	for _, v := range votes {
+		if !bytes.Equal(v.batch, right) && countEqual(all, v.batch) < len(all) && !slices.Contains(c.Dissent, v.replica) {
+			c.Dissent = append(c.Dissent, v.replica)
+		}
+	}
+	return right
+}
+
+func countEqual(all [][]byte, b []byte) (n int) {
+	for _, other := range all {
+		if bytes.Equal(b, other) {
+			n++
+		}
+	}
+	return n
+}
+
+// patch adds the right batch in the form that the file has.
+func (c *court) patch(right []byte, fault string) {
+	stored := make([]byte, 0, len(right)+cipher.TagSize)
+	if s := c.cache.sealer; s != nil {
+		stored = s.append(stored, right)
+	} else {
+		stored = append(stored, right...)
+	}
+	c.Patches = append(c.Patches, Patch{seg: c.cache.seg, pos: c.Next.Pos, bytes: stored})
+	c.Fault = cmp.Or(c.Fault, fault)
+}
+
+// lose goes on to the first batch behind a lost one that anybody has.
+func (c *court) lose(fault string) {
+	c.Open, c.Fault = new(c.Next), fault
+	c.cache.skipDamage()
+	c.Next = c.cache.spot()
+	for _, r := range c.others {
+		if r.pos > c.Open.Pos && r.next > c.Open.Offset && r.pos < min(r.end, c.Next.Pos) {
+			c.Next, c.More = r.spot(), true
+		}
+	}
+	if c.Next.Pos < c.cache.end {
+		c.Fault += fmt.Sprintf("; the next sound batch has offset %d", c.Next.Offset)
+	}
+}

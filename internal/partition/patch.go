@@ -1,0 +1,209 @@
+package partition
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sort"
+
+	"galgo/internal/disk"
+)
+
+// Patch is what a damaged file must have at a position: a batch, or the beginning of an index.
+type Patch struct {
+	seg   *segment
+	index bool
+	pos   uint64
+	bytes []byte
+}
+
+func (p *Patch) end() uint64 { return p.pos + uint64(len(p.bytes)) }
+
+// patched reads a log as it will be when its patches, which are in order, are written.
+type patched struct {
+	file    io.ReaderAt
+	patches []Patch
+}
+
+// ReadAt implements io.ReaderAt. It does not touch the file where a patch is: that may fail.
+func (f patched) ReadAt(b []byte, off int64) (n int, err error) {
+	for n < len(b) && err == nil {
+		pos, part := uint64(off)+uint64(n), b[n:]
+		if i := sort.Search(len(f.patches), func(i int) bool { return f.patches[i].end() > pos }); i < len(f.patches) {
+			p := &f.patches[i]
+			if p.pos <= pos {
+				n += copy(part, p.bytes[pos-p.pos:])
+				continue
+			}
+			part = part[:min(uint64(len(part)), p.pos-pos)]
+		}
+		var got int
+		got, err = f.file.ReadAt(part, int64(pos))
+		n += got
+	}
+	return n, err
+}
+
+// Patch takes the patches of one file, in order. Polls see them from now on, and NextMend writes them.
+func (m *Machine) Patch(patches []Patch) {
+	if len(patches) == 0 {
+		return
+	}
+	s := patches[0].seg
+	if !slices.Contains(m.patched, s) {
+		m.patched = append(m.patched, s)
+	}
+	if patches[0].index {
+		s.newIndex = patches
+		return
+	}
+	kept := slices.DeleteFunc(slices.Clone(s.patches), func(old Patch) bool {
+		i := sort.Search(len(patches), func(i int) bool { return patches[i].end() > old.pos })
+		return i < len(patches) && patches[i].pos < old.end()
+	})
+	s.patches = append(kept, patches...)
+	slices.SortFunc(s.patches, func(a, b Patch) int { return cmp.Compare(a.pos, b.pos) })
+	m.Trim(0) // the file may have got its damage from the batch in memory
+}
+
+// Patched returns the bytes of the patches that are not durable yet.
+func (m *Machine) Patched() (size int) {
+	m.dropNeedlessPatches()
+	for _, s := range m.patched {
+		for _, p := range slices.Concat(s.patches, s.newIndex) {
+			size += len(p.bytes)
+		}
+	}
+	return size
+}
+
+// Patched reports whether the log has patches that are not durable yet.
+func (x *Examination) Patched() bool { return len(x.patches) > 0 }
+
+func (m *Machine) dropNeedlessPatches() {
+	m.patched = slices.DeleteFunc(m.patched, func(s *segment) bool { return s.gone.Load() || len(s.patches)+len(s.newIndex) == 0 })
+}
+
+// MendJob writes the patches of one file, and syncs it.
+type MendJob struct {
+	File    string
+	Index   bool
+	cfg     *Config
+	seg     *segment
+	patches []Patch
+}
+
+// NextMend returns the next such job; nil if there is no patch, or a job is in flight.
+func (m *Machine) NextMend() *MendJob {
+	if m.dropNeedlessPatches(); m.busy() || len(m.patched) == 0 {
+		return nil
+	}
+	s := m.patched[0]
+	m.patched = append(m.patched[1:], s) // a file that cannot be written must not hold up the others
+	j := &MendJob{File: s.logName, cfg: &m.cfg, seg: s, patches: s.patches}
+	if len(s.patches) == 0 {
+		j.File, j.Index, j.patches = s.indexName, true, s.newIndex
+	}
+	m.job = j
+	return j
+}
+
+// Run does the job. After an error that wraps ErrSync the host must stop the process.
+func (j *MendJob) Run() error {
+	held := &j.seg.log
+	if j.Index {
+		j.seg.indexMu.Lock()
+		defer j.seg.indexMu.Unlock()
+		held = &j.seg.index
+	}
+	f, err := j.cfg.reopen(j.File, held)
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	return j.write(f, j.cfg.Disk)
+}
+
+// RunOn does the job on another disk: that of a stopped node, of which the machine has only a picture.
+func (j *MendJob) RunOn(d disk.Disk) error {
+	cfg := Config{Disk: d, Dir: j.cfg.Dir, Files: NewFiles(d, 0)}
+	f, err := cfg.reopen(j.File, new(*openFile))
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	return j.write(f, d)
+}
+
+// write writes neighbours with one call: a block that cannot be read can only be written whole.
+func (j *MendJob) write(f disk.File, d disk.Disk) error {
+	for rest := j.patches; len(rest) > 0; {
+		pos := rest[0].pos
+		var run []byte
+		for len(rest) > 0 && rest[0].pos == pos+uint64(len(run)) {
+			run, rest = append(run, rest[0].bytes...), rest[1:]
+		}
+		if err := f.WriteAt(run, int64(pos)); err != nil {
+			return fmt.Errorf("partition: group %d: mend %s at byte %d: %w", j.cfg.Group, j.File, pos, err)
+		}
+	}
+	if err := errors.Join(f.Sync(), d.SyncDir(j.cfg.Dir)); err != nil {
+		return fmt.Errorf("%w: group %d: %s: %w", ErrSync, j.cfg.Group, j.File, err)
+	}
+	return nil
+}
+
+// reopen opens a file, and makes it if its name is lost. A writer that holds the lost one gets the new one.
+func (c *Config) reopen(name string, held **openFile) (*openFile, error) {
+	probe, err := c.Disk.Open(name)
+	if err == nil {
+		return c.Files.add(name, probe), nil
+	}
+	if !errors.Is(err, disk.ErrNotExist) {
+		return nil, err
+	}
+	if err := c.Disk.MkdirAll(c.Dir); err != nil {
+		return nil, err
+	}
+	c.Files.drop(name)
+	f, err := c.Files.create(name, 0, false)
+	if err == nil && *held != nil {
+		(*held).release()
+		*held = c.Files.find(name)
+	}
+	return f, err
+}
+
+// MendDone takes the result of a MendJob. After an error its patches are due again.
+func (m *Machine) MendDone(j *MendJob, err error) {
+	m.job = nil
+	m.stopOn(err)
+	switch s := j.seg; {
+	case err != nil:
+	case j.Index:
+		s.newIndex = nil
+	default:
+		written := make(map[*byte]bool, len(j.patches))
+		for _, p := range j.patches {
+			written[&p.bytes[0]] = true
+		}
+		s.patches = slices.DeleteFunc(slices.Clone(s.patches), func(p Patch) bool { return written[&p.bytes[0]] })
+	}
+}
+
+// Lacks returns where the files end that Open has found missing or too short: see Config.Mending.
+func (m *Machine) Lacks() []Spot { return m.lacks }
+
+// remakeNewest makes an empty file for a missing segment that takes further batches.
+func (r *recovery) remakeNewest() error {
+	s, cfg := r.m.newest(), &r.m.cfg
+	if s == nil || s.sealed {
+		return nil
+	}
+	if _, there := r.logs[s.base]; there {
+		return nil
+	}
+	return (&MendJob{File: s.logName, cfg: cfg, seg: s}).Run()
+}

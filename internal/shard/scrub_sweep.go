@@ -1,0 +1,150 @@
+package shard
+
+import (
+	"errors"
+	"slices"
+
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// How much is read and compared at a time, in bytes: by the scrub, and by a sweep for which somebody waits.
+const (
+	scrubBytes = 1 << 20
+	sweepBytes = 8 << 20
+)
+
+// fileCost is what it counts, in bytes, to look at a file however small.
+const fileCost = 16 << 10
+
+// trustTicks is how long a sweep counts for offers of checkpoints: ten minutes.
+const trustTicks = 60_000
+
+// cursor is a place on the way through the segments of a group.
+type cursor struct {
+	partition.Spot
+	below uint64 // the next offset when the way began: a busy partition must not keep it for ever
+}
+
+func (g *dataGroup) firstCursor() cursor {
+	return cursor{partition.Spot{Generation: g.machine.Generation()}, g.machine.NextOffset()}
+}
+
+// checkNext reads and compares the next stretch, and at the end of a segment its index. Then it moves the cursor and
+// calls done with the cost in bytes. At the end of the way it does nothing, and returns false.
+func (d *Data) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost uint64)) bool {
+	at, ok := g.machine.Onward(c.Spot)
+	if !ok || g.gone || at.Base >= c.below {
+		return false
+	}
+	x, machine, below := g.machine.Examine(at), g.machine, c.below
+	var s partition.Stretch
+	var index []partition.Patch
+	ended := func() bool { return s.Next.Pos >= x.End() || s.Next.Offset >= below }
+	d.cfg.Executor.Go(LaneScrub, func() (err error) {
+		if s, err = x.Check(at, min(at.Pos+size, x.End())); err == nil && ended() {
+			index, _ = x.CheckIndex() // while the log is damaged the index waits for the next time, or for a poll
+		}
+		return err
+	}, func(err error) {
+		switch {
+		case errors.Is(err, partition.ErrStale) || g.machine != machine:
+			done(0)
+			return
+		case err != nil:
+			d.suspectRest(g, at, x.End())
+		case s.Damaged != nil:
+			d.suspect(g, *s.Damaged)
+		}
+		cost := max(s.Next.Pos, at.Pos) - at.Pos
+		if c.Spot = s.Next; err != nil || ended() {
+			c.Spot, cost = partition.Spot{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
+		}
+		d.patch(g, index)
+		d.compareSums(g, at, s.Sums, func() { done(cost) })
+	})
+	return true
+}
+
+// suspectRest leaves a segment that cannot be opened to the mender, which tries again.
+func (d *Data) suspectRest(g *dataGroup, from partition.Spot, end uint64) {
+	if w := d.suspect(g, from); w != nil {
+		w.until = max(w.until, end)
+	}
+}
+
+// compareSums asks the others for the hash of what was read here. They may have only a part of it.
+func (d *Data) compareSums(g *dataGroup, from partition.Spot, sums []partition.RangeSum, done func()) {
+	if len(sums) == 0 {
+		done()
+		return
+	}
+	end := sums[len(sums)-1].End
+	d.ask(vsr.MessageRequestSum, rangeOf(from, end), &question{
+		g: g, wanted: vsr.MessageSum, useful: true, ticks: d.cfg.Timing.Election(),
+		done: func(answers []vsr.Message, _ bool) {
+			for i := range answers {
+				if r := answers[i].Range; r.End > 0 && !slices.Contains(sums, partition.RangeSum{End: r.End, Sum: r.Sum}) {
+					d.contest(g, from, end)
+				}
+			}
+			done()
+		},
+	})
+}
+
+// sweep is the examination of a whole group, without pauses.
+type sweep struct {
+	cursor
+	waiting []func()
+}
+
+// whenExamined calls done when the group was examined lately, with whether its files may be given to a peer.
+func (d *Data) whenExamined(g *dataGroup, done func(sound bool)) {
+	tell := func() { done(g.mending.wounds == 0 && g.machine.Patched() == 0) }
+	if g.mending.sweep == nil && d.schedule.now < g.mending.trusted {
+		tell()
+		return
+	}
+	d.beginSweep(g, tell)
+}
+
+// distrust has a group examined of which something is wrong, and nobody knows where.
+func (d *Data) distrust(g *dataGroup) {
+	g.transfer.offered = vsr.Offer{}
+	d.beginSweep(g, func() {})
+}
+
+func (d *Data) beginSweep(g *dataGroup, done func()) {
+	if s := g.mending.sweep; s != nil {
+		s.waiting = append(s.waiting[max(0, len(s.waiting)-servingMax):], done) // who asks repeats the question
+		return
+	}
+	g.mending.sweep = &sweep{g.firstCursor(), []func(){done}}
+	d.mender.sweeps = append(d.mender.sweeps, g)
+	d.sweepOn()
+}
+
+// sweepsAtOnce bounds the stretches of sweeps that are under way.
+const sweepsAtOnce = 4
+
+// sweepOn reads the next stretch of the group whose turn it is: a large one must not hold up the others.
+func (d *Data) sweepOn() {
+	for m := &d.mender; len(m.sweeps) > 0 && m.sweeping < sweepsAtOnce; {
+		g := m.sweeps[0]
+		s := g.mending.sweep
+		m.sweeps = m.sweeps[1:]
+		again := func(uint64) {
+			m.sweeping, m.sweeps = m.sweeping-1, append(m.sweeps, g)
+			d.sweepOn()
+		}
+		if d.checkNext(g, &s.cursor, sweepBytes, again) {
+			m.sweeping++
+			continue
+		}
+		g.mending.sweep, g.mending.trusted = nil, d.schedule.now+trustTicks
+		for _, done := range s.waiting {
+			done()
+		}
+	}
+}

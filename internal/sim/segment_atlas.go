@@ -1,0 +1,223 @@
+package sim
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/disk/memdisk"
+	"galgo/internal/partition"
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// segmentAtlas knows which stored batches are damaged at which node, so that a sound copy of each stays. It also paces the
+// scrub, which has to find them.
+type segmentAtlas struct {
+	w       *world
+	rng     *rand.Rand
+	period  time.Duration           // of the scrub; 0: only polls find damage, until all faults end
+	apart   func(*vsr.Message) bool // frames that are lost, if set: see forge
+	scars   []scar
+	indexes []indexScar
+	saved   [vsr.ReplicasMax]map[vsr.GroupID]vsr.Op // checkpoints that the disks have at least
+	touched [vsr.ReplicasMax]bool                   // the disk was damaged at some time
+}
+
+// storedBatch is a batch in a segment.
+type storedBatch struct {
+	group vsr.GroupID
+	file  string
+	partition.Placement
+	first, end uint64 // offsets
+}
+
+// scar is a batch that is not durably right at a node.
+type scar struct {
+	storedBatch
+	n     *node
+	life  int
+	right []byte
+}
+
+// indexScar is a byte of the index beside a batch that was changed.
+type indexScar struct {
+	scar
+	at int
+}
+
+const scrubStep = 250 * time.Millisecond
+
+func newSegmentAtlas(w *world) *segmentAtlas {
+	a := &segmentAtlas{w: w, rng: stream(w.seed, partAtlas)}
+	a.period = pick(a.rng, 0, 3*time.Second, 20*time.Second)
+	for i := range a.saved {
+		a.saved[i] = map[vsr.GroupID]vsr.Op{}
+	}
+	w.after(scrubStep.Microseconds(), a.scrub)
+	return a
+}
+
+func (a *segmentAtlas) scrub() {
+	for _, n := range a.w.nodes {
+		step := shard.ScrubStep{Elapsed: scrubStep, Period: a.period}
+		if a.w.calm && a.excused(n) {
+			step.Period = 3 * time.Second
+		}
+		if n.engine != nil && !n.paused {
+			n.engine.Scrub(step)
+		}
+	}
+	a.w.after(scrubStep.Microseconds(), a.scrub)
+}
+
+// excused reports whether a node may find damage in its segments.
+func (a *segmentAtlas) excused(n *node) bool {
+	a.touched[n.id] = a.touched[n.id] || n.rotten || n.holed
+	return a.touched[n.id]
+}
+
+// survey learns the checkpoints of the running nodes, and forgets the scars that are healed or deleted.
+func (a *segmentAtlas) survey() {
+	for _, n := range a.w.nodes {
+		if n.engine != nil {
+			for _, s := range a.w.statuses(n) {
+				a.saved[n.id][s.Group] = max(a.saved[n.id][s.Group], s.Saved)
+			}
+		}
+		if slices.ContainsFunc(a.scars, func(s scar) bool { return s.n == n }) {
+			durable := n.disk.Clone().PowerLoss(nil)
+			a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n && (!a.keeps(n, s.storedBatch) || s.healed(durable)) })
+		}
+	}
+}
+
+// keeps reports whether the last known checkpoint of a node has a batch.
+func (a *segmentAtlas) keeps(n *node, b storedBatch) bool { return a.w.retains(b, a.saved[n.id][b.group]) }
+
+// retains reports whether a partition has a batch as of an op.
+func (w *world) retains(b storedBatch, op vsr.Op) bool {
+	if !w.model.lives(b.group) {
+		return false
+	}
+	g := w.model.group(b.group)
+	_, next := g.at(op)
+	return g.generationAt(op) == b.Generation && g.lowAt(op) < b.end && b.end <= next
+}
+
+func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
+	got, err := partition.ReadPlaced(partition.Config{Group: uint64(b.group), Disk: d, Vault: n.vault()}, b.Placement, func([]byte) error { return nil })
+	if err != nil {
+		return nil
+	}
+	return got
+}
+
+func (s *scar) healed(d *memdisk.Disk) bool { return bytes.Equal(s.read(s.n, d), s.right) }
+
+// spare reports whether a batch may be damaged at a node: its checkpoint has it, and another node keeps a sound one.
+func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
+	sound := func(at *node) bool {
+		return a.keeps(at, b) && !slices.ContainsFunc(a.scars, func(s scar) bool { return s.n == at && s.storedBatch == b })
+	}
+	return sound(n) && (len(a.w.nodes) == 1 || slices.ContainsFunc(a.w.nodes, func(o *node) bool { return o != n && sound(o) }))
+}
+
+// needs reports whether another node may need the segments of this one.
+func (a *segmentAtlas) needs(n *node) bool {
+	if len(a.scars) > 0 {
+		a.survey()
+	}
+	return slices.ContainsFunc(a.scars, func(s scar) bool { return s.n != n })
+}
+
+func (a *segmentAtlas) replaced(n *node) {
+	clear(a.saved[n.id])
+	a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n })
+	a.indexes = slices.DeleteFunc(a.indexes, func(s indexScar) bool { return s.n == n })
+}
+
+// noted checks what a node writes to its log about segments.
+func (a *segmentAtlas) noted(n *node, msg string, args []any) {
+	if len(args) < 6 || args[1] != any(string(shard.DamagedSegment)) {
+		return
+	}
+	if a.touched[n.id] = a.excused(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
+		a.w.fail("mending", "node %d reports a segment that nobody has damaged: %v", n.id, args)
+	}
+	if msg != "damage mended" {
+		return
+	}
+	a.w.cover.SegmentsMended++
+	for _, s := range a.scars {
+		if s.n == n && s.life == n.life && !n.faulted && any(s.file) == args[5] && s.healed(n.disk.Clone()) && !s.healed(n.disk.Clone().PowerLoss(nil)) {
+			a.w.fail("mending", "node %d calls %s mended, and a power loss would undo that", n.id, s.file)
+		}
+	}
+}
+
+// waitsFor says what is not mended yet or, on a single node, not named.
+func (a *segmentAtlas) waitsFor() string {
+	waiting := map[string]bool{}
+	for _, n := range a.w.nodes {
+		for i := 1; i < len(n.loops); i++ {
+			for _, f := range n.engine.Figures(i).Findings.Waiting {
+				waiting[f.File] = true
+			}
+		}
+	}
+	if len(a.w.nodes) > 1 && len(waiting) > 0 {
+		return fmt.Sprintf("damage waits in %v", slices.Sorted(maps.Keys(waiting)))
+	}
+	for _, s := range a.scars {
+		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.healed(s.n.disk) {
+			return fmt.Sprintf("%v has damage in %s at byte %d", s.n, s.file, s.Pos)
+		}
+	}
+	for _, s := range a.indexes {
+		got := s.n.disk.Bytes(indexOf(s.file))
+		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && (len(got) <= s.at || got[s.at] != s.right[s.at]) {
+			return fmt.Sprintf("%v has damage in the index of %s at byte %d", s.n, s.file, s.at)
+		}
+	}
+	return ""
+}
+
+// pollAgain does what the broker does when a read has met damage.
+func (q *pollCheck) pollAgain(suspect *partition.Spot) {
+	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: true}
+	again.strategy = galgo.FromOffset(q.first())
+	q.n.engine.Poll(broker.PollRequest{
+		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: &again.plan, Suspect: suspect,
+	}, func(r broker.PollReply) {
+		if again.op = q.n.commitMin(q.group); r.Code == galgo.CodeOK {
+			q.c.w.after(millisecond, again.read)
+		}
+	})
+}
+
+// first is the offset at which the answer must begin.
+func (q *pollCheck) first() uint64 {
+	g := q.c.w.model.group(q.group)
+	_, next := g.at(q.op)
+	return max(q.from(next), g.lowAt(q.op))
+}
+
+// mayFail reports whether damage explains the error of a poll. On a single node, where scars stay, a lenient poll may
+// fail only at one of them.
+func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
+	if _, damage := errors.AsType[*partition.DamageError](err); !damage || !a.excused(q.n) {
+		return false
+	}
+	if len(a.w.nodes) > 1 || q.n.rotten || !q.plan.Lenient() {
+		return true
+	}
+	first := q.first()
+	return slices.ContainsFunc(a.scars, func(s scar) bool { return s.group == q.group && s.first <= first && first < s.end }) || !a.w.model.lives(q.group)
+}

@@ -1,0 +1,195 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/batch"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// beginDecay damages a segment below the checkpoint from time to time: at one node, at some or at all, running or
+// stopped. No disk is replaced for it.
+func (a *segmentAtlas) beginDecay() {
+	a.w.after(between(a.rng, 50*millisecond, 2*second), func() {
+		if a.w.calm {
+			return
+		}
+		if !a.w.nemesis.mustNotDisturb() {
+			a.decay()
+		}
+		a.beginDecay()
+	})
+}
+
+func (a *segmentAtlas) decay() {
+	nodes := a.w.nodes
+	if slices.ContainsFunc(nodes, func(n *node) bool { return n.rotten || n.replaced || n.holed }) {
+		return
+	}
+	a.survey()
+	file, hit := a.anySegment(pick(a.rng, nodes...)), false
+	for _, i := range a.rng.Perm(len(nodes))[:1+a.rng.IntN(len(nodes))] {
+		if a.damage(nodes[i], file) {
+			a.touched[i], hit = true, true
+			a.w.cover.deed(faultDecay)
+		}
+	}
+	for _, n := range nodes {
+		if !hit && n.engine != nil { // so that there is something next time
+			for _, l := range n.loops[1:] {
+				l.Post(func() { l.driver.Checkpoint(func(error) {}) })
+			}
+		}
+	}
+}
+
+func (a *segmentAtlas) anySegment(n *node) string {
+	names := slices.DeleteFunc(n.disk.Names(), func(name string) bool { return !isSegment(name) })
+	if len(names) == 0 {
+		return ""
+	}
+	return pick(a.rng, names...)
+}
+
+func indexOf(file string) string { return strings.TrimSuffix(file, ".log") + ".index" }
+
+// batchesOf lists the batches of a segment up to the first damage, each as the scar that it would be.
+func batchesOf(n *node, file string) (all []scar) {
+	var group vsr.GroupID
+	if _, err := fmt.Sscanf(file, "groups/%d/", &group); err != nil {
+		return nil
+	}
+	d := n.disk.Clone() // it has no faults
+	name, _ := partition.ParseSegmentName(path.Base(file))
+	_, _ = partition.InspectSegment(d, file, nil, func(r partition.RecordInfo) {
+		at := partition.Placement{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
+		b := storedBatch{group, file, at, r.Base, r.Base + uint64(r.Count)}
+		all = append(all, scar{b, n, n.life, b.read(n, d)})
+	})
+	return all
+}
+
+// damage flips a bit of a segment or its index, or zeroes a sector. At a stopped node it may cut or remove the file.
+func (a *segmentAtlas) damage(n *node, file string) bool {
+	all := batchesOf(n, file)
+	if len(all) == 0 || all[0].right == nil || len(a.w.nodes) == 1 && slices.ContainsFunc(a.scars, func(s scar) bool { return s.file == file }) {
+		return false
+	}
+	was, aim := n.disk.Bytes(file), pick(a.rng, all...)
+	now, at := bytes.Clone(was), int(aim.Pos+a.rng.Uint64N(pick(a.rng, 52, aim.Size)))
+	sound := int(all[len(all)-1].Pos + all[len(all)-1].Size)
+	switch how := a.rng.IntN(6); {
+	case how == 0:
+		return a.damageIndex(all[0])
+	case how < 4 && n.engine == nil && sound == len(was):
+		now = now[:pick(a.rng, 0, at)]
+	case how%2 == 0:
+		clear(now[at-at%sector : min(at-at%sector+sector, sound)])
+	default:
+		now[at] ^= 1 << a.rng.IntN(8)
+	}
+	hit := slices.DeleteFunc(all, func(s scar) bool {
+		end := s.Pos + s.Size
+		return end <= uint64(len(now)) && bytes.Equal(was[s.Pos:end], now[s.Pos:end])
+	})
+	if len(hit) == 0 || slices.ContainsFunc(hit, func(s scar) bool { return !a.spare(n, s.storedBatch) }) {
+		return false
+	}
+	a.scars = append(a.scars, hit...)
+	a.w.say("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
+	rewrite(n, file, was, now)
+	return true
+}
+
+// rewrite changes a file behind the back of its node.
+func rewrite(n *node, file string, was, now []byte) {
+	switch {
+	case len(now) == 0:
+		n.disk.Delete(file)
+	case len(now) < len(was):
+		n.disk.Put(file, now)
+	default: // bit by bit, which syncs nothing
+		for i := range now {
+			for bit := uint(0); (was[i]^now[i])>>bit != 0; bit++ {
+				if (was[i]^now[i])>>bit&1 == 1 {
+					n.disk.FlipBit(file, int64(i), bit)
+				}
+			}
+		}
+	}
+}
+
+// damageIndex flips a bit in the header or the first entry of the index of a segment, given its first batch.
+func (a *segmentAtlas) damageIndex(s scar) bool {
+	const size = 64 + 32
+	s.right = s.n.disk.Bytes(indexOf(s.file))
+	if len(s.right) < size || !a.keeps(s.n, s.storedBatch) || slices.ContainsFunc(a.indexes, func(o indexScar) bool { return o.file == s.file }) {
+		return false
+	}
+	at := a.rng.IntN(size)
+	s.n.disk.FlipBit(indexOf(s.file), int64(at), uint(a.rng.IntN(8)))
+	a.indexes = append(a.indexes, indexScar{s, at})
+	a.w.say("byte %d of the index of %s of %v is damaged", at, s.file, s.n)
+	return true
+}
+
+// forge gives one node another batch with right checksums. At first that node reaches only one other, and neither may
+// give way; then the majority has to win. It comes when all else is done, as a wrong batch is served until it is found.
+func (a *segmentAtlas) forge() {
+	w := a.w
+	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || w.plan.sealed == len(w.nodes) || w.failure != nil {
+		return
+	}
+	a.survey()
+	n, witness := w.nodes[len(w.nodes)-1], w.nodes[0]
+	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s scar) bool { return !a.spare(n, s.storedBatch) })
+	if len(all) == 0 {
+		return
+	}
+	s := pick(a.rng, all...)
+	was, now := n.disk.Bytes(s.file), n.disk.Bytes(s.file)
+	alter(now[s.Pos : s.Pos+s.Size])
+	rewrite(n, s.file, was, now)
+	w.say("the batch at byte %d of %s of %v is another now", s.Pos, s.file, n)
+	w.cover.Forged++
+	for _, o := range w.nodes {
+		a.touched[o.id] = true
+	}
+	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != witness.id) }
+	w.runUntil(3*second, func() bool { return false })
+	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.healed(n.disk) || !bytes.Equal(s.read(witness, witness.disk), s.right)) {
+		w.fail("mending", "%v and %v differ in %s at byte %d, and one gives way without a majority", n, witness, s.file, s.Pos)
+	}
+	a.apart, a.scars = nil, append(a.scars, s)
+	if !w.runUntil(calmMax, func() bool { return a.waitsFor() == "" }) {
+		w.fail("mending", "a batch that differs is not mended: %s", a.waitsFor())
+	}
+}
+
+// alter changes the id of the first message of a batch, and the checksums with it.
+func alter(b batch.Batch) {
+	frames := b.Frames()
+	frames.Next()
+	f := frames.Frame()
+	f[8] ^= 1
+	binary.LittleEndian.PutUint64(f, xxh3.Hash(f[8:]))
+	b.Stamp(b.PartitionID(), b.BaseOffset(), b.BaseTimestamp())
+}
+
+// runUntil goes on until a condition holds, for some µs at most.
+func (w *world) runUntil(most int64, holds func() bool) bool {
+	for until := w.now + most; w.now < until && w.step(); {
+		if w.steps%64 == 0 && holds() {
+			return true
+		}
+	}
+	return false
+}
