@@ -5,7 +5,7 @@
 // After a power loss only this is certain to be there:
 //
 //   - the bytes of a file as of its last successful Sync. Of later writes, each sector
-//     may hold old bytes, new bytes or zeros;
+//     may hold old bytes, new bytes, or zeros in place of the new ones;
 //   - the names of a directory as of its last successful SyncDir. Of later creations,
 //     renames and removals, any subset may have happened.
 //

@@ -42,7 +42,7 @@
 // frame), each a multiple of 8 bytes long. It ends where the next record did not fit.
 //
 //   - A write is padded to whole sectors: a sector that holds acknowledged bytes is
-//     never written again.
+//     never written again, except to mend it.
 //   - Each record carries the checksum of the record before it, also across files, so
 //     only its true successor can follow a record.
 //   - Each record says up to where the log was known to be synced when the record was

@@ -184,6 +184,34 @@ func TestDamagedHeadsDoNoHarm(t *testing.T) {
 	})
 }
 
+// A mark that only a copy witnesses is not written again: if that write were torn, the log would count as damaged.
+func TestWitnessedMarkIsLeftAlone(t *testing.T) {
+	m := newMendable(t)
+	l, _, err := openMending(m.disk)
+	must(t, err)
+	end := l.end
+	must(t, l.Write([]Record{{Kind: KindState, Group: 3}}, false))
+	d := damaged(m.disk, l.cur.name, func(b []byte) { clear(b[end:]) })
+	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpWrite, Times: memdisk.Forever, Match: func(name string) bool { return name == l.cur.name }})
+	_, _, err = openMending(d)
+	must(t, err)
+}
+
+func TestHoleCostsNoReadForEachRecord(t *testing.T) {
+	d, p, o := memdisk.New(memdisk.Options{}), newPrepares(), testOptions()
+	o.Mend, o.FileSize = true, 2*windowSize
+	l, _, err := Open(d, testDir, o)
+	must(t, err)
+	for range 500 {
+		must(t, l.Write([]Record{p.next(1, 100)}, true))
+	}
+	d.FlipBit(l.cur.name, blockSize+310, 1)
+	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, At: 50})
+	if _, _, err := Open(d, testDir, o); err != nil || d.Fired() > 0 {
+		t.Errorf("50 reads are not enough for 500 records: %v", err)
+	}
+}
+
 func FuzzHeads(f *testing.F) {
 	d := memdisk.New(memdisk.Options{})
 	l, _, err := openMending(d)

@@ -205,6 +205,7 @@ func (l *Log) scanBehindDamage(states map[vsr.GroupID][]byte, s *scanner, v verd
 		durable = witness.synced
 	}
 	if !v.stop.Less(durable) {
+		s.durable = durable // resume must not write below it: a torn write there would be damage
 		return s, v, nil
 	}
 	if err := l.restoreHeads(s, v.stop, durable, witness); err != nil {

@@ -46,7 +46,7 @@ func (l *Log) empty() bool { return len(l.files) == 1 && l.end == blockSize }
 // if earlier marks already say which files are needed.
 func (l *Log) rewriteMarks(s *scanner) error {
 	from := int64(blockSize)
-	for _, p := range []Position{s.dataEnd, s.witness} {
+	for _, p := range []Position{s.dataEnd, s.witness, s.durable} {
 		if p.File == l.cur.sequence {
 			from = max(from, p.Offset)
 		}

@@ -325,11 +325,10 @@ func splitVersion(f *file, r *record, err error) (error, error) {
 // verified: what a frame says about the rest of the log is covered by its own checksum.
 func (s *scanner) search(f *file, from int64, visit func(frame) bool) error {
 	for at := from; f.size-at >= frameSize; {
-		b, err := s.win.bytes(f, at, min(windowSize, f.size-at))
-		if err != nil {
+		if _, err := s.win.bytes(f, at, frameSize); err != nil {
 			return err
 		}
-		skip, found := findFrame(b, f.sequence)
+		skip, found := findFrame(s.win.buf[at-s.win.at:], f.sequence) // all that was read with it
 		at += skip
 		if !found {
 			continue
