@@ -61,7 +61,17 @@ func (e *ReplaceError) Unwrap() error { return e.Err }
 // directory is synced, which makes the rename durable. A later process cannot know
 // whether that sync happened: it must call SyncDir before it relies on what it reads.
 func Replace(d Disk, name string, pieces [][]byte) error {
-	tmp := name + TmpSuffix
+	if _, twice := d.(copying); twice {
+		return replaceBoth(d, name, pieces)
+	}
+	if err := renameNew(d, name+TmpSuffix, name, pieces); err != nil {
+		return err
+	}
+	return syncName(d, name)
+}
+
+// renameNew writes and syncs tmp, and gives it the name.
+func renameNew(d Disk, tmp, name string, pieces [][]byte) error {
 	stage, err := writeNew(d, tmp, pieces)
 	if err == nil {
 		stage, err = StageRename, d.Rename(tmp, name)
@@ -70,6 +80,10 @@ func Replace(d Disk, name string, pieces [][]byte) error {
 		d.Remove(tmp) // if this fails, the next attempt removes it
 		return &ReplaceError{Name: name, Stage: stage, Err: err}
 	}
+	return nil
+}
+
+func syncName(d Disk, name string) error {
 	if err := d.SyncDir(path.Dir(name)); err != nil {
 		return &ReplaceError{Name: name, Stage: StageSyncDir, Err: err}
 	}

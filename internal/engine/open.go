@@ -87,6 +87,8 @@ type Options struct {
 	// Fail is called with the reason why the node must stop, Note with warnings for the log.
 	Fail func(error)
 	Note func(string, ...any)
+
+	mended []shard.Finding // by Mend
 }
 
 // Open formats an empty disk, or recovers what is on it. The caller starts the loops afterwards.
@@ -94,6 +96,9 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
 	o.Replicas = max(o.Replicas, 1)
+	if err := Mend(d, &o); err != nil {
+		return nil, err
+	}
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
@@ -112,6 +117,9 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	}
 	for i := 0; i < c.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
+	}
+	if err == nil {
+		err = e.meta.KeepCopies(o.mended)
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())

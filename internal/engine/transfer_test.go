@@ -363,7 +363,7 @@ func TestOffersStayTheSame(t *testing.T) {
 func TestSnapshotOfAPeerWhoseNameIsInDoubt(t *testing.T) {
 	b := newBehind(t)
 	b.start(2, false)
-	b.disks[2].Inject(memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named("metadata/snapshot")})
+	b.disks[2].Inject(memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named("metadata/snapshot"), At: 2}) // the first is for its copy
 	b.restarts = true
 	b.caughtUp()
 	if b.stopped != 1 {

@@ -273,15 +273,15 @@ func tellsOf(r *verify.Report, file string) bool {
 }
 
 // needed reports whether a directory without this file is incomplete. Not needed are one of the
-// two superblocks, an older checkpoint, and a log file that was freed and has not been written
-// since.
+// two superblocks, second copies and their witness, an older checkpoint, and a log file that was
+// freed and has not been written since.
 func needed(name string, d *memdisk.Disk, covered map[string][]int64) bool {
 	switch {
-	case strings.HasPrefix(name, "metadata/superblock"):
+	case strings.HasPrefix(name, "metadata/superblock"), strings.HasSuffix(name, ".copy"), name == "LIFE.tmp":
 		return false
 	case strings.HasSuffix(name, ".snap"), strings.HasSuffix(name, ".ckpt"):
 		for other := range d.Files() {
-			if path.Dir(other) == path.Dir(name) && other > name {
+			if path.Dir(other) == path.Dir(name) && other > name+".copy" {
 				return false
 			}
 		}

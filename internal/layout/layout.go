@@ -9,6 +9,9 @@ const (
 	Lock     = "LOCK"   // held by the process that has the directory
 	Identity = "FORMAT" // whose directory it is
 	Life     = "LIFE"   // how often a replica of a cluster has started
+	// Witness says that the second copies of files are up to date. It has the name that a galgo
+	// without copies removes when it writes LIFE.
+	Witness = Life + ".tmp"
 )
 
 // The directories.

@@ -67,6 +67,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 			return l
 		},
 	}
+	if err := n.withRoom(ctx, work, func() error { return n.cluster.mend(&o) }); err != nil {
+		return n.inDirectory(err)
+	}
 	if err := n.cluster.begin(ctx, work, o); err != nil {
 		return n.inDirectory(err)
 	}
@@ -85,6 +88,15 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		n.backend = n.cluster.connect(e)
 	}
 	return n.makeBroker()
+}
+
+// mend replaces damaged files by their second copies, before begin reads FORMAT and LIFE.
+func (c *cluster) mend(o *engine.Options) error {
+	if c == nil {
+		return nil
+	}
+	o.Replica, o.Replicas = c.self, c.replicas
+	return engine.Mend(c.disk, o)
 }
 
 // inDirectory adds the name of the data directory to an error.

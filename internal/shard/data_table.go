@@ -112,7 +112,7 @@ func decodePairing(b []byte) (pairing, error) {
 }
 
 func tablesOf(cfg DataConfig) *snapshot.Store {
-	return snapshot.NewStore(cfg.Disk, layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
+	return snapshot.NewStore(copying(cfg.Disk, cfg.Replicas), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
 }
 
 func writeTable(cfg DataConfig, number uint64, rows []tableRow) (snapshot.Sum, error) {

@@ -40,10 +40,7 @@ func Format(d disk.Disk, cfg FormatConfig) error {
 	case err != nil:
 		return err
 	}
-	if err := id.Check(cfg.Identity.Cluster, cfg.Identity.Replica, cfg.Identity.ReplicaCount); err != nil {
-		return err
-	}
-	if err := checkKey(cfg.Ring, &id); err != nil {
+	if err := checkOwner(cfg, &id); err != nil {
 		return err
 	}
 	if err := checkFormatted(d, cfg); err != nil {
@@ -59,6 +56,14 @@ func VaultOf(d disk.Disk, ring *cipher.Ring) (*cipher.Vault, error) {
 	}
 	id, err := superblock.ReadIdentity(d)
 	return ring.Vault(id.Node), err
+}
+
+// checkOwner refuses the directory of another node, or of other keys.
+func checkOwner(cfg FormatConfig, id *superblock.Identity) error {
+	if err := id.Check(cfg.Identity.Cluster, cfg.Identity.Replica, cfg.Identity.ReplicaCount); err != nil {
+		return err
+	}
+	return checkKey(cfg.Ring, id)
 }
 
 // checkKey refuses a directory that the configured keys are not for.
@@ -155,7 +160,7 @@ func logDir(shard uint32) string {
 }
 
 func writeFirstSuperblock(d disk.Disk, id superblock.Identity) error {
-	store, err := superblock.Open(d, layout.Metadata)
+	store, err := superblock.Open(copying(d, int(id.ReplicaCount)), layout.Metadata)
 	if err != nil {
 		return err
 	}

@@ -173,6 +173,9 @@ func nameStaged(cfg MetadataConfig, place staging, o vsr.Offer, sum snapshot.Sum
 	if cfg.Vault != nil {
 		return sealStaged(cfg, place, o)
 	}
+	if err := copyStaged(cfg, place, o); err != nil {
+		return sum, err
+	}
 	if err := cfg.Disk.Rename(place.partName(), snapshotsOf(&cfg).Name(uint64(o.Op))); err != nil {
 		return sum, err
 	}
@@ -180,6 +183,23 @@ func nameStaged(cfg MetadataConfig, place staging, o vsr.Offer, sum snapshot.Sum
 		return sum, fmt.Errorf("%w: %w", errNameUnsynced, err)
 	}
 	return sum, nil
+}
+
+// copyStaged writes the second copy of a snapshot, before the staged file gets its name.
+func copyStaged(cfg MetadataConfig, place staging, o vsr.Offer) error {
+	b, err := place.bytes(o)
+	if err != nil {
+		return err
+	}
+	return markUnsynced(writeCopy(cfg.Disk, snapshotsOf(&cfg).Name(uint64(o.Op)), b))
+}
+
+// markUnsynced adds errNameUnsynced to the error of a write whose directory was not synced.
+func markUnsynced(err error) error {
+	if e, ok := errors.AsType[*disk.ReplaceError](err); ok && e.Stage == disk.StageSyncDir {
+		return fmt.Errorf("%w: %w", errNameUnsynced, err)
+	}
+	return err
 }
 
 // sealStaged writes the snapshot anew where the disk is sealed: a snapshot is sealed in other
@@ -190,13 +210,10 @@ func sealStaged(cfg MetadataConfig, place staging, o vsr.Offer) (snapshot.Sum, e
 		return snapshot.Sum{}, err
 	}
 	sum, err := snapshotsOf(&cfg).Write(uint64(o.Op), s.Header, s.Sections)
-	if e, ok := errors.AsType[*disk.ReplaceError](err); ok && e.Stage == disk.StageSyncDir {
-		return sum, fmt.Errorf("%w: %w", errNameUnsynced, err)
-	}
 	if err == nil {
 		_ = place.discard() // what is left is removed before the next transfer
 	}
-	return sum, err
+	return sum, markUnsynced(err)
 }
 
 // pairSnapshot is step 4.

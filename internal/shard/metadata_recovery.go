@@ -123,7 +123,7 @@ func (m *Metadata) recoverPromise(state superblock.State, recovered wal.Recovere
 // openSuperblock opens the superblock and reads what the node has promised. An empty one is
 // refused: formatting writes the first record before it writes FORMAT.
 func openSuperblock(cfg MetadataConfig) (superblock.Store, superblock.State, error) {
-	store, err := superblock.Open(cfg.Disk, layout.Metadata)
+	store, err := superblock.Open(copying(cfg.Disk, cfg.Replicas), layout.Metadata)
 	if err != nil {
 		return nil, superblock.State{}, err
 	}

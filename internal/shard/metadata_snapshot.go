@@ -23,7 +23,7 @@ const (
 const sectionVersion = 1
 
 func snapshotsOf(cfg *MetadataConfig) *snapshot.Store {
-	return snapshot.NewStore(cfg.Disk, layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
+	return snapshot.NewStore(copying(cfg.Disk, cfg.Replicas), layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
 }
 
 func writeMetadataSnapshot(cfg MetadataConfig, head vsr.Header, view *metadata.View) ([16]byte, error) {

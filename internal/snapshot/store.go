@@ -168,7 +168,7 @@ func (s *Store) number(base string) (uint64, bool) {
 	return n, true
 }
 
-// Prune removes all checkpoints but the newest keep, the oldest first, and the temporary
+// Prune removes all checkpoints but the newest keep, the oldest first, their copies, and the temporary
 // files of interrupted writes. Call it only when the superblock names the newest
 // checkpoint: then nobody needs what it removes. If it fails, the next Prune removes the
 // rest. Files with other names are left alone.
@@ -180,17 +180,7 @@ func (s *Store) Prune(keep int) error {
 	if err != nil {
 		return fmt.Errorf("snapshot: prune %s: %w", s.dir, err)
 	}
-	var doomed, generations []string
-	for _, e := range entries {
-		if stem, isTmp := strings.CutSuffix(e.Name, disk.TmpSuffix); e.Dir {
-			continue
-		} else if _, ok := s.number(stem); ok && isTmp {
-			doomed = append(doomed, e.Name)
-		} else if _, ok := s.number(e.Name); ok {
-			generations = append(generations, e.Name)
-		}
-	}
-	doomed = append(doomed, generations[:max(0, len(generations)-keep)]...)
+	doomed := s.unneeded(entries, keep)
 	for _, base := range doomed {
 		if err := s.d.Remove(path.Join(s.dir, base)); err != nil {
 			return fmt.Errorf("snapshot: prune %s: %w", s.dir, err)
@@ -200,4 +190,23 @@ func (s *Store) Prune(keep int) error {
 		return nil
 	}
 	return s.d.SyncDir(s.dir)
+}
+
+// unneeded returns the names that Prune removes, in order.
+func (s *Store) unneeded(entries []disk.Entry, keep int) []string {
+	with := func(suffixes ...string) (names []string) {
+		for _, e := range entries {
+			end := min(len(e.Name), digits+len(s.ext))
+			if _, ok := s.number(e.Name[:end]); ok && !e.Dir && slices.Contains(suffixes, e.Name[end:]) {
+				names = append(names, e.Name)
+			}
+		}
+		return names
+	}
+	generations := with("")
+	old := max(0, len(generations)-keep)
+	copies := slices.DeleteFunc(with(disk.CopySuffix), func(name string) bool {
+		return slices.Contains(generations[old:], strings.TrimSuffix(name, disk.CopySuffix))
+	})
+	return slices.Concat(with(disk.TmpSuffix, disk.NewSuffix, disk.CopySuffix+disk.TmpSuffix), generations[:old], copies)
 }

@@ -174,8 +174,11 @@ func WriteIdentity(d disk.Disk, id Identity) error {
 }
 
 // ReplaceIdentity replaces the identity, durably. Whatever happens, the file holds the
-// old one or the new one.
+// old one or the new one. In a cluster it has a second copy.
 func ReplaceIdentity(d disk.Disk, id Identity) error {
+	if id.ReplicaCount > 1 {
+		d = disk.WithCopies(d)
+	}
 	if err := disk.Replace(d, IdentityName, [][]byte{id.Append(nil)}); err != nil {
 		return fmt.Errorf("superblock: write %s: %w", IdentityName, err)
 	}

@@ -70,9 +70,9 @@ func DecodeLife(b []byte) (Life, error) {
 	return Life{Number: le.Uint64(b[16:]), Past: b[10] == 1}, nil
 }
 
-// WriteLife makes a life durable.
+// WriteLife makes a life durable, with a second copy.
 func WriteLife(d disk.Disk, l Life) error {
-	if err := disk.Replace(d, LifeName, [][]byte{l.Append(nil)}); err != nil {
+	if err := disk.Replace(disk.WithCopies(d), LifeName, [][]byte{l.Append(nil)}); err != nil {
 		return fmt.Errorf("superblock: write %s: %w", LifeName, err)
 	}
 	return nil

@@ -8,6 +8,7 @@
 //   - mem.go: a Store in memory, for tests
 //   - identity.go: the file FORMAT, which says whose directory this is
 //   - life.go: the file LIFE, which numbers the lives of a replica in a cluster
+//   - verify.go: whether one of these files is sound, for who keeps copies of them
 //
 // # The superblock
 //

@@ -100,6 +100,7 @@ func (p *replica) examine() {
 	p.countShards()
 	p.readLogs()
 	p.readCheckpoints()
+	p.checkCopies()
 	if p.identified {
 		format := shard.FormatConfig{Identity: p.id, Shards: p.shards, Ring: p.keys}
 		if err := shard.Format(p.disk, format); err != nil {

@@ -1,0 +1,16 @@
+package engine
+
+import (
+	"galgo/internal/disk"
+	"galgo/internal/shard"
+	"galgo/internal/superblock"
+)
+
+// Mend replaces damaged files that only this node can know by their second copies, and keeps in o
+// what it has mended. Open calls it too. Who reads FORMAT or LIFE before Open calls it first.
+func Mend(d disk.Disk, o *Options) error {
+	owner := superblock.Identity{Cluster: ClusterID(o.Config.Cluster.Name), Replica: o.Replica, ReplicaCount: uint8(max(o.Replicas, 1))}
+	mended, err := shard.MendFromCopies(d, shard.FormatConfig{Identity: owner, Ring: o.Keys}, o.Note)
+	o.mended = append(o.mended, mended...)
+	return err
+}

@@ -1,0 +1,107 @@
+package shard
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"galgo/internal/disk"
+	"galgo/internal/layout"
+	"galgo/internal/snapshot"
+	"galgo/internal/superblock"
+)
+
+// copiedNames lists the files that have copies. Those with fixed names need not exist.
+func copiedNames(d disk.Disk) ([]string, error) {
+	shards, err := namesIn(d, layout.Shards)
+	if err != nil {
+		return nil, err
+	}
+	dirs := []string{layout.MetadataSnapshots}
+	for _, s := range shards {
+		if i, err := strconv.ParseUint(s, 10, 32); err == nil {
+			dirs = append(dirs, layout.ShardCheckpoints(uint32(i)))
+		}
+	}
+	all := append([]string{layout.Identity, layout.Life}, superblock.Names(layout.Metadata)...)
+	for _, dir := range dirs {
+		names, err := namesIn(d, dir)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			if snapshot.IsName(name) {
+				all = append(all, path.Join(dir, name))
+			}
+		}
+	}
+	return all, nil
+}
+
+// copiedFile is what was read of a file that has a copy, or of that copy.
+type copiedFile struct {
+	name  string
+	kind  DamageKind
+	bytes []byte
+	err   error // why it cannot be used
+	later bool  // it says that a later galgo wrote it
+}
+
+// readCopied reads and verifies a file. That needs no key.
+func readCopied(d disk.Disk, name string) copiedFile {
+	f := copiedFile{name: name, kind: DamagedSuperblock}
+	verify, limit := superblock.Verify, int64(superblock.FileMax)
+	original := strings.TrimSuffix(name, disk.CopySuffix)
+	if snapshot.IsName(path.Base(original)) {
+		f.kind, verify, limit = DamagedCheckpoint, snapshot.Verify, snapshot.SizeMax
+	}
+	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // one more tells a longer file
+		f.later, f.err = verify(original, f.bytes)
+	}
+	return f
+}
+
+func readUpTo(d disk.Disk, name string, limit int64) ([]byte, error) {
+	f, err := d.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	b := make([]byte, min(size, limit))
+	n, err := f.ReadAt(b, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return b[:n], nil
+}
+
+func (f copiedFile) missing() bool { return errors.Is(f.err, disk.ErrNotExist) }
+
+func (f copiedFile) isSlot() bool { return path.Dir(f.name) == layout.Metadata }
+
+// checksumTail is how many bytes at the end of each of these files are a checksum of the rest.
+const checksumTail = 8
+
+// mends reports whether f may take the place of the other one. A missing file is not brought
+// back: somebody has removed it, or it never got its name. Only a slot is, as no start would
+// miss it. One that names a later version is damaged only if it ends in the checksum of f,
+// which covers the version.
+func (f copiedFile) mends(other copiedFile) bool {
+	if f.err != nil || other.err == nil || other.missing() && !other.isSlot() {
+		return false
+	}
+	return !other.later || bytes.HasSuffix(other.bytes, f.bytes[len(f.bytes)-checksumTail:])
+}
+
+func (f copiedFile) mendedFrom(source copiedFile) Finding {
+	what, _, _ := strings.Cut(f.err.Error(), "; ") // without the next step, which is not needed
+	return Finding{Kind: f.kind, File: f.name, Detail: fmt.Sprintf("written again from %s (%s)", source.name, what)}
+}

@@ -1,0 +1,21 @@
+package snapshot
+
+import (
+	"errors"
+	"path"
+)
+
+// IsName reports whether a name without its directory is that of a checkpoint file.
+func IsName(base string) bool {
+	s := Store{ext: path.Ext(base)}
+	_, numbered := s.number(base)
+	return numbered && (s.ext == ExtMetadata || s.ext == ExtPartition)
+}
+
+// Verify checks the bytes of a file as Decode does. With an error, later tells that they look
+// like the work of a later galgo.
+func Verify(name string, b []byte) (later bool, err error) {
+	_, err = Decode(name, b)
+	version, ok := errors.AsType[*VersionError](err)
+	return ok && version.Found > version.Expected || errors.Is(err, ErrLimit), err
+}

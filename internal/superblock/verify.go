@@ -1,0 +1,36 @@
+package superblock
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+)
+
+// FileMax is the length of the longest file of this package.
+const FileMax = recordMax
+
+// Names returns the names of the two slots in dir.
+func Names(dir string) []string {
+	return []string{path.Join(dir, slotNames[0]), path.Join(dir, slotNames[1])}
+}
+
+// Verify checks the bytes of FORMAT, LIFE or a slot, whichever the name says. With an error,
+// later tells that the bytes name a version above those that this galgo knows.
+func Verify(name string, b []byte) (later bool, err error) {
+	switch name {
+	case IdentityName:
+		_, err = DecodeIdentity(b)
+		version, ok := errors.AsType[*IdentityVersionError](err)
+		return ok && version.Found > version.Expected, err
+	case LifeName:
+		_, err = DecodeLife(b)
+		version, ok := bytes.CutPrefix(b, []byte(lifeMagic))
+		return ok && len(version) >= 2 && binary.LittleEndian.Uint16(version) > lifeVersion, err
+	}
+	if slot := DecodeSlot(b); slot.State != SlotValid {
+		return slot.Version > recordVersion, fmt.Errorf("%w: %s: %v", ErrUnreadable, name, slot)
+	}
+	return false, nil
+}

@@ -1,0 +1,14 @@
+package verify
+
+import "galgo/internal/shard"
+
+// checkCopies verifies the second copies that a node of a cluster keeps of its own files.
+func (p *replica) checkCopies() {
+	damaged, err := shard.DamagedCopies(p.disk)
+	if err != nil {
+		p.problem("%v", err)
+	}
+	for _, name := range damaged {
+		p.problem("%s is damaged; check the device. The next start of the node writes it again", name)
+	}
+}
