@@ -48,6 +48,7 @@ func newNemesis(w *world) *nemesis {
 		{faultSyncDir, func() bool { return s.failSync(memdisk.OpSyncDir) }},
 		{faultSpace, s.fill},
 		{faultRot, s.rot},
+		{faultOwn, s.rotOwn},
 		{faultForeign, s.foreign},
 		{faultReplace, s.replace},
 		{faultCut, s.cut},

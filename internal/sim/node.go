@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 
 	"galgo/internal/cipher"
+	"galgo/internal/disk"
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
 	"galgo/internal/shard"
@@ -127,6 +128,9 @@ func ringOf(seed uint64, id uint8) *cipher.Ring {
 func (n *node) vault() *cipher.Vault {
 	id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
 	if err != nil {
+		id, err = superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName + disk.CopySuffix))
+	}
+	if err != nil {
 		return nil
 	}
 	return n.keys.Vault(id.Node)
@@ -210,6 +214,7 @@ func (n *node) start() {
 	n.engine = e
 	w.say("n%d starts, life %d", n.id, n.life)
 	w.checks.started(n)
+	w.checks.copiesAfterStart(n)
 	if n.rotten {
 		w.checks.rottenStart(n)
 	}

@@ -70,6 +70,7 @@ const (
 	faultAstray    fault = "astray"     // writes that never reached the disk, or reached another place of it
 	faultDecay     fault = "decay"      // segments are damaged at one node, at some or at all
 	faultHoles     fault = "holes"      // logs rot, on any number of nodes at once
+	faultOwn       fault = "own"        // files that only their node can know rot on one, two or all nodes
 	faultDoubt     fault = "doubt"      // names of log files, and bytes of segments, that no later sync makes durable
 )
 
@@ -79,10 +80,11 @@ var allFaults = []fault{
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir,
 	faultFork, faultEcho, faultAmbush, faultStray, faultForeign, faultAstray, faultDecay, faultDoubt,
 	faultHoles,
+	faultOwn,
 }
 
 // damages are drawn from a random stream of their own. One run of three has each of them.
-var damages = []fault{faultAstray, faultDecay, faultHoles}
+var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 
 // targeted are the faults that wait for a certain moment. They are drawn from a random stream of their
 // own. Two runs of three have each of them.
@@ -92,6 +94,7 @@ var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForei
 var betweenNodes = []fault{
 	faultHoles,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
+	faultOwn,
 }
 
 // FaultNames lists what Options.Faults takes.

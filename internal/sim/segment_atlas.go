@@ -99,7 +99,9 @@ func (a *segmentAtlas) survey() {
 }
 
 // keeps reports whether the last known checkpoint of a node has a batch.
-func (a *segmentAtlas) keeps(n *node, b storedBatch) bool { return a.w.retains(b, a.saved[n.id][b.group]) }
+func (a *segmentAtlas) keeps(n *node, b storedBatch) bool {
+	return a.w.retains(b, a.saved[n.id][b.group])
+}
 
 // retains reports whether a partition has a batch as of an op.
 func (w *world) retains(b storedBatch, op vsr.Op) bool {

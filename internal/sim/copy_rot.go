@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"bytes"
+	"path"
+	"slices"
+	"strings"
+
+	"galgo/internal/disk"
+	"galgo/internal/disk/memdisk"
+	"galgo/internal/layout"
+	"galgo/internal/snapshot"
+	"galgo/internal/superblock"
+)
+
+// hasCopy reports whether a node of a cluster keeps a file twice, or whether it is such a copy.
+func hasCopy(name string) bool {
+	name = strings.TrimSuffix(name, disk.CopySuffix)
+	return name == layout.Identity || snapshot.IsName(path.Base(name)) || slices.Contains(superblock.Names(layout.Metadata), name)
+}
+
+// copiedFiles lists the files of a disk that must have copies.
+func copiedFiles(d *memdisk.Disk) []string {
+	return slices.DeleteFunc(d.Names(), func(name string) bool { return !hasCopy(name) || strings.HasSuffix(name, disk.CopySuffix) })
+}
+
+// spoiled reports whether such a file, or its copy, is there and does not verify.
+func spoiled(d *memdisk.Disk, name string) bool {
+	original, verify := strings.TrimSuffix(name, disk.CopySuffix), superblock.Verify
+	if snapshot.IsName(path.Base(original)) {
+		verify = snapshot.Verify
+	}
+	_, err := verify(original, d.Bytes(name))
+	return err != nil && slices.Contains(d.Names(), name)
+}
+
+// rotOwn ends one, two or all nodes, and damages files that only they can know. Their disks do not
+// count as damaged: no start may refuse them, and none is replaced for it.
+func (s *nemesis) rotOwn() (done bool) {
+	nodes := s.w.nodes
+	for _, i := range s.rng.Perm(len(nodes))[:pick(s.rng, 1, 2, len(nodes))] {
+		n := nodes[i]
+		if n.engine != nil {
+			n.crash(s.ending())
+			s.revive(n)
+		}
+		done = s.rotOwnOf(n) || done
+	}
+	return done
+}
+
+// rotOwnOf leaves one of each two sound, also after a power loss that undoes a mending.
+func (s *nemesis) rotOwnOf(n *node) (done bool) {
+	durable := n.disk.Clone().PowerLoss(nil)
+	if n.rotten || n.disk.Bytes(layout.Witness) == nil || durable.Bytes(layout.Witness) == nil {
+		return false // without the witness, its first start has not ended
+	}
+	names := copiedFiles(n.disk)
+	for i, name := range names {
+		other := name + disk.CopySuffix
+		// A removal that was cut short may have left an old generation without its copy.
+		old := snapshot.IsName(path.Base(name)) && i+2 < len(names) && path.Dir(names[i+2]) == path.Dir(name)
+		if oneIn(s.rng, 4) {
+			name, other = other, name
+		}
+		if old || oneIn(s.rng, 2) || len(n.disk.Bytes(name)) == 0 || spoiled(n.disk, name) || spoiled(n.disk, other) || spoiled(durable, other) {
+			continue
+		}
+		s.spoilOwn(n, name)
+		done = true
+	}
+	return done
+}
+
+func (s *nemesis) spoilOwn(n *node, name string) {
+	b := n.disk.Bytes(name)
+	at, how := s.rng.IntN(len(b)), pick(s.rng, "has a flipped bit", "is zeroed", "is cut")
+	if oneIn(s.rng, 3) {
+		at %= 12 // magic and version
+	}
+	switch how {
+	case "is zeroed":
+		clear(b[at:])
+	case "is cut":
+		b = b[:at]
+	default:
+		b[at] ^= 1 << s.rng.IntN(8)
+	}
+	n.disk.Put(name, b)
+	s.w.say("%s of n%d %s at byte %d", name, n.id, how, at)
+}
+
+// copiesAfterStart checks that a start on a disk that works leaves each such file sound, twice.
+func (k *checks) copiesAfterStart(n *node) {
+	if k.w.plan.replicas == 1 || n.rotten || n.faulted {
+		return
+	}
+	if n.disk.Bytes(layout.Witness) == nil {
+		k.w.fail("copies", "node %d has started without %s", n.id, layout.Witness)
+	}
+	for _, name := range copiedFiles(n.disk) {
+		if spoiled(n.disk, name) || !bytes.Equal(n.disk.Bytes(name), n.disk.Bytes(name+disk.CopySuffix)) {
+			k.w.fail("copies", "node %d has started, and %s is damaged or differs from its copy", n.id, name)
+		}
+	}
+}
