@@ -61,3 +61,19 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 	}
 	return leaders
 }
+
+// CanCreate tells how the creation of a topic would end, with that of its stream if there is none. It spares the log the
+// refusals of clients that ask again and again.
+func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
+	view := c.broker.backend.View()
+	e, _ := lookUp(view, p)
+	hasStream = e.Stream != nil
+	switch {
+	case !hasStream && !view.Allows(s.Actor, metadata.RuleCreateStream, 0, 0),
+		hasStream && !view.Allows(s.Actor, metadata.RuleCreateTopic, e.Stream.ID, 0):
+		return hasStream, galgo.CodeUnauthorized
+	case e.Topic != nil:
+		return true, galgo.CodeTopicNameAlreadyExists
+	}
+	return hasStream, galgo.CodeOK
+}

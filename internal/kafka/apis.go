@@ -40,6 +40,15 @@ func frontAPIs() []api {
 		handle(0, 1, broker.KindRead, saslHandshake),
 		handle(0, 2, broker.KindLogin, saslAuthenticate),
 		handle(0, 13, broker.KindRead, describeMetadata),
+		handle(0, 7, broker.KindChange, createTopics),
+		handle(0, 6, broker.KindChange, deleteTopics),
+		handle(0, 3, broker.KindChange, createPartitions),
+		handle(0, 4, broker.KindRead, describeConfigs),
+		handle(0, 2, broker.KindChange, alterConfigs),
+		handle(0, 1, broker.KindChange, incrementalAlterConfigs),
+		handle(0, 2, broker.KindRead, describeCluster),
+		handle(0, 4, broker.KindRead, describeLogDirs),
+		handle(0, 0, broker.KindRead, listReassignments),
 	}
 }
 

@@ -11,9 +11,10 @@ import (
 // kmsg makes a struct of each entry of a list, and a map of each set of unknown tags, though they may have two bytes on the
 // wire. These bounds keep that from taking the memory of the node.
 const (
-	entriesMax = 1 << 16 // in all lists of a request
-	entrySize  = 256     // about what an entry takes, with that of the answer
-	growthMax  = 128     // bytes that one byte of a body is decoded to
+	entriesMax       = 1 << 16 // in all lists of a request
+	answerEntriesMax = 1 << 19
+	entrySize        = 256 // about what an entry takes, with that of the answer
+	growthMax        = 128 // bytes that one byte of a body is decoded to
 	// A Produce has no more entries than its batches explain: each has 61 bytes and more.
 	produceEntriesFree = 16
 	produceEntryBytes  = 32

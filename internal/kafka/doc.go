@@ -4,8 +4,10 @@
 //	server.go       what all connections share
 //	conn.go         a connection: the order of its requests and answers; frames.go reads and writes them
 //	apis.go         the table of APIs and ApiVersions; request.go is what a handler is given
-//	sasl.go         who a client is
+//	sasl.go         who a client is; strangers.go refuses the others
+//	bounds.go       what a request may grow to when it is decoded
 //	names.go        streams and topics as flat names, and their ids; topics.go finds them
 //	metadata.go     topics and their leaders; cluster.go has the nodes
+//	admin_*.go      requests of administrators; changes.go runs them, configs.go has the configs of topics
 //	errors.go       the broker's codes as Kafka's
 package kafka

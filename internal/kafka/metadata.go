@@ -47,9 +47,13 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 
 // askedTopics finds each topic once, however often it is asked for.
 func (r *request) askedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
+	creates := r.server.cfg.Kafka.AutoCreateTopics && (q.AllowAutoTopicCreation || q.Version < 4)
 	seen := map[[16]byte]bool{}
 	for _, asked := range q.Topics {
 		e, code := r.topic(textOf(asked.Topic), asked.TopicID)
+		if code == kerr.UnknownTopicOrPartition.Code && creates {
+			e, code = r.autoCreate(*asked.Topic)
+		}
 		switch {
 		case code == kerr.NotLeaderForPartition.Code:
 			refused = append(refused, refusedTopic(asked, kerr.LeaderNotAvailable.Code))
@@ -88,8 +92,12 @@ func partitionsOf(topics []broker.Entry) (n int) {
 	return n
 }
 
-// reserve holds room for an answer with so many entries. It reports false if the connection ended meanwhile.
+// reserve holds room for an answer with so many entries. It reports false if the connection ends instead.
 func (r *request) reserve(entries int) bool {
+	if entries > answerEntriesMax {
+		r.hangUp(errors.New("the answer would be too long: ask for fewer topics at a time"))
+		return false
+	}
 	q, ok := r.conn.Reserve(r.ctx, r.session, entries*entrySize)
 	r.afterwards(q.Done)
 	return ok

@@ -56,6 +56,10 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, schema.DecodeStreamRequest, canonical[schema.StreamRequest])
 	case schema.OperationCreateTopic:
 		return admitted(schema.Logged(op), body, schema.DecodeCreateTopicRequest, admitCreateTopic)
+	case schema.OperationCreateConfiguredTopic:
+		return admitted(op, body, decodeNewTopic, canonical[newTopic])
+	case schema.OperationAlterTopic:
+		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
 	case schema.OperationUpdateTopic:
 		return admitted(op, body, schema.DecodeUpdateTopicRequest, v.admitUpdateTopic)
 	case schema.OperationDeleteTopic, schema.OperationPurgeTopic:

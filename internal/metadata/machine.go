@@ -246,6 +246,10 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.purgeStream(c, decoded(in, schema.DecodeStreamRequest)) }
 	case schema.OperationCreateTopicWithAssignments:
 		return func(c call) result { return m.createTopic(c, decoded(in, decodeNewTopic)) }
+	case schema.OperationCreateConfiguredTopic:
+		return func(c call) result { return m.createConfiguredTopic(c, decoded(in, decodeNewTopic)) }
+	case schema.OperationAlterTopic:
+		return func(c call) result { return m.alterTopic(c, decoded(in, decodeTopicAlteration)) }
 	case schema.OperationUpdateTopic:
 		return func(c call) result { return m.updateTopic(c, decoded(in, schema.DecodeUpdateTopicRequest)) }
 	case schema.OperationDeleteTopic:

@@ -99,7 +99,7 @@ func (m *Machine) runBounded(op schema.Operation, run func(call) result, c call)
 // growsWith reports whether a request can add more than growthMax to the state: a partition takes
 // room in every consumer group that has members.
 func growsWith(op schema.Operation) bool {
-	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments
+	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments || op == schema.OperationAlterTopic
 }
 
 // fullCode is the code with which a request is refused for which there is no room.
@@ -111,7 +111,7 @@ func fullCode(op schema.Operation) galgo.Code {
 		return galgo.CodePersonalAccessTokensLimitReached
 	case schema.OperationCreateStream:
 		return galgo.CodeTooManyStreams
-	case schema.OperationCreateTopicWithAssignments:
+	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		return galgo.CodeTooManyTopics
 	case schema.OperationCreatePartitionsWithAssignments:
 		return galgo.CodeTooManyPartitions

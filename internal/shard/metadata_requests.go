@@ -180,7 +180,7 @@ func (m *Metadata) propose() {
 }
 
 func (m *Metadata) recheck(req metadata.Request) (metadata.Answer, bool) {
-	if !req.Operation.IsChange() || req.Client.IsZero() {
+	if !req.Operation.InSession() || req.Client.IsZero() {
 		return metadata.Answer{}, false
 	}
 	return answerOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,6 +66,21 @@ func (n *Node) Kafka(options ...kgo.Opt) *kgo.Client {
 	}
 	n.t.Cleanup(c.Close)
 	return c
+}
+
+// Topic makes a topic with configs such as "retention.ms=1000", and returns its id.
+func (n *Node) Topic(name string, partitions int32, configs ...string) [16]byte {
+	n.t.Helper()
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: -1}
+	for _, c := range configs {
+		key, value, _ := strings.Cut(c, "=")
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
+	made := n.Dial().Ask(&kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}}).(*kmsg.CreateTopicsResponse).Topics[0]
+	if made.ErrorCode != 0 {
+		n.t.Fatal(*made.ErrorMessage)
+	}
+	return made.TopicID
 }
 
 // Conn sends requests as they are, in the version that they have.

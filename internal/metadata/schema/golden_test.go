@@ -207,6 +207,9 @@ func TestOperationNumbers(t *testing.T) {
 		OperationDeleteToken:         147,
 		OperationJoinConsumerGroup:   148,
 		OperationLeaveConsumerGroup:  149,
+
+		OperationCreateConfiguredTopic: 120,
+		OperationAlterTopic:            121,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}
 	for o, want := range numbers {

@@ -57,6 +57,17 @@ const (
 	OperationDepart Operation = 100
 )
 
+// The changes that only Kafka's protocol asks for, within a session.
+const (
+	OperationCreateConfiguredTopic Operation = 120
+	OperationAlterTopic            Operation = 121
+)
+
+// InSession reports whether the operation is a change of any protocol.
+func (o Operation) InSession() bool {
+	return o.IsChange() || o == OperationCreateConfiguredTopic || o == OperationAlterTopic
+}
+
 // IsChange reports whether a client asks for the operation within a session.
 func (o Operation) IsChange() bool {
 	return o >= OperationCreateStream && o <= OperationLeaveConsumerGroup
@@ -93,6 +104,8 @@ var operationNames = map[Operation]string{
 	OperationCreatePartitionsWithAssignments: "create partitions, resolved",
 	OperationCompleteGroupRevocation:         "complete group revocation",
 	OperationTruncatePartition:               "truncate partition",
+	OperationCreateConfiguredTopic:           "create topic with configs",
+	OperationAlterTopic:                      "alter topic",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

@@ -20,6 +20,7 @@ type TopicOptions struct {
 	MessagesRequiredToSave       uint32
 	SizeOfMessagesRequiredToSave uint64 // bytes
 	PreallocateSegments          bool
+	Kafka                        KafkaConfigs
 
 	// sent holds, in the order of optionSpecs, what clients sent. A kind of zero
 	// means that they did not. It is what the first options block of replies
@@ -167,7 +168,7 @@ func (o *TopicOptions) checkSizes(partitions uint32) error {
 	if o.PreallocateSegments && o.SegmentSize*uint64(partitions) > galgo.PreallocatedMax {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s: %d partitions of %d bytes are above %d", galgo.OptionPreallocateSegments, partitions, o.SegmentSize, uint64(galgo.PreallocatedMax))
 	}
-	return nil
+	return o.checkRetention()
 }
 
 // AppendExplicit appends the block of the options that clients set, in the order

@@ -8,12 +8,15 @@ import (
 // topicOptionsStateVersion is the format below.
 const topicOptionsStateVersion = 1
 
+// topicOptionsKafkaVersion is written only for a topic with Kafka's configs.
+const topicOptionsKafkaVersion = 2
+
 // AppendState appends everything the options hold, for a snapshot of the state of
 // a server. It is no part of the client protocol: the two blocks of a reply do not
 // tell the effective value of an option that was updated to its default.
 //
 //	off  size  field
-//	  0     1  version      1
+//	  0     1  version      1, or 2 with Kafka's configs
 //	  1     1  compression
 //	  2     1  flags        bit 0 enforce_fsync, bit 1 preallocate_segments
 //	  3     1  reserved     0
@@ -24,6 +27,7 @@ const topicOptionsStateVersion = 1
 //	 32     8  size of messages required to save
 //	 40     4  length of the explicit block
 //	 44        explicit block, in the order of keys
+//	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes
 func (o *TopicOptions) AppendState(b []byte) []byte {
 	flags := byte(0)
 	if o.EnforceFsync {
@@ -32,19 +36,26 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 	if o.PreallocateSegments {
 		flags |= 2
 	}
+	start := len(b)
 	b = append(b, topicOptionsStateVersion, byte(o.Compression), flags, 0)
 	b = le.AppendUint32(b, o.MessagesRequiredToSave)
 	for _, v := range [...]uint64{o.MessageExpiry, o.MaxTopicSize, o.SegmentSize, o.SizeOfMessagesRequiredToSave} {
 		b = le.AppendUint64(b, v)
 	}
-	return codec.AppendBytes32(b, o.AppendExplicit(nil))
+	b = codec.AppendBytes32(b, o.AppendExplicit(nil))
+	if o.Kafka == "" {
+		return b
+	}
+	b[start] = topicOptionsKafkaVersion
+	return codec.AppendBytes32(b, []byte(o.Kafka))
 }
 
 // DecodeTopicOptionsState reads what AppendState wrote off the front of b and
 // returns the rest. It accepts nothing that AppendState would not write.
 func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) {
 	c := codec.NewReader("topic options state", b)
-	if version := c.Uint8("version"); version != topicOptionsStateVersion {
+	version := c.Uint8("version")
+	if version != topicOptionsStateVersion && version != topicOptionsKafkaVersion {
 		c.Fail("version", "unknown version")
 	}
 	o.Compression = galgo.CompressionAlgorithm(c.Uint8("compression"))
@@ -61,6 +72,11 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	o.MessageExpiry, o.MaxTopicSize = c.Uint64("message expiry"), c.Uint64("max topic size")
 	o.SegmentSize, o.SizeOfMessagesRequiredToSave = c.Uint64("segment size"), c.Uint64("size of messages required to save")
 	readExplicitBlock(&c, &o)
+	if version == topicOptionsKafkaVersion {
+		if o.Kafka = KafkaConfigs(c.Bytes32("Kafka's configs")); o.Kafka == "" || len(o.Kafka) > KafkaConfigsMax {
+			c.Fail("Kafka's configs", "empty or too long")
+		}
+	}
 	rest = c.Rest()
 	if c.Err() != nil {
 		return TopicOptions{}, nil, c.Err()

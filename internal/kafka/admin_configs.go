@@ -1,0 +1,200 @@
+package kafka
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+type describedConfig = kmsg.DescribeConfigsResponseResourceConfig
+
+func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
+	if !r.reserve(len(q.Resources) * len(topicConfigs)) {
+		return nil
+	}
+	r.refresh()
+	answer := kmsg.NewPtrDescribeConfigsResponse()
+	for _, asked := range q.Resources {
+		configs, d := r.configsOfResource(asked.ResourceType, asked.ResourceName)
+		if len(asked.ConfigNames) > 0 {
+			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(asked.ConfigNames, c.Name) })
+		}
+		for i, c := range configs {
+			if q.IncludeSynonyms {
+				configs[i].ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: c.Name, Value: c.Value, Source: c.Source}}
+			}
+			if q.IncludeDocumentation && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
+				configs[i].Documentation = new(cmp.Or(topicConfigs[c.Name].effect, "kept for clients, without effect"))
+			}
+		}
+		answer.Resources = append(answer.Resources, kmsg.DescribeConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, Configs: configs,
+		})
+	}
+	return answer
+}
+
+func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) ([]describedConfig, denial) {
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		e, code := r.topic(name, [16]byte{})
+		if code == 0 && !r.conn.Allows(r.session, metadata.RuleGetTopic, e.Stream.ID, e.Topic.ID) {
+			code = r.code(galgo.CodeUnauthorized)
+		}
+		if code != 0 {
+			return nil, denialOf(code, name)
+		}
+		return r.server.describeTopic(&e.Topic.Options, e.Topic.Partitions), denial{}
+	case kmsg.ConfigResourceTypeBroker:
+		return r.describeNode(name)
+	}
+	return nil, deny(kerr.InvalidRequest, "only topics and brokers have configs")
+}
+
+// usualConfigs are the defaults that depend on the server or the topic.
+func (s *Server) usualConfigs(o *schema.TopicOptions) map[string]string {
+	return map[string]string{
+		"max.message.bytes":   strconv.Itoa(int(s.cfg.MessageBus.MaxMessageSize)),
+		"min.insync.replicas": strconv.Itoa(s.replicas()/2 + 1),
+		segmentBytes:          strconv.FormatUint(o.SegmentSize, 10),
+	}
+}
+
+func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []describedConfig {
+	set, usual := configsOf(o, partitions), s.usualConfigs(o)
+	all := make([]describedConfig, 0, len(topicConfigs))
+	for _, name := range slices.Sorted(maps.Keys(topicConfigs)) {
+		value, isSet := set[name]
+		source := kmsg.ConfigSourceDynamicTopicConfig
+		if !isSet {
+			value, source = cmp.Or(usual[name], topicConfigs[name].usual), kmsg.ConfigSourceDefaultConfig
+		}
+		all = append(all, describedConfig{Name: name, Value: &value, IsDefault: !isSet, Source: source, ConfigType: topicConfigs[name].kind})
+	}
+	return all
+}
+
+// describeNode tells settings of this node under Kafka's names.
+func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
+	s, self := r.server, r.cluster().self.id
+	switch {
+	case !r.seesServer():
+		return nil, deny(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
+	case name == "": // what was changed for all brokers while they run
+		return nil, denial{}
+	case name != fmt.Sprint(self):
+		return nil, deny(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self, name)
+	}
+	add := func(name string, kind kmsg.ConfigType, value any) {
+		all = append(all, describedConfig{Name: name, Value: new(fmt.Sprint(value)), ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig, ConfigType: kind})
+	}
+	add("auto.create.topics.enable", kmsg.ConfigTypeBoolean, s.cfg.Kafka.AutoCreateTopics)
+	add("broker.id", kmsg.ConfigTypeInt, self)
+	add("default.replication.factor", kmsg.ConfigTypeInt, s.replicas())
+	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
+	add("node.id", kmsg.ConfigTypeInt, self)
+	add("num.partitions", kmsg.ConfigTypeInt, s.cfg.Kafka.Partitions)
+	for _, c := range s.describeTopic(new(schema.DefaultTopicOptions()), 1) {
+		if name, ok := brokerNames[c.Name]; ok {
+			add(name, c.ConfigType, *c.Value)
+		}
+	}
+	return all, denial{}
+}
+
+// brokerNames are what a broker calls the defaults of topics.
+var brokerNames = map[string]string{
+	"cleanup.policy": "log.cleanup.policy", "compression.type": "compression.type", "max.message.bytes": "message.max.bytes",
+	"message.timestamp.type": "log.message.timestamp.type", "min.insync.replicas": "min.insync.replicas",
+	retentionBytes: "log.retention.bytes", retentionMs: "log.retention.ms", segmentBytes: "log.segment.bytes",
+}
+
+func alterConfigs(r *request, q *kmsg.AlterConfigsRequest) kmsg.Response {
+	answer := kmsg.NewPtrAlterConfigsResponse()
+	for _, asked := range q.Resources {
+		d := r.editConfigs(asked.ResourceType, asked.ResourceName, q.ValidateOnly, func(configs map[string]string) denial {
+			clear(configs)
+			for _, c := range asked.Configs {
+				if d := setConfig(configs, c.Name, c.Value); d.denied() {
+					return d
+				}
+			}
+			return denial{}
+		})
+		answer.Resources = append(answer.Resources, kmsg.AlterConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+		})
+	}
+	return answer
+}
+
+func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	answer := kmsg.NewPtrIncrementalAlterConfigsResponse()
+	for _, asked := range q.Resources {
+		d := r.editConfigs(asked.ResourceType, asked.ResourceName, q.ValidateOnly, func(configs map[string]string) denial {
+			for _, c := range asked.Configs {
+				if d := editConfig(configs, &c); d.denied() {
+					return d
+				}
+			}
+			return denial{}
+		})
+		answer.Resources = append(answer.Resources, kmsg.IncrementalAlterConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+		})
+	}
+	return answer
+}
+
+func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) denial {
+	c, known := topicConfigs[edit.Name]
+	switch {
+	case !known:
+		return unknownConfig(edit.Name)
+	case edit.Op == kmsg.IncrementalAlterConfigOpSet:
+		return setConfig(configs, edit.Name, edit.Value)
+	case edit.Op == kmsg.IncrementalAlterConfigOpDelete:
+		delete(configs, edit.Name)
+		return denial{}
+	case c.kind != kmsg.ConfigTypeList || len(textOf(edit.Value)) > configValueMax:
+		return deny(kerr.InvalidConfig, "%s: only lists can be appended to and subtracted from, by at most %d bytes", edit.Name, configValueMax)
+	}
+	items, given := itemsOf(cmp.Or(configs[edit.Name], c.usual)), itemsOf(textOf(edit.Value))
+	switch edit.Op {
+	case kmsg.IncrementalAlterConfigOpAppend:
+		items = append(items, given...)
+	case kmsg.IncrementalAlterConfigOpSubtract:
+		items = slices.DeleteFunc(items, func(item string) bool { return slices.Contains(given, item) })
+	default:
+		return deny(kerr.InvalidRequest, "%s: there is no operation %d", edit.Name, edit.Op)
+	}
+	return setConfig(configs, edit.Name, new(strings.Trim(strings.Join(items, ","), ",")))
+}
+
+// editConfigs changes those of a topic. edit runs again if somebody else has changed the topic meanwhile.
+func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) denial) denial {
+	if kind != kmsg.ConfigResourceTypeTopic {
+		return deny(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts")
+	}
+	return r.persist(func() denial {
+		e, d := r.managed(name, [16]byte{})
+		if d.denied() {
+			return d
+		}
+		configs := configsOf(&e.Topic.Options, e.Topic.Partitions)
+		if d := edit(configs); d.denied() {
+			return d
+		}
+		return r.alter(e, configs, 0, validateOnly)
+	})
+}

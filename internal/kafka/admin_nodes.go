@@ -1,0 +1,99 @@
+package kafka
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+)
+
+// brokerEndpoints is what DescribeCluster is asked for, unless it is Kafka's controllers.
+const brokerEndpoints = 1
+
+// replicas is how many each partition has.
+func (s *Server) replicas() int {
+	if !s.cfg.Cluster.Enabled {
+		return 1
+	}
+	return len(s.cfg.Cluster.Nodes)
+}
+
+func (r *request) seesServer() bool {
+	if r.conn.Allows(r.session, metadata.RuleServerInfo, 0, 0) {
+		return true
+	}
+	r.outcome = galgo.CodeUnauthorized
+	return false
+}
+
+func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
+	answer := kmsg.NewPtrDescribeClusterResponse()
+	if q.EndpointType != brokerEndpoints {
+		answer.ErrorCode, answer.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only brokers: use bootstrap.servers")
+		return answer
+	}
+	c := r.cluster()
+	answer.ClusterID, answer.ControllerID = c.name, c.orSelf(c.primary)
+	for _, n := range c.live {
+		answer.Brokers = append(answer.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+	}
+	return answer
+}
+
+// listReassignments has none to tell: partitions never move. Tools ask for them whenever they describe a topic.
+func listReassignments(*request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+	return kmsg.NewPtrListPartitionReassignmentsResponse()
+}
+
+func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
+	answer := kmsg.NewPtrDescribeLogDirsResponse()
+	if !r.seesServer() {
+		answer.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		return answer
+	}
+	r.refresh()
+	topics := r.conn.Reachable(r.session)
+	if !r.reserve(partitionsOf(topics)) {
+		return nil
+	}
+	query := r.conn.QueryNode(r.ctx, r.session)
+	defer query.Done()
+	stats, _ := query.Stats() // the right was checked
+	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(stats.TotalDiskSpace), UsableBytes: int64(stats.FreeDiskSpace)}
+	wanted := wantedPartitions(q)
+	for _, e := range topics {
+		if t := sizesOf(query, e, wanted); len(t.Partitions) > 0 && query.May(metadata.RuleGetTopic, e) {
+			dir.Topics = append(dir.Topics, t)
+		}
+	}
+	answer.Dirs = append(answer.Dirs, dir)
+	return answer
+}
+
+func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partition int32) bool {
+	type key struct {
+		topic     string
+		partition int32
+	}
+	named := map[key]bool{}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			named[key{t.Topic[:min(len(t.Topic), nameMax+1)], p}] = true
+		}
+	}
+	return func(topic string, partition int32) bool { return q.Topics == nil || named[key{topic, partition}] }
+}
+
+func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) bool) kmsg.DescribeLogDirsResponseDirTopic {
+	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: topicName(e)}
+	id := int32(0)
+	for f := range query.Figures(e) {
+		if wanted(t.Topic, id) {
+			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id, Size: int64(f.SizeBytes)})
+		}
+		id++
+	}
+	return t
+}

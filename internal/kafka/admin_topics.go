@@ -1,0 +1,189 @@
+package kafka
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// usualReplicas is accepted by a single node too: many programs ask for it, and do not start without their topics.
+const usualReplicas = 3
+
+// topicPlan is a topic to be made.
+type topicPlan struct {
+	name       string
+	partitions uint32
+	options    schema.TopicOptions
+}
+
+func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
+	if !r.reserve(len(q.Topics) * len(topicConfigs)) {
+		return nil
+	}
+	answer := kmsg.NewPtrCreateTopicsResponse()
+	times := timesNamed(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	for _, asked := range q.Topics {
+		plan, d := r.planTopic(&asked)
+		if times[asked.Topic] > 1 {
+			d = namedTwice
+		}
+		if !d.denied() {
+			d = r.persist(func() denial { return r.createTopic(plan, q.ValidateOnly) })
+		}
+		t := kmsg.NewCreateTopicsResponseTopic()
+		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, d.code, d.text; !d.denied() {
+			r.tellCreated(&t, plan)
+		}
+		answer.Topics = append(answer.Topics, t)
+	}
+	return answer
+}
+
+func (r *request) tellCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
+	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas())
+	if e, code := r.lookUp(plan.name, [16]byte{}); code == galgo.CodeOK {
+		t.TopicID = topicID(e.Topic)
+	}
+	for _, c := range r.server.describeTopic(&plan.options, plan.partitions) {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: c.Name, Value: c.Value, Source: int8(c.Source)})
+	}
+}
+
+func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d denial) {
+	partitions, replicas := int(t.NumPartitions), int(t.ReplicationFactor)
+	switch assigned := len(t.ReplicaAssignment); {
+	case assigned > 0 && (partitions != -1 || replicas != -1):
+		return plan, deny(kerr.InvalidRequest, "give an assignment of replicas, or numbers of partitions and replicas, not both")
+	case assigned > 0: // every node has every partition
+		partitions = assigned
+	case partitions == -1:
+		partitions = r.server.cfg.Kafka.Partitions
+	}
+	switch {
+	case partitions < 1 || partitions > metadata.PartitionsPerRequestMax:
+		return plan, deny(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
+	case replicas == 0 || replicas < -1 || replicas > max(r.server.replicas(), usualReplicas):
+		return plan, deny(kerr.InvalidReplicationFactor, "replication factor %d: every node has every partition, so want -1 or %d", replicas, r.server.replicas())
+	}
+	configs := map[string]string{}
+	for _, c := range t.Configs {
+		if d := setConfig(configs, c.Name, c.Value); d.denied() {
+			return plan, d
+		}
+	}
+	plan = topicPlan{name: t.Topic, partitions: uint32(partitions)}
+	plan.options, d = withConfigs(firstOptions(configs), configs, plan.partitions)
+	return plan, d
+}
+
+// createTopic makes the stream too, if there is none.
+func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
+	path, ok := pathOf(plan.name)
+	if !ok {
+		return denialOf(kerr.InvalidTopicException.Code, plan.name)
+	}
+	hasStream, code := r.conn.CanCreate(r.session, path)
+	switch {
+	case code == galgo.CodeUnauthorized && !hasStream:
+		r.outcome = code
+		return deny(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create", plan.name, path.Stream)
+	case code != galgo.CodeOK:
+		return r.deniedBy(code, plan.name)
+	}
+	if d := r.upgraded(); d.denied() && plan.options.Kafka != "" {
+		return d
+	}
+	if validateOnly {
+		return denial{}
+	}
+	if !hasStream {
+		code = r.change(schema.OperationCreateStream, schema.CreateStreamRequest{Name: path.Stream})
+	}
+	if code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists {
+		code = r.change(plan.change(path))
+	}
+	return r.deniedBy(code, plan.name)
+}
+
+// change is one that earlier releases know, unless the topic has configs.
+func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
+	stream := galgo.NamedID(path.Stream)
+	if p.options.Kafka == "" {
+		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
+	}
+	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}
+}
+
+// autoCreate makes a topic that Metadata was asked for.
+func (r *request) autoCreate(name string) (broker.Entry, int16) {
+	r.outcome = galgo.CodeOK
+	switch d := r.createTopic(topicPlan{name: name, partitions: uint32(r.server.cfg.Kafka.Partitions)}, false); d.code {
+	case 0, kerr.TopicAlreadyExists.Code:
+		r.asked = false
+		return r.topic(name, [16]byte{})
+	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
+		return broker.Entry{}, kerr.LeaderNotAvailable.Code
+	case kerr.TopicAuthorizationFailed.Code: // a consumer may start before somebody else makes its topic
+		return broker.Entry{}, kerr.UnknownTopicOrPartition.Code
+	default:
+		return broker.Entry{}, d.code
+	}
+}
+
+func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
+	for _, name := range q.TopicNames {
+		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+	}
+	answer := kmsg.NewPtrDeleteTopicsResponse()
+	for _, asked := range q.Topics {
+		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID}
+		d := r.persist(func() denial {
+			if textOf(asked.Topic) != "" && asked.TopicID != [16]byte{} {
+				return deny(kerr.InvalidRequest, "give the name of a topic or its id, not both")
+			}
+			e, d := r.managed(textOf(asked.Topic), asked.TopicID)
+			if d.denied() {
+				return d
+			}
+			t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
+			stream, topic := identifiers(e)
+			return r.deniedBy(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
+		})
+		t.ErrorCode, t.ErrorMessage = d.code, d.text
+		answer.Topics = append(answer.Topics, t)
+	}
+	return answer
+}
+
+func createPartitions(r *request, q *kmsg.CreatePartitionsRequest) kmsg.Response {
+	answer := kmsg.NewPtrCreatePartitionsResponse()
+	times := timesNamed(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
+	for _, asked := range q.Topics {
+		d := namedTwice
+		if times[asked.Topic] == 1 {
+			d = r.persist(func() denial { return r.growTopic(&asked, q.ValidateOnly) })
+		}
+		answer.Topics = append(answer.Topics, kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: d.code, ErrorMessage: d.text})
+	}
+	return answer
+}
+
+func (r *request) growTopic(asked *kmsg.CreatePartitionsRequestTopic, validateOnly bool) denial {
+	e, d := r.managed(asked.Topic, [16]byte{})
+	if d.denied() {
+		return d
+	}
+	has := int(e.Topic.Partitions)
+	added := int(asked.Count) - has
+	switch {
+	case added < 1 || added > metadata.PartitionsPerRequestMax:
+		return deny(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", asked.Topic, has, has+1, has+metadata.PartitionsPerRequestMax)
+	case len(asked.Assignment) != 0 && len(asked.Assignment) != added:
+		return deny(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions", len(asked.Assignment), added)
+	}
+	return r.alter(e, configsOf(&e.Topic.Options, e.Topic.Partitions), uint32(added), validateOnly)
+}

@@ -1,0 +1,131 @@
+package kafka
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// denial is why a part of an administrative request was not done. The zero value says that it was.
+type denial struct {
+	code int16
+	text *string
+}
+
+func (d denial) denied() bool { return d.code != 0 }
+
+func deny(e *kerr.Error, format string, args ...any) denial {
+	return denial{e.Code, new(fmt.Sprintf(format, args...))}
+}
+
+var namedTwice = deny(kerr.InvalidRequest, "the request names the topic more than once")
+
+// denialOf puts Kafka's code about a topic into words.
+func denialOf(code int16, name string) denial {
+	switch e := kerr.TypedErrorForCode(code); e {
+	case nil:
+		return denial{}
+	case kerr.NotLeaderForPartition:
+		return deny(kerr.NotController, "nothing was changed: this node is busy or hears no majority; try again")
+	case kerr.RequestTimedOut:
+		return deny(e, "the change of topic %.249q may have been made: look before you try again", name)
+	case kerr.TopicAlreadyExists:
+		return deny(e, "Topic '%s' already exists.", name) // scripts look for Kafka's words
+	case kerr.TopicAuthorizationFailed:
+		return deny(e, "the user may not do that with topic %.249q: see galgo user get", name)
+	case kerr.InvalidTopicException:
+		return deny(e, "%.249q is no name for a topic: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
+	default:
+		return deny(e, "topic %.249q: %s", name, e.Description)
+	}
+}
+
+// deniedBy is the denial for a code of the broker.
+func (r *request) deniedBy(code galgo.Code, name string) denial {
+	told := r.code(code)
+	if told == kerr.UnknownServerError.Code {
+		return deny(kerr.PolicyViolation, "topic %.249q: %v", name, code)
+	}
+	return denialOf(told, name)
+}
+
+// change runs a change of the metadata for the client's user.
+func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
+	answer := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Answer {
+		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
+	})
+	switch answer.Outcome {
+	case metadata.OutcomeEvict, metadata.OutcomeDrop:
+		return galgo.CodeTransientNotCommitted
+	case metadata.OutcomeReply:
+		code, _, err := schema.SplitResult(answer.Body)
+		if err != nil {
+			return galgo.CodeTransientNotCommitted
+		}
+		return code
+	}
+	return answer.Code
+}
+
+// persist tries a part of a request for some seconds while nothing was done. Each try looks at the newest metadata.
+func (r *request) persist(try func() denial) (d denial) {
+	before := r.outcome
+	r.conn.Insist(r.ctx, func() galgo.Code {
+		r.asked, r.outcome = false, before
+		if d = denialOf(kerr.NotLeaderForPartition.Code, ""); r.refresh() {
+			d = try()
+		}
+		if d.code == kerr.NotController.Code {
+			return galgo.CodeTransientNotAccepted
+		}
+		return galgo.CodeOK
+	})
+	if d.denied() && r.outcome == galgo.CodeOK {
+		r.outcome = galgo.CodeInvalidCommand
+	}
+	return d
+}
+
+// managed finds a topic that the user may change.
+func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
+	e, code := r.topic(name, id)
+	if code == 0 && !r.conn.Allows(r.session, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
+		code = r.code(galgo.CodeUnauthorized)
+	}
+	return e, denialOf(code, name)
+}
+
+// upgraded refuses what a node of an earlier release would stop at.
+func (r *request) upgraded() denial {
+	if older := r.conn.Cluster().Older(); len(older) > 0 {
+		return deny(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
+	}
+	return denial{}
+}
+
+// alter gives a topic other configs, and more partitions.
+func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) denial {
+	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
+	if d.denied() || added == 0 && to == e.Topic.Options {
+		return d
+	}
+	if d := r.upgraded(); d.denied() || validateOnly {
+		return d
+	}
+	return r.deniedBy(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), topicName(e))
+}
+
+// timesNamed counts how often each key is in a list.
+func timesNamed[T any, K comparable](list []T, key func(T) K) map[K]int {
+	times := make(map[K]int, len(list))
+	for _, item := range list {
+		times[key(item)]++
+	}
+	return times
+}

@@ -1,0 +1,81 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// Topics with Kafka's configs have operations of their own. A node of a release before them stops at these, where it
+// would apply an UpdateTopic with another result.
+
+// ConfiguredTopic is the body of schema.OperationCreateConfiguredTopic.
+type ConfiguredTopic = newTopic
+
+// Append appends the body.
+func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
+
+func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
+	made := m.createTopic(c, req)
+	return result{code: made.code, changes: made.changes}
+}
+
+// TopicAlteration is the body of schema.OperationAlterTopic. It replaces the options of a topic and adds partitions, if the
+// topic is still as its author saw it. Otherwise the author is asked to come again.
+//
+//	off  size  field
+//	  0     1  version     1
+//	  1     4  stream
+//	  5     4  topic
+//	  9     8  created at
+//	 17     4  partitions  as seen
+//	 21     4  added       0..1000
+//	 25  44+n  options     as seen, schema.TopicOptions.AppendState
+//	     44+n  options     from now on
+type TopicAlteration struct {
+	Stream, Topic     uint32
+	CreatedAt         uint64
+	Partitions, Added uint32
+	From, To          schema.TopicOptions
+}
+
+// Altered is the alteration of a topic as it is now.
+func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
+	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to}
+}
+
+// Append appends the body.
+func (a TopicAlteration) Append(b []byte) []byte {
+	b = le.AppendUint32(le.AppendUint32(append(b, internalVersion), a.Stream), a.Topic)
+	b = le.AppendUint32(le.AppendUint32(le.AppendUint64(b, a.CreatedAt), a.Partitions), a.Added)
+	return a.To.AppendState(a.From.AppendState(b))
+}
+
+func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
+	r := reader{part: "alter topic body", b: body}
+	r.version(internalVersion)
+	a := TopicAlteration{r.u32(), r.u32(), r.u64(), r.u32(), r.u32(), r.topicOptions(), r.topicOptions()}
+	return a, r.end()
+}
+
+func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
+	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
+	old, code := m.s.topic(stream, topic)
+	switch {
+	case code != galgo.CodeOK:
+		return rejected(code)
+	case !m.s.allows(c.user, RuleManageTopic, old.Stream, old.ID):
+		return rejected(galgo.CodeUnauthorized)
+	case old.Altered(a.To, a.Added) != a:
+		return outdated()
+	case a.Added > 0:
+		if res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}); res.code != galgo.CodeOK {
+			return res
+		}
+		old, _ = m.s.topic(stream, topic)
+	}
+	t := *old
+	t.Options = a.To
+	m.s.topics.set(t.key(), &t)
+	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
+	return res
+}
