@@ -40,6 +40,7 @@
 //   - viewreports.go, status.go: what an operator is told
 //   - format.go, refusals.go: a new directory, and why a start refuses an old one
 //   - replay.go, holes.go: the log of a group at start, and its ops that are damaged
+//   - copies.go, copies_read.go: second copies of the files that only this node can know
 //   - audit.go: groups that are opened to be compared, and never driven
 //
 // # Files of partition groups
