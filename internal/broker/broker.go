@@ -10,7 +10,7 @@ import (
 // Broker serves the clients of one node, whichever protocol they speak.
 type Broker struct {
 	options  Options
-	backend  Backend
+	backend  *keptOffsets
 	registry *registry
 	budget   *allowance // bytes of requests, polled messages and long answers
 	places   *allowance // connections
@@ -32,7 +32,7 @@ func New(options Options, backend Backend) *Broker {
 	options = options.withDefaults()
 	b := &Broker{
 		options:  options,
-		backend:  backend,
+		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
 		budget:   newAllowance(options.ByteBudget),
 		places:   newAllowance(int64(options.Connections)),

@@ -170,7 +170,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 	switch {
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound
-	case !q.reserve(groupSize + len(g.Members)*memberSize + int(t.Partitions)*4):
+	case !q.reserve(groupSize + g.MemberCount()*memberSize + int(t.Partitions)*4):
 		return schema.ConsumerGroupDetails{}, galgo.CodeTransientNotAccepted
 	}
 	return q.view.GroupDetails(t, g), galgo.CodeOK

@@ -51,6 +51,15 @@ type keptLag struct {
 	applied, generation uint64
 }
 
+// movedIn reports a commit that the log of the partition does not show.
+func (k *keptLag) movedIn(g *metadata.ConsumerGroup, p *metadata.Partition) bool {
+	if !g.KeepsOffsets() {
+		return false
+	}
+	offset, stored := lastRead(g, p)
+	return offset != k.Stored || stored != k.HasStored
+}
+
 // NewLagMeter returns a meter that remembers nothing yet.
 func (b *Broker) NewLagMeter() *LagMeter { return &LagMeter{broker: b, kept: map[lagKey]keptLag{}} }
 
@@ -71,7 +80,7 @@ func (m *LagMeter) measure(ctx context.Context, c *Conn, view *metadata.View, e 
 	m.prune(view)
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, e.Topic.Partitions)}
 	for p := range view.Partitions(e.Topic) {
-		one := m.measurePartition(ctx, c, p, e.Group.ID)
+		one := m.measurePartition(ctx, c, p, e.Group)
 		sum.Partitions = append(sum.Partitions, one)
 		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Unread()
 		if one.Time > 0 && (sum.Oldest == 0 || one.Time < sum.Oldest) {
@@ -81,19 +90,19 @@ func (m *LagMeter) measure(ctx context.Context, c *Conn, view *metadata.View, e 
 	return sum
 }
 
-func (m *LagMeter) measurePartition(ctx context.Context, c *Conn, p *metadata.Partition, group uint32) PartitionLag {
-	key := lagKey{p.Group, group}
+func (m *LagMeter) measurePartition(ctx context.Context, c *Conn, p *metadata.Partition, g *metadata.ConsumerGroup) PartitionLag {
+	key := lagKey{p.Group, g.ID}
 	f, _ := m.broker.backend.Stats(p.Group) // first: what is read below is as new or newer
 	m.mu.Lock()
 	was, remembered := m.kept[key]
 	m.mu.Unlock()
-	if remembered && was.applied == f.Applied && !f.Behind {
+	if remembered && was.applied == f.Applied && !f.Behind && !was.movedIn(g, p) {
 		return was.PartitionLag
 	}
 	if ctx.Err() != nil {
 		return PartitionLag{}
 	}
-	lag, e, code := c.standing(ctx, p, group)
+	lag, e, code := c.standing(ctx, p, g.ID)
 	switch {
 	case code != galgo.CodeOK, lag.Unread() == 0:
 	case was.Time > 0 && was.Offset == lag.Offset && was.generation == e.generation:

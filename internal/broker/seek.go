@@ -47,7 +47,7 @@ func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy)
 // guest is one for a moment. CodeConsumerGroupPartitionNotOwned says that the group has others, who would go on from where they are.
 // CodeInvalidOffset says that a partition was purged since the plan, or that it or the group was made anew.
 func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (made int, code galgo.Code) {
-	if len(e.Group.Members) > 0 {
+	if e.Group.MemberCount() > 0 {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned
 	}
 	step := func(run func() galgo.Code) galgo.Code { c.Begin(); return c.Insist(ctx, run) }
@@ -87,7 +87,7 @@ func (c *Conn) joinAlone(ctx context.Context, s *Session, g schema.GroupRequest)
 		return galgo.CodeTransientNotAccepted
 	}
 	for joined := range c.broker.backend.View().Memberships(s.Client) {
-		if len(joined.Members) > 1 {
+		if joined.MemberCount() > 1 {
 			return galgo.CodeConsumerGroupPartitionNotOwned
 		}
 	}

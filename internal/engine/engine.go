@@ -277,7 +277,7 @@ func (e *Engine) Stored(req partition.OffsetRequest) {
 
 // Claim implements broker.Backend.
 func (e *Engine) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	e.writeOffset(req, (*shard.Data).Claim, done)
+	e.writeOffset(req, claim, done)
 }
 
 // DeleteOffset implements broker.Backend.

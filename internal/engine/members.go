@@ -198,7 +198,8 @@ func (e *Engine) ownerCheck(req *partition.OffsetRequest) shard.Allowed {
 }
 
 // groupDeleted reports whether a consumer group of the partition's topic was deleted. A group that
-// the metadata here does not know yet was not.
+// the metadata here does not know yet was not. For a partition, one whose offsets have moved to the
+// metadata was.
 func (e *Engine) groupDeleted(partition vsr.GroupID, group uint32) bool {
 	view := e.View()
 	p, ok := view.PartitionOf(uint64(partition))
@@ -209,8 +210,8 @@ func (e *Engine) groupDeleted(partition vsr.GroupID, group uint32) bool {
 	if !ok || uint64(group) >= t.NextConsumerGroup {
 		return false
 	}
-	_, ok = view.ConsumerGroupAt(p.Stream, p.Topic, group)
-	return !ok
+	g, ok := view.ConsumerGroupAt(p.Stream, p.Topic, group)
+	return !ok || g.KeepsOffsets()
 }
 
 // removeOffsetsOf removes the offsets of a deleted consumer group from every partition of its
@@ -237,4 +238,13 @@ func (e *Engine) removeOffsetsOf(c metadata.Change, finish func()) {
 		})
 	}
 	finish()
+}
+
+// claim needs no owner if it names no member: the broker fences the former members of a group
+// before it moves their offsets. Whoever joins later has a later tenure.
+func claim(d *shard.Data, req partition.OffsetRequest, allowed shard.Allowed, done func(partition.OffsetReply)) {
+	if req.Member.IsZero() {
+		allowed = nil
+	}
+	d.Claim(req, allowed, done)
 }

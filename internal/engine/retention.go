@@ -38,6 +38,9 @@ func (e *Engine) Retain(p Pass) {
 	rule := func(id vsr.GroupID) partition.Retention {
 		r := e.retentionOf(id)
 		r.Now, r.Uptime, r.Seal = p.Now, p.Uptime(), p.Seal
+		if r.Hold && r.Expiry|r.Bytes != 0 {
+			r.Unread = e.View().FirstUnread(uint64(id), p.Now)
+		}
 		return r
 	}
 	for i, d := range e.data {

@@ -40,7 +40,10 @@ const (
 
 func (s *state) decodeState(b []byte) error {
 	r := &reader{part: "state", b: b}
-	r.version(stateVersion)
+	version := r.u8()
+	if version != stateVersion && version != stateVersionKafka {
+		r.fail(ErrVersion, "%d, this release reads %d and %d", version, stateVersion, stateVersionKafka)
+	}
 	s.applied = r.u64()
 	s.timestamp = r.u64()
 	s.revision = r.u64()
@@ -53,6 +56,9 @@ func (s *state) decodeState(b []byte) error {
 	}
 	s.decodeUsers(r)
 	s.decodeStreams(r)
+	if version == stateVersionKafka {
+		s.decodeKafkaGroups(r)
+	}
 	return r.end()
 }
 

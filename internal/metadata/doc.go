@@ -34,6 +34,7 @@
 //	users.go tokens.go
 //	groups.go members.go           consumer groups: made and deleted; joined and left;
 //	assign.go                      which member has which partition
+//	kafka_group*.go                groups of Kafka clients, and their offsets
 //	sessions.go clients.go         logins and logouts; the client table, which runs each request once
 //	departure.go                   sessions whose node is gone
 //	permissions.go                 who may do what

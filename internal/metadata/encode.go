@@ -60,6 +60,10 @@ func (v *View) EncodeState() []byte {
 	s.users.all(func(_ uint32, u *User) bool { b = s.appendTokens(appendUser(b, u), u); return true })
 	b = le.AppendUint32(b, uint32(s.streams.len()))
 	s.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
+	if s.kafkaGroups.len() > 0 {
+		b[0] = stateVersionKafka
+		b = s.appendKafkaGroups(b)
+	}
 	return b
 }
 

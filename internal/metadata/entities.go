@@ -62,6 +62,8 @@ type ConsumerGroup struct {
 	Generation uint64
 	// Members are in the order of their ids.
 	Members []Member
+	// Kafka is nil unless Kafka clients use the group.
+	Kafka *KafkaShare
 
 	// By partition; set by index when the group is stored, empty without members.
 	owners  []owner

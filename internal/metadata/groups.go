@@ -25,28 +25,39 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	case old.NextConsumerGroup >= ConsumerGroupsMax:
 		return rejected(galgo.CodeError)
 	}
+	g := s.addConsumerGroup(old, req.Name)
+	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
+}
+
+func (s *state) addConsumerGroup(old *Topic, name string) *ConsumerGroup {
 	t := *old
-	g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: req.Name}
+	g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: name}
 	t.NextConsumerGroup++
 	t.ConsumerGroups++
 	s.topics.set(t.key(), &t)
 	s.putConsumerGroup(g)
 	s.groupNames.set(groupName(t.key(), g.Name), g.ID)
-	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(&t, g)}.Append(nil)}
+	return g
 }
 
 func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	old, g, code := s.groupFor(c, req)
+	t, g, code := s.groupFor(c, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	t := *old
+	s.dropConsumerGroup(g)
+	s.removeIfBare(g.Name)
+	return result{changes: []Change{{
+		Kind: ConsumerGroupRemoved, Stream: t.Stream, Topic: t.ID, ConsumerGroup: g.ID,
+	}}}
+}
+
+// dropConsumerGroup removes a consumer group from a topic that stays.
+func (s *state) dropConsumerGroup(g *ConsumerGroup) {
+	t := *s.topicOfGroup(g)
 	t.ConsumerGroups--
 	s.topics.set(t.key(), &t)
 	s.removeConsumerGroup(&t, g)
 	s.revision++
-	return result{changes: []Change{{
-		Kind: ConsumerGroupRemoved, Stream: t.Stream, Topic: t.ID, ConsumerGroup: g.ID,
-	}}}
 }

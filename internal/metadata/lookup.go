@@ -90,3 +90,11 @@ func (s *state) consumerGroupsOf(t *Topic, f func(*ConsumerGroup) bool) {
 	from, to := t.key().groups()
 	s.groups.between(from, to, func(_ groupKey, g *ConsumerGroup) bool { return f(g) })
 }
+
+func (s *state) partitionOf(group uint64) (*Partition, bool) {
+	key, ok := s.groupOwners.get(group)
+	if !ok {
+		return nil, false
+	}
+	return s.partitions.get(key)
+}

@@ -126,6 +126,10 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onLogout(&in)
 	case schema.OperationCompleteGroupRevocation:
 		return m.onCompleteRevocations(&in)
+	case schema.OperationKafkaWrite:
+		return m.onKafkaWrite(&in)
+	case schema.OperationMemberCommit:
+		return m.onMemberCommit(&in)
 	}
 	return m.onRequest(&in)
 }

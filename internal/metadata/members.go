@@ -128,6 +128,9 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 		// Members leave when their connection is lost. This one has lost it already.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
+	if len(old.KafkaMembers()) > 0 {
+		return rejected(KafkaInUse)
+	}
 	if s.membershipsOf(c.client) >= MembershipsMax {
 		return rejected(fullCode(schema.OperationJoinConsumerGroup))
 	}

@@ -88,6 +88,7 @@ func (s *state) reassign(t *Topic) {
 	for _, old := range s.consumerGroupList(t) {
 		g := old.copied()
 		g.deal(t.Partitions)
+		g.Kafka = g.Kafka.within(t.Partitions)
 		s.putConsumerGroup(g)
 	}
 }

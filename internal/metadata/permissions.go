@@ -137,3 +137,18 @@ func (s *state) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	u, ok := s.users.get(user)
 	return ok && permits(u.Permissions, rule, stream, topic)
 }
+
+// AllowsEverywhere reports whether the user passes a rule on every topic, also on future ones.
+func (v *View) AllowsEverywhere(who Actor, rule Rule) bool {
+	u, ok := v.s.users.get(who.User)
+	return ok && v.s.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule))
+}
+
+// AllowsSomewhere reports whether the user passes a rule on any topic, which need not exist.
+func (v *View) AllowsSomewhere(who Actor, rule Rule) bool {
+	u, ok := v.s.users.get(who.User)
+	return v.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, func(s galgo.StreamPermissions) bool {
+		return v.Allows(who, rule, s.StreamID, 0) ||
+			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return v.Allows(who, rule, s.StreamID, t.TopicID) })
+	})
+}

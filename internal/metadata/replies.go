@@ -32,12 +32,15 @@ func (v *View) GroupDetails(t *Topic, g *ConsumerGroup) schema.ConsumerGroupDeta
 		m := &g.Members[i]
 		d.Members = append(d.Members, schema.GroupMember{ID: m.ID, Partitions: m.Partitions})
 	}
+	for i, m := range g.KafkaMembers() {
+		d.Members = append(d.Members, schema.GroupMember{ID: g.KafkaMemberID(i), Partitions: m.Partitions})
+	}
 	return d
 }
 
 // GroupInfo is a consumer group as lists show it.
 func GroupInfo(t *Topic, g *ConsumerGroup) schema.GroupInfo {
-	return schema.GroupInfo{ID: g.ID, PartitionsCount: t.Partitions, MembersCount: uint32(len(g.Members)), Name: g.Name}
+	return schema.GroupInfo{ID: g.ID, PartitionsCount: t.Partitions, MembersCount: uint32(g.MemberCount()), Name: g.Name}
 }
 
 // UserInfo is a user in the answer to user.list.

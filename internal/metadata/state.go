@@ -32,6 +32,8 @@ type state struct {
 	groups     table[groupKey, *ConsumerGroup]
 	clients    table[uint32, *Client] // by slot
 
+	kafkaGroups table[string, *KafkaGroup]
+
 	userNames   cow[string, uint32]
 	tokenHashes cow[string, tokenKey]
 	expiries    cow[string, tokenKey] // of tokens that expire, by expiryKey
@@ -43,6 +45,7 @@ type state struct {
 	attached    cow[string, uint32]       // slots of sessions that have a connection, by attachedKey
 	memberships cow[string, groupKey]     // by membershipKey
 	revoking    cow[groupKey, struct{}]   // consumer groups with a revoked partition
+	kafkaShares cow[string, groupKey]     // by shareKey
 }
 
 // Settings are the settings that must be equal on all nodes, because the results of operations depend
@@ -133,6 +136,8 @@ func newState() state {
 		attached:    newCow[string, uint32](),
 		memberships: newCow[string, groupKey](),
 		revoking:    newCow[groupKey, struct{}](),
+		kafkaGroups: newTable[string, *KafkaGroup](),
+		kafkaShares: newCow[string, groupKey](),
 	}
 }
 
@@ -156,6 +161,8 @@ func (s *state) copied() state {
 	c.attached = s.attached.copied()
 	c.memberships = s.memberships.copied()
 	c.revoking = s.revoking.copied()
+	c.kafkaGroups = s.kafkaGroups.copied()
+	c.kafkaShares = s.kafkaShares.copied()
 	return c
 }
 

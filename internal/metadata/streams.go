@@ -112,6 +112,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 		s.partitions.set(p.key(), &p)
 		changes = append(changes, p.change(GroupPurged))
 	}
+	s.rewindShares(t)
 	return changes
 }
 
@@ -141,6 +142,7 @@ func (s *state) removeConsumerGroup(t *Topic, g *ConsumerGroup) {
 	}
 	s.groups.delete(g.key())
 	s.revoking.delete(g.key())
+	s.kafkaShares.delete(shareKey(g))
 	s.groupNames.delete(groupName(t.key(), g.Name))
 }
 

@@ -43,7 +43,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 
 // size is how many bytes EncodeState returns.
 func (s *state) size() int {
-	return stateSize + s.users.bytes + s.tokens.bytes + s.streams.bytes + s.topics.bytes + s.partitions.bytes + s.groups.bytes
+	return stateSize + s.users.bytes + s.tokens.bytes + s.streams.bytes + s.topics.bytes + s.partitions.bytes + s.groups.bytes + s.kafkaSize()
 }
 
 func (u *User) size() int {
@@ -62,7 +62,7 @@ func (t *Token) size() int     { return tokenSizeMin - 1 + len(t.Name) }
 func (s *Stream) size() int    { return streamSizeMin - 1 + len(s.Name) }
 func (p *Partition) size() int { return partitionSize }
 func (g *ConsumerGroup) size() int {
-	n := groupSizeMin - 1 + len(g.Name)
+	n := groupSizeMin - 1 + len(g.Name) + g.Kafka.size()
 	for i := range g.Members {
 		m := &g.Members[i]
 		n += memberSizeMin + 4*len(m.Partitions) + revocationSize*len(m.Revoked)

@@ -76,13 +76,7 @@ func (v *View) PartitionAt(stream, topic, id uint32) (*Partition, bool) {
 }
 
 // PartitionOf finds the partition that a consensus group replicates.
-func (v *View) PartitionOf(group uint64) (*Partition, bool) {
-	key, ok := v.s.groupOwners.get(group)
-	if !ok {
-		return nil, false
-	}
-	return v.s.partitions.get(key)
-}
+func (v *View) PartitionOf(group uint64) (*Partition, bool) { return v.s.partitionOf(group) }
 
 // TopicOf finds the topic of a partition.
 func (v *View) TopicOf(p *Partition) (*Topic, bool) {

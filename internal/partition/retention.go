@@ -14,6 +14,7 @@ type Retention struct {
 	Expiry uint64 // µs: drop segments whose last batch is older than this; 0: never
 	Bytes  uint64 // that all sealed segments together may have; 0: no limit
 	Hold   bool   // keep messages that a consumer with a stored offset has not processed yet
+	Unread uint64 // with Hold: the first offset that such a consumer needs, of those stored elsewhere; 0: none
 	Max    int    // segments dropped at a time; 0: no limit
 }
 
@@ -24,7 +25,11 @@ func (m *Machine) Disposable(r Retention) (below uint64) {
 	if r.Max > 0 {
 		n = min(n, r.Max)
 	}
-	return m.endOf(n, r.Hold)
+	below = m.endOf(n, r.Hold)
+	if r.Hold && r.Unread > 0 {
+		below = m.within(Bound{below, math.MaxUint64}, r.Unread-1)
+	}
+	return below
 }
 
 // Bound selects the oldest segments of a partition: those that end below an offset and

@@ -96,6 +96,9 @@ func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.A
 	case schema.OperationLogout, schema.OperationDetach:
 		req.Body = nil
 		return req, metadata.Answer{}, false
+	case schema.OperationKafkaWrite, schema.OperationMemberCommit:
+		refusal := metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
+		return req, refusal, !metadata.AdmitKafka(req.Operation, req.Body)
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Answer{}, false
 	}

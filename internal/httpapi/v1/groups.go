@@ -73,7 +73,7 @@ type groupPartition struct {
 func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
-		MemberCount: len(e.Group.Members), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
+		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
 		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": q.May(metadata.RuleGetTopic, e)},
 	}
 }
@@ -198,7 +198,7 @@ func (r *request) seek(in *seek) ([]byte, error) {
 	for _, m := range moves {
 		told = append(told, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
 	}
-	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": len(e.Group.Members), "partitions": told})
+	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": told})
 }
 
 func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err error) {

@@ -55,6 +55,11 @@ const (
 	OperationSweepTokens Operation = 99
 	// OperationDepart does for the sessions of a node that is gone what OperationDetach does for one.
 	OperationDepart Operation = 100
+
+	// OperationKafkaWrite changes a group of Kafka clients.
+	OperationKafkaWrite Operation = 110
+	// OperationMemberCommit stores an offset of such a group for a member of another protocol.
+	OperationMemberCommit Operation = 111
 )
 
 // The changes that only Kafka's protocol asks for, within a session.
@@ -111,6 +116,8 @@ var operationNames = map[Operation]string{
 	OperationDetach:                          "detach",
 	OperationSweepTokens:                     "sweep tokens",
 	OperationDepart:                          "depart",
+	OperationKafkaWrite:                      "write Kafka group",
+	OperationMemberCommit:                    "commit as member",
 }
 
 // String is the operation in words, or its number.

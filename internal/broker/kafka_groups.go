@@ -1,0 +1,140 @@
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// Coordinating returns the metadata, and whether this node coordinates the groups of Kafka clients:
+// it does while it leads the metadata. The view is taken first, so a node that has applied the writes
+// of its successor does not take them for its own.
+func (c *Conn) Coordinating() (*metadata.View, bool) {
+	view, roster := c.broker.backend.View(), c.Cluster()
+	return view, roster.Nodes[roster.Self].Role == RoleLeader && c.broker.backend.Current()
+}
+
+// MayUseKafkaGroup reports whether a user may join, see and change a group: who may poll all its
+// topics. Members that read no topic, such as the workers of Kafka Connect, admit their own user
+// and those who may poll everything. Who may poll nothing has no use for a group.
+func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
+	if shares := view.KafkaShares(name); len(shares) > 0 {
+		return !slices.ContainsFunc(shares, func(g *metadata.ConsumerGroup) bool { return !view.Allows(who, metadata.RulePoll, g.Stream, g.Topic) })
+	}
+	if k, ok := view.KafkaGroup(name); ok && k.Members > 0 && k.By != who {
+		return view.AllowsEverywhere(who, metadata.RulePoll)
+	}
+	return view.AllowsSomewhere(who, metadata.RulePoll)
+}
+
+// KafkaWritten is what a write of a Kafka group has done.
+type KafkaWritten struct {
+	Version  uint64
+	Outcomes []metadata.KafkaOutcome // of its commits
+}
+
+// WriteKafkaGroup runs a write, with the adoptions that its commits need. The caller has checked that
+// those who asked may poll the topics; by is one of them. CodeFeatureUnavailable says that a node of
+// the cluster would stop at the operation.
+func (c *Conn) WriteKafkaGroup(ctx context.Context, by metadata.Actor, w metadata.KafkaWrite) (KafkaWritten, galgo.Code) {
+	if len(c.Cluster().Older()) > 0 {
+		return KafkaWritten{}, galgo.CodeFeatureUnavailable
+	}
+	view := c.broker.backend.View()
+	for _, g := range unadopted(view, &w) {
+		if a, ok := c.adoption(ctx, view, by, g); ok {
+			w.Adoptions = append(w.Adoptions, a)
+		}
+	}
+	c.Begin()
+	a, ok := c.propose(ctx, metadata.Request{Operation: schema.OperationKafkaWrite, User: by.User, Body: w.Encode()}, nil)
+	if !ok {
+		return KafkaWritten{}, galgo.CodeTransientNotCommitted
+	}
+	payload, code := resultOf(a)
+	written := KafkaWritten{Version: a.Op}
+	for _, b := range payload {
+		written.Outcomes = append(written.Outcomes, metadata.KafkaOutcome(b))
+	}
+	return written, code
+}
+
+// unadopted lists the consumer groups without members that a write commits in, and whose partitions have their offsets.
+func unadopted(view *metadata.View, w *metadata.KafkaWrite) (list []*metadata.ConsumerGroup) {
+	for _, commit := range w.Commits {
+		if p, ok := view.PartitionOf(commit.Group); ok {
+			if g := groupNamed(view, p, w.Name); g != nil && !g.KeepsOffsets() && len(g.Members) == 0 && !slices.Contains(list, g) {
+				list = append(list, g)
+			}
+		}
+	}
+	return list
+}
+
+func groupNamed(view *metadata.View, p *metadata.Partition, name string) *metadata.ConsumerGroup {
+	t, _ := view.TopicOf(p)
+	g, _ := view.ConsumerGroup(t, galgo.NamedID(name))
+	return g
+}
+
+// adoption reads the offsets of a group behind a claim of each partition: former members cannot store any more.
+func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Actor, g *metadata.ConsumerGroup) (metadata.KafkaAdoption, bool) {
+	a := metadata.KafkaAdoption{Group: g.ID, Generation: g.Generation}
+	for p := range view.Partitions(view.TopicOfGroup(g)) {
+		if p.ID == 0 {
+			a.Topic, a.Purges = p.Group, p.PurgeGeneration
+		}
+		c.Begin()
+		claim := partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Tenure: g.Generation, User: by.User, Born: by.Born}
+		if _, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) { c.broker.backend.Claim(claim, done) }); code != galgo.CodeOK {
+			return a, false
+		}
+		o, found, code := c.storedAsCommit(ctx, g, p)
+		if code != galgo.CodeOK {
+			return a, false
+		}
+		if found {
+			a.Offsets = append(a.Offsets, o)
+		}
+	}
+	return a, true
+}
+
+func (c *Conn) storedAsCommit(ctx context.Context, g *metadata.ConsumerGroup, p *metadata.Partition) (metadata.KafkaOffset, bool, galgo.Code) {
+	// The peek fails until the last purge has reached the partition, and has dropped its offsets.
+	if _, _, code := c.peek(ctx, p, galgo.FromLast(), false); code != galgo.CodeOK {
+		return metadata.KafkaOffset{}, false, code
+	}
+	r, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) {
+		c.broker.backend.Offset(p.Group, galgo.ConsumerGroup, g.ID, done)
+	})
+	return metadata.KafkaOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, code
+}
+
+// KafkaOffset tells where the consumer group of a name goes on in a partition of the view, whichever
+// protocol has stored that.
+func (c *Conn) KafkaOffset(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ metadata.KafkaOffset, found bool, _ galgo.Code) {
+	g := groupNamed(view, p, name)
+	if g == nil {
+		return metadata.KafkaOffset{}, false, galgo.CodeOK
+	}
+	if !g.KeepsOffsets() {
+		o, found, code := c.storedAsCommit(ctx, g, p)
+		if found || code != galgo.CodeOK {
+			return o, found, code
+		}
+		// An adoption may have taken it from the partition a moment ago.
+		if !c.Refresh(ctx) {
+			return o, false, galgo.CodeTransientNotAccepted
+		}
+		if g, _ = c.broker.backend.find(p.Group, galgo.ConsumerGroup, g.ID); g == nil {
+			return o, false, galgo.CodeOK
+		}
+	}
+	o, found := g.Kafka.Offset(p.ID)
+	return o, found, galgo.CodeOK
+}

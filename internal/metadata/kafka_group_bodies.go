@@ -1,0 +1,173 @@
+package metadata
+
+import (
+	"math"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// KafkaWrite is the body of schema.OperationKafkaWrite: what a coordinator has decided about a
+// group. It names a partition by its consensus group, and a topic by that of its first partition,
+// since those are never reused.
+//
+//	size  field
+//	   1  version       1
+//	 1+n  name
+//	   8  after         version of the group; 0: there is none
+//	   1  delete        0 or 1
+//	   1  has_round     1 if a round and readers follow
+//	24+n  round         as appendKafkaRound says
+//	   4  readers       count; each:
+//	   8    topic
+//	 4+n    members     as appendKafkaMembers says
+//	   4  adoptions     count; each:
+//	   8    topic
+//	   8    purges      of its first partition
+//	   4    group       id of the consumer group
+//	   8    generation  of the consumer group
+//	   4    offsets     count; each, ascending, as appendKafkaOffset says
+//	   4  commits       count; each:
+//	   8    partition
+//	   8    purges      of the partition
+//	   1    forget      0 or 1
+//	18+n    offset      as appendKafkaOffset says
+type KafkaWrite struct {
+	Name string
+	// After is the Version by which the coordinator has decided. With another one nothing is done.
+	After uint64
+	// Delete removes the group and its offsets. The fields below do not count then.
+	Delete bool
+	// Round, unless it is nil, replaces the group's, and Readers replace the members of all shares.
+	Round     *KafkaRound
+	Readers   []KafkaReaders
+	Adoptions []KafkaAdoption
+	Commits   []KafkaCommit
+}
+
+// KafkaReaders are the members that read a topic.
+type KafkaReaders struct {
+	Topic   uint64
+	Members []KafkaMember
+}
+
+// KafkaAdoption moves the offsets of a consumer group out of its partitions. It counts only if
+// nothing has happened since they were read: no member has come, and the topic was not purged.
+type KafkaAdoption struct {
+	Topic, Purges uint64
+	Group         uint32
+	Generation    uint64
+	Offsets       []KafkaOffset
+}
+
+// KafkaCommit stores an offset, or forgets one.
+type KafkaCommit struct {
+	Group, Purges uint64 // of the partition
+	Forget        bool
+	KafkaOffset
+}
+
+// CommitIn returns a commit in a partition as it is now.
+func CommitIn(p *Partition, next int64, epoch int32, text string) KafkaCommit {
+	return KafkaCommit{Group: p.Group, Purges: p.PurgeGeneration, KafkaOffset: KafkaOffset{p.ID, next, epoch, text}}
+}
+
+// KafkaOutcome is what became of a KafkaCommit. The answer to a KafkaWrite has one byte for each.
+type KafkaOutcome uint8
+
+// The outcomes.
+const (
+	KafkaDone      KafkaOutcome = iota
+	KafkaGone                   // the partition was deleted or purged
+	KafkaOccupied               // the consumer group has members that are no Kafka clients
+	KafkaUnadopted              // its offsets are still in the partitions
+	KafkaNoRoom                 // the topic has too many consumer groups
+)
+
+// Encode returns the body.
+func (w *KafkaWrite) Encode() []byte {
+	b := le.AppendUint64(appendName([]byte{internalVersion}, w.Name), w.After)
+	b = appendBool(appendBool(b, w.Delete), w.Round != nil)
+	if w.Round != nil {
+		b = appendList(appendKafkaRound(b, w.Round), w.Readers, func(b []byte, r KafkaReaders) []byte {
+			return appendKafkaMembers(le.AppendUint64(b, r.Topic), r.Members)
+		})
+	}
+	b = appendList(b, w.Adoptions, func(b []byte, a KafkaAdoption) []byte {
+		b = le.AppendUint64(le.AppendUint64(b, a.Topic), a.Purges)
+		b = le.AppendUint64(le.AppendUint32(b, a.Group), a.Generation)
+		return appendList(b, a.Offsets, appendKafkaOffset)
+	})
+	return appendList(b, w.Commits, func(b []byte, c KafkaCommit) []byte {
+		b = le.AppendUint64(le.AppendUint64(b, c.Group), c.Purges)
+		return appendKafkaOffset(appendBool(b, c.Forget), c.KafkaOffset)
+	})
+}
+
+// DecodeKafkaWrite reads the body of schema.OperationKafkaWrite.
+func DecodeKafkaWrite(body []byte) (KafkaWrite, error) {
+	r := &reader{part: "write of a Kafka group", b: body}
+	if len(body) > KafkaWriteMax {
+		r.fail(ErrCorrupt, "%d bytes, limit %d", len(body), KafkaWriteMax)
+	}
+	r.version(internalVersion)
+	w := KafkaWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
+	if r.bool() {
+		w.Round = new(r.kafkaRound())
+		w.Readers = readList(r, math.MaxUint32, 8+4, func() KafkaReaders { return KafkaReaders{r.u64(), r.kafkaMembers()} })
+	}
+	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() KafkaAdoption {
+		return KafkaAdoption{r.u64(), r.u64(), r.u32(), r.u64(), r.kafkaOffsets(PartitionsMax)}
+	})
+	w.Commits = readList(r, math.MaxUint32, 8+8+1+kafkaOffsetSizeMin, func() KafkaCommit {
+		return KafkaCommit{r.u64(), r.u64(), r.bool(), r.kafkaOffset()}
+	})
+	return w, r.end()
+}
+
+// MemberCommit is the body of schema.OperationMemberCommit: a member that is no Kafka client stores
+// an offset of a consumer group that keeps its offsets in the metadata.
+//
+//	off  size   field
+//	  0     1   version      1
+//	  1     8   partition    its consensus group
+//	  9     8   purges       of the partition
+//	 17     4   group        id of the consumer group
+//	 21     8   generation   of the consumer group
+//	 29    16   member
+//	 45     8   next         offset to read next
+//	 53     1   monotone     1: never move back
+type MemberCommit struct {
+	Partition, Purges uint64
+	Group             uint32
+	Generation        uint64
+	Member            galgo.ClientID
+	Next              int64
+	Monotone          bool
+}
+
+// Encode returns the body.
+func (c *MemberCommit) Encode() []byte {
+	b := le.AppendUint64(le.AppendUint64([]byte{internalVersion}, c.Partition), c.Purges)
+	b = le.AppendUint64(le.AppendUint32(b, c.Group), c.Generation)
+	return appendBool(le.AppendUint64(append(b, c.Member[:]...), uint64(c.Next)), c.Monotone)
+}
+
+// DecodeMemberCommit reads the body of schema.OperationMemberCommit.
+func DecodeMemberCommit(body []byte) (MemberCommit, error) {
+	r := &reader{part: "commit of a member", b: body}
+	r.version(internalVersion)
+	c := MemberCommit{r.u64(), r.u64(), r.u32(), r.u64(), r.array16(), int64(r.u64()), r.bool()}
+	return c, r.end()
+}
+
+// AdmitKafka reports whether Apply can read the body of one of the two operations.
+func AdmitKafka(op schema.Operation, body []byte) bool {
+	var err error
+	if op == schema.OperationKafkaWrite {
+		_, err = DecodeKafkaWrite(body)
+	} else {
+		_, err = DecodeMemberCommit(body)
+	}
+	return err == nil
+}

@@ -1,0 +1,186 @@
+package metadata
+
+import (
+	"math"
+	"slices"
+)
+
+// stateVersionKafka is that of a state with Kafka groups: version 1, then what appendKafkaGroups
+// says. Any other state is written as version 1, which earlier releases read.
+const stateVersionKafka = 2
+
+// Least sizes of records in bytes, with empty names.
+const (
+	kafkaGroupSizeMin  = 1 + 8 + 8 + 24 + 4
+	kafkaShareSizeMin  = 8 + 1 + 4 + 4
+	kafkaMemberSizeMin = 1 + 1 + 4
+	kafkaOffsetSizeMin = 4 + 8 + 4 + 2
+)
+
+// appendKafkaGroups appends each Kafka group, ascending by name:
+//
+//	size  field
+//	   4  groups     count, at least 1; each:
+//	 1+n    name
+//	   8    version  op of its last write
+//	   8    used     µs
+//	24+n    round    as appendKafkaRound says
+//	   4    shares   count; each, ascending:
+//	   8      key      stream<<44 | topic<<32 | consumer group
+//	   1      origin   0 borrowed, 1 adopted, 2 made
+//	 4+n      members  as appendKafkaMembers says
+//	   4      offsets  count; each, ascending, as appendKafkaOffset says
+func (s *state) appendKafkaGroups(b []byte) []byte {
+	b = le.AppendUint32(b, uint32(s.kafkaGroups.len()))
+	s.kafkaGroups.all(func(name string, k *KafkaGroup) bool {
+		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
+		b = appendList(appendKafkaRound(b, &k.KafkaRound), s.sharesOf(name), func(b []byte, g *ConsumerGroup) []byte {
+			b = append(le.AppendUint64(b, uint64(g.key())), uint8(g.Kafka.Origin))
+			return appendList(appendKafkaMembers(b, g.Kafka.Members), g.Kafka.Offsets, appendKafkaOffset)
+		})
+		return true
+	})
+	return b
+}
+
+func (s *state) decodeKafkaGroups(r *reader) {
+	n, before := r.count(KafkaGroupsMax, kafkaGroupSizeMin), ""
+	if n == 0 {
+		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionKafka)
+	}
+	for range n {
+		k := &KafkaGroup{r.name(1, NameMax), r.u64(), r.u64(), r.kafkaRound()}
+		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
+			r.fail(ErrCorrupt, "Kafka group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
+			return
+		}
+		s.kafkaGroups.set(k.Name, k)
+		s.decodeShares(r, k.Name)
+		before = k.Name
+	}
+}
+
+func (s *state) decodeShares(r *reader, name string) {
+	var before groupKey
+	for i := range r.count(math.MaxUint32, kafkaShareSizeMin) {
+		key := groupKey(r.u64())
+		g, ok := s.groups.get(key)
+		if !ok || g.Name != name || i > 0 && key <= before {
+			r.fail(ErrCorrupt, "Kafka group %q names consumer group %#x, which is not its next", name, key)
+			return
+		}
+		k := &KafkaShare{KafkaOrigin(r.u8()), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions)}
+		if k.Origin > KafkaMade || k.Origin == KafkaBorrowed && len(k.Offsets) > 0 {
+			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
+		}
+		s.putShare(g, k)
+		before = key
+	}
+}
+
+// appendKafkaRound appends
+//
+//	size  field
+//	   4  generation
+//	   4  members     how many there are
+//	   4  user        of the oldest member
+//	   8  born        of that user
+//	 4+n  memo
+func appendKafkaRound(b []byte, k *KafkaRound) []byte {
+	b = le.AppendUint32(le.AppendUint32(b, k.Generation), k.Members)
+	b = le.AppendUint64(le.AppendUint32(b, k.By.User), k.By.Born)
+	return append(le.AppendUint32(b, uint32(len(k.Memo))), k.Memo...)
+}
+
+func (r *reader) kafkaRound() KafkaRound {
+	return KafkaRound{r.u32(), r.u32(), Actor{r.u32(), r.u64()}, slices.Clone(r.bytes(uint64(r.count(KafkaMemoMax, 1))))}
+}
+
+// appendKafkaMembers appends
+//
+//	size  field
+//	   4  members       count; each:
+//	 1+n    client
+//	 1+n    address
+//	   4    partitions  count; each u32
+func appendKafkaMembers(b []byte, members []KafkaMember) []byte {
+	return appendList(b, members, func(b []byte, m KafkaMember) []byte {
+		return appendList(appendName(appendName(b, m.Client), m.Address), m.Partitions, le.AppendUint32)
+	})
+}
+
+func (r *reader) kafkaMembers() []KafkaMember {
+	return readList(r, KafkaMembersMax, kafkaMemberSizeMin, func() KafkaMember {
+		return KafkaMember{r.name(0, NameMax), r.name(0, NameMax), r.numbers(PartitionsMax)}
+	})
+}
+
+// appendKafkaOffset appends
+//
+//	size  field
+//	   4  partition
+//	   8  next       signed
+//	   4  epoch      signed
+//	 2+n  text
+func appendKafkaOffset(b []byte, o KafkaOffset) []byte {
+	b = le.AppendUint64(le.AppendUint32(b, o.Partition), uint64(o.Next))
+	b = le.AppendUint16(le.AppendUint32(b, uint32(o.Epoch)), uint16(len(o.Text)))
+	return append(b, o.Text...)
+}
+
+func (r *reader) kafkaOffset() KafkaOffset {
+	o := KafkaOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
+	if len(o.Text) > KafkaTextMax {
+		r.fail(ErrCorrupt, "text of %d bytes, limit %d", len(o.Text), KafkaTextMax)
+	}
+	return o
+}
+
+func (r *reader) kafkaOffsets(partitions uint32) []KafkaOffset {
+	list := readList(r, uint64(partitions), kafkaOffsetSizeMin, r.kafkaOffset)
+	for i, o := range list {
+		if o.Partition >= partitions || i > 0 && o.Partition <= list[i-1].Partition {
+			r.fail(ErrCorrupt, "offset of partition %d of %d is out of place", o.Partition, partitions)
+		}
+	}
+	return list
+}
+
+func appendList[T any](b []byte, list []T, one func([]byte, T) []byte) []byte {
+	b = le.AppendUint32(b, uint32(len(list)))
+	for _, v := range list {
+		b = one(b, v)
+	}
+	return b
+}
+
+func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []T) {
+	for n := r.count(most, sizeMin); n > 0 && r.err == nil; n-- {
+		list = append(list, one())
+	}
+	return list
+}
+
+// kafkaSize is how many bytes appendKafkaGroups adds, without the shares: their consumer groups count those.
+func (s *state) kafkaSize() int {
+	if s.kafkaGroups.len() == 0 {
+		return 0
+	}
+	return 4 + s.kafkaGroups.bytes
+}
+
+func (k *KafkaGroup) size() int { return kafkaGroupSizeMin + len(k.Name) + len(k.Memo) }
+
+func (k *KafkaShare) size() int {
+	if k == nil {
+		return 0
+	}
+	n := kafkaShareSizeMin
+	for _, m := range k.Members {
+		n += kafkaMemberSizeMin + len(m.Client) + len(m.Address) + 4*len(m.Partitions)
+	}
+	for _, o := range k.Offsets {
+		n += kafkaOffsetSizeMin + len(o.Text)
+	}
+	return n
+}

@@ -1,0 +1,255 @@
+package metadata
+
+import (
+	"maps"
+	"slices"
+
+	"galgo"
+)
+
+// Codes with which a KafkaWrite is refused as a whole.
+const (
+	// KafkaOutdated: the group is not the one by which the coordinator has decided.
+	KafkaOutdated = galgo.CodeStaleClient
+	// KafkaFull: there is no room in the state.
+	KafkaFull = galgo.CodeTooManyConsumerOffsets
+	// KafkaInUse: a group with members is not deleted, and its consumer groups take no members of
+	// another protocol.
+	KafkaInUse = galgo.CodeConsumerGroupPartitionNotOwned
+)
+
+// onKafkaWrite and onMemberCommit check no rights: the broker has, as for other offsets.
+func (m *Machine) onKafkaWrite(in *Input) Output {
+	w := decoded(in, DecodeKafkaWrite)
+	return m.runKafka(func() result { return m.s.writeKafkaGroup(&w) })
+}
+
+func (m *Machine) onMemberCommit(in *Input) Output {
+	c := decoded(in, DecodeMemberCommit)
+	return m.runKafka(func() result { return result{code: m.s.commitAsMember(&c)} })
+}
+
+// runKafka runs an operation, and undoes it if no room can be made for what it adds.
+func (m *Machine) runKafka(run func() result) Output {
+	s, before := &m.s, m.s.copied()
+	res := run()
+	for s.kafkaGroups.len() > KafkaGroupsMax || s.size() > max(kafkaStateMax, before.size()) {
+		if !s.evictKafkaGroup() {
+			m.s, res = before, rejected(KafkaFull)
+		}
+	}
+	return Output{Body: res.body(), Changes: res.changes}
+}
+
+func (s *state) writeKafkaGroup(w *KafkaWrite) result {
+	k := KafkaGroup{Name: w.Name}
+	old, exists := s.kafkaGroups.get(w.Name)
+	if exists {
+		k = *old
+	}
+	switch {
+	case w.After != k.Version:
+		return rejected(KafkaOutdated)
+	case w.Delete && s.hasMembers(&k):
+		return rejected(KafkaInUse)
+	case w.Delete:
+		s.removeKafkaGroup(k.Name)
+		return result{}
+	case w.Round != nil && w.Round.Generation < k.Generation:
+		return rejected(KafkaOutdated)
+	case !exists:
+		s.sweepKafkaGroups()
+	}
+	e := shareEdit{s, w.Name, map[groupKey]*KafkaShare{}}
+	if w.Round != nil {
+		k.KafkaRound = *w.Round
+		e.seat(w.Readers)
+	}
+	var res result
+	for i := range w.Adoptions {
+		res.changes = e.adopt(&w.Adoptions[i], res.changes)
+	}
+	for _, c := range w.Commits {
+		res.payload = append(res.payload, uint8(e.commit(c)))
+	}
+	e.finish()
+	k.Version, k.Used = s.applied, s.timestamp
+	s.kafkaGroups.set(k.Name, &k)
+	return res
+}
+
+// shareEdit changes the shares of a Kafka group. It copies each one once, however many commits it gets.
+type shareEdit struct {
+	s      *state
+	name   string
+	shares map[groupKey]*KafkaShare
+}
+
+func (e *shareEdit) of(g *ConsumerGroup) *KafkaShare {
+	k := e.shares[g.key()]
+	if k == nil {
+		if k = new(KafkaShare); g.Kafka != nil {
+			k = g.Kafka.copied()
+		}
+		e.shares[g.key()] = k
+	}
+	return k
+}
+
+// groupIn finds or makes the consumer group in the topic of a partition; nil if there is no room.
+func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
+	t, _ := e.s.topics.get(keyOfTopic(p.Stream, p.Topic))
+	g, ok := e.s.consumerGroup(t, galgo.NamedID(e.name))
+	if !ok && t.ConsumerGroups < ConsumerGroupsAtOnceMax && t.NextConsumerGroup < ConsumerGroupsMax {
+		g = e.s.addConsumerGroup(t, e.name)
+		e.of(g).Origin = KafkaMade
+	}
+	return g
+}
+
+func (e *shareEdit) seat(readers []KafkaReaders) {
+	for _, g := range e.s.sharesOf(e.name) {
+		e.of(g).Members = nil
+	}
+	for _, r := range readers {
+		if p, ok := e.s.partitionOf(r.Topic); ok {
+			if g := e.groupIn(p); g != nil {
+				e.of(g).Members = r.Members
+			}
+		}
+	}
+}
+
+func (e *shareEdit) adopt(a *KafkaAdoption, changes []Change) []Change {
+	p, ok := e.s.partitionOf(a.Topic)
+	if !ok || p.PurgeGeneration != a.Purges {
+		return changes
+	}
+	g, ok := e.s.groups.get(keyOfTopic(p.Stream, p.Topic).group(a.Group))
+	if !ok || g.Name != e.name || g.Generation != a.Generation || len(g.Members) > 0 || e.of(g).Origin != KafkaBorrowed {
+		return changes
+	}
+	k := e.of(g)
+	k.Origin, k.Offsets = KafkaAdopted, a.Offsets
+	*k = *k.within(e.s.topicOfGroup(g).Partitions)
+	// What stays in the partitions would hold retention for ever.
+	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
+}
+
+func (e *shareEdit) commit(c KafkaCommit) KafkaOutcome {
+	p, ok := e.s.partitionOf(c.Group)
+	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
+		return KafkaGone
+	}
+	switch g := e.groupIn(p); {
+	case g == nil:
+		return KafkaNoRoom
+	case len(g.Members) > 0:
+		return KafkaOccupied
+	case e.of(g).Origin == KafkaBorrowed:
+		return KafkaUnadopted
+	case c.Forget:
+		e.of(g).forget(p.ID)
+	default:
+		e.of(g).store(c.KafkaOffset)
+	}
+	return KafkaDone
+}
+
+func (e *shareEdit) finish() {
+	for _, key := range slices.Sorted(maps.Keys(e.shares)) {
+		g, _ := e.s.groups.get(key)
+		k := e.shares[key]
+		switch empty := len(k.Members)+len(k.Offsets) == 0; {
+		case empty && k.Origin == KafkaBorrowed:
+			e.s.putShare(g, nil)
+		case empty && k.Origin == KafkaMade && len(g.Members) == 0:
+			e.s.dropConsumerGroup(g)
+		default:
+			e.s.putShare(g, k)
+		}
+	}
+}
+
+// commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
+func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
+	p, ok := s.partitionOf(c.Partition)
+	if !ok || p.PurgeGeneration != c.Purges {
+		return galgo.CodeInvalidOffset
+	}
+	g, ok := s.groups.get(keyOfTopic(p.Stream, p.Topic).group(c.Group))
+	switch {
+	case !ok, !g.KeepsOffsets(), !g.Owns(c.Member, p.ID), len(g.Kafka.Members) > 0:
+		return galgo.CodeResourceNotFound
+	case g.Generation != c.Generation: // another member may have had the partition meanwhile
+		return KafkaOutdated
+	}
+	if o, ok := g.Kafka.Offset(p.ID); ok && c.Monotone && o.Next >= c.Next {
+		return galgo.CodeOK
+	}
+	share := g.Kafka.copied()
+	share.store(KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
+	s.putShare(g, share)
+	k, _ := s.kafkaGroups.get(g.Name)
+	s.kafkaGroups.set(k.Name, &KafkaGroup{k.Name, k.Version, s.timestamp, k.KafkaRound})
+	return galgo.CodeOK
+}
+
+func (s *state) hasMembers(k *KafkaGroup) bool {
+	return k.Members > 0 || slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.MemberCount() > 0 })
+}
+
+// removeKafkaGroup removes a group without members, which has no borrowed share therefore.
+func (s *state) removeKafkaGroup(name string) {
+	for _, g := range s.sharesOf(name) {
+		s.dropConsumerGroup(g)
+	}
+	s.kafkaGroups.delete(name)
+}
+
+// removeIfBare removes a Kafka group that has nothing left but its generation.
+func (s *state) removeIfBare(name string) {
+	if k, ok := s.kafkaGroups.get(name); ok && s.isBare(k) {
+		s.kafkaGroups.delete(name)
+	}
+}
+
+func (s *state) isBare(k *KafkaGroup) bool { return k.Members == 0 && len(s.sharesOf(k.Name)) == 0 }
+
+func (s *state) sweepKafkaGroups() {
+	var old []string
+	s.kafkaGroups.all(func(name string, k *KafkaGroup) bool {
+		if k.Used+kafkaBareKept <= s.timestamp {
+			old = append(old, name)
+		}
+		return true
+	})
+	for _, name := range old {
+		s.removeIfBare(name)
+	}
+}
+
+// evictKafkaGroup removes the group that was unused for longest, of those that may go.
+func (s *state) evictKafkaGroup() (any bool) {
+	var oldest *KafkaGroup
+	s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool {
+		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {
+			oldest = k
+		}
+		return true
+	})
+	if oldest != nil {
+		s.removeKafkaGroup(oldest.Name)
+	}
+	return oldest != nil
+}
+
+func (s *state) mayEvict(k *KafkaGroup) bool {
+	return k.Version != s.applied && s.isBare(k) || s.isAbandoned(k, s.timestamp)
+}
+
+// isAbandoned reports whether Kafka would have forgotten a group by now. What was adopted never is.
+func (s *state) isAbandoned(k *KafkaGroup, now uint64) bool {
+	return k.Used+kafkaOffsetsKept <= now && !s.hasMembers(k) &&
+		!slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.Kafka.Origin != KafkaMade })
+}

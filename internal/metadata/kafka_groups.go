@@ -1,0 +1,240 @@
+package metadata
+
+import (
+	"cmp"
+	"encoding/binary"
+	"iter"
+	"slices"
+)
+
+// Limits of the groups of Kafka clients. Like those in limits.go they are part of the log's meaning.
+const (
+	// KafkaGroupsMax is how many there can be at a time.
+	KafkaGroupsMax = 10_000
+	// KafkaMembersMax bounds the members of one.
+	KafkaMembersMax = 4096
+	// KafkaMemoMax bounds what a coordinator leaves for its successor, in bytes.
+	KafkaMemoMax = 8 << 20
+	// KafkaTextMax bounds the text of a commit, in bytes.
+	KafkaTextMax = 4096
+	// KafkaWriteMax bounds an encoded KafkaWrite, in bytes.
+	KafkaWriteMax = 32 << 20
+	// kafkaStateMax is the size beyond which they do not make the state grow: whoever may only
+	// poll must not take the room for topics and users.
+	kafkaStateMax = StateMax / 2
+
+	// A group without members that nobody has used for so many µs goes when another one is made:
+	// at any time if it has no offsets, else only if its room is needed.
+	kafkaBareKept    = 10 * 60 * 1e6
+	kafkaOffsetsKept = 7 * 24 * 60 * 60 * 1e6
+)
+
+// KafkaGroup is a group of Kafka clients. It may span topics: in each of them the consumer group of
+// the same name has a KafkaShare. See docs/decisions/0032-kafka-groups.md.
+type KafkaGroup struct {
+	Name string
+	// Version is the op of its last KafkaWrite.
+	Version uint64
+	// Used is when it was last written, µs.
+	Used uint64
+	KafkaRound
+}
+
+// KafkaRound is what a coordinator has last said of the members of a group.
+type KafkaRound struct {
+	Generation uint32
+	Members    uint32
+	By         Actor  // the user of the oldest member
+	Memo       []byte // only coordinators read it
+}
+
+// KafkaOrigin says how a consumer group has come to be part of a Kafka group.
+type KafkaOrigin uint8
+
+// The origins. A group never goes back to KafkaBorrowed.
+const (
+	// KafkaBorrowed: it was there before, and no Kafka client has committed. The partitions have its offsets.
+	KafkaBorrowed KafkaOrigin = iota
+	// KafkaAdopted: it was there before, and its offsets have moved here.
+	KafkaAdopted
+	// KafkaMade: Kafka clients made it. It goes when it has neither members nor offsets.
+	KafkaMade
+)
+
+// KafkaShare is what a Kafka group has in one topic.
+type KafkaShare struct {
+	Origin  KafkaOrigin
+	Members []KafkaMember
+	Offsets []KafkaOffset // ascending by partition
+}
+
+// KafkaMember is a Kafka client that reads a topic, as people are shown it.
+type KafkaMember struct {
+	Client, Address string
+	Partitions      []uint32
+}
+
+// KafkaOffset is a commit.
+type KafkaOffset struct {
+	Partition uint32
+	Next      int64 // the offset to read next; Kafka's clients may commit any number
+	Epoch     int32
+	Text      string
+}
+
+// NoEpoch is the epoch of a commit that no Kafka client has made.
+const NoEpoch = -1
+
+// KeepsOffsets reports whether the metadata has the offsets of the group, and not its partitions.
+func (g *ConsumerGroup) KeepsOffsets() bool { return g.Kafka != nil && g.Kafka.Origin != KafkaBorrowed }
+
+// KafkaMembers are the Kafka clients in the group.
+func (g *ConsumerGroup) KafkaMembers() []KafkaMember {
+	if g.Kafka == nil {
+		return nil
+	}
+	return g.Kafka.Members
+}
+
+// MemberCount counts the members of all protocols.
+func (g *ConsumerGroup) MemberCount() int { return len(g.Members) + len(g.KafkaMembers()) }
+
+// KafkaMemberID is the number under which the i-th of KafkaMembers is shown: behind all others.
+func (g *ConsumerGroup) KafkaMemberID(i int) uint32 {
+	if n := len(g.Members); n > 0 {
+		return g.Members[n-1].ID + 1 + uint32(i)
+	}
+	return uint32(i)
+}
+
+// Offset finds the commit in a partition.
+func (k *KafkaShare) Offset(partition uint32) (KafkaOffset, bool) {
+	if i, ok := k.find(partition); ok {
+		return k.Offsets[i], true
+	}
+	return KafkaOffset{}, false
+}
+
+func (k *KafkaShare) find(partition uint32) (int, bool) {
+	return slices.BinarySearchFunc(k.Offsets, partition, func(o KafkaOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
+}
+
+func (k *KafkaShare) store(o KafkaOffset) {
+	if i, ok := k.find(o.Partition); ok {
+		k.Offsets[i] = o
+	} else {
+		k.Offsets = slices.Insert(k.Offsets, i, o)
+	}
+}
+
+func (k *KafkaShare) forget(partition uint32) {
+	if i, ok := k.find(partition); ok {
+		k.Offsets = slices.Delete(k.Offsets, i, i+1)
+	}
+}
+
+// copied returns a share whose offsets may be changed.
+func (k *KafkaShare) copied() *KafkaShare {
+	return &KafkaShare{k.Origin, k.Members, slices.Clone(k.Offsets)}
+}
+
+// KafkaGroup finds a group by its name.
+func (v *View) KafkaGroup(name string) (*KafkaGroup, bool) { return v.s.kafkaGroups.get(name) }
+
+// KafkaGroups yields all of them, by name.
+func (v *View) KafkaGroups() iter.Seq[*KafkaGroup] {
+	return func(yield func(*KafkaGroup) bool) {
+		v.s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool { return yield(k) })
+	}
+}
+
+// KafkaShares lists the consumer groups that are part of a Kafka group, by stream and topic.
+func (v *View) KafkaShares(name string) []*ConsumerGroup { return v.s.sharesOf(name) }
+
+// FirstUnread is the least commit above 0 in a partition, for retention; 0 if there is none. Programs
+// leave Kafka groups behind, since Kafka forgets them after a week: those do not count. now is in µs.
+func (v *View) FirstUnread(partition, now uint64) (least uint64) {
+	p, ok := v.s.partitionOf(partition)
+	if !ok || v.s.kafkaGroups.len() == 0 {
+		return 0
+	}
+	t, _ := v.TopicOf(p)
+	for g := range v.ConsumerGroups(t) {
+		if !g.KeepsOffsets() {
+			continue
+		}
+		k, _ := v.s.kafkaGroups.get(g.Name)
+		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !v.s.isAbandoned(k, now) {
+			least = uint64(o.Next)
+		}
+	}
+	return least
+}
+
+// AllConsumerGroups yields every consumer group, by stream, topic and id.
+func (v *View) AllConsumerGroups() iter.Seq[*ConsumerGroup] {
+	return func(yield func(*ConsumerGroup) bool) {
+		v.s.groups.all(func(_ groupKey, g *ConsumerGroup) bool { return yield(g) })
+	}
+}
+
+// TopicOfGroup is the topic of a consumer group of this view.
+func (v *View) TopicOfGroup(g *ConsumerGroup) *Topic { return v.s.topicOfGroup(g) }
+
+func (s *state) topicOfGroup(g *ConsumerGroup) *Topic {
+	t, _ := s.topics.get(keyOfTopic(g.Stream, g.Topic))
+	return t
+}
+
+// shareKey orders shares by name, then topic. The first byte behind the name is 0.
+func shareKey(g *ConsumerGroup) string {
+	return string(binary.BigEndian.AppendUint64(appendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
+}
+
+func (s *state) sharesOf(name string) (list []*ConsumerGroup) {
+	if !s.kafkaGroups.has(name) {
+		return nil
+	}
+	from := string(appendName(nil, name))
+	s.kafkaShares.between(from, from+"\x01", func(_ string, k groupKey) bool {
+		g, _ := s.groups.get(k)
+		list = append(list, g)
+		return true
+	})
+	return list
+}
+
+// putShare gives a consumer group another share, or none.
+func (s *state) putShare(old *ConsumerGroup, k *KafkaShare) {
+	g := *old
+	g.Kafka = k
+	s.groups.set(g.key(), &g)
+	if k == nil {
+		s.kafkaShares.delete(shareKey(&g))
+	} else {
+		s.kafkaShares.set(shareKey(&g), g.key())
+	}
+}
+
+// rewindShares follows a purge, after which offsets begin at 0 again. Commits are not dropped: a
+// client without one may begin at the end, and would pass over what was sent since the purge.
+func (s *state) rewindShares(t *Topic) {
+	for _, g := range s.consumerGroupList(t) {
+		if g.KeepsOffsets() {
+			k := g.Kafka.copied()
+			for i, o := range k.Offsets {
+				k.Offsets[i] = KafkaOffset{Partition: o.Partition, Epoch: NoEpoch}
+			}
+			s.putShare(g, k)
+		}
+	}
+}
+
+// within returns the share without the commits of partitions that are gone.
+func (k *KafkaShare) within(partitions uint32) *KafkaShare {
+	if k == nil {
+		return nil
+	}
+	n, _ := k.find(partitions)
+	return &KafkaShare{k.Origin, k.Members, k.Offsets[:n]}
+}
