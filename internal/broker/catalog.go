@@ -196,7 +196,7 @@ func (q *Query) Activity(in Path) (sum uint64) {
 	l := Listing{Of: LevelTopic, In: in}
 	l.walk(q.view, func(e Entry) bool {
 		if q.sees(e) {
-			sum += q.conn.broker.activity(q.view.Partitions(e.Topic))
+			sum += q.conn.broker.activity(q.view.Partitions(e.Topic)) + keptActivity(q.view, e.Topic)
 		}
 		return true
 	})

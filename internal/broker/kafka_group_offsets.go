@@ -184,3 +184,14 @@ func resultOf(a metadata.Answer) (payload []byte, _ galgo.Code) {
 	}
 	return payload, code
 }
+
+// keptActivity is a number that changes with the offsets of a topic that the metadata has.
+func keptActivity(view *metadata.View, t *metadata.Topic) (sum uint64) {
+	for g := range view.ConsumerGroups(t) {
+		if g.KeepsOffsets() {
+			k, _ := view.KafkaGroup(g.Name)
+			sum += k.Used
+		}
+	}
+	return sum
+}

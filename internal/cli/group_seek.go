@@ -124,8 +124,7 @@ type seekStep struct {
 	Again     uint64 `json:"messages_again"`
 	Passed    uint64 `json:"messages_passed_over"`
 
-	at     place
-	stored bool // the group has an offset here
+	at place
 }
 
 func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
@@ -202,7 +201,7 @@ func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint3
 		if len(only) > 0 && !slices.Contains(only, p.partition) {
 			continue
 		}
-		from, _, stored, err := p.next(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group})
+		from, _, _, err := p.next(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group})
 		if err != nil {
 			return nil, err
 		}
@@ -213,7 +212,7 @@ func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint3
 		steps = append(steps, seekStep{
 			Partition: p.partition, From: from.offset, To: to.offset,
 			Again: position.Repeated(from.offset, to.offset), Passed: position.Skipped(from.offset, to.offset),
-			at: p, stored: stored,
+			at: p,
 		})
 	}
 	return steps, nil
@@ -222,13 +221,15 @@ func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint3
 // do stores where the group goes on.
 func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
 	consumer := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}
-	switch offset, store := position.Before(s.To); {
-	case store:
+	if offset, store := position.Before(s.To); store {
 		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, offset)
-	case s.stored:
-		return s.at.client.DeleteOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition)
 	}
-	return nil
+	// Also where none is stored: for Kafka clients this commits 0, without which they may begin at the end.
+	err := s.at.client.DeleteOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition)
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerOffsetNotFound {
+		return nil
+	}
+	return err
 }
 
 func seekTable(steps []seekStep) table {

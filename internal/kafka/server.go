@@ -16,6 +16,7 @@ type Server struct {
 	log    *slog.Logger
 	apis   map[int16]*api
 	data   *dataState
+	groups groupHosts
 
 	// room bounds the requests that are held. It is apart from the broker's budget, for which handlers wait while they hold
 	// their request.
@@ -31,6 +32,7 @@ func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s.add(frontAPIs())
 	s.data = newDataState(cfg)
 	s.add(dataAPIs())
+	s.add(groupAPIs())
 	return s
 }
 

@@ -161,8 +161,8 @@ func TestSnapshotCutShort(t *testing.T) {
 
 func TestSnapshotOfAnotherVersion(t *testing.T) {
 	state, clients := golden(t, "state.v1.hex"), golden(t, "clients.v1.hex")
-	if _, err := Decode([]byte{2}, clients); !errors.Is(err, ErrVersion) {
-		t.Errorf("state of version 2: %v, want %v before anything else is looked at", err, ErrVersion)
+	if _, err := Decode([]byte{9}, clients); !errors.Is(err, ErrVersion) {
+		t.Errorf("state of version 9: %v, want %v before anything else is looked at", err, ErrVersion)
 	}
 	if _, err := Decode(state, []byte{0, 1, 2}); !errors.Is(err, ErrVersion) {
 		t.Errorf("client table of version 0: %v, want %v", err, ErrVersion)

@@ -46,7 +46,9 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	if n.kafka == nil {
 		return nil
 	}
-	return n.edge.ServeWith(ctx, n.kafka, kafka.New(n.broker, &n.cfg, n.log).Serve)
+	s := kafka.New(n.broker, &n.cfg, n.log)
+	defer s.Coordinate()()
+	return n.edge.ServeWith(ctx, n.kafka, s.Serve)
 }
 
 // kafkaDisplay is the bound address as the log shows it.

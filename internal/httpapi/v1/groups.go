@@ -60,6 +60,7 @@ type member struct {
 	Partitions []uint32 `json:"partitions"`
 	Node       string   `json:"node,omitempty"`
 	Address    string   `json:"address,omitempty"`
+	Kafka      *string  `json:"kafka_client_id,omitempty"`
 }
 
 type groupPartition struct {
@@ -133,6 +134,13 @@ func getGroup(r *request) error {
 		slices.Sort(told.Partitions)
 		if replica, address, ok := q.Whereabouts(&m); ok {
 			told.Node, told.Address = nodes[r.rosterIndex(replica)].Name, address
+		}
+		g.Members = append(g.Members, told)
+	}
+	for i, m := range e.Group.KafkaMembers() {
+		told := member{ID: e.Group.KafkaMemberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
+		if q.May(metadata.RuleServerInfo, broker.Entry{}) {
+			told.Address = m.Address
 		}
 		g.Members = append(g.Members, told)
 	}

@@ -13,7 +13,7 @@ import { Table } from '../ui/table.js';
 import { ageOf, LagCurve, lagOf } from './groups.js';
 
 const memberColumns = [
-  ['Member', (member) => member.id],
+  ['Member', (member) => (member.kafka_client_id === undefined ? member.id : label(`${member.id} (Kafka: ${member.kafka_client_id})`))],
   ['Address', (member) => member.address ?? '–', 'wide'],
   ['At node', (member) => label(member.node ?? '–')],
   ['Partitions', (member) => member.partitions.join(', ') || 'none', 'wraps'],

@@ -1,0 +1,177 @@
+package coordinator
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	uniformAssignor = "uniform"
+	rangeAssignor   = "range"
+)
+
+// TopicID is Kafka's id of a topic.
+type TopicID [16]byte
+
+// MarshalText makes it a key of JSON.
+func (id TopicID) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, id[:]), nil }
+
+// UnmarshalText reads what MarshalText wrote.
+func (id *TopicID) UnmarshalText(text []byte) error {
+	b, err := hex.AppendDecode(nil, text)
+	copy(id[:], b)
+	return err
+}
+
+// SortedIDs returns the keys of a map, ascending.
+func SortedIDs[V any](m map[TopicID]V) []TopicID {
+	return slices.SortedFunc(maps.Keys(m), func(a, b TopicID) int { return bytes.Compare(a[:], b[:]) })
+}
+
+// Share is a set of partitions. Its lists are ascending and not empty. It never changes once it is made.
+type Share map[TopicID][]int32
+
+func shareOf(topics []kmsg.ConsumerGroupHeartbeatRequestTopic) Share {
+	if topics == nil {
+		return nil
+	}
+	s := Share{}
+	for _, t := range topics {
+		if len(t.Partitions) > 0 {
+			s[t.TopicID] = append(s[t.TopicID], t.Partitions...)
+		}
+	}
+	for _, list := range s {
+		slices.Sort(list)
+	}
+	return s
+}
+
+func (s Share) equal(other Share) bool { return maps.EqualFunc(s, other, slices.Equal) }
+
+func (s Share) without(other Share) Share {
+	rest := Share{}
+	for id, list := range s {
+		for _, p := range list {
+			if _, found := slices.BinarySearch(other[id], p); !found {
+				rest[id] = append(rest[id], p)
+			}
+		}
+	}
+	return rest
+}
+
+// deal is a topic whose partitions are being assigned.
+type deal struct {
+	id      TopicID
+	readers []*Member
+	owners  []*Member // by partition
+}
+
+// retarget begins the next epoch, with the assignor that most members ask for.
+func (g *Group) retarget() {
+	g.Generation++
+	g.State, g.changed = Reconciling, true
+	deals, votes := g.deals(), map[string]int{}
+	for _, m := range g.Members {
+		votes[m.Assignor]++
+	}
+	if votes[rangeAssignor] > votes[uniformAssignor] {
+		g.Protocol = rangeAssignor
+		dealRanges(deals)
+	} else {
+		g.Protocol = uniformAssignor
+		dealEvenly(deals)
+	}
+	for _, m := range g.Members {
+		m.Target = Share{}
+	}
+	for _, d := range deals {
+		for p, m := range d.owners {
+			m.Target[d.id] = append(m.Target[d.id], int32(p))
+		}
+	}
+}
+
+func (g *Group) deals() (deals []deal) {
+	readers, partitions := map[TopicID][]*Member{}, map[TopicID]int32{}
+	for _, m := range g.Members {
+		for id, n := range m.Reads {
+			readers[id], partitions[id] = append(readers[id], m), max(partitions[id], n)
+		}
+	}
+	for _, id := range SortedIDs(readers) {
+		deals = append(deals, deal{id, readers[id], make([]*Member, partitions[id])})
+	}
+	return deals
+}
+
+// dealRanges gives a member the same partitions of all topics that have equally many, and the same readers.
+func dealRanges(deals []deal) {
+	for _, d := range deals {
+		slices.SortFunc(d.readers, func(a, b *Member) int {
+			return cmp.Or(cmp.Compare(text(a.Instance), text(b.Instance)), cmp.Compare(a.ID, b.ID))
+		})
+		for p := range d.owners {
+			d.owners[p] = d.readers[p*len(d.readers)/len(d.owners)]
+		}
+	}
+}
+
+// loads counts the partitions of each member.
+type loads map[*Member]int
+
+func (l loads) idlest(d deal) *Member {
+	return slices.MinFunc(d.readers, func(a, b *Member) int { return l[a] - l[b] })
+}
+
+func (l loads) give(d deal, p int, m *Member) {
+	l[d.owners[p]]--
+	l[m]++
+	d.owners[p] = m
+}
+
+// dealEvenly leaves partitions where they are, unless another reader has at least two less.
+func dealEvenly(deals []deal) {
+	l := loads{nil: 0}
+	for _, d := range deals {
+		for _, m := range d.readers {
+			for _, p := range m.Target[d.id] {
+				if uint(p) < uint(len(d.owners)) {
+					l.give(d, int(p), m)
+				}
+			}
+		}
+	}
+	for _, d := range deals {
+		for p, owner := range d.owners {
+			if owner == nil {
+				l.give(d, p, l.idlest(d))
+			}
+		}
+	}
+	for l.evenOut(deals) {
+	}
+}
+
+// evenOut has the busiest give first, so that nobody gives a partition away and gets another one for
+// it. Among large shares it takes longer steps, which bounds its time.
+func (l loads) evenOut(deals []deal) (moved bool) {
+	for level := slices.Max(slices.Collect(maps.Values(l))); level > 1; level -= 1 + level/64 {
+		for _, d := range deals {
+			to := l.idlest(d)
+			for p, from := range d.owners {
+				if l[from] >= max(level, l[to]+2) {
+					l.give(d, p, to)
+					to, moved = l.idlest(d), true
+				}
+			}
+		}
+	}
+	return moved
+}

@@ -1,0 +1,205 @@
+package coordinator
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// In the protocol "consumer" the group computes a target for each member whenever members or topics
+// change. A member first gives up what is not in its target, then gets the group's epoch, and then
+// each partition of its target as soon as nobody else has it.
+
+const (
+	consumerSession = 45 * time.Second
+	// Members hear of a change with their next heartbeat, so they are asked back sooner while one goes on.
+	stableIntervalMillis      = 2000
+	reconcilingIntervalMillis = 250
+
+	epochJoin  = 0
+	epochLeave = -1
+	epochAway  = -2 // a static member keeps its partitions for its successor
+)
+
+// Subscription is what a member of the protocol "consumer" has asked for.
+type Subscription struct {
+	Topics   []string `json:"topics,omitempty"`
+	Regex    string   `json:"regex,omitempty"`
+	Assignor string   `json:"assignor,omitempty"`
+	Rack     *string  `json:"rack,omitempty"`
+}
+
+// RefusedBeat is the answer to a ConsumerGroupHeartbeat that fails.
+func RefusedBeat(err *kerr.Error, why string) *kmsg.ConsumerGroupHeartbeatResponse {
+	return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: err.Code, ErrorMessage: new(cmp.Or(why, err.Description))}
+}
+
+// Beat serves ConsumerGroupHeartbeat.
+func (g *Group) Beat(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+	if refusal := g.checkBeat(q); refusal != nil {
+		return refusal
+	}
+	owned := shareOf(q.Topics)
+	m, err := g.beater(q, owned)
+	if err == nil && q.MemberEpoch < 0 {
+		g.depart(m, q.MemberEpoch)
+		return &kmsg.ConsumerGroupHeartbeatResponse{MemberID: new(m.ID), MemberEpoch: q.MemberEpoch}
+	}
+	if err == nil {
+		m, err = g.update(m, from, q)
+	}
+	if err != nil {
+		return RefusedBeat(err, "")
+	}
+	had := m.Assigned
+	g.reconcile(m, owned)
+	a := &kmsg.ConsumerGroupHeartbeatResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: stableIntervalMillis}
+	if g.State != Stable {
+		a.HeartbeatIntervalMillis = reconcilingIntervalMillis
+	}
+	// A client that has missed an answer says everything again.
+	if !had.equal(m.Assigned) || owned != nil && (q.RebalanceTimeoutMillis >= 0 || !owned.equal(m.Assigned)) {
+		a.Assignment = new(kmsg.ConsumerGroupHeartbeatResponseAssignment)
+		for _, id := range SortedIDs(m.Assigned) {
+			a.Assignment.Topics = append(a.Assignment.Topics, kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: id, Partitions: m.Assigned[id]})
+		}
+	}
+	return a
+}
+
+func (g *Group) checkBeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+	joins := q.MemberEpoch == epochJoin
+	switch {
+	case q.MemberID == "" && (!joins || q.Version >= 1), q.MemberEpoch < epochAway:
+		return RefusedBeat(kerr.InvalidRequest, "a heartbeat needs a member id, and an epoch of -2 or more")
+	case joins && (q.RebalanceTimeoutMillis < 0 || q.Topics == nil || len(q.Topics) > 0 || q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil):
+		return RefusedBeat(kerr.InvalidRequest, "a member joins with a rebalance timeout, a subscription and an empty list of partitions")
+	case q.ServerAssignor != nil && *q.ServerAssignor != uniformAssignor && *q.ServerAssignor != rangeAssignor:
+		return RefusedBeat(kerr.UnsupportedAssignor, "set group.remote.assignor to uniform or range")
+	case !g.Assigns && len(g.Members) > 0:
+		return RefusedBeat(kerr.GroupIDNotFound, "the group has members of the classic protocol: stop them first, or set group.protocol=classic")
+	}
+	return nil
+}
+
+// beater finds who sends a heartbeat, or whose place it takes; nil for a new member.
+func (g *Group) beater(q *kmsg.ConsumerGroupHeartbeatRequest, owned Share) (*Member, *kerr.Error) {
+	if q.MemberEpoch == epochJoin {
+		m, holder := g.member(q.MemberID), g.static(q.InstanceID)
+		if holder != nil && holder != m && (holder.Epoch != epochAway || m != nil) {
+			return nil, kerr.UnreleasedInstanceID
+		}
+		return cmp.Or(m, holder), nil
+	}
+	m, err := g.identify(q.MemberID, q.InstanceID)
+	if err != nil || q.MemberEpoch < 0 || q.MemberEpoch == m.Epoch {
+		return m, err
+	}
+	if q.MemberEpoch == m.Previous && owned != nil && len(owned.without(m.Assigned)) == 0 { // the answer with its epoch was lost
+		return m, nil
+	}
+	return nil, kerr.FencedMemberEpoch
+}
+
+// HasEpoch returns nil if that is the epoch of a member of the protocol "consumer".
+func (g *Group) HasEpoch(id string, epoch int32) *kerr.Error {
+	switch m := g.member(id); {
+	case m == nil:
+		return kerr.UnknownMemberID
+	case m.Epoch != epoch || epoch < 0:
+		return kerr.StaleMemberEpoch
+	}
+	return nil
+}
+
+func (g *Group) depart(gone *Member, epoch int32) {
+	if epoch == epochLeave || gone.Instance == nil {
+		g.remove(func(m *Member) bool { return m == gone })
+		return
+	}
+	gone.Epoch, gone.Previous, gone.Revoked, gone.heard, g.changed = epochAway, 0, nil, g.env.Now(), true
+}
+
+// update puts a member with what a heartbeat says in the place of old, which may be nil.
+func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatRequest) (*Member, *kerr.Error) {
+	was := cmp.Or(old, &Member{Session: consumerSession})
+	m := was.told(from, q)
+	if m.heard = g.env.Now(); m.ID == "" {
+		m.ID = g.env.NewID()
+	}
+	asksAnew := q.MemberEpoch == epochJoin || !slices.Equal(m.Topics, was.Topics) || m.Regex != was.Regex || m.Assignor != was.Assignor || text(m.Rack) != text(was.Rack)
+	switch {
+	case asksAnew && !g.fits(m, old):
+		return nil, kerr.GroupMaxSizeReached
+	case old == nil:
+		g.Members, g.Type, g.Assigns = append(g.Members, m), ConsumerType, true
+	default:
+		g.Members[slices.Index(g.Members, old)] = m
+	}
+	g.changed = g.changed || asksAnew
+	if m.Reads = g.env.Topics(m); old != nil && m.Assignor == was.Assignor && maps.Equal(m.Reads, was.Reads) {
+		return m, nil
+	}
+	if !asksAnew { // topics have changed, for the others too
+		for _, other := range g.Members {
+			other.Reads = g.env.Topics(other)
+		}
+	}
+	g.retarget()
+	return m, nil
+}
+
+// told returns a copy of the member with the fields that a heartbeat has.
+func (m Member) told(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
+	if q.MemberEpoch == epochJoin { // it has given up all that it had
+		m.ID, m.Instance, m.Client, m.Subscription = q.MemberID, q.InstanceID, from, Subscription{}
+		m.Epoch, m.Assigned, m.Revoked = epochJoin, nil, nil
+	}
+	if q.RebalanceTimeoutMillis >= 0 {
+		m.Rebalance = millis(q.RebalanceTimeoutMillis)
+	}
+	if q.SubscribedTopicNames != nil {
+		m.Topics = slices.Compact(slices.Sorted(slices.Values(q.SubscribedTopicNames)))
+	}
+	m.Regex, m.Assignor, m.Rack = *cmp.Or(q.SubscribedTopicRegex, &m.Regex), *cmp.Or(q.ServerAssignor, &m.Assignor), cmp.Or(q.RackID, m.Rack)
+	return &m
+}
+
+// reconcile moves a member one step towards its target. owned is nil if it has not said what it has.
+func (g *Group) reconcile(m *Member, owned Share) {
+	if len(m.Revoked) > 0 {
+		if owned == nil || !m.Revoked.without(owned).equal(m.Revoked) {
+			return
+		}
+		m.Revoked, g.changed = nil, true
+	}
+	if excess := m.Assigned.without(m.Target); len(excess) > 0 {
+		m.Assigned, m.Revoked, m.revokedAt, g.changed = m.Assigned.without(excess), excess, g.env.Now(), true
+		return
+	}
+	if m.Epoch != g.Generation {
+		m.Previous, m.Epoch, g.changed = m.Epoch, g.Generation, true
+	}
+	if !m.Assigned.equal(m.Target) {
+		free := g.freeFor(m)
+		m.Assigned, g.changed = free, g.changed || !free.equal(m.Assigned)
+	}
+	if g.State != Stable && g.find(func(m *Member) bool { return m.Epoch != g.Generation || !m.Assigned.equal(m.Target) }) == nil {
+		g.State, g.changed = Stable, true
+	}
+}
+
+// freeFor is the target of a member without what others still have.
+func (g *Group) freeFor(m *Member) Share {
+	free := m.Target
+	for _, other := range g.Members {
+		if other != m {
+			free = free.without(other.Assigned).without(other.Revoked)
+		}
+	}
+	return free
+}

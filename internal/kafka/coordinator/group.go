@@ -1,0 +1,245 @@
+// Package coordinator decides who is in a group of Kafka clients, and in which generation. It does
+// no I/O and has no goroutine; its host gives it the time and the ids of members.
+//
+// The host lets no answer leave while [Group.Changed] is true: it first stores [Group.Memo], from
+// which a successor goes on with [Restore]. So no member ever knows more than the log.
+//
+//	group.go     members and their sessions; who may commit
+//	join.go      the classic protocol, in which a member assigns: the first half of a round
+//	sync.go      its second half, heartbeats and leaving
+//	consumer.go  the protocol "consumer", in which the server assigns
+//	assign.go    its assignors
+//	memo.go      what a successor gets
+package coordinator
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/metadata"
+)
+
+// State is that of a group, in Kafka's word.
+type State string
+
+// The states.
+const (
+	Empty       State = "Empty"
+	Preparing   State = "PreparingRebalance"  // classic: waits for joins
+	Completing  State = "CompletingRebalance" // classic: waits for the leader's assignment
+	Reconciling State = "Reconciling"         // consumer: partitions are on their way
+	Stable      State = "Stable"
+)
+
+// ConsumerType is the protocol type of groups that read topics.
+const ConsumerType = "consumer"
+
+// bytesMax bounds what the members of a group bring and are given, so that it fits into a memo.
+const bytesMax = metadata.KafkaMemoMax / 2
+
+// Env is what a group needs from outside.
+type Env struct {
+	Now func() time.Time
+	// NewID returns a text that it has never returned, at any node.
+	NewID func() string
+	// Topics finds the topics that a member of the protocol "consumer" is to read, and counts their partitions.
+	Topics func(*Member) map[TopicID]int32
+}
+
+// Summary is a group without its members.
+type Summary struct {
+	State    State  `json:"state"`
+	Type     string `json:"type,omitempty"`
+	Protocol string `json:"protocol,omitempty"` // the chosen one, or the assignor
+	Assigns  bool   `json:"assigns,omitempty"`  // the protocol is "consumer"
+}
+
+// Group is a group. Callers only read its fields.
+type Group struct {
+	Summary
+	Generation int32
+	Members    []*Member // oldest first, which is the leader
+
+	env      Env
+	changed  bool
+	promised map[string]time.Time // ids that were given out, and until when they can be joined with
+	deadline time.Time            // of Preparing or Completing
+	gathers  time.Time            // the first round waits until then for more members
+}
+
+// Client is who sends a request.
+type Client struct {
+	Name    string `json:"client"`
+	Address string `json:"address"`
+	User    uint32 `json:"user"`
+	Born    uint64 `json:"born"`
+}
+
+// Actor is the client's user.
+func (c *Client) Actor() metadata.Actor { return metadata.Actor{User: c.User, Born: c.Born} }
+
+// Member is a member of either protocol.
+type Member struct {
+	ID       string  `json:"id"`
+	Instance *string `json:"instance,omitempty"` // of a static member
+	Client
+	Session   time.Duration `json:"session"`
+	Rebalance time.Duration `json:"rebalance"`
+
+	Protocols  []Protocol `json:"protocols,omitempty"`
+	Assignment []byte     `json:"assignment,omitempty"`
+
+	Subscription
+	Epoch    int32             `json:"epoch,omitempty"` // classic: the last generation that it has joined
+	Previous int32             `json:"previous,omitempty"`
+	Reads    map[TopicID]int32 `json:"reads,omitempty"`
+	Target   Share             `json:"target,omitempty"`
+	Assigned Share             `json:"assigned,omitempty"`
+	Revoked  Share             `json:"revoked,omitempty"` // it was told to give these up, and has not said that it did
+
+	heard     time.Time
+	revokedAt time.Time
+	joining   func(*kmsg.JoinGroupResponse)
+	syncing   func(*kmsg.SyncGroupResponse)
+}
+
+// Changed reports whether anything has happened since the last Memo that a successor must know.
+func (g *Group) Changed() bool { return g.changed }
+
+// Idle reports whether the group needs no Tick.
+func (g *Group) Idle() bool { return len(g.Members)+len(g.promised) == 0 }
+
+// Tick ends what has had its time.
+func (g *Group) Tick() {
+	now := g.env.Now()
+	maps.DeleteFunc(g.promised, func(_ string, until time.Time) bool { return now.After(until) })
+	late := (g.State == Preparing || g.State == Completing) && now.After(g.deadline)
+	g.remove(func(m *Member) bool {
+		switch {
+		case m.joining != nil, m.syncing != nil:
+			return false
+		case len(m.Revoked) > 0 && now.Sub(m.revokedAt) > m.Rebalance:
+			return true
+		case late && (m.Instance == nil || g.State == Completing): // a static member may miss a round
+			return true
+		}
+		return now.Sub(m.heard) > m.Session
+	})
+	g.completeJoin()
+}
+
+// remove takes members out, and has the others share their partitions.
+func (g *Group) remove(gone func(*Member) bool) {
+	n := len(g.Members)
+	g.Members = slices.DeleteFunc(g.Members, func(m *Member) bool {
+		if !gone(m) {
+			return false
+		}
+		m.refuseWaiting(kerr.UnknownMemberID)
+		return true
+	})
+	if len(g.Members) == n {
+		return
+	}
+	switch g.changed = true; {
+	case len(g.Members) == 0:
+		g.Generation++
+		g.State, g.Protocol = Empty, ""
+	case g.Assigns:
+		g.retarget()
+	default:
+		g.prepare()
+		g.completeJoin()
+	}
+}
+
+func (g *Group) find(is func(*Member) bool) *Member {
+	if i := slices.IndexFunc(g.Members, is); i >= 0 {
+		return g.Members[i]
+	}
+	return nil
+}
+
+func (g *Group) member(id string) *Member { return g.find(func(m *Member) bool { return m.ID == id }) }
+
+func (g *Group) static(instance *string) *Member {
+	if instance == nil {
+		return nil
+	}
+	return g.find(func(m *Member) bool { return m.Instance != nil && *m.Instance == *instance })
+}
+
+// identify finds who sends a request.
+func (g *Group) identify(id string, instance *string) (*Member, *kerr.Error) {
+	switch m, holder := g.member(id), g.static(instance); {
+	case holder != nil && holder != m:
+		return nil, kerr.FencedInstanceID
+	case m == nil, instance != nil && holder == nil:
+		return nil, kerr.UnknownMemberID
+	default:
+		return m, nil
+	}
+}
+
+// MayCommit returns nil if a commit is to be stored.
+func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
+	if q.Generation < 0 && len(g.Members) == 0 {
+		return nil
+	}
+	if !g.Assigns {
+		_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
+		if err == nil && g.State == Completing {
+			return kerr.RebalanceInProgress
+		}
+		return err
+	}
+	err := g.HasEpoch(q.MemberID, q.Generation)
+	if err != kerr.UnknownMemberID && q.Version < 9 {
+		return kerr.UnsupportedVersion
+	}
+	return err
+}
+
+// fits reports whether there is room for a member in the place of another, which may be nil.
+func (g *Group) fits(m, instead *Member) bool {
+	members, bytes := 1, m.size()
+	for _, other := range g.Members {
+		if other != instead {
+			members, bytes = members+1, bytes+other.size()
+		}
+	}
+	return members <= metadata.KafkaMembersMax && bytes <= bytesMax
+}
+
+func (m *Member) size() int {
+	const entry = 32
+	n := 8*entry + len(m.ID) + len(m.Name) + len(text(m.Instance)) + len(m.Assignment) + len(m.Regex) + len(text(m.Rack))
+	for _, p := range m.Protocols {
+		n += entry + len(p.Name) + len(p.Metadata)
+	}
+	for _, name := range m.Topics {
+		n += entry + len(name)
+	}
+	return n
+}
+
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+func millis(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
+
+// Code is the number of an error; 0 for nil.
+func Code(err *kerr.Error) int16 {
+	if err == nil {
+		return 0
+	}
+	return err.Code
+}

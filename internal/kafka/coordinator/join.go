@@ -1,0 +1,224 @@
+package coordinator
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/metadata"
+)
+
+const (
+	sessionMin = time.Second
+	sessionMax = 30 * time.Minute
+	// gatherTime is how long the first round waits for one more member. Programs that start together
+	// then need one round, and not a second one that waits for a heartbeat.
+	gatherTime = 200 * time.Millisecond
+	// promiseTime is how long a client has to come back with its new id, which it does at once.
+	promiseTime  = 30 * time.Second
+	protocolsMax = 32
+)
+
+// Protocol is a way to assign that a member knows, and what it tells the leader for it.
+type Protocol struct {
+	Name     string `json:"name"`
+	Metadata []byte `json:"metadata"`
+}
+
+// Metadata is what the member has brought for a protocol.
+func (m *Member) Metadata(protocol string) (_ []byte, knows bool) {
+	for _, p := range m.Protocols {
+		if p.Name == protocol {
+			return p.Metadata, true
+		}
+	}
+	return nil, false
+}
+
+// RefusedJoin is the answer to a join that fails.
+func RefusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
+	return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: member}
+}
+
+// Join serves JoinGroup. It calls answer once, at the latest when the round has all its members.
+func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, answer func(*kmsg.JoinGroupResponse)) {
+	m := g.applicant(from, q)
+	old, err := g.admit(m, q)
+	if err != nil {
+		answer(RefusedJoin(q.MemberID, err.Code))
+		return
+	}
+	now := g.env.Now()
+	if q.MemberID == "" && q.InstanceID == nil && q.Version >= 4 {
+		// A client that gives up waiting and comes again is then one member, not two.
+		g.promised[m.ID] = now.Add(promiseTime)
+		answer(RefusedJoin(m.ID, kerr.MemberIDRequired.Code))
+		return
+	}
+	delete(g.promised, m.ID)
+	if old == nil {
+		if len(g.Members) == 0 || now.Before(g.gathers) {
+			g.gathers = now.Add(gatherTime)
+		}
+		g.Members = append(g.Members, m)
+	} else if a := g.rejoin(old, m, q.Version); a != nil {
+		answer(a)
+		return
+	}
+	g.Type, g.Assigns, m.joining = q.ProtocolType, false, answer
+	g.prepare()
+	g.completeJoin()
+}
+
+func (g *Group) applicant(from Client, q *kmsg.JoinGroupRequest) *Member {
+	m := &Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: millis(q.SessionTimeoutMillis), heard: g.env.Now()}
+	m.Rebalance = cmp.Or(max(0, millis(q.RebalanceTimeoutMillis)), m.Session)
+	if m.ID == "" { // franz-go knows a static leader by this form
+		m.ID = fmt.Sprintf("%.255s-%s", cmp.Or(text(q.InstanceID), from.Name), g.env.NewID())
+	}
+	for _, p := range q.Protocols {
+		m.Protocols = append(m.Protocols, Protocol{p.Name, slices.Clone(p.Metadata)})
+	}
+	return m
+}
+
+// admit checks a join, and finds the member whose place it takes.
+func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *kerr.Error) {
+	if _, promised := g.promised[m.ID]; q.MemberID == "" || promised {
+		old = g.static(q.InstanceID)
+	} else if old, err = g.identify(m.ID, q.InstanceID); err != nil {
+		return nil, err
+	}
+	shared := func(p Protocol) bool { return g.allKnow(p.Name, old) }
+	switch {
+	case m.Session < sessionMin || m.Session > sessionMax:
+		return nil, kerr.InvalidSessionTimeout
+	case q.ProtocolType == "", len(g.Members) > 0 && (g.Assigns || q.ProtocolType != g.Type),
+		len(m.Protocols) > protocolsMax, !slices.ContainsFunc(m.Protocols, shared):
+		return nil, kerr.InconsistentGroupProtocol
+	case !g.fits(m, old), q.MemberID == "" && len(g.promised) >= metadata.KafkaMembersMax:
+		return nil, kerr.GroupMaxSizeReached
+	}
+	return old, nil
+}
+
+func (g *Group) allKnow(protocol string, except *Member) bool {
+	return g.find(func(m *Member) bool { _, knows := m.Metadata(protocol); return !knows && m != except }) == nil
+}
+
+// rejoin puts a member in the place of its former self. It returns an answer if no round is needed.
+func (g *Group) rejoin(old, m *Member, version int16) *kmsg.JoinGroupResponse {
+	at := slices.Index(g.Members, old)
+	g.Members[at], m.Assignment, m.Epoch, m.Instance = m, old.Assignment, old.Epoch, old.Instance
+	if m.ID == old.ID {
+		old.refuseWaiting(kerr.RebalanceInProgress)
+		same := slices.EqualFunc(old.Protocols, m.Protocols, func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
+		// A leader joins a stable group when it has seen that topics have changed.
+		if same && (g.State == Completing || g.State == Stable && at > 0) {
+			return g.joined(m)
+		}
+		return nil
+	}
+	old.refuseWaiting(kerr.FencedInstanceID)
+	g.changed = true
+	if g.State != Stable || g.vote() != g.Protocol || !slices.Equal(g.Subscribed(old), g.Subscribed(m)) {
+		return nil
+	}
+	a := g.joined(m)
+	if a.SkipAssignment = at == 0; at == 0 && version < 9 { // it would assign, and nobody would hear of it
+		a.LeaderID, a.Members = old.ID, nil
+	}
+	return a
+}
+
+func (m *Member) refuseWaiting(err *kerr.Error) {
+	if m.joining != nil {
+		m.joining(RefusedJoin(m.ID, err.Code))
+	}
+	if m.syncing != nil {
+		m.syncing(&kmsg.SyncGroupResponse{ErrorCode: err.Code})
+	}
+	m.joining, m.syncing = nil, nil
+}
+
+// prepare begins a round, unless one is gathering joins.
+func (g *Group) prepare() {
+	if g.State == Preparing {
+		return
+	}
+	for _, m := range g.Members {
+		if m.syncing != nil {
+			m.refuseWaiting(kerr.RebalanceInProgress)
+			m.heard = g.env.Now()
+		}
+	}
+	g.State, g.changed = Preparing, true
+	g.setDeadline()
+}
+
+func (g *Group) setDeadline() {
+	var longest time.Duration
+	for _, m := range g.Members {
+		longest = max(longest, m.Rebalance)
+	}
+	g.deadline = g.env.Now().Add(longest)
+}
+
+// completeJoin begins the next generation, if the round waits for nobody.
+func (g *Group) completeJoin() {
+	if g.State != Preparing {
+		return
+	}
+	now := g.env.Now()
+	late := now.After(g.deadline)
+	awaited := g.find(func(m *Member) bool { return m.joining == nil && !(late && m.Instance != nil) })
+	leader := slices.IndexFunc(g.Members, func(m *Member) bool { return m.joining != nil })
+	if awaited != nil || leader < 0 || !late && now.Before(g.gathers) {
+		return
+	}
+	g.Members[0], g.Members[leader] = g.Members[leader], g.Members[0]
+	g.Generation++
+	g.State, g.Protocol, g.changed = Completing, g.vote(), true
+	g.setDeadline()
+	for _, m := range g.Members {
+		if m.Assignment, m.Epoch = nil, g.Generation; m.joining != nil {
+			m.joining(g.joined(m))
+			m.joining, m.heard = nil, now
+		}
+	}
+}
+
+// vote returns, of the protocols that all members know, the one that most of them prefer.
+func (g *Group) vote() (chosen string) {
+	shared, votes, most := map[string]bool{}, map[string]int{}, 0
+	for _, p := range g.Members[0].Protocols {
+		shared[p.Name] = g.allKnow(p.Name, nil)
+	}
+	for _, m := range g.Members {
+		if i := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return shared[p.Name] }); i >= 0 {
+			name := m.Protocols[i].Name
+			if votes[name]++; votes[name] > most {
+				chosen, most = name, votes[name]
+			}
+		}
+	}
+	return chosen
+}
+
+func (g *Group) joined(m *Member) *kmsg.JoinGroupResponse {
+	a := &kmsg.JoinGroupResponse{
+		Generation: g.Generation, ProtocolType: new(g.Type), Protocol: new(g.Protocol), LeaderID: g.Members[0].ID, MemberID: m.ID,
+	}
+	if m == g.Members[0] {
+		for _, m := range g.Members {
+			brought, _ := m.Metadata(g.Protocol)
+			a.Members = append(a.Members, kmsg.JoinGroupResponseMember{MemberID: m.ID, InstanceID: m.Instance, ProtocolMetadata: brought})
+		}
+	}
+	return a
+}

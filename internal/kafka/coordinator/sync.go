@@ -1,0 +1,128 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// current finds a classic member of this generation, and takes its request for a sign of life.
+func (g *Group) current(id string, instance *string, generation int32) (*Member, *kerr.Error) {
+	m, err := g.identify(id, instance)
+	switch {
+	case err != nil:
+		return nil, err
+	case g.Assigns:
+		return nil, kerr.UnknownMemberID
+	case generation != g.Generation || m.Epoch != generation:
+		return nil, kerr.IllegalGeneration
+	}
+	m.heard = g.env.Now()
+	return m, nil
+}
+
+// Sync serves SyncGroup. It calls answer once, at the latest when the leader has assigned.
+func (g *Group) Sync(q *kmsg.SyncGroupRequest, answer func(*kmsg.SyncGroupResponse)) {
+	m, err := g.current(q.MemberID, q.InstanceID, q.Generation)
+	switch {
+	case err != nil:
+	case q.ProtocolType != nil && *q.ProtocolType != g.Type, q.Protocol != nil && *q.Protocol != g.Protocol:
+		err = kerr.InconsistentGroupProtocol
+	case g.State == Preparing:
+		err = kerr.RebalanceInProgress
+	case g.State == Completing && m == g.Members[0]:
+		err = g.assign(q.GroupAssignment)
+	}
+	if err != nil {
+		answer(&kmsg.SyncGroupResponse{ErrorCode: err.Code})
+		return
+	}
+	m.refuseWaiting(kerr.RebalanceInProgress)
+	m.syncing = answer
+	for _, m := range g.Members {
+		if g.State == Stable && m.syncing != nil {
+			m.syncing(&kmsg.SyncGroupResponse{ProtocolType: new(g.Type), Protocol: new(g.Protocol), MemberAssignment: m.Assignment})
+			m.syncing, m.heard = nil, g.env.Now()
+		}
+	}
+}
+
+func (g *Group) assign(list []kmsg.SyncGroupRequestGroupAssignment) *kerr.Error {
+	given, bytes := map[string][]byte{}, 0
+	for _, a := range list {
+		given[a.MemberID] = a.MemberAssignment
+	}
+	for _, m := range g.Members {
+		bytes += m.size() + len(given[m.ID])
+	}
+	if bytes > bytesMax {
+		return kerr.GroupMaxSizeReached
+	}
+	for _, m := range g.Members {
+		m.Assignment = slices.Clone(given[m.ID])
+	}
+	g.State, g.changed = Stable, true
+	return nil
+}
+
+// Heartbeat serves that of the classic protocol.
+func (g *Group) Heartbeat(q *kmsg.HeartbeatRequest) *kerr.Error {
+	_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
+	if err == nil && g.State == Preparing {
+		return kerr.RebalanceInProgress
+	}
+	return err
+}
+
+// Leave removes a member of either protocol. Tools name a static member by its instance alone.
+func (g *Group) Leave(id string, instance *string) *kerr.Error {
+	if _, promised := g.promised[id]; promised {
+		delete(g.promised, id)
+		return nil
+	}
+	if m := g.static(instance); m != nil && id == "" {
+		id = m.ID
+	}
+	gone, err := g.identify(id, instance)
+	g.remove(func(m *Member) bool { return m == gone })
+	return err
+}
+
+// Subscribed names the topics of a classic member, sorted.
+func (g *Group) Subscribed(m *Member) []string {
+	if g.Type != ConsumerType || len(m.Protocols) == 0 {
+		return nil
+	}
+	return TopicsIn(m.Protocols[0].Metadata)
+}
+
+// TopicsIn reads the topics of a consumer's metadata, sorted. It reads no further, since clients
+// differ in what follows.
+func TopicsIn(metadata []byte) (names []string) {
+	r := kbin.Reader{Src: metadata}
+	r.Int16() // version
+	for range r.ArrayLen() {
+		if name := r.String(); r.Ok() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// PartitionsIn reads a consumer's assignment, as far as it can be read.
+func PartitionsIn(assignment []byte) map[string][]int32 {
+	r, topics := kbin.Reader{Src: assignment}, map[string][]int32{}
+	r.Int16() // version
+	for range r.ArrayLen() {
+		name := r.String()
+		for range r.ArrayLen() {
+			if p := r.Int32(); r.Ok() {
+				topics[name] = append(topics[name], p)
+			}
+		}
+	}
+	return topics
+}
