@@ -30,6 +30,9 @@ websocket:
   enabled: false
 quic:
   enabled: false
+# In an upgrade from a release without it, enable it once all pods run the new image.
+kafka:
+  enabled: false
 
 storage:
   size: 20Gi

@@ -12,7 +12,8 @@ encryption.key_file = "/run/galgo/encryption/disk.key"
 [admin]
 address = "0.0.0.0:9600"
 show_names = true
-{{- range $name := list "tcp" "http" "websocket" "quic" }}
+{{- /* No [kafka] unless it is enabled: the pods of an earlier release read this file too, and refuse keys that they do not know. */}}
+{{- range $name := concat (list "tcp" "http" "websocket" "quic") (keys (pick $listeners "kafka")) }}
 
 [{{ $name }}]
 enabled = {{ hasKey $listeners $name }}

@@ -25,6 +25,9 @@ http: {port: 3000, protocol: TCP}
 {{- if .Values.websocket.enabled }}
 websocket: {port: 8092, protocol: TCP}
 {{- end }}
+{{- if (.Values.kafka).enabled }}
+kafka: {port: 9092, protocol: TCP}
+{{- end }}
 {{- if .Values.quic.enabled }}
 quic: {port: 8080, protocol: UDP}
 {{- end }}
