@@ -22,6 +22,7 @@ type published struct {
 	transports string
 	build      [][]string
 	run        []string
+	kafka      string // for a client of Kafka's protocol: its folder below kafka
 	dir        string // of the copy
 }
 
@@ -67,7 +68,7 @@ func catalog() (all []*published) {
 		},
 		run: []string{"./client"},
 	}, "0.11.0", "0.10.0")
-	return all
+	return append(all, kafkaCatalog()...)
 }
 
 // name is such as "Python 0.9.0".
@@ -79,7 +80,11 @@ func (p *published) folder() string { return strings.ToLower(p.language) + "-" +
 // install copies the program below cache, and installs the client beside it.
 func (p *published) install(ctx context.Context, cache string) error {
 	p.dir = filepath.Join(cache, p.folder())
-	if err := copyChanged(p.dir, os.DirFS(filepath.Join("test/clients", strings.ToLower(p.language)))); err != nil {
+	source := strings.ToLower(p.language)
+	if p.kafka != "" {
+		source = "kafka/" + p.kafka
+	}
+	if err := copyChanged(p.dir, os.DirFS(filepath.Join("test/clients", source))); err != nil {
 		return err
 	}
 	for _, args := range p.build {

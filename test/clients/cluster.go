@@ -37,7 +37,7 @@ type node struct {
 }
 
 // portOf names the port of each transport.
-var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "wss": "WEBSOCKET", "quic": "QUIC", "http": "HTTP"}
+var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "wss": "WEBSOCKET", "quic": "QUIC", "http": "HTTP", "sasl": "KAFKA", "sasl-tls": "KAFKA"}
 
 func (n *node) address(transport string) string { return freeport.Loopback(n.ports[portOf[transport]]) }
 
@@ -50,15 +50,15 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 	})
 	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", fmt.Sprint("GALGO_HTTP_ENABLED=", transport == "http"),
 		fmt.Sprint("GALGO_CLUSTER_ENABLED=", size > 1), fmt.Sprint("GALGO_TCP_TLS_ENABLED=", transport == "tls"),
-		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"))
-	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "QUIC_CERTIFICATE"} {
+		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"), fmt.Sprint("GALGO_KAFKA_TLS_ENABLED=", transport == "sasl-tls"))
+	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "KAFKA_TLS", "QUIC_CERTIFICATE"} {
 		env = append(env, "GALGO_"+section+"_SELF_SIGNED=false", "GALGO_"+section+"_CERT_FILE="+a.certificate, "GALGO_"+section+"_KEY_FILE="+a.key)
 	}
 	for i := range size {
 		n := &node{name: fmt.Sprint("node-", i), ports: map[string]int{}}
 		key := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
 		env = append(env, key+"NAME="+n.name, key+"IP=127.0.0.1", fmt.Sprint(key, "REPLICA_ID=", i))
-		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "TCP_REPLICA"} {
+		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "KAFKA", "TCP_REPLICA"} {
 			free, err := freeport.Take(1)
 			if err != nil {
 				return nil, err
@@ -72,7 +72,7 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		n.log = filepath.Join(dir, n.name+".log")
 		n.env = append(env[:len(env):len(env)], fmt.Sprint("GALGO_REPLICA_ID=", i), "GALGO_SYSTEM_PATH="+filepath.Join(dir, n.name),
 			"GALGO_TCP_ADDRESS="+n.address("tcp"), "GALGO_QUIC_ADDRESS="+n.address("quic"), "GALGO_WEBSOCKET_ADDRESS="+n.address("ws"),
-			"GALGO_HTTP_ADDRESS="+n.address("http"))
+			"GALGO_HTTP_ADDRESS="+n.address("http"), "GALGO_KAFKA_ADDRESS="+n.address("sasl"))
 		if err := c.start(n); err != nil {
 			c.end()
 			return nil, err

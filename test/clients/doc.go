@@ -1,6 +1,7 @@
 //go:build linux
 
-// Clients runs published Apache Iggy clients against galgo and prints what works: make clients.
+// Clients runs published Apache Iggy clients against galgo and prints what works: make clients. kafka.go has what
+// differs for those of Apache Kafka.
 //
 // Each language has a folder here with one program and its manifest. The runner installs every
 // version of the client from its registry, and plays one scenario with each, on one node and on

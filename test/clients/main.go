@@ -20,15 +20,15 @@ import (
 
 // runner plays the scenario with one client after the other.
 type runner struct {
-	dir       string // for data and logs
-	galgo     string // the program
-	authority *authority
-	table     table
+	dir         string // for data and logs
+	galgo       string // the program
+	authority   *authority
+	iggy, kafka table
 }
 
 func main() {
 	clients := flag.String("clients", "", "only clients whose names begin like this: python,java-0.8")
-	transports := flag.String("transports", "tcp,tls,ws,wss,quic,http", "only these transports")
+	transports := flag.String("transports", "tcp,tls,ws,wss,quic,http,sasl,sasl-tls", "only these transports")
 	sizes := flag.String("nodes", "1,3", "on how many nodes")
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
 	flag.Parse()
@@ -49,7 +49,7 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 	if err != nil {
 		return err
 	}
-	r := &runner{dir: keep}
+	r := &runner{dir: keep, iggy: table{steps: scenario}, kafka: table{steps: kafkaScenario}}
 	if keep == "" {
 		if r.dir, err = os.MkdirTemp("", "galgo-clients-"); err != nil {
 			return err
@@ -59,7 +59,7 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	defer func() { fmt.Print(&r.table) }() // also what there is when the run is interrupted
+	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // also what there is when the run is interrupted
 	missing := false
 	for _, c := range catalog() {
 		if !slices.ContainsFunc(clients, func(begin string) bool { return strings.HasPrefix(c.folder(), begin) }) {
@@ -68,7 +68,7 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		say("%s: installing", c.name())
 		if err := c.install(ctx, cache); err != nil {
 			say("%v", err)
-			r.table.remark(c.name(), "not installed", remark{text: firstLine(err)})
+			r.tableOf(c).remark(c.name(), "not installed", remark{text: firstLine(err)})
 			missing = missing || clients[0] != "" // it was asked for by name
 			continue
 		}
@@ -87,10 +87,17 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 			}
 		}
 	}
-	if n := r.table.failures(); n > 0 || missing {
+	if n := r.iggy.failures() + r.kafka.failures(); n > 0 || missing {
 		return fmt.Errorf("%d steps failed; clients that are missing: %t", n, missing)
 	}
 	return nil
+}
+
+func (r *runner) tableOf(c *published) *table {
+	if c.kafka != "" {
+		return &r.kafka
+	}
+	return &r.iggy
 }
 
 // cacheDir is where clients are installed. They stay there for the next run.
@@ -143,8 +150,9 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	}
 	defer cluster.end()
 	s := &scene{client: c, transport: transport, cluster: cluster, first: cluster.nodes[0], authority: r.authority, dir: dir}
-	cells := make([]string, len(scenario))
-	for i, step := range scenario {
+	t := r.tableOf(c)
+	cells := make([]string, len(t.steps))
+	for i, step := range t.steps {
 		began := time.Now()
 		limited, cancel := context.WithTimeout(ctx, step.max)
 		remarks, err := s.play(limited, step)
@@ -166,13 +174,13 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 		say("%s, %s, %s: %s, %.1fs", c.name(), place, step.title, cells[i], time.Since(began).Seconds())
 		for _, k := range remarks {
 			say("\t%s", k)
-			r.table.remark(c.name()+", "+step.title, place, k)
+			t.remark(c.name()+", "+step.title, place, k)
 		}
 		if i == 0 && err != nil {
 			break
 		}
 	}
-	r.table.rows = append(r.table.rows, row{c.name(), []string{transport}, []string{strconv.Itoa(size)}, cells})
+	t.rows = append(t.rows, row{c.name(), []string{transport}, []string{strconv.Itoa(size)}, cells})
 	return nil
 }
 

@@ -29,10 +29,11 @@ type program struct {
 
 // seen is what a program has printed so far.
 type seen struct {
-	answer facts // of the step, when it is done
-	acked  int
-	read   []int
-	failed []string
+	answer   facts // of the step, when it is done
+	acked    int
+	assigned int
+	read     []int
+	failed   []string
 }
 
 // begin starts the client with a step. It is killed when ctx ends, at the latest.
@@ -46,7 +47,7 @@ func (s *scene) begin(ctx context.Context, step string) (*program, error) {
 	defer log.Close() // the process has its own
 	addresses := strings.Join(s.cluster.addresses(s.transport, s.first), ",")
 	cmd := s.client.command(ctx, append(slices.Clone(s.client.run), addresses, s.transport, step)...)
-	cmd.Env = append(cmd.Env, "CLIENT_CA="+s.authority.file)
+	cmd.Env = append(cmd.Env, "CLIENT_CA="+s.authority.file, fmt.Sprint("CLIENT_FED=", s.fed))
 	cmd.Stderr = log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.StdoutPipe()
@@ -74,10 +75,11 @@ func (s *scene) begin(ctx context.Context, step string) (*program, error) {
 // take adds a line to what was seen. Lines that the client's library prints are none of ours.
 func (p *program) take(text []byte) {
 	var line struct {
-		Step   string `json:"step"`
-		Acked  int    `json:"acked"`
-		Read   []int  `json:"read"`
-		Failed string `json:"failed"`
+		Step     string `json:"step"`
+		Acked    int    `json:"acked"`
+		Assigned *int   `json:"assigned"`
+		Read     []int  `json:"read"`
+		Failed   string `json:"failed"`
 	}
 	if json.Unmarshal(text, &line) != nil {
 		return
@@ -89,6 +91,9 @@ func (p *program) take(text []byte) {
 	}
 	if line.Failed != "" {
 		p.seen.failed = append(p.seen.failed, line.Failed)
+	}
+	if line.Assigned != nil {
+		p.seen.assigned = *line.Assigned
 	}
 	p.seen.acked = max(p.seen.acked, line.Acked)
 	p.seen.read = append(p.seen.read, line.Read...)

@@ -18,6 +18,7 @@ type scene struct {
 	first     *node // whose address the client is given first
 	authority *authority
 	dir       string // for logs
+	fed       int    // messages
 }
 
 // step is a column of the table.
@@ -79,12 +80,18 @@ func alone(name string, judge func(facts) error) act {
 // feed is how many messages the step of that name sends, a quarter of them to each partition.
 const feed = 400
 
+func (s *scene) feed(ctx context.Context) error {
+	_, err := s.ask(ctx, "feed")
+	s.fed += feed
+	return err
+}
+
 // share has two members read a topic. One is killed, and the other must read all that comes then.
 func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 	if s.transport == "http" {
 		return nil, fmt.Errorf("%w: join a group", errImpossible)
 	}
-	if _, err := s.ask(ctx, "feed"); err != nil {
+	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
 	heir, err := s.begin(ctx, "member")
@@ -101,12 +108,15 @@ func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 	}
 	defer victim.kill()
 	err = victim.wait(ctx, "two members have two partitions each", func(seen) bool {
+		if s.client.kafka != "" {
+			return heir.now().assigned == 2 && victim.now().assigned == 2
+		}
 		return slices.Equal(s.cluster.shares(ctx, "shared", "members"), []int{2, 2})
 	})
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.ask(ctx, "feed"); err != nil {
+	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
 	both := func() []int { return slices.Concat(heir.now().read, victim.now().read) }
@@ -117,7 +127,7 @@ func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 	if len(victim.now().read) == 0 {
 		return nil, errors.New("the second member was given nothing")
 	}
-	if _, err := s.ask(ctx, "feed"); err != nil {
+	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
 	err = heir.wait(ctx, "the member that is left reads everything", func(seen) bool { return distinct(both()) == 3*feed })

@@ -10,6 +10,7 @@ import (
 
 // table is what all clients did.
 type table struct {
+	steps   []step
 	rows    []row
 	remarks []placed
 }
@@ -64,10 +65,13 @@ func (t *table) failures() (n int) {
 
 // String is the table in Markdown. Rows that say the same are one.
 func (t *table) String() string {
+	if len(t.rows)+len(t.remarks) == 0 {
+		return ""
+	}
 	b := new(strings.Builder)
 	line := func(cells []string) { fmt.Fprintf(b, "| %s |\n", strings.Join(cells, " | ")) }
 	titles := []string{"Client", "Over", "Nodes"}
-	for _, s := range scenario {
+	for _, s := range t.steps {
 		titles = append(titles, s.title)
 	}
 	line(titles)

@@ -1,0 +1,56 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// The programs in the folder kafka use clients of Apache Kafka. They sign in with SASL PLAIN, over the transports sasl and
+// sasl-tls. Their producers are idempotent, and they repeat nothing themselves. The topic t of a step is t.t for them.
+// A member prints "assigned", how many partitions it has. CLIENT_FED is how many messages were fed before.
+
+func kafkaCatalog() []*published {
+	const transports = "sasl sasl-tls"
+	python := func(name, version string) *published {
+		return &published{
+			language: name, version: version, transports: transports, kafka: "python",
+			build: [][]string{{"python3", "-m", "venv", "."}, {"bin/pip", "install", "--quiet", name + "==CLIENT_VERSION"}},
+			run:   []string{"bin/python", "client.py", name},
+		}
+	}
+	java := func(version string) *published {
+		return &published{
+			language: "kafka-clients", version: version, transports: transports, kafka: "java",
+			build: [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}},
+			run:   []string{"java", "-XX:TieredStopAtLevel=1", "-cp", "target/classes:target/dependency/*", "Client"},
+		}
+	}
+	return []*published{
+		{
+			language: "franz-go", version: "1.22.4", transports: transports, kafka: "go",
+			build: [][]string{{"go", "build", "-o", "client", "."}}, run: []string{"./client"},
+		},
+		python("confluent-kafka", "2.16.2"), python("kafka-python", "3.0.13"), java("4.1.1"), java("3.9.1"),
+	}
+}
+
+var kafkaScenario = []step{
+	{"sign in", time.Minute, alone("login", exactly(facts{}))},
+	{"create", time.Minute, alone("create", exactly(facts{"partitions": 3}))},
+	{"send, read", time.Minute, alone("send", judgeSent)},
+	{"store offsets", time.Minute, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},
+	{"group", 2 * time.Minute, (*scene).share},
+	{"kill", 3 * time.Minute, (*scene).outliveOnce},
+}
+
+// outliveOnce excuses nothing that outlive remarks on: no message is there twice, and the client finds another node.
+func (s *scene) outliveOnce(ctx context.Context) ([]remark, error) {
+	remarks, err := s.outlive(ctx)
+	if err == nil && len(remarks) > 0 {
+		return nil, fmt.Errorf("%v", remarks)
+	}
+	return remarks, err
+}
