@@ -57,7 +57,7 @@ func (s systemd) await(state string) {
 // lonely are the variables of a server of a test: it leaves the garbage collector of the test alone.
 func lonely(t *testing.T) []string {
 	return []string{"GOGC=100", "GOMEMLIMIT=off", "GALGO_SYSTEM_PATH=" + filepath.Join(t.TempDir(), "data"), "GALGO_TCP_ADDRESS=127.0.0.1:0",
-		"GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false", "GALGO_HTTP_ENABLED=false"}
+		"GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false", "GALGO_HTTP_ENABLED=false", "GALGO_KAFKA_ENABLED=false"}
 }
 
 // TestSystemdIsTold: a server says that it serves, that it is alive, and that it stops.

@@ -104,7 +104,14 @@ func (c *connection) answerAll() {
 		if r.last != nil {
 			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.last))
 		}
-		if answer != nil && c.write(r, answer) != nil || r.last != nil {
+		var err error
+		if answer != nil {
+			err = c.write(r, answer)
+		}
+		if err != nil {
+			c.report(err)
+		}
+		if err != nil || r.last != nil {
 			c.Close()
 		}
 		r.cleanUp()

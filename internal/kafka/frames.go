@@ -155,7 +155,9 @@ const pooledMax = 16 << 20
 
 func (c *connection) write(r *request, answer kmsg.Response) error {
 	buffer := answerBuffers.Get().(*[]byte)
-	*buffer = r.encode((*buffer)[:0], answer)
+	if *buffer = r.encode((*buffer)[:0], answer); *buffer == nil {
+		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
+	}
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
 	_, err := c.socket.Write(*buffer)
 	if cap(*buffer) <= pooledMax {
@@ -164,7 +166,7 @@ func (c *connection) write(r *request, answer kmsg.Response) error {
 	return err
 }
 
-// encode writes the frame of an answer into an empty buffer.
+// encode writes the frame of an answer into an empty buffer. It returns nil if a field is longer than the protocol allows.
 func (r *request) encode(b []byte, answer kmsg.Response) []byte {
 	if b = kbin.AppendInt32(b, 0); r.bare {
 		return b
@@ -173,7 +175,9 @@ func (r *request) encode(b []byte, answer kmsg.Response) []byte {
 	if answer.SetVersion(r.version); answer.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
 		b = append(b, 0) // no tags
 	}
-	b = answer.AppendTo(b)
+	if b = answer.AppendTo(b); b == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthSize))
 	return b
 }

@@ -59,6 +59,7 @@ class Node {
     const config = `tcp.address = "127.0.0.1:${this.port}"
       http.address = "127.0.0.1:${this.port + 1}"
       quic.enabled = false
+      kafka.enabled = false
       websocket.enabled = false
       wal = {file_size = "4 MiB", limit = "32 MiB"}
       ${settings}`;
