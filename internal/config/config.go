@@ -243,6 +243,7 @@ type ClusterTiming struct {
 	Probe                time.Duration // between questions of a restarted node
 	ProbeAttempts        int           // unanswered questions before it takes part in an election
 	Repair               time.Duration // before another node is asked for missing operations
+	Compare              time.Duration // between comparisons of the replicas' states, at most; 0: none
 }
 
 // ClusterRebalance moves primaries back to the nodes that they were spread over, after failures.

@@ -202,6 +202,7 @@ var others = map[string]string{
 	"cluster.view_change_status_timeout":             "6s",
 	"cluster.request_start_view_retransmit_interval": "2s",
 	"cluster.view_probe_attempts_max":                "7",
+	"cluster.compare_interval":                       "7s",
 	"cluster.repair_retry_interval":                  "3s",
 	"cluster.auth.enabled":                           "true",
 	"cluster.auth.shared_secret":                     "0123456789abcdef0123456789abcdef",

@@ -22,6 +22,8 @@ var clusterKeys = []key{
 		help: "unanswered questions after which a restarted node takes part in an election"},
 	{name: "cluster.repair_retry_interval", def: "1s", min: "10ms", max: "1m", at: func(c *Config) any { return &c.Cluster.Timing.Repair },
 		help: "how long a node waits for missing operations before it asks another node"},
+	{name: "cluster.compare_interval", def: "1m", min: "0s", max: "24h", at: func(c *Config) any { return &c.Cluster.Timing.Compare },
+		help: "how often replicas compare their states, besides at each checkpoint; 0s: this node never compares, and serves what it has"},
 	{name: "cluster.rebalance.enabled", def: "true", at: func(c *Config) any { return &c.Cluster.Rebalance.Enabled },
 		help: "when all nodes are well, move the primaries of partitions back to the nodes that they were spread over"},
 	{name: "cluster.rebalance.moves_per_minute", def: "10", min: "1", max: "1000", at: func(c *Config) any { return &c.Cluster.Rebalance.MovesPerMinute },

@@ -235,7 +235,8 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 func (o *Options) replication() shard.Replication {
 	return shard.Replication{
 		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), MendLogs: o.Replicas > 1,
-		Rand: rand.New(rand.NewPCG(o.Random(), o.Random())),
+		Rand:         rand.New(rand.NewPCG(o.Random(), o.Random())),
+		CompareTicks: uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
 	}
 }
 

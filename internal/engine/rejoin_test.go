@@ -326,10 +326,12 @@ func TestCheckpointIsReadOnceForAllWhoAsk(t *testing.T) {
 		b.nodes[source].engine.Deliver(ask)
 	}
 	b.until("the offers are sent", func() bool {
-		for b.nodes[source].step() {
-		}
-		for _, m := range b.mail {
-			b.lost(m)
+		for busy := true; busy; busy = b.pass() { // the source compares its state first
+			for b.nodes[source].step() {
+			}
+			for _, m := range b.mail {
+				b.lost(m)
+			}
 		}
 		return offers > 0
 	})

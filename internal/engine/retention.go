@@ -52,7 +52,7 @@ func (e *Engine) Retain(p Pass) {
 func (e *Engine) retentionOf(id vsr.GroupID) partition.Retention {
 	view := e.View()
 	p, ok := view.PartitionOf(uint64(id))
-	if !ok {
+	if !ok || !e.meta.Sound() { // nothing is deleted by options that may be wrong
 		return partition.Retention{}
 	}
 	t, ok := view.TopicOf(p)

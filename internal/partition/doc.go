@@ -30,6 +30,7 @@
 // Messages in memory and in files:
 //
 //	tail.go        the newest batches, in memory
+//	tail_check.go  batches that have changed there
 //	segment.go     segments and the names of their files
 //	index.go       format of an index, and search in it
 //	walk.go        verified reading of a log
@@ -49,6 +50,7 @@
 //	reuse.go       files of dropped segments become new ones
 //	remove.go      jobs that remove segments and deleted groups
 //	checkpoint.go  format of a checkpoint
+//	hash.go        its hash, by which replicas compare their states
 //	open.go        recovery at start
 //	restore.go     installs a checkpoint that came from another replica
 //	present.go     finds the messages of such a checkpoint that are here already

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"galgo"
 )
@@ -48,7 +49,8 @@ type Machine struct {
 	failure  error         // a sync that failed: nothing is written after it
 	closed   bool
 
-	stats Stats
+	stats   Stats
+	suspect atomic.Bool // a batch of the tail did not verify: see CheckTail
 }
 
 // job is a *WriteJob, a *SyncJob or a *MendJob.
@@ -147,7 +149,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	if placed {
 		m.checkPlaced(e, seg, pos)
 	}
-	m.tail.push(tailBatch{body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
+	m.tail.push(tailBatch{op: e.Op, body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
 	m.passPlaced()
 	m.next = r.base + uint64(r.count)
 	m.time = r.time

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"sort"
+	"sync/atomic"
 
 	"galgo"
 )
@@ -38,6 +39,8 @@ type Plan struct {
 	lenient bool
 	careful bool // damage is expected: see readAround
 	suspect Spot
+
+	tailSuspect *atomic.Bool // of the machine
 }
 
 // span is the part of a segment that the plan reads from disk: records that are
@@ -60,7 +63,7 @@ func (s *segment) span(end uint64) span {
 // for an unknown strategy, else CodeOK. If there are no messages, the plan is empty.
 func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.Reset()
-	p.cfg = &m.cfg
+	p.cfg, p.tailSuspect = &m.cfg, &m.suspect
 	p.Partition = m.cfg.Partition
 	p.Current, _ = m.CurrentOffset()
 	p.Generation, p.First, p.End = m.Generation(), m.first(), m.next

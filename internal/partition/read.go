@@ -30,7 +30,7 @@ type Reply struct {
 }
 
 // Read fills the reply. It may run on any goroutine while the machine goes on, but only
-// one Read of a plan at a time. Records from disk are verified. The error is ErrStale if
+// one Read of a plan at a time. All records are verified. The error is ErrStale if a batch has changed in memory or
 // the files were removed since the plan was made (poll again), a *DamageError if they are
 // damaged, or an error of the disk. After an error the reply is empty, so that a fault
 // never looks like the end of the partition.
@@ -47,11 +47,13 @@ func (p *Plan) Read(r *Reply) error {
 		}
 	}
 	for _, b := range p.memory {
-		head, err := peekRecord(b)
+		full, err := r.addVerified(p, b)
 		if err != nil {
-			panic(fmt.Sprintf("partition: batch in memory: %v", err))
+			p.tailSuspect.Store(true)
+			r.reset()
+			return ErrStale
 		}
-		if r.add(p, b, &head) {
+		if full {
 			return nil
 		}
 	}

@@ -2,10 +2,12 @@ package partition
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"path"
+	"slices"
 
 	"galgo/internal/disk"
 )
@@ -93,8 +95,31 @@ func restore(cfg Config, c *Checkpoint, src io.ReaderAt, file func(*Checkpoint, 
 		}
 		pos += f.Size
 	}
+	if err := c.removeStrays(&cfg); err != nil {
+		return fmt.Errorf("partition: group %d: %w", cfg.Group, err)
+	}
 	if err := cfg.Disk.SyncDir(cfg.Dir); err != nil {
 		return fmt.Errorf("%w: group %d: %s: %w", ErrSync, cfg.Group, cfg.Dir, err)
+	}
+	return nil
+}
+
+// removeStrays removes the segments that begin within one of the checkpoint. A replica whose
+// state was wrong may have begun such, and Open would refuse them.
+func (c *Checkpoint) removeStrays(cfg *Config) error {
+	entries, err := cfg.Disk.List(cfg.Dir)
+	if err != nil {
+		return err
+	}
+	files, _ := sortNames(entries)
+	for _, f := range files {
+		i, named := slices.BinarySearchFunc(c.segments, f.Base, func(s segmentState, base uint64) int { return cmp.Compare(s.base, base) })
+		if named || i == 0 || f.Base >= c.Next || f.Generation != c.Generation {
+			continue
+		}
+		if err := cfg.Disk.Remove(path.Join(cfg.Dir, f.file)); err != nil {
+			return err
+		}
 	}
 	return nil
 }

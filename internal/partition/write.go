@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"sort"
+	"sync/atomic"
 
 	"galgo/internal/disk"
 )
@@ -28,10 +29,12 @@ type WriteJob struct {
 	mkdir      bool // make the directory
 	mkdirAgain bool // an earlier attempt may have made it without syncing its name
 	chunks     []chunk
-	bufs       [][]byte // bodies of the batches
-	placed     []bool   // for each of them: the file has it already
-	scratch    []byte   // encoded index entries
-	end        uint64   // number in the tail of the batch after the last one taken
+	bufs       [][]byte     // bodies of the batches
+	placed     []bool       // for each of them: the file has it already
+	unverified [][]byte     // those of them that are verified first
+	suspect    *atomic.Bool // of the machine
+	scratch    []byte       // encoded index entries
+	end        uint64       // number in the tail of the batch after the last one taken
 
 	triedDir, madeDir, madeFile bool // steps that Run has done, also if a later one failed
 }
@@ -84,7 +87,10 @@ func (m *Machine) writeDue(force bool) bool {
 
 // collect takes unwritten batches up to limit bytes, at least one if there is one.
 func (j *WriteJob) collect(m *Machine, limit int) {
-	*j = WriteJob{cfg: &m.cfg, mkdir: !m.dirMade, mkdirAgain: m.dirTried, chunks: j.chunks[:0], bufs: j.bufs[:0], placed: j.placed[:0], scratch: j.scratch[:0], end: m.tail.written}
+	*j = WriteJob{
+		cfg: &m.cfg, suspect: &m.suspect, mkdir: !m.dirMade, mkdirAgain: m.dirTried, end: m.tail.written,
+		chunks: j.chunks[:0], bufs: j.bufs[:0], placed: j.placed[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
+	}
 	for _, r := range m.passed {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, passed: r.end - r.pos})
 	}
@@ -117,6 +123,9 @@ func (j *WriteJob) add(r tailBatch) {
 	}
 	c := &j.chunks[len(j.chunks)-1]
 	j.bufs, j.placed = append(j.bufs, r.body), append(j.placed, r.placed)
+	if !r.placed && !r.asLogged {
+		j.unverified = append(j.unverified, r.body)
+	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
 	c.name = c.name || !r.seg.named && !r.seg.sealed && j.cfg.bulky(len(r.body))
@@ -133,6 +142,9 @@ func (c *chunk) takeEntries() {
 
 // Run does the writing. It may be called again after it failed.
 func (j *WriteJob) Run() error {
+	if err := j.verify(); err != nil {
+		return err
+	}
 	if j.mkdir && !j.madeDir && len(j.chunks) > 0 {
 		if err := j.makeDir(); err != nil {
 			return err
@@ -325,6 +337,7 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 		m.tail.evict(m.cfg.TailBytes)
 	}
 	clear(j.bufs)
+	clear(j.unverified)
 	clear(j.chunks)
 }
 

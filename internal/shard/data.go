@@ -93,6 +93,7 @@ type Data struct {
 	ckpt          dataCheckpoint
 	retries       retryQueue
 	reports       reportLimit
+	comparing     comparing
 	events        Events
 	findings      Findings
 
@@ -126,7 +127,8 @@ type dataGroup struct {
 	// before the segment write that is under way begins. See runAnchored.
 	anchored bool
 
-	memory memoryShare
+	memory    memoryShare
+	rereading rereading
 
 	toldOp  vsr.Op // highest op that a client of this node was told of: see Told
 	readers readers
@@ -196,6 +198,7 @@ func (d *Data) turnGroup(g *dataGroup) {
 	}
 	g.endWatches(false)
 	d.writePatches(g)
+	d.mendTail(g)
 	d.startSegmentJob(g)
 	d.memory.measure(g)
 }

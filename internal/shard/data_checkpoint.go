@@ -75,7 +75,7 @@ func (d *Data) Checkpoint(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted = true, nil, k.bytes, false
 	for _, g := range d.sorted {
-		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // a rest writes without an op
+		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active && g.group.compare.sound() { // a rest writes without an op
 			k.todo = append(k.todo, g)
 		}
 	}
@@ -100,7 +100,7 @@ func (d *Data) syncNext() {
 			waiting = append(waiting, k.todo[i:]...)
 			break
 		}
-		if !g.gone && !d.syncGroup(g) {
+		if !g.gone && g.group.compare.sound() && !d.syncGroup(g) {
 			waiting = append(waiting, g)
 		}
 	}
@@ -132,6 +132,7 @@ func (d *Data) syncGroup(g *dataGroup) bool {
 		return false
 	}
 	head := g.head
+	g.group.compare.soon()
 	d.ckpt.syncing++
 	d.runAnchored(g, j.Run, func(err error) {
 		d.ckpt.syncing--

@@ -58,6 +58,7 @@ func (d *Data) startCore(g *dataGroup, log *replay, promised *promise) {
 	g.group.reporter.startFrom(r.State)
 	g.group.rawCore = vsr.New(d.cfg.config(d.cfg.Cluster, g.spec.ID, g.spec.Incarnation, d.cfg.Pipeline), log.recovered(r))
 	g.group.watchHoles(log, d.writeMended, d.cfg.Fail, &d.findings)
+	g.group.compare.start(&d.comparing, g.spec.ID, comparedPartition{&g.group, d, g})
 	if r.Fresh {
 		g.group.begin(d.cfg.Replica)
 	}

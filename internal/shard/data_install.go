@@ -46,7 +46,7 @@ func (d *Data) newTransfer(g *dataGroup) checkpointTransfer {
 	place := stagingOf(d.cfg.Disk, transferDir(d.cfg.Shard), g.spec.ID, d.cfg.Vault)
 	t := checkpointTransfer{
 		core: func() *vsr.Core { return g.group.core() }, touch: func() { g.group.touch() }, gone: func() bool { return g.gone },
-		exec: d.cfg.Executor, disk: d.cfg.Disk, staging: place, note: d.cfg.Note,
+		exec: d.cfg.Executor, disk: d.cfg.Disk, staging: place, note: d.cfg.Note, compare: &g.group.compare,
 		afterPause: d.retries.add, stagingInUse: func() bool { return d.stagingInUse(g) },
 		newest:  func(above vsr.Op, done func(vsr.Header, parts)) { d.newestCheckpoint(g, above, done) },
 		install: func(o vsr.Offer, reset bool) { d.beginInstall(g, o, reset) },
@@ -97,7 +97,8 @@ func (d *Data) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header
 func partsOf(cfg partition.Config, g *dataGroup) parts {
 	c, err := partition.DecodeCheckpoint(g.synced.blob)
 	if err != nil {
-		panic(fmt.Sprintf("shard: group %d: its own checkpoint: %v", g.spec.ID, err))
+		g.group.compare.condemn("its own checkpoint cannot be read: " + err.Error())
+		return nil
 	}
 	table := appendTable(make([]byte, 4), []tableRow{{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced}})
 	binary.LittleEndian.PutUint32(table, uint32(len(table)-4))

@@ -88,6 +88,9 @@ func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
 	if prepare.Operation != partition.OpSend || !g.machine.Bulky(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
 		return nil
 	}
+	if !g.group.compare.sound() { // it may be wrong about where batches belong
+		return nil
+	}
 	ahead, found, ended := uint64(0), false, false
 	g.group.core().Uncommitted(func(h *vsr.Header, _ *vsr.Prepare) {
 		switch {

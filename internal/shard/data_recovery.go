@@ -33,6 +33,9 @@ func OpenData(cfg DataConfig, specs []GroupSpec, issued uint64) (*Data, error) {
 // no groups, makes none, and takes no checkpoint.
 func OpenDataLog(cfg DataConfig) (*Data, error) {
 	d := &Data{cfg: cfg, pauses: pauseWatch{limits: cfg.Pauses}, groups: make(map[vsr.GroupID]*dataGroup)}
+	if err := d.openComparing(); err != nil {
+		return nil, err
+	}
 	dir := logDir(cfg.Shard)
 	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,

@@ -39,7 +39,7 @@ func (s *tickSchedule) delete(id vsr.GroupID) int {
 // wakes it before. A group with input or with readers that wait stays awake.
 func (d *Data) sleep(g *dataGroup) {
 	ticks := g.group.core().Dozes()
-	if ticks == 0 || g.gone || g.active || len(g.readers) > 0 {
+	if ticks == 0 || g.gone || g.active || len(g.readers) > 0 || g.group.compare.watchful() {
 		return
 	}
 	g.sleeps = true

@@ -25,6 +25,9 @@ func (d *Data) startSegmentJob(g *dataGroup) {
 
 // writeSegments starts the next write of a group, if one is due or forced.
 func (d *Data) writeSegments(g *dataGroup, force bool) {
+	if g.group.compare.standing.lost() { // it may be wrong about where batches belong
+		return
+	}
 	j := g.machine.NextWrite(force)
 	if j == nil {
 		return

@@ -70,6 +70,10 @@
 //   - findings.go: what was found and mended, for operators
 //   - mend.go, mend_ask.go: damaged segments get the batches of other replicas
 //   - scrub.go, scrub_place.go, scrub_sweep.go: segments are read again, and compared
+//   - compare.go: the exchange of hashes; compare_round.go: how they are counted
+//   - compare_verdict.go: what follows from them; standing.go: its marks on disk
+//   - compare_groups.go: what differs between the metadata and partitions
+//   - data_tail.go: batches that have changed in memory
 //
 // # Files of the transfer of checkpoints
 //

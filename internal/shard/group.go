@@ -32,6 +32,7 @@ type group[R any] struct {
 	persist func(s vsr.State, done func())
 	// transfer does a step of serving or taking a checkpoint.
 	transfer func(vsr.Transfer)
+	compare  comparer
 
 	// waiting holds who proposed an op that is not applied yet, by ascending op.
 	waiting []waiter[R]
@@ -105,7 +106,7 @@ func (g *group[R]) begin(replica uint8) {
 // step takes a message from another replica. Before the group has begun it drops messages:
 // the answers could not leave, and would pile up for as long as the disk is full.
 func (g *group[R]) step(m vsr.Message) {
-	if !g.beginning {
+	if !g.beginning && !g.compare.step(&m) {
 		g.core().Step(m)
 		g.touch()
 	}
@@ -127,6 +128,7 @@ func (g *group[R]) core() *vsr.Core {
 // tick has the group take a turn if something in its core is due. It need not be called for
 // the ticks that the core sleeps through.
 func (g *group[R]) tick() {
+	g.compare.tick()
 	if g.core().Due() {
 		g.touch()
 	}
@@ -251,6 +253,7 @@ func (g *group[R]) commit(c *vsr.Committed) {
 	g.core().Applied(c.Op)
 	g.dirty = g.dirty || g.net != nil // an applied op makes room for the repair of others
 	g.answers = append(g.answers, answer[R]{g.waiterOf(p), p, result})
+	g.compare.applied(c.Op)
 }
 
 // waiterOf removes and returns who waits for the op. A waiter for another prepare in its
@@ -296,6 +299,7 @@ func (g *group[R]) uncommitted(visit func(*vsr.Prepare)) {
 func (g *group[R]) abandon(code galgo.Code) {
 	g.gone = true
 	g.reportHoles()
+	g.compare.end()
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 

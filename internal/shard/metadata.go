@@ -1,6 +1,8 @@
 package shard
 
 import (
+	"sync/atomic"
+
 	"galgo"
 	"galgo/internal/cipher"
 	"galgo/internal/disk"
@@ -99,6 +101,7 @@ type Metadata struct {
 	handOversPending int // hand-overs under way
 	liveness         liveness
 	readers          readers
+	unsound          atomic.Bool // see Sound
 }
 
 // Turn does what the inputs since the last turn made due. The owner of the loop
@@ -117,6 +120,7 @@ func (m *Metadata) Turn() {
 		}
 	}
 	m.verifyStaged()
+	m.unsound.Store(!m.group.compare.sound())
 	m.readers.runApplied(m.group.core().CommitMin())
 	if m.cfg.Leads != nil {
 		primary, known := m.Primary()

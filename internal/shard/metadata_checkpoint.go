@@ -51,16 +51,17 @@ func (m *Metadata) maybeCheckpoint() {
 	ops := uint64(m.group.core().CommitMin() - k.op)
 	due := ops > 0 && (ops+m.cfg.CheckpointMargin >= m.cfg.CheckpointSlots || k.bytes >= m.cfg.CheckpointBytes ||
 		m.writer.full() || m.writer.noRoomForSpare && k.bytes > m.cfg.WALFileSize)
-	if due && !k.running && k.pause == 0 {
+	if due && !k.running && k.pause == 0 && m.group.compare.sound() {
 		m.Checkpoint(func(error) {})
 	}
 }
 
-// Checkpoint takes one now, unless nothing has changed, one is under way, or a snapshot from
-// a peer is being installed. done is called on the loop.
+// Checkpoint takes one now, unless nothing has changed, one is under way, a snapshot from
+// a peer is being installed, or the state is in question. done is called on the loop.
 func (m *Metadata) Checkpoint(done func(error)) {
 	k := &m.ckpt
-	if k.running || m.install.active || m.group.core().CommitMin() == k.op {
+	m.group.compare.soon()
+	if k.running || m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op {
 		done(nil)
 		return
 	}

@@ -41,7 +41,7 @@ func (m *Metadata) newTransfer() checkpointTransfer {
 	return checkpointTransfer{
 		core: func() *vsr.Core { return m.group.core() }, touch: m.group.touch, gone: func() bool { return false },
 		exec: m.cfg.Executor, disk: m.cfg.Disk, staging: stagingOf(m.cfg.Disk, metadataStagingDir, vsr.MetadataGroup, m.cfg.Vault), note: m.cfg.Note,
-		afterPause: m.retries.add, newest: m.newestSnapshot, install: m.beginInstall,
+		afterPause: m.retries.add, newest: m.newestSnapshot, install: m.beginInstall, compare: &m.group.compare,
 	}
 }
 
@@ -101,6 +101,7 @@ func (m *Metadata) verifyStaged() {
 		return
 	}
 	k.ready = false
+	former, outvoted := m.machine.View(), m.group.compare.standing&Wrong != 0
 	m.transfer.run(func() error {
 		if k.offer.Size > snapshot.SizeMax {
 			return fmt.Errorf("%w: %d bytes", errStaged, k.offer.Size)
@@ -117,9 +118,14 @@ func (m *Metadata) verifyStaged() {
 		if err == nil && !covers(&k.head, k.offer) {
 			err = fmt.Errorf("%w: it covers op %d, %v", errStaged, k.head.Op, k.head.Identity)
 		}
+		if err == nil && outvoted {
+			err = checkPartitions(former, k.machine.View())
+		}
 		return err
 	}, func(err error) {
 		switch {
+		case errors.Is(err, ErrPartitionsAstray):
+			m.cfg.Fail(err)
 		case err != nil:
 			o := k.offer
 			m.install = metadataInstall{}

@@ -82,7 +82,7 @@ func (m *Metadata) recover(store superblock.Store, state superblock.State, base 
 		m.group.begin(m.cfg.Replica)
 	}
 	m.group.touch()
-	return nil
+	return m.startComparing()
 }
 
 // noteCommitted has the superblock know which ops the start has applied, as groups are about

@@ -162,6 +162,10 @@ func (m *Metadata) propose() {
 		m.queue[0] = metadataCall{}
 		m.queue = m.queue[1:]
 		m.queued -= len(call.req.Body)
+		if !m.group.compare.sound() {
+			m.finish(call, metadata.Answer{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			continue
+		}
 		// Checked again, as a request before it in the queue may have changed the state.
 		if reply, final := m.recheck(call.req); final {
 			m.finish(call, m.refusal(call.req, reply))

@@ -19,6 +19,8 @@ type Replication struct {
 	Pauses  PauseLimits
 	// MendLogs: a start goes on behind damage in a log that other replicas can mend.
 	MendLogs bool
+	// CompareTicks is the longest time between two comparisons of a group's states; 0: there are none.
+	CompareTicks uint64
 }
 
 func (r *Replication) config(cluster [16]byte, group vsr.GroupID, incarnation uint64, pipeline int) vsr.Config {

@@ -112,6 +112,9 @@ func (d *Data) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.P
 	if g == nil || !g.readable() || g.mending.disputed > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
+	if d.mendTail(g); g.rereading.underWay > 0 {
+		return galgo.CodeTransientNotAccepted
+	}
 	return g.machine.Poll(req, plan)
 }
 

@@ -22,6 +22,9 @@ type Status struct {
 	Barrier      vsr.Op // that reads wait for after a start; 0: none
 	Saved        vsr.Op // of a partition: the checkpoint that a start would open
 	DiskFull     bool   // writes to the group are refused for want of room
+
+	Standing    Standing // of the state here, among those of the other replicas
+	Unconfirmed int      // checkpoints that it has offered while no majority could be asked
 }
 
 func statusOf(group vsr.GroupID, incarnation uint64, c *vsr.Core) Status {
@@ -38,6 +41,7 @@ func (m *Metadata) Status() Status {
 	s := statusOf(vsr.MetadataGroup, 0, m.group.core())
 	s.Leader, s.Led = m.Primary()
 	s.Readable = m.Readable()
+	s.Standing, s.Unconfirmed = m.group.compare.standing, m.group.compare.unconfirmed
 	s.DiskFull = m.writer.noRoom
 	return s
 }
@@ -50,6 +54,7 @@ func (d *Data) Statuses() []Status {
 		all[i].Leader, all[i].Led = d.Primary(g.spec.ID)
 		all[i].Saved = g.saved.head.Op
 		all[i].Readable = g.readable()
+		all[i].Standing, all[i].Unconfirmed = g.group.compare.standing, g.group.compare.unconfirmed
 		all[i].DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
 	}
 	return all

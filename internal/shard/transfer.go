@@ -17,6 +17,7 @@ type checkpointTransfer struct {
 	exec    Executor
 	disk    disk.Disk
 	staging staging
+	compare *comparer
 	note    func(msg string, args ...any)
 	// afterPause runs f on the loop after a pause: the disk may have room again then.
 	afterPause func(f func())
@@ -42,7 +43,7 @@ type checkpointTransfer struct {
 	receiving         vsr.Offer
 	resumed, peerOnly bool
 	failures          int // in a row, of what is tried again
-	// summing: a checkpoint is being read for its checksum. askers are the replicas that
+	// summing: a checkpoint is being compared, or read for its checksum. askers are the replicas that
 	// wait for the offer.
 	summing bool
 	askers  []uint8
@@ -59,7 +60,7 @@ func (c *checkpointTransfer) do(t vsr.Transfer) {
 	case vsr.TransferWrite:
 		c.write(t)
 	case vsr.TransferInstall:
-		c.finishAndInstall(t.Offer, t.Reset)
+		c.compare.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
 	case vsr.TransferAbandon:
 		// The staged bytes may serve the next attempt.
 	}
@@ -80,7 +81,7 @@ func (c *checkpointTransfer) offer(t vsr.Transfer) {
 		if c.gone() {
 			return
 		}
-		if p == nil || head.Op <= t.Offer.Op {
+		if p == nil || head.Op <= t.Offer.Op || !c.compare.sound() {
 			c.core().Offered(t.To, vsr.Offer{})
 			c.touch()
 			return
@@ -91,15 +92,35 @@ func (c *checkpointTransfer) offer(t vsr.Transfer) {
 			return
 		}
 		if c.askers = append(c.askers, t.To); !c.summing {
-			c.readAndOffer(head, p)
+			c.compareAndOffer(head, p)
 		}
 	})
+}
+
+// compareAndOffer offers a checkpoint unless other replicas contradict the state here.
+func (c *checkpointTransfer) compareAndOffer(head vsr.Header, p parts) {
+	c.summing = true
+	c.compare.beforeOffer(func(ok bool) {
+		if ok {
+			c.readAndOffer(head, p)
+			return
+		}
+		c.answerAskers(vsr.Offer{})
+		c.touch()
+	})
+}
+
+func (c *checkpointTransfer) answerAskers(o vsr.Offer) {
+	waiting := c.askers
+	c.summing, c.askers = false, nil
+	for _, to := range waiting {
+		c.core().Offered(to, o)
+	}
 }
 
 // readAndOffer reads a whole checkpoint for its checksum, which may take long, and offers it
 // to all replicas that have asked meanwhile.
 func (c *checkpointTransfer) readAndOffer(head vsr.Header, p parts) {
-	c.summing = true
 	o := vsr.Offer{Op: head.Op, Identity: head.Identity, Timestamp: head.Timestamp, Size: p.size()}
 	c.run(func() (err error) {
 		r := p.open(c.disk)
@@ -113,18 +134,14 @@ func (c *checkpointTransfer) readAndOffer(head vsr.Header, p parts) {
 		} else {
 			c.offered, c.parts = o, p
 		}
-		waiting := c.askers
-		c.summing, c.askers = false, nil
-		for _, to := range waiting {
-			c.core().Offered(to, o)
-		}
+		c.answerAskers(o)
 	})
 }
 
 // read serves a piece of the last offer. A peer that asks for a piece of another one gets
 // nothing, and starts over.
 func (c *checkpointTransfer) read(t vsr.Transfer) {
-	if t.Offer != c.offered || t.Offset > t.Offer.Size {
+	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.compare.sound() {
 		c.core().ChunkRead(t, nil)
 		c.touch()
 		return
@@ -268,5 +285,6 @@ func (c *checkpointTransfer) reject(o vsr.Offer, why error) {
 func (c *checkpointTransfer) installed(o vsr.Offer) {
 	c.failures, c.peerOnly = 0, false
 	c.core().TransferDone(o, true)
+	c.compare.installed()
 	c.touch()
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,6 +28,9 @@ func (w *world) waitsFor() string {
 		case n.replaced:
 			return fmt.Sprintf("%v was replaced and is not whole: %s", n, n.missing())
 		}
+	}
+	if left := w.spoiler.waitsFor(); left != "" {
+		return left
 	}
 	first := w.statuses(w.nodes[0])
 	for _, n := range w.nodes {
@@ -93,14 +97,7 @@ func (w *world) checkpointAll() {
 		for _, l := range n.loops {
 			name := fmt.Sprintf("%v loop %d", n, l.index)
 			left[name] = true
-			l.Post(func() {
-				l.driver.Checkpoint(func(err error) {
-					delete(left, name)
-					if err != nil {
-						w.fail("checkpoint", "node %d loop %d: %v", n.id, l.index, err)
-					}
-				})
-			})
+			w.checkpoint(l, func() { delete(left, name) })
 		}
 	}
 	for until := w.now + calmMax; len(left) > 0 && w.now < until && w.step(); {
@@ -108,6 +105,22 @@ func (w *world) checkpointAll() {
 	if len(left) > 0 && w.failure == nil {
 		w.fail("checkpoint", "these do not end: %v", slices.Sorted(maps.Keys(left)))
 	}
+}
+
+// checkpoint has a loop make one. One that meets a damaged batch in memory is repeated.
+func (w *world) checkpoint(l *loop, done func()) {
+	l.Post(func() {
+		l.driver.Checkpoint(func(err error) {
+			switch {
+			case errors.Is(err, partition.ErrTailDamaged):
+				w.after(100*millisecond, func() { w.checkpoint(l, done) })
+			case err != nil:
+				w.fail("checkpoint", "node %d loop %d: %v", l.node.id, l.index, err)
+			default:
+				done()
+			}
+		})
+	})
 }
 
 // compareFiles checks that the segments of all nodes are equal byte for byte or, if they are

@@ -54,6 +54,7 @@ func (k *checks) started(n *node) {
 			}
 			k.keeps(n, s)
 			k.holeHasACause(n, s)
+			k.w.spoiler.started(n, &s)
 			if applied := n.applied[s.Group]; applied != 0 && applied != s.CommitMin {
 				k.w.fail("order", "node %d comes back with op %d of group %d applied, but commit_min %d", n.id, applied, s.Group, s.CommitMin)
 			}
@@ -110,6 +111,7 @@ func (k *checks) turned(n *node, loop int) {
 		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax {
 			k.w.fail("monotone", "node %d group %d goes back: %s, was %s", n.id, s.Group, statusString(s), statusString(was))
 		}
+		k.w.spoiler.changed(n, &was, &s)
 		if s.State.View > was.State.View {
 			k.w.cover.ViewChanges++
 		}
@@ -120,6 +122,7 @@ func (k *checks) turned(n *node, loop int) {
 		k.w.cover.Truncations += s.Nacked - was.Nacked
 		if s.CommitMin > n.applied[s.Group] { // without having been told op by op
 			k.w.cover.Transfers++
+			k.w.spoiler.installed(n, s.Group)
 			n.applied[s.Group] = s.CommitMin
 		}
 		if s.CommitMin != was.CommitMin && loop == 0 {
@@ -134,7 +137,7 @@ func (k *checks) turned(n *node, loop int) {
 func (k *checks) compareState(n *node) {
 	v := n.engine.View()
 	op := v.Op()
-	if op == 0 || op > uint64(len(k.w.model.results)) {
+	if op == 0 || op > uint64(len(k.w.model.results)) || n.spoiled(vsr.MetadataGroup) != 0 {
 		return
 	}
 	k.w.cover.StatesCompared++

@@ -53,6 +53,7 @@ type Coverage struct {
 	AnsweredFromTable, Evictions, Fenced, Logins         int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost int
 	GateReads, StatesCompared, FilesCompared             int
+	Outvoted                                             int // replicas that found their states wrong
 	Linearized                                           int
 	Denied, TokensMade, TokensSwept, UsersGone           int
 	UsersChanged                                         int
@@ -158,6 +159,7 @@ func keysOf(field string) (keys []string) {
 		}
 		keys = append(keys, string(faultHoles))
 
+		keys = append(keys, string(faultSpoil), string(faultTail))
 		return append(keys, string(faultFork), string(faultStray), string(faultAstray), string(faultDecay), string(faultDoubt))
 	case "Ambushes":
 		return keysOfAmbushes()

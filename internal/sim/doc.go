@@ -26,6 +26,7 @@
 //	dance.go       series of faults around one group that are known to be dangerous
 //	ambush.go      crashes between two steps of one operation
 //	echo.go        old answers that arrive again
+//	spoil.go       states and batches that change in memory; check_spoil.go has their checks
 //	rot.go         bits that flip in the files of a stopped node, or in a checkpoint from a peer
 //	astray.go      writes that the disk lost or misplaced, bits that flip in segments in use
 //	doubt.go       names of log files that are not durable

@@ -81,6 +81,7 @@ var allFaults = []fault{
 	faultFork, faultEcho, faultAmbush, faultStray, faultForeign, faultAstray, faultDecay, faultDoubt,
 	faultHoles,
 	faultOwn,
+	faultSpoil, faultTail,
 }
 
 // damages are drawn from a random stream of their own. One run of three has each of them.
@@ -95,6 +96,7 @@ var betweenNodes = []fault{
 	faultHoles,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,
+	faultSpoil,
 }
 
 // FaultNames lists what Options.Faults takes.
@@ -122,7 +124,7 @@ func draw(o Options) (plan, error) {
 	}
 	share := pick(rng, 0, 2, 5, 5, 8) // of the faults, in tenths
 	for _, f := range allFaults {
-		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt {
+		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail {
 			p.faults[f] = rng.IntN(10) < share
 		}
 	}
@@ -154,6 +156,7 @@ func draw(o Options) (plan, error) {
 	}
 	settings := stream(o.Seed, partSettings)
 	p.config = drawConfig(settings)
+	p.drawSpoiling(o)
 	p.apart = pick(settings, 0, 1, 300)
 	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
 	p.segments = pick[uint64](settings, 0, 0, 4<<10, 32<<10)

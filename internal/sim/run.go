@@ -65,6 +65,7 @@ func play(o Options, traced bool) (*world, error) {
 	w.trace.on, w.trace.out = traced, o.Trace
 	w.say("seed %d: %v", o.Seed, &w.plan)
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
+	w.spoiler = newSpoiler(w)
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
@@ -75,6 +76,7 @@ func play(o Options, traced bool) (*world, error) {
 		}
 		w.crowd.begin()
 		w.nemesis.begin()
+		w.spoiler.begin()
 	})
 	for w.steps < p.steps && w.step() {
 	}

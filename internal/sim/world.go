@@ -55,6 +55,7 @@ type world struct {
 	nemesis *nemesis
 	atlas   *segmentAtlas
 	echoes  *echoes
+	spoiler *spoiler
 	crowd   *crowd
 	model   *model
 	checks  *checks

@@ -183,6 +183,8 @@ type Core struct {
 	answers    uint32
 	answerView View
 
+	withheld, frozen bool // see Withhold and Freeze
+
 	acking bool // an acknowledgement is due with the next Ready
 	heard  bool // somebody said in this life that the view runs: a group that seems new may be old
 	reads  int  // Reads that the host has not answered yet
@@ -388,7 +390,7 @@ func (c *Core) broadcast(m *Message) {
 // Step takes a message from another replica. A message that does not fit the present
 // state is dropped: the sender repeats what matters.
 func (c *Core) Step(m Message) {
-	if m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation || int(m.From) >= c.cfg.Replicas || m.From == c.cfg.Replica || m.View > viewMax {
+	if !c.FromPeer(&m) || m.View > viewMax {
 		return
 	}
 	if !c.ofPresentLife(m.From, m.Boot) {
@@ -492,7 +494,7 @@ func (c *Core) Hears() bool {
 // the replica hears of its view; it has applied all up to Barrier; and it has applied what
 // it knew to be committed an election timeout ago.
 func (c *Core) Current() bool {
-	return c.Hears() && c.Barrier() == 0 && c.clocks.behind < c.timing.ElectionTicks
+	return !c.withheld && c.Hears() && c.Barrier() == 0 && c.clocks.behind < c.timing.ElectionTicks
 }
 
 // Status returns the replica's status.

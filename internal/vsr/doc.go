@@ -80,4 +80,5 @@
 //	repair.go      headers and bodies that are missing
 //	holes.go       bodies that are damaged
 //	transfer.go    checkpoints of other replicas
+//	withhold.go    a state that differs from theirs
 package vsr

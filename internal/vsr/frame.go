@@ -127,6 +127,8 @@ var fieldsOf = [...]fieldSet{
 	MessageRequestSum:       fieldRange,
 	MessageSum:              fieldRange,
 	MessageRecheck:          fieldRange,
+	MessageRequestHash:      fieldOp | fieldLow | fieldOffset | fieldLength,
+	MessageHash:             fieldOp | fieldLow | fieldOffset | fieldLength,
 }
 
 // AppendFrame appends the frame of m to b, without the body of its prepare or its data. It

@@ -39,6 +39,8 @@ func samples() []Message {
 		{Kind: MessageRequestSum, Rest: &Rest{Range: Range{Question: 1, End: 6}}},
 		{Kind: MessageSum, Rest: &Rest{Range: Range{Question: 1, End: 6, Sum: [16]byte{7, 15: 8}}}},
 		{Kind: MessageRecheck, Rest: &Rest{Range: Range{Pos: 4, End: 6}}},
+		{Kind: MessageRequestHash, Op: 13, Low: 11, Offset: 1, Length: 2},
+		{Kind: MessageHash, Op: 11, Identity: Identity{6}, Low: 11, Offset: 1, Length: 8},
 	}
 }
 

@@ -30,6 +30,10 @@ const (
 	MessageRequestSum       MessageKind = 29
 	MessageSum              MessageKind = 30
 	MessageRecheck          MessageKind = 31
+
+	// The hosts compare their states with these; the core only sends them.
+	MessageRequestHash MessageKind = 34
+	MessageHash        MessageKind = 35
 )
 
 var messageNames = [...]string{
@@ -41,6 +45,7 @@ var messageNames = [...]string{
 	MessageRequestHeaders: "request_headers", MessageGone: "gone", MessageRequestOffer: "request_offer",
 	MessageOffer: "offer", MessageRequestChunk: "request_chunk", MessageChunk: "chunk", MessageHeaders: "headers",
 	MessageRequestCopy: "request_copy", MessageCopy: "copy", MessageRequestSum: "request_sum", MessageSum: "sum", MessageRecheck: "recheck",
+	MessageRequestHash: "request_hash", MessageHash: "hash",
 }
 
 func (k MessageKind) String() string {
@@ -102,6 +107,9 @@ type Offer struct {
 //	offer               any -> any             Offer
 //	request_chunk       any -> any             Length bytes of Offer at Offset
 //	chunk               any -> any             Data of Offer at Offset
+//	request_hash        any -> all             hash your state at Op; the rest as in hash
+//	hash                any -> all             Identity is the hash at Op, or zero; Offset its version;
+//	                                           Low the last applied op; Length the sender's standing
 type Message struct {
 	Kind        MessageKind
 	From        uint8

@@ -228,7 +228,7 @@ func (c *Core) advance() {
 			c.commitMax++
 		}
 	}
-	if c.transfer.stage == transferInstalling {
+	if c.transfer.stage == transferInstalling || c.frozen {
 		return
 	}
 	for c.commitOut < min(c.commitMax, c.log.held, c.verified) {

@@ -2,7 +2,7 @@ package vsr
 
 // Serving reports whether this replica may answer requests from its own state: it may
 // propose, and it has applied everything that an earlier primary may have answered.
-func (c *Core) Serving() bool { return c.IsPrimary() && c.log.base >= c.barrier }
+func (c *Core) Serving() bool { return !c.withheld && c.IsPrimary() && c.log.base >= c.barrier }
 
 // Uncommitted shows what the log holds above the last applied op, in order. The
 // prepare is nil for an op that was in the log at start.

@@ -90,6 +90,7 @@ func (c *Core) askTransfer() {
 
 // tickTransfer repeats a request, and gives up on a source that stays silent.
 func (c *Core) tickTransfer() {
+	c.tryInstall()
 	t := &c.transfer
 	if !c.transferring() || t.stage == transferInstalling || t.writing || t.stage == transferFetching && !t.known {
 		return
@@ -223,6 +224,9 @@ func (c *Core) tryInstall() {
 	}
 	id, here := c.log.identity(t.offer.Op)
 	t.reset = !here || id != t.offer.Identity
+	if e := c.log.entry(t.offer.Op); !t.reset && e.appending {
+		return // a crash would leave a log that ends below its checkpoint; the next tick comes back
+	}
 	t.stage = transferInstalling
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferInstall, Offer: t.offer, Reset: t.reset})
 }

@@ -1,0 +1,34 @@
+package partition
+
+import (
+	"math"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Hash hashes the checkpoint that the machine would make now. It is the same on all replicas
+// that have applied the same operations, whatever each has written so far.
+func (m *Machine) Hash() [16]byte { return xxh3.Hash128(m.state().Append(nil)).Bytes() }
+
+// spoiledKey is that of a consumer group which no simulation makes.
+const spoiledKey = math.MaxUint32
+
+// Spoil changes the state as no operation has asked, for the simulator. The change outlasts
+// purges and checkpoints, and Spoiled finds it again.
+func (m *Machine) Spoil(mark uint64) { m.tenures.take(spoiledKey, mark) }
+
+// Spoiled returns the mark of Spoil; 0 if there is none.
+func (m *Machine) Spoiled() uint64 { return m.tenures.since(spoiledKey) }
+
+// SpoilBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
+// numbers wrap around.
+func (m *Machine) SpoilBatch(which, bit int) bool {
+	if m.tail.len() == 0 {
+		return false
+	}
+	r := &m.tail.live()[which%m.tail.len()]
+	r.body = slices.Clone(r.body) // the simulated client may still have it
+	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
+	return true
+}

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"fmt"
+
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// started checks that a restart ends no doubt about a state.
+func (s *spoiler) started(n *node, is *shard.Status) {
+	g := s.group(is.Group)
+	if g == nil {
+		return
+	}
+	s.copied(n, g)
+	if found, err := shard.StandingOn(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Standing.Sound() {
+		s.w.fail("spoiled", "%v starts as sound in group %d; its disk has the standing %b", n, g.id, found)
+	}
+}
+
+// changed checks a new status of a group.
+func (s *spoiler) changed(n *node, was, is *shard.Status) {
+	g, news := s.group(is.Group), is.Standing&^was.Standing
+	switch {
+	case is.Readable && !is.Standing.Sound():
+		s.w.fail("spoiled", "%v serves group %d with the standing %b", n, is.Group, is.Standing)
+	case g == nil && news&(shard.Disputed|shard.Wrong) != 0:
+		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Standing, is.Group)
+	case g == nil:
+	case news&shard.Wrong != 0 && !g.lost && n.spoiled(g.id) == 0:
+		s.w.fail("alarm", "%v has the right state of group %d, and is outvoted", n, g.id)
+	default:
+		g.unconfirmed = g.unconfirmed || is.Unconfirmed > was.Unconfirmed && n.spoiled(g.id) != 0
+		s.copied(n, g)
+	}
+	if news&shard.Wrong != 0 {
+		s.w.cover.Outvoted++
+	}
+}
+
+// copied checks a node that may have got the wrong state of another one.
+func (s *spoiler) copied(n *node, g *spoiledGroup) {
+	mark := n.spoiled(g.id)
+	if mark == 0 || g.lost || g.holders[mark]>>n.id&1 != 0 {
+		return
+	}
+	if !g.unconfirmed {
+		s.w.fail("spoiled", "%v has copied a wrong state of group %d, and nobody lacked a majority to compare it with", n, g.id)
+	}
+	g.holders[mark] |= 1 << n.id
+	g.lost = g.holders[mark] == 1<<len(s.w.nodes)-1
+}
+
+// installed checks that a node which has taken a checkpoint has written down that it is a copy.
+func (s *spoiler) installed(n *node, group vsr.GroupID) {
+	if s.group(group) == nil {
+		return
+	}
+	if found, err := shard.StandingOn(n.disk.Clone(), group); err == nil && found&shard.Borrowed == 0 {
+		s.w.fail("spoiled", "%v has taken a checkpoint of group %d; its disk has the standing %b", n, group, found)
+	}
+}
+
+// waitsFor says which state is not mended yet; "" if all are. All nodes are up.
+func (s *spoiler) waitsFor() string {
+	for _, g := range s.groups {
+		for _, n := range s.w.nodes {
+			is, ok := n.status(g.id)
+			mark := n.spoiled(g.id)
+			if ok && (!is.Standing.Sound() || is.Transferring || mark != s.w.nodes[0].spoiled(g.id) || mark != 0 && !g.lost) {
+				return fmt.Sprintf("%v has the mark %d and the standing %b in group %d", n, mark, is.Standing, g.id)
+			}
+		}
+	}
+	return ""
+}
+
+// operate does what an operator does, when all faults have ended, about groups that have no
+// majority. All other groups have to mend themselves.
+func (s *spoiler) operate() {
+	s.w.after(3*second, func() {
+		for _, g := range s.groups {
+			n := s.toTrust(g)
+			if n != nil && g.stuck {
+				s.trust(n, g)
+			}
+			g.stuck = n != nil
+		}
+		s.operate()
+	})
+}
+
+// toTrust returns the node with the best state of a group that cannot mend itself; else nil.
+func (s *spoiler) toTrust(g *spoiledGroup) (best *node) {
+	witnesses, furthest := 0, vsr.Op(0)
+	for _, n := range s.w.nodes {
+		if n.engine == nil || !s.w.calm {
+			return nil
+		}
+		furthest = max(furthest, n.commitMin(g.id))
+	}
+	for _, n := range s.w.nodes {
+		is, ok := n.status(g.id)
+		right := n.spoiled(g.id) == 0
+		switch {
+		case is.Standing&shard.Trusted != 0:
+			return nil
+		case !ok || is.CommitMin < furthest || is.Standing&shard.Condemned != 0:
+			continue
+		case right && is.Standing&shard.Borrowed == 0:
+			witnesses++
+		}
+		if !is.Standing.Sound() && (best == nil || right) {
+			best = n
+		}
+	}
+	if witnesses > len(s.w.nodes)/2 {
+		return nil
+	}
+	return best
+}
+
+func (s *spoiler) trust(n *node, g *spoiledGroup) {
+	g.lost = g.lost || n.spoiled(g.id) != 0
+	n.crash(endKill)
+	err := shard.Trust(n.disk, g.id) // it is refused if the mark was not written yet: the next look tries again
+	s.w.say("the operator trusts %v in group %d: %v", n, g.id, err)
+	n.start()
+}

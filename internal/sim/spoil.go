@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// Faults in the memory of running nodes.
+const (
+	faultSpoil fault = "spoil" // the state of a group changes, on one, two or all nodes
+	faultTail  fault = "tail"  // a bit flips in a batch
+)
+
+// Their random streams, far from the others.
+const (
+	partSpoilPlan part = 1<<24 + iota
+	partSpoil
+)
+
+// drawSpoiling adds these faults to a plan, and how often replicas compare.
+func (p *plan) drawSpoiling(o Options) {
+	rng := stream(o.Seed, partSpoilPlan)
+	if spoil, tail := oneIn(rng, 4), oneIn(rng, 4); len(o.Faults) == 0 {
+		p.faults[faultSpoil], p.faults[faultTail] = spoil && p.replicas > 1, tail
+	}
+	p.config.Cluster.Timing.Compare = pick(rng, 300*time.Millisecond, 2*time.Second, 5*time.Second)
+}
+
+// spoiler damages memory, and checks what the replicas make of it. Each change of a state has a
+// mark of its own, which no op removes and no client reads. So the mark tells whose state a
+// replica has.
+type spoiler struct {
+	w      *world
+	rng    *rand.Rand
+	marks  uint64
+	groups []*spoiledGroup
+}
+
+// spoiledGroup is a group of which some replica had a wrong state.
+type spoiledGroup struct {
+	id      vsr.GroupID
+	holders map[uint64]uint32 // by mark; bit i: node i has had it
+	// unconfirmed: a replica has offered a checkpoint while it could ask no majority.
+	unconfirmed bool
+	// lost: all had the same wrong state, or the operator found no right one.
+	lost  bool
+	stuck bool // at the operator's last look
+}
+
+func newSpoiler(w *world) *spoiler { return &spoiler{w: w, rng: stream(w.seed, partSpoil)} }
+
+func (s *spoiler) begin() {
+	if s.w.plan.faults[faultSpoil] {
+		s.repeat(faultSpoil, 3*second, s.spoilState)
+		s.operate()
+	}
+	if s.w.plan.faults[faultTail] {
+		s.repeat(faultTail, 400*millisecond, s.spoilBatch)
+	}
+}
+
+func (s *spoiler) repeat(f fault, within int64, do func(*node, vsr.GroupID) bool) {
+	s.w.after(between(s.rng, 1, within), func() {
+		if s.w.calm {
+			return
+		}
+		if !s.w.nemesis.mustNotDisturb() {
+			s.strike(f, do)
+		}
+		s.repeat(f, within, do)
+	})
+}
+
+// strike damages one group on one, two or all nodes.
+func (s *spoiler) strike(f fault, do func(*node, vsr.GroupID) bool) {
+	groups := []vsr.GroupID{vsr.MetadataGroup}
+	for p := range s.w.model.metadata.View().AllPartitions() {
+		groups = append(groups, vsr.GroupID(p.Group))
+	}
+	group, all := pick(s.rng, groups...), len(s.w.nodes)
+	for _, i := range s.rng.Perm(all)[:min(all, pick(s.rng, 1, 1, 1, 1, 1, 1, 2, all))] {
+		if n := s.w.nodes[i]; n.engine != nil && do(n, group) {
+			s.w.cover.deed(f)
+			s.w.say("memory of group %d changes at %v: %s", group, n, f)
+		}
+	}
+}
+
+func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
+	m := n.machine(group)
+	return m != nil && m.SpoilBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
+}
+
+func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
+	s.marks++
+	switch root := rootOf(n.engine.View()); {
+	case n.commitMin(group) == 0 || root == nil:
+		return false
+	case group == vsr.MetadataGroup:
+		root.CreatedAt = rootOf(s.w.model.metadata.View()).CreatedAt ^ s.marks
+	default:
+		n.machine(group).Spoil(s.marks)
+	}
+	if s.group(group) == nil {
+		s.groups = append(s.groups, &spoiledGroup{id: group, holders: map[uint64]uint32{}})
+	}
+	s.group(group).holders[s.marks] = 1 << n.id
+	return true
+}
+
+func (s *spoiler) group(id vsr.GroupID) *spoiledGroup {
+	if i := slices.IndexFunc(s.groups, func(g *spoiledGroup) bool { return g.id == id }); i >= 0 {
+		return s.groups[i]
+	}
+	return nil
+}
+
+func rootOf(v *metadata.View) *metadata.User {
+	u, _ := v.User(galgo.NumericID(0))
+	return u
+}
+
+// machine returns that of a partition; nil if the node has none of this group.
+func (n *node) machine(group vsr.GroupID) *partition.Machine {
+	if d, ok := n.engine.Drivers()[n.loopOf(group)].(*shard.Data); ok {
+		return d.Machine(group)
+	}
+	return nil
+}
+
+// spoiled returns the mark of a node's state; 0 if the state is right.
+func (n *node) spoiled(group vsr.GroupID) uint64 {
+	if n.w.spoiler.group(group) == nil {
+		return 0
+	}
+	if m := n.machine(group); m != nil {
+		return m.Spoiled()
+	}
+	if root := rootOf(n.engine.View()); root != nil && group == vsr.MetadataGroup {
+		return root.CreatedAt ^ rootOf(n.w.model.metadata.View()).CreatedAt
+	}
+	return 0
+}
