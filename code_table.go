@@ -55,7 +55,7 @@ var codeTable = []codeInfo{
 	{CodeInvalidPersonalAccessTokenExpiry, "InvalidPersonalAccessTokenExpiry", "token expiry not in the future"},
 	{CodeTransientNotCommitted, "TransientNotCommitted", "outcome unknown, replay the same request on the same session"},
 	{CodeTransientNotAccepted, "TransientNotAccepted", "not accepted now, as with a full disk, no majority or too much load; may be repeated at any node"},
-	{CodeRequestAlreadyApplied, "RequestAlreadyApplied", "already executed, reply no longer stored"},
+	{CodeRequestAlreadyApplied, "RequestAlreadyApplied", "not run again, and its reply is no longer stored: this code does not tell whether it succeeded"},
 	{CodeNotConnected, "NotConnected", "client not connected"},
 	{CodeClientShutdown, "ClientShutdown", "client was shut down"},
 	{CodeInvalidTLSDomain, "InvalidTlsDomain", "TLS host name invalid"},

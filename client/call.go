@@ -85,11 +85,15 @@ func (k *call) outcome(err error, answered bool) Outcome {
 	case k.rule != replayInSession:
 		return unknownIf(k.maybeApplied || refused(err, galgo.CodeRequestAlreadyApplied))
 	case refused(err, galgo.CodeRequestAlreadyApplied):
-		// The server has done a request of this number. It was this call: calls of this
-		// rule are sent one at a time, each with a number of its own.
-		return Applied
+		return Unknown // the server has forgotten whether it succeeded
 	}
 	return NotApplied // the server knows all rounds by their number and answers for all
+}
+
+// succeededWithoutResult reports whether the call succeeded and its result was too long to be kept.
+// Such an answer names the op; one that is forgotten does not.
+func (k *call) succeededWithoutResult(a *answer) bool {
+	return a.err != nil && k.rule == replayInSession && a.header.Op != 0 && refused(a.err, galgo.CodeRequestAlreadyApplied)
 }
 
 func unknownIf(markMaybeApplied bool) Outcome {

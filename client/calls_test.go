@@ -285,6 +285,9 @@ func TestAlreadyApplied(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandCreateStream, clienttest.Reject(galgo.CodeRequestAlreadyApplied))
 		_, err := c.CreateStream(t.Context(), "x")
+		wantCode(t, err, galgo.CodeRequestAlreadyApplied, Unknown)
+		s.Script(wire.CommandCreateStream, clienttest.Reject(galgo.CodeRequestAlreadyApplied).At(7))
+		_, err = c.CreateStream(t.Context(), "x")
 		wantCode(t, err, galgo.CodeRequestAlreadyApplied, Applied)
 		s.Script(wire.CommandSendMessages, clienttest.Deny(galgo.CodeRequestAlreadyApplied))
 		_, err = c.SendMessages(t.Context(), orders, events, galgo.ToPartition(0), []galgo.Message{message("a")})

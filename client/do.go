@@ -189,6 +189,9 @@ func (c *Client) repeats(k *call, a answer) bool {
 func (c *Client) result(k *call, a answer) (answer, error) {
 	answered := a.header.Operation != 0
 	outcome := k.outcome(a.err, answered)
+	if k.succeededWithoutResult(&a) {
+		outcome = Applied
+	}
 	c.releaseCall(k)
 	if a.err != nil {
 		return answer{}, &Error{Call: k.name, Outcome: outcome, Err: a.err}

@@ -31,6 +31,7 @@ type Answer struct {
 	payload []byte
 	code    galgo.Code
 	result  bool
+	op      uint64
 	reason  wire.EvictionReason
 	silent  bool
 	hangUp  bool
@@ -57,6 +58,9 @@ func HangUp() Answer { return Answer{hangUp: true} }
 
 // Edit changes the payload.
 func (a Answer) Edit(f func(payload []byte)) Answer { f(a.payload); return a }
+
+// At names the op of the log at which the request was run.
+func (a Answer) At(op uint64) Answer { a.op = op; return a }
 
 // After answers when ready is closed. Later requests are answered in the meantime.
 func (a Answer) After(ready <-chan struct{}) Answer { a.late = ready; return a }
@@ -335,6 +339,7 @@ func (s *Server) frame(r *Request, a Answer) []byte {
 		return h.AppendFrame(nil, nil)
 	}
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
+	h.Op = a.op
 	if a.code != galgo.CodeOK {
 		return h.AppendFrame(nil, schema.AppendResultError(nil, a.code))
 	}

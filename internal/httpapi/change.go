@@ -69,6 +69,11 @@ func (r *Request) resultOf(answer *metadata.Answer, code galgo.Code) ([]byte, er
 		if err != nil {
 			return nil, err
 		}
+		if code == galgo.CodeRequestAlreadyApplied { // only a success is too long to be kept
+			e := r.refusal(code, "")
+			e.Reason = "the request came before and succeeded; its answer is not kept"
+			return nil, e
+		}
 		return payload, r.Refusal(code)
 	}
 	return nil, r.Refusal(code)

@@ -112,7 +112,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidOffset:                    {field: "offset"},
 
 	galgo.CodeRequestAlreadyApplied: {status: http.StatusConflict,
-		reason: "the request came before and is not run again; its answer is not kept", next: "look at what it was to change"},
+		reason: "the request came before and is not run again; its answer is not kept, so it cannot be known whether it succeeded", next: "look at what it was to change"},
 
 	galgo.CodeError:             {status: http.StatusInternalServerError, next: "look at the log of the server"},
 	galgo.CodeCannotReadMessage: {status: http.StatusInternalServerError, next: "ask another node; the log of this one names the damaged file"},

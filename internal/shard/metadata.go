@@ -79,8 +79,9 @@ type Metadata struct {
 	queued  int // bytes of bodies in the queue
 	// busy holds the clients with a request in the pipeline or the queue: each
 	// may have one, so that numbers commit in order.
-	busy map[galgo.ClientID]struct{}
-	ckpt metadataCheckpoint
+	busy    map[galgo.ClientID]struct{}
+	refused refusedRequests
+	ckpt    metadataCheckpoint
 
 	super             superblockWriter
 	superblockBackoff backoff // of the superblock's writes
@@ -142,6 +143,7 @@ func (m *Metadata) apply(p *vsr.Prepare) metadata.Output {
 		Op: uint64(p.Op), Timestamp: p.Timestamp, Operation: schema.Operation(p.Operation), Client: p.Client,
 		Session: p.Session, Request: p.Request, RequestSum: p.RequestSum, User: p.User, Body: p.Body,
 	})
+	m.noteRefused(p, &out)
 	m.persistReplaced(p.Op)
 	m.catchUp(p.Op)
 	return out

@@ -111,7 +111,7 @@ func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.A
 		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)
 	}
 	req.Operation, req.Body = op, body
-	return req, reply, final
+	return req, m.recall(&req, reply), final
 }
 
 // answerOfLogin turns what the client table says of a login into its refusal.
