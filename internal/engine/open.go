@@ -84,6 +84,8 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also when a
 	// log is replayed. It runs on the loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
+	// Refused, if set, is called on a loop for each message that no sane replica sends.
+	Refused func(from uint8, err error)
 	// Fail is called with the reason why the node must stop, Note with warnings for the log.
 	Fail func(error)
 	Note func(string, ...any)
@@ -234,7 +236,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 // replication is the part of the options that the shards hand to their cores.
 func (o *Options) replication() shard.Replication {
 	return shard.Replication{
-		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), MendLogs: o.Replicas > 1,
+		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, MendLogs: o.Replicas > 1,
 		Rand:         rand.New(rand.NewPCG(o.Random(), o.Random())),
 		CompareTicks: uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
 	}

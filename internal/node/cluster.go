@@ -43,6 +43,7 @@ type cluster struct {
 	replicas int
 	links    *peer.Links
 	running  sync.WaitGroup
+	insane   insaneFrames
 
 	engine atomic.Pointer[engine.Engine]
 	router atomic.Pointer[router.Router]
@@ -94,7 +95,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Home = c.home()
+	o.Home, o.Refused = c.home(), c.refusedFrame
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.life, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
 

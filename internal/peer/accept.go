@@ -95,6 +95,7 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, place *stranger) {
 	conn.SetDeadline(time.Time{})
 	l.lobby.learn(sighting{h.from, false}, conn.RemoteAddr())
 	in := newIncoming(l.peers[h.from], h.lane, h.life, secured)
+	in.begun = h.phase == Begun
 	ended := context.AfterFunc(ctx, in.close)
 	defer ended()
 	in.link.spoke(commonVersion(h.versionMin, h.versionMax))
@@ -148,6 +149,7 @@ type incoming struct {
 	link      *link
 	lane      Lane
 	life      uint64
+	begun     bool // that life had begun, so its number is final
 	conn      net.Conn
 	window    *window // of all records but questions
 	questions *window
@@ -246,6 +248,8 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 			return err
 		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.lane == Bulk):
 			return fmt.Errorf("%w: %v of %d for %d on the %v lane of replica %d", ErrRecord, m.Kind, m.From, m.To, in.lane, in.link.id)
+		case in.begun && m.Boot > in.life: // the group would drop all later frames of the peer
+			return fmt.Errorf("%w: %v of life %d on a connection of life %d", ErrRecord, m.Kind, m.Boot, in.life)
 		}
 		l.handler.Deliver(m, done)
 		return nil

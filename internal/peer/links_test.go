@@ -375,6 +375,7 @@ func TestRecordsThatEndAConnection(t *testing.T) {
 	}{
 		{"of another replica", frame(vsr.Message{Kind: vsr.MessageCommit, From: 2, To: 0}), nil},
 		{"for another replica", frame(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 2}), nil},
+		{"of a life that has not begun", frame(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0, Boot: 101}), nil},
 		{"on the wrong lane", frame(vsr.Message{Kind: vsr.MessagePrepare, From: 1, To: 0, Op: 1, Identity: p.Identity, Prepare: p}), nil},
 		{"a torn frame", frame(commit), func(b []byte) { b[len(b)-1]++ }},
 		{"a torn record", torn, func(b []byte) { b[len(b)-1]++ }},

@@ -17,6 +17,8 @@ type Replication struct {
 	Rand    vsr.Random
 	Timing  vsr.Timing
 	Pauses  PauseLimits
+	// Refused is told of each message that no sane replica sends; nil where nobody asks.
+	Refused func(from uint8, err error)
 	// MendLogs: a start goes on behind damage in a log that other replicas can mend.
 	MendLogs bool
 	// CompareTicks is the longest time between two comparisons of a group's states; 0: there are none.
@@ -30,8 +32,20 @@ func (r *Replication) config(cluster [16]byte, group vsr.GroupID, incarnation ui
 	}
 }
 
+// sane reports whether a message for a core may be used.
+func (r *Replication) sane(c *vsr.Core, msg *vsr.Message) bool {
+	err := c.Check(msg)
+	if err != nil && r.Refused != nil {
+		r.Refused(msg.From, err)
+	}
+	return err == nil
+}
+
 // Deliver hands the metadata group a message from another replica.
 func (m *Metadata) Deliver(msg vsr.Message) {
+	if !m.cfg.sane(m.group.core(), &msg) {
+		return
+	}
 	m.liveness.heard(msg.From, msg.Boot)
 	m.group.step(msg)
 }
@@ -45,9 +59,11 @@ func (m *Metadata) LinkDown(replica uint8) {
 // Deliver hands a partition group a message from another replica. One for a group
 // that is not here, yet or any more, is dropped: the sender repeats what matters.
 func (d *Data) Deliver(msg vsr.Message) {
-	if msg.Kind.AboutRange() {
+	switch g := d.groups[msg.Group]; {
+	case g != nil && !d.cfg.sane(g.group.core(), &msg):
+	case msg.Kind.AboutRange():
 		d.deliverRange(msg)
-	} else if g := d.groups[msg.Group]; g != nil {
+	case g != nil:
 		g.group.step(msg)
 	}
 }

@@ -43,7 +43,7 @@ type Coverage struct {
 	Polls, PolledMessages, PollsOfDisk, PollsStale       int
 	PollsDamaged, PollsFailed, Reads, ReadsTimed         int
 	Silences                                             int // backups that heard their primary again
-	LongPauses                                           int
+	LongPauses, LiesRefused                              int
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
 	GroupsChecked, HandOvers, SegmentsDeleted            int

@@ -35,10 +35,13 @@ type network struct {
 	w   *world
 	rng *rand.Rand
 	cut map[[2]uint8]bool // from, to; looked up, never ranged over
+
+	lies  *rand.Rand
+	lying bool // the frame that a node is handling is a lie
 }
 
 func newNetwork(w *world) *network {
-	return &network{w: w, rng: stream(w.seed, partNetwork), cut: map[[2]uint8]bool{}}
+	return &network{w: w, rng: stream(w.seed, partNetwork), lies: stream(w.seed, partInsane), cut: map[[2]uint8]bool{}}
 }
 
 // port is the network as one node sees it.
@@ -103,6 +106,7 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 	}
 	w.mark(markDeliver, uint64(from)<<8|uint64(to.id), uint64(m.Kind), uint64(m.Group), uint64(m.Op))
 	w.checks.hears(to, &m)
+	t.lieBefore(to, frame)
 	to.engine.Deliver(m)
 }
 

@@ -199,6 +199,7 @@ func (n *node) start() {
 			n.loops = append(n.loops, l)
 			return l
 		},
+		Refused: w.net.refused,
 		Observe: func(p *vsr.Prepare) { w.model.applies(n, p) },
 		Fail:    func(err error) { n.failing = errors.Join(n.failing, err) },
 		Note: func(msg string, args ...any) {

@@ -57,6 +57,7 @@ const (
 	faultLoss      fault = "loss"       // frames are lost
 	faultRepeat    fault = "repeat"     // frames come twice
 	faultDelay     fault = "delay"      // frames come late, some by many seconds
+	faultInsane    fault = "insane"     // frames with valid checksums say what no sane replica says
 	faultCut       fault = "cut"        // links are cut, also one way
 	faultPartition fault = "partition"  // the nodes fall into two parts
 	faultSlow      fault = "slow"       // all that a node does takes long
@@ -77,7 +78,7 @@ const (
 // allFaults in the order in which they are drawn and shown.
 var allFaults = []fault{
 	faultCrash, faultPower, faultPowerAll, faultDoom, faultStop, faultPause, faultClock, faultIO, faultSync, faultSpace, faultRot,
-	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir,
+	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir, faultInsane,
 	faultFork, faultEcho, faultAmbush, faultStray, faultForeign, faultAstray, faultDecay, faultDoubt,
 	faultHoles,
 	faultOwn,
@@ -93,6 +94,7 @@ var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForei
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
+	faultInsane,
 	faultHoles,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,

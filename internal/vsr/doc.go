@@ -55,6 +55,7 @@
 //	prepare.go     an entry of the log: header, seal, identity
 //	message.go     the messages
 //	frame.go       their bytes on the wire
+//	sane.go        what no sane replica says; the host calls Check before Step
 //	quorum.go      the sizes of the quorums
 //
 // A running view:
@@ -77,6 +78,7 @@
 // A replica that was away:
 //
 //	probe.go       the question for the present view; restarts and replaced disks
+//	rollcall.go    whether the view is still the latest, after a pause
 //	repair.go      headers and bodies that are missing
 //	holes.go       bodies that are damaged
 //	transfer.go    checkpoints of other replicas

@@ -10,9 +10,10 @@ import (
 
 // mutation takes one rule out of galgo.
 type mutation struct {
-	name  string
-	rule  string // what holds in galgo, and not with the mutation
-	edits []edit
+	name   string
+	rule   string // what holds in galgo, and not with the mutation
+	faults string // that the seeds have, as in galgo sim --faults; "": each draws its own
+	edits  []edit
 }
 
 // edit replaces a text that stands once in a file.
@@ -22,6 +23,7 @@ type edit struct{ file, find, put string }
 //
 //	mutation <name>
 //	rule <text>
+//	faults <name>,<name>  (optional: those that show the difference soonest)
 //	file <path>
 //	find
 //	<lines>
@@ -44,6 +46,8 @@ func parseList(text string) (list []mutation, err error) {
 			return nil, fmt.Errorf("line %d: %q before the first mutation", n+1, line)
 		case word == "rule":
 			list[len(list)-1].rule = rest
+		case word == "faults":
+			list[len(list)-1].faults = rest
 		case word == "file":
 			e := edit{file: rest}
 			if e.find, e.put, n, err = parseEdit(lines, n+1); err != nil {

@@ -32,9 +32,10 @@ func main() {
 	out := flag.String("out", "", "also write the table to this file, row by row")
 	build := flag.Bool("build", false, "only see whether each builds")
 	seedsToPlay := flag.String("play", "", "A..B: play these seeds in this process, and end at the first that fails")
+	faults := flag.String("faults", "", "with -play: only these faults, with commas between them")
 	flag.Parse()
 	if *seedsToPlay != "" {
-		if err := play(os.Stdout, *seedsToPlay); err != nil {
+		if err := play(os.Stdout, *seedsToPlay, *faults); err != nil {
 			fmt.Fprintln(os.Stderr, "mutate:", err)
 			os.Exit(1)
 		}
@@ -210,7 +211,7 @@ func build(m mutation, tmp string) (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(tmp, "play")
-	if text, err := exec.Command("go", "build", "-overlay", name, "-o", binary, "-ldflags=-s -w", "./internal/sim/mutate").CombinedOutput(); err != nil {
+	if text, err := exec.Command("go", "build", "-overlay", name, "-o", binary, "-ldflags=-s -w", "-buildvcs=false", "-gcflags=galgo/...=-dwarf=false", "./internal/sim/mutate").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("mutation %s does not build: %w\n%s", m.name, err, text)
 	}
 	return binary, nil

@@ -17,7 +17,7 @@ import (
 
 const (
 	// chunk is how many seeds a process plays.
-	chunk = 8
+	chunk = 4
 	// chunkLimit is the real time that a process may take: seeds that do not end have failed.
 	chunkLimit = 20 * time.Minute
 	// garbagePercent makes garbage collections rare: a run allocates much and keeps little.
@@ -25,7 +25,7 @@ const (
 )
 
 // play plays some seeds, one after the other.
-func play(out io.Writer, seeds string) error {
+func play(out io.Writer, seeds, faults string) error {
 	var from, to uint64
 	if _, err := fmt.Sscanf(seeds, "%d..%d", &from, &to); err != nil {
 		return fmt.Errorf("-play %q: want A..B: %w", seeds, err)
@@ -33,7 +33,7 @@ func play(out io.Writer, seeds string) error {
 	debug.SetGCPercent(garbagePercent)
 	for seed := from; seed <= to; seed++ {
 		fmt.Fprintf(out, "begins %d\n", seed)
-		r, err := sim.Run(sim.Options{Seed: seed})
+		r, err := sim.Run(sim.Options{Seed: seed, Faults: strings.FieldsFunc(faults, func(r rune) bool { return r == ',' })})
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func search(r *result, binary string, o options) error {
 				if !ok {
 					return
 				}
-				if seed, check, failed, err := playChunk(binary, from, to); failed || err != nil {
+				if seed, check, failed, err := playChunk(binary, r.faults, from, to); failed || err != nil {
 					found(seed, check, err)
 				}
 			}
@@ -89,10 +89,10 @@ func search(r *result, binary string, o options) error {
 }
 
 // playChunk plays seeds in a process of their own, as the mutation may make it crash or hang.
-func playChunk(binary string, from, to int) (seed int, check string, failed bool, err error) {
+func playChunk(binary, faults string, from, to int) (seed int, check string, failed bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), chunkLimit)
 	defer cancel()
-	text, err := exec.CommandContext(ctx, binary, "-play", fmt.Sprintf("%d..%d", from, to)).CombinedOutput()
+	text, err := exec.CommandContext(ctx, binary, "-faults", faults, "-play", fmt.Sprintf("%d..%d", from, to)).CombinedOutput()
 	if err == nil {
 		return 0, "", false, nil
 	}

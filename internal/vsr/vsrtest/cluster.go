@@ -386,6 +386,7 @@ func (c *Cluster) deliver(p packet) {
 	if r.core == nil || c.cut[[2]uint8{p.message.From, p.message.To}] {
 		return
 	}
+	c.must(p.message.To, r.core.Check(&p.message))
 	r.core.Step(p.message)
 	c.perform(p.message.To)
 }
