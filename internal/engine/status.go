@@ -6,6 +6,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/shard"
+	"galgo/internal/vsr"
 )
 
 // Statuses describes the groups of one loop, numbered as in Drivers. It must be called on that
@@ -15,6 +16,22 @@ func (e *Engine) Statuses(loop int) []shard.Status {
 		return []shard.Status{e.meta.Status()}
 	}
 	return e.data[loop-1].Statuses()
+}
+
+// AppendStatuses is Statuses for a caller that asks after each turn, and has room for the answer.
+func (e *Engine) AppendStatuses(all []shard.Status, loop int) []shard.Status {
+	if loop == 0 {
+		return append(all, e.meta.Status())
+	}
+	return e.data[loop-1].AppendStatuses(all)
+}
+
+// Status describes one group. It must be called on the loop of that group.
+func (e *Engine) Status(group vsr.GroupID) (shard.Status, bool) {
+	if group == vsr.MetadataGroup {
+		return e.meta.Status(), true
+	}
+	return e.data[e.shardOf(uint64(group))].Status(group)
 }
 
 // Groups implements broker.Backend.

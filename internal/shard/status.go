@@ -47,15 +47,31 @@ func (m *Metadata) Status() Status {
 }
 
 // Statuses describes the groups that are served, in order. Call it on the loop.
-func (d *Data) Statuses() []Status {
-	all := make([]Status, len(d.sorted))
-	for i, g := range d.sorted {
-		all[i] = statusOf(g.spec.ID, g.spec.Incarnation, g.group.core())
-		all[i].Leader, all[i].Led = d.Primary(g.spec.ID)
-		all[i].Saved = g.saved.head.Op
-		all[i].Readable = g.readable()
-		all[i].Standing, all[i].Unconfirmed = g.group.compare.standing, g.group.compare.unconfirmed
-		all[i].DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
+func (d *Data) Statuses() []Status { return d.AppendStatuses(make([]Status, 0, len(d.sorted))) }
+
+// AppendStatuses appends the same to all.
+func (d *Data) AppendStatuses(all []Status) []Status {
+	for _, g := range d.sorted {
+		all = append(all, d.status(g))
 	}
 	return all
+}
+
+// Status describes one group; false if it is not served. Call it on the loop.
+func (d *Data) Status(id vsr.GroupID) (Status, bool) {
+	if at := d.schedule.index(id); at < len(d.sorted) && d.sorted[at].spec.ID == id {
+		return d.status(d.sorted[at]), true
+	}
+	return Status{}, false
+}
+
+func (d *Data) status(g *dataGroup) (s Status) {
+	s = statusOf(g.spec.ID, g.spec.Incarnation, g.group.core())
+	s.Leader, s.Led = d.Primary(g.spec.ID)
+	s.Saved = g.saved.head.Op
+	s.Saved = g.saved.head.Op
+	s.Readable = g.readable()
+	s.Standing, s.Unconfirmed = g.group.compare.standing, g.group.compare.unconfirmed
+	s.DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
+	return s
 }

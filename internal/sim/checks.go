@@ -22,6 +22,8 @@ type checks struct {
 	durable []map[vsr.GroupID]vsr.State
 	// acked is the last op of each group that it has acknowledged, and in which view.
 	acked []map[vsr.GroupID]acknowledged
+
+	statuses []shard.Status // room for turned
 }
 
 func newChecks(w *world) *checks {
@@ -94,7 +96,8 @@ func (k *checks) wholeAlone(n *node, s shard.Status) {
 // turned checks the groups of a loop after each turn.
 func (k *checks) turned(n *node, loop int) {
 	seen := k.seen[n.id]
-	for _, s := range n.engine.Statuses(loop) {
+	k.statuses = n.engine.AppendStatuses(k.statuses[:0], loop)
+	for _, s := range k.statuses {
 		was, ok := seen[s.Group]
 		seen[s.Group] = s
 		k.notOfThePast(n, &s)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"math/rand/v2"
 
 	"galgo/internal/vsr"
@@ -32,9 +33,10 @@ func drawNetwork(rng *rand.Rand, faults map[fault]bool) networkPlan {
 
 // network carries frames between nodes.
 type network struct {
-	w   *world
-	rng *rand.Rand
-	cut map[[2]uint8]bool // from, to; looked up, never ranged over
+	w    *world
+	rng  *rand.Rand
+	cut  map[[2]uint8]bool // from, to; looked up, never ranged over
+	head []byte            // room to encode a frame
 
 	lies  *rand.Rand
 	lying bool // the frame that a node is handling is a lie
@@ -52,8 +54,9 @@ func (p port) Send(m vsr.Message) {
 	w := p.n.w
 	w.checks.leaves(p.n, &m)
 	w.cover.frame(m.Kind)
-	head, body := vsr.AppendFrame(nil, &m)
-	w.net.send(p.n, &m, append(head, body...))
+	head, body := vsr.AppendFrame(w.net.head[:0], &m)
+	w.net.head = head
+	w.net.send(p.n, &m, bytes.Join([][]byte{head, body}, nil))
 }
 
 func (t *network) send(from *node, m *vsr.Message, frame []byte) {

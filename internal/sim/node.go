@@ -226,12 +226,7 @@ func (n *node) start() {
 
 // status returns what the node reports of a group.
 func (n *node) status(group vsr.GroupID) (shard.Status, bool) {
-	for _, s := range n.engine.Statuses(n.loopOf(group)) {
-		if s.Group == group {
-			return s, true
-		}
-	}
-	return shard.Status{}, false
+	return n.engine.Status(group)
 }
 
 // loopOf is the number of the loop that serves a group.

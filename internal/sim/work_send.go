@@ -109,8 +109,10 @@ func (c *client) anyGroup() *metadata.Partition {
 // batch encodes the send as a producer does.
 func (s *sendRecord) batch() []byte {
 	messages := make([]galgo.Message, s.count)
+	room := 512 // for all heads too, so that the batch is not copied as it grows
 	for i := range messages {
 		payload := make([]byte, s.sizes[i])
+		room += len(payload) + 128
 		binary.LittleEndian.PutUint64(payload, s.serial)
 		binary.LittleEndian.PutUint32(payload[8:], uint32(i))
 		for j := payloadHead; j < len(payload); j += 97 {
@@ -119,7 +121,7 @@ func (s *sendRecord) batch() []byte {
 		messages[i] = galgo.Message{Payload: payload, Timestamp: s.serial}
 		messages[i].ID[0], messages[i].ID[1] = byte(i+1), 1
 	}
-	b, err := batch.Append(nil, messages)
+	b, err := batch.Append(make([]byte, 0, room), messages)
 	if err != nil {
 		panic(fmt.Sprintf("sim: batch of send %d: %v", s.serial, err))
 	}

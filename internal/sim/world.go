@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"container/heap"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -23,22 +22,6 @@ type event struct {
 	at  int64
 	seq uint64
 	run func()
-}
-
-type events []event
-
-func (q events) Len() int { return len(q) }
-func (q events) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
-}
-func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
-func (q *events) Pop() any {
-	old := *q
-	e := old[len(old)-1]
-	old[len(old)-1] = event{}
-	*q = old[:len(old)-1]
-	return e
 }
 
 // world is one run.
@@ -71,7 +54,7 @@ type world struct {
 // after has f run after a delay.
 func (w *world) after(delay int64, f func()) {
 	w.seq++
-	heap.Push(&w.queue, event{w.now + max(0, delay), w.seq, f})
+	w.queue.push(event{w.now + max(0, delay), w.seq, f})
 }
 
 // step runs the next event; false if there is none, or the run has failed.
@@ -79,7 +62,7 @@ func (w *world) step() bool {
 	if w.failure != nil || w.over || len(w.queue) == 0 {
 		return false
 	}
-	e := heap.Pop(&w.queue).(event)
+	e := w.queue.pop()
 	w.now = e.at
 	w.steps++
 	w.guard(e.run)

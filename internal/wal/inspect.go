@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"galgo/internal/cipher"
 	"galgo/internal/disk"
@@ -66,6 +67,9 @@ func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) erro
 	return errors.Join(in.problems...)
 }
 
+// inspectRoom keeps the buffers of Inspect, which the simulator calls at each change of a view.
+var inspectRoom = sync.Pool{New: func() any { return new([]byte) }}
+
 // inspector is the state of one Inspect.
 type inspector struct {
 	l        *Log
@@ -120,6 +124,9 @@ func (in *inspector) run() error {
 		return stopped
 	})
 	s.lenient = true
+	room := inspectRoom.Get().(*[]byte)
+	s.win.buf = *room
+	defer func() { *room = s.win.buf; inspectRoom.Put(room) }()
 	index, flt, err := s.walk()
 	if stopped != nil || err != nil {
 		return errors.Join(stopped, err)

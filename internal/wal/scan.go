@@ -147,11 +147,13 @@ func (s *scanner) walk() (int, *fault, error) {
 
 // walkFile reads the records of one file and returns the fault behind the last one.
 func (s *scanner) walkFile(f *file) (*fault, error) {
+	var r record // one for all: visit makes it escape
 	for at := int64(blockSize); ; {
-		r, flt, err := s.read(f, at)
+		next, flt, err := s.read(f, at)
 		if flt != nil || err != nil {
 			return flt, err
 		}
+		r = next
 		if err := s.visit(f, &r); err != nil {
 			flt = &fault{file: f, at: at, err: err, trace: true}
 			flt.name(&r)
