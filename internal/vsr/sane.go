@@ -89,6 +89,8 @@ func (c *Core) flawOfKind(m *Message) string {
 		return flawOfChunk(m, uint64(len(m.Data)))
 	case MessageRequestCopy, MessageCopy, MessageRequestSum, MessageSum, MessageRecheck:
 		return flawOfRange(m)
+	case MessageRequestHash, MessageHash:
+		return unless(m.Op <= countMax && m.Low <= m.Commit, "the op is out of range, or more is applied than committed")
 	}
 	return ""
 }

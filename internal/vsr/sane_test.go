@@ -92,6 +92,7 @@ func TestInsaneMessagesAreRefused(t *testing.T) {
 		{MessageRequestChunk, "no bytes", func(m *Message) { m.Length = 0 }},
 		{MessageRequestChunk, "outside", func(m *Message) { m.Length = 11 }},
 		{MessageRequestCopy, "range", func(m *Message) { m.Range.Pos = huge }},
+		{MessageHash, "applied", func(m *Message) { m.Low = 2 }},
 		{MessageChunk, "outside", func(m *Message) { m.Offset = huge }},
 	} {
 		c, m := saneMessage(t, tt.kind)
