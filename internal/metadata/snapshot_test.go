@@ -327,6 +327,9 @@ func TestHugeCountsAreRefused(t *testing.T) {
 func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v1.hex"))
 	f.Add(New().View().EncodeState())
+	r := kafkaRig(f)
+	r.write(galgo.CodeOK, goldenWrite)
+	f.Add(r.m.View().EncodeState())
 	f.Fuzz(func(t *testing.T, state []byte) {
 		m := New()
 		if err := m.s.decodeState(state); err != nil {

@@ -57,6 +57,7 @@ const (
 	workMemberPoll
 	workSegments
 	workRetain
+	workCoordinate
 	works
 )
 
@@ -74,6 +75,7 @@ func drawWork(rng *rand.Rand) workPlan {
 		workLogin: rng.IntN(4), workLogout: rng.IntN(2), workUser: 3 + rng.IntN(3), workSweep: rng.IntN(2),
 		workJoin: 3 + rng.IntN(12), workLeave: rng.IntN(3), workMemberPoll: 10 + rng.IntN(40), workSegments: rng.IntN(5), workRetain: rng.IntN(4),
 	}
+	p.weights[workCoordinate] = p.weights[workOffset]
 	p.expiry = pick(rng, 0, 0, uint64(100*millisecond), uint64(5*second))
 	return p
 }
@@ -164,6 +166,8 @@ func (c *client) do(kind work) {
 		c.readOffset()
 	case workMemberPoll:
 		c.pollAsMember()
+	case workCoordinate:
+		c.coordinate()
 	case workRetain:
 		c.retain()
 	case workLogin:

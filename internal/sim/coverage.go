@@ -46,6 +46,7 @@ type Coverage struct {
 	LongPauses, LiesRefused                              int
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
+	KafkaCommits, CoordinatorsFenced, Adoptions          int
 	GroupsChecked, HandOvers, SegmentsDeleted            int
 	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; exact deletions
 	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied

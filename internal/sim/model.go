@@ -25,6 +25,7 @@ type model struct {
 	metadata *metadata.Machine
 	results  []metadataResult // by op - 1
 	users    userLedger
+	kafka    kafkaLedger
 }
 
 // groupModel is the log of one group, and what follows from it.
@@ -107,7 +108,7 @@ type metadataResult struct {
 }
 
 func newModel(w *world) *model {
-	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger()}
+	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger()}
 }
 
 func (m *model) group(id vsr.GroupID) *groupModel {
@@ -198,6 +199,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 		Session: p.Session, Request: p.Request, RequestSum: p.RequestSum, User: p.User, Body: p.Body,
 	})
 	m.learnUsers(p, before, &out)
+	m.kafka.learn(m, p, before, &out)
 	for _, change := range out.Changes {
 		switch change.Kind {
 		case metadata.GroupCreated:

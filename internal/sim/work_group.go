@@ -37,6 +37,10 @@ func (c *client) pollAsMember() {
 
 // pollPartition polls a partition for a consumer group, after a claim if the member has not claimed it yet.
 func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition) {
+	if g.KeepsOffsets() {
+		c.commitKept(g, p)
+		return
+	}
 	since, unclaimed := c.tenures.Unclaimed(g, c.id, p)
 	if !unclaimed {
 		c.pollClaimed(g, p)
@@ -324,7 +328,9 @@ func (m *model) groupNames() (names [][3]string) {
 	for s := range v.Streams() {
 		for t := range v.Topics(s) {
 			for g := range v.ConsumerGroups(t) {
-				names = append(names, [3]string{s.Name, t.Name, g.Name})
+				if g.Kafka == nil || g.Kafka.Origin != metadata.KafkaMade { // the history does not know those
+					names = append(names, [3]string{s.Name, t.Name, g.Name})
+				}
 			}
 		}
 	}

@@ -1,0 +1,179 @@
+package metadata
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// kafkaRig has a topic with the partitions of the groups 1 and 2, and the consumer group "g".
+func kafkaRig(t testing.TB) *rig {
+	r := newRig(t)
+	r.createStream("s")
+	r.createTopic(0, "t", 2)
+	r.createGroup(0, 0, "g")
+	return r
+}
+
+func (r *rig) wantApplied(want galgo.Code, op schema.Operation, body []byte) []byte {
+	r.t.Helper()
+	before := stateBytes(r.m)
+	code, payload, _ := schema.SplitResult(r.apply(Input{Operation: op, Body: body}).Body)
+	if code != want || code != galgo.CodeOK && !bytes.Equal(before, stateBytes(r.m)) {
+		r.t.Fatalf("%v: %v, want %v, and no change by a refusal", op, code, want)
+	}
+	return payload
+}
+
+// write runs a write on the present version, unless it names one.
+func (r *rig) write(want galgo.Code, w KafkaWrite) []byte {
+	r.t.Helper()
+	if k, ok := r.m.View().KafkaGroup(w.Name); ok && w.After == 0 {
+		w.After = k.Version
+	}
+	return r.wantApplied(want, schema.OperationKafkaWrite, w.Encode())
+}
+
+func commitAt(next int64) []KafkaCommit {
+	return []KafkaCommit{{Group: 1, KafkaOffset: KafkaOffset{Next: next}}}
+}
+
+func (r *rig) wantUnread(want uint64) {
+	r.t.Helper()
+	if got := r.m.View().FirstUnread(1, r.now()); got != want {
+		r.t.Fatalf("retention waits at %d, want %d", got, want)
+	}
+}
+
+var goldenWrite = KafkaWrite{
+	Name: "g", Round: &KafkaRound{3, 1, Actor{4, 5}, []byte("{}")},
+	Readers:   []KafkaReaders{{1, []KafkaMember{{"c", "a", []uint32{1}}}}},
+	Adoptions: []KafkaAdoption{{Topic: 1, Offsets: []KafkaOffset{{0, 9, NoEpoch, ""}}}},
+	Commits:   []KafkaCommit{{Group: 2, KafkaOffset: KafkaOffset{1, 7, 6, "x"}}},
+}
+
+func TestGoldenKafkaGroups(t *testing.T) {
+	r := kafkaRig(t)
+	r.op = 15
+	n := len(r.m.View().EncodeState())
+	r.write(galgo.CodeOK, goldenWrite)
+	state := restored(t, r.m).View().EncodeState()
+	commit := MemberCommit{1, 2, 3, 4, clientID(5), 6, true}
+	for file, got := range map[string][]byte{"kafka_groups.v2.hex": state[n:], "kafka_write.v1.hex": goldenWrite.Encode(), "member_commit.v1.hex": commit.Encode()} {
+		if !bytes.Equal(got, golden(t, file)) {
+			t.Errorf("%s: got %x", file, got)
+		}
+	}
+	if state[0] != 2 || len(state) != r.m.s.size() {
+		t.Errorf("version %d with %d bytes, want 2 with %d", state[0], len(state), r.m.s.size())
+	}
+	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Round: &KafkaRound{Generation: 4}})
+	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Delete: true})
+	if state = r.m.View().EncodeState(); state[0] != 1 || len(state) != r.m.s.size() {
+		t.Errorf("without Kafka groups: version %d with %d bytes, want 1 with %d", state[0], len(state), r.m.s.size())
+	}
+}
+
+func TestKafkaWritesAreFenced(t *testing.T) {
+	r := kafkaRig(t)
+	r.write(galgo.CodeOK, KafkaWrite{Name: "k", Round: &KafkaRound{Generation: 5, Members: 1}})
+	seen := r.op
+	r.write(galgo.CodeOK, KafkaWrite{Name: "k", Commits: commitAt(9)})
+	r.write(KafkaOutdated, KafkaWrite{Name: "k", After: seen, Commits: commitAt(3)})
+	r.write(KafkaOutdated, KafkaWrite{Name: "k", Round: &KafkaRound{Generation: 4}})
+	r.write(KafkaInUse, KafkaWrite{Name: "k", Delete: true})
+	r.wantUnread(9)
+}
+
+func TestKafkaAdoptionNeedsAQuietGroup(t *testing.T) {
+	leave := schema.GroupRequest{Stream: id(0), Topic: id(0), Group: id(0)}.Append(nil)
+	for name, tc := range map[string]struct {
+		meanwhile func(*rig)
+		want      KafkaOutcome
+	}{
+		"nothing":       {func(*rig) {}, KafkaDone},
+		"a member":      {func(r *rig) { r.mustJoin(1) }, KafkaOccupied},
+		"came and went": {func(r *rig) { r.mustJoin(1); r.must(schema.OperationLeaveConsumerGroup, leave) }, KafkaUnadopted},
+		"a purge":       {func(r *rig) { r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0))) }, KafkaGone},
+	} {
+		r := kafkaRig(t)
+		tc.meanwhile(r)
+		if got := KafkaOutcome(r.write(galgo.CodeOK, goldenWrite)[0]); got != tc.want || r.group().KeepsOffsets() != (got == KafkaDone) {
+			t.Errorf("%s: outcome %d, want %d; the group has %+v", name, got, tc.want, r.group().Kafka)
+		}
+	}
+}
+
+func TestKafkaGroupTakesCommitsOfOwnersOnly(t *testing.T) {
+	r := kafkaRig(t)
+	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
+	r.mustJoin(1)
+	for _, step := range []struct {
+		change func(*MemberCommit)
+		code   galgo.Code
+		next   uint64
+	}{
+		{func(c *MemberCommit) { c.Member = clientID(2) }, galgo.CodeResourceNotFound, 9},
+		{func(c *MemberCommit) { c.Generation-- }, KafkaOutdated, 9},
+		{func(c *MemberCommit) { c.Purges++ }, galgo.CodeInvalidOffset, 9},
+		{func(c *MemberCommit) { c.Monotone = true }, galgo.CodeOK, 9},
+		{func(*MemberCommit) {}, galgo.CodeOK, 4},
+	} {
+		c := MemberCommit{Partition: 1, Generation: r.group().Generation, Member: clientID(1), Next: 4}
+		step.change(&c)
+		r.wantApplied(step.code, schema.OperationMemberCommit, c.Encode())
+		r.wantUnread(step.next)
+	}
+}
+
+func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
+	for name, fill := range map[string]func(*state){
+		"bytes": func(s *state) { s.users.bytes += kafkaStateMax - s.size() },
+		"groups": func(s *state) {
+			for i := s.kafkaGroups.len(); i < KafkaGroupsMax; i++ {
+				s.kafkaGroups.set(fmt.Sprint(i), &KafkaGroup{Name: fmt.Sprint(i), KafkaRound: KafkaRound{Members: 1}})
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := kafkaRig(t)
+			r.write(galgo.CodeOK, KafkaWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
+			r.write(galgo.CodeOK, KafkaWrite{Name: "old", Commits: commitAt(2)})
+			r.write(galgo.CodeOK, KafkaWrite{Name: "bare"})
+			r.wantUnread(2)
+			r.op += kafkaOffsetsKept / 1000
+			r.wantUnread(9)
+			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Commits: commitAt(20)})
+			if all := r.m.s.kafkaGroups; !all.has("old") || all.has("bare") {
+				t.Fatal("while there is room, only groups without offsets are to go")
+			}
+			r.change(fill)
+			r.write(galgo.CodeOK, KafkaWrite{Name: "two", Commits: commitAt(20)})
+			r.write(KafkaFull, KafkaWrite{Name: "six", Commits: commitAt(20)})
+			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Commits: commitAt(21)})
+			r.wantUnread(9)
+		})
+	}
+}
+
+// What is admitted can be applied, and leaves a state that a snapshot holds.
+func FuzzKafkaWrite(f *testing.F) {
+	f.Add(goldenWrite.Encode(), (&KafkaWrite{Name: "k", Commits: commitAt(1)}).Encode())
+	f.Add(goldenWrite.Encode(), (&MemberCommit{Partition: 1}).Encode())
+	f.Fuzz(func(t *testing.T, first, second []byte) {
+		r := kafkaRig(t)
+		for _, body := range [][]byte{first, second} {
+			for _, op := range []schema.Operation{schema.OperationKafkaWrite, schema.OperationMemberCommit} {
+				if AdmitKafka(op, body) {
+					r.apply(Input{Operation: op, Body: body})
+				}
+			}
+		}
+		if n := len(restored(t, r.m).View().EncodeState()); n != r.m.s.size() {
+			t.Fatalf("the state has %d bytes, and counts %d", n, r.m.s.size())
+		}
+	})
+}

@@ -1,0 +1,152 @@
+package sim
+
+import (
+	"maps"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
+)
+
+type commitKey struct {
+	name      string
+	partition uint64
+}
+
+type commits map[commitKey]metadata.KafkaOffset
+
+// kafkaLedger follows the commits of Kafka groups with code of its own, from the operations and their answers.
+type kafkaLedger struct {
+	now    commits
+	at     []commits         // by op
+	bodies map[uint64][]byte // by op
+}
+
+func newKafkaLedger() kafkaLedger {
+	return kafkaLedger{at: []commits{nil}, bodies: map[uint64][]byte{}}
+}
+
+func commitsIn(v *metadata.View) commits {
+	all := commits{}
+	for k := range v.KafkaGroups() {
+		for _, g := range v.KafkaShares(k.Name) {
+			for _, o := range g.Kafka.Offsets {
+				key := commitKey{name: k.Name} // of a partition that is gone
+				if p, ok := v.PartitionAt(g.Stream, g.Topic, o.Partition); ok {
+					key.partition = p.Group
+				}
+				all[key] = o
+			}
+		}
+	}
+	return all
+}
+
+// read checks what a node has, which may be from a snapshot.
+func (l *kafkaLedger) read(w *world, n *node, v *metadata.View) {
+	if has := commitsIn(v); !maps.Equal(has, l.at[v.Op()]) {
+		w.fail("kafka groups", "%v has the commits %v at op %d, want %v", n, has, v.Op(), l.at[v.Op()])
+	}
+}
+
+// learn follows an op of the metadata, which the model has just applied.
+func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out *metadata.Output) {
+	after := m.metadata.View()
+	l.now = l.now.surviving(before, after, schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup)
+	code, outcomes, _ := schema.SplitResult(out.Body)
+	switch schema.Operation(p.Operation) {
+	case schema.OperationKafkaWrite:
+		l.bodies[uint64(p.Op)] = p.Body
+		if w, _ := metadata.DecodeKafkaWrite(p.Body); code == galgo.CodeOK {
+			l.written(m, &w, before, outcomes, len(out.Changes) > 0)
+		} else if code == metadata.KafkaOutdated {
+			m.w.cover.CoordinatorsFenced++
+		}
+	case schema.OperationMemberCommit:
+		l.bodies[uint64(p.Op)] = p.Body
+		if c, _ := metadata.DecodeMemberCommit(p.Body); code == galgo.CodeOK {
+			l.committed(m, &c, before)
+		}
+	}
+	l.at = append(l.at, l.now)
+	if has := commitsIn(after); !maps.Equal(has, l.now) {
+		m.w.fail("kafka groups", "after op %d the commits are %v, want %v", p.Op, has, l.now)
+	}
+}
+
+// surviving returns the commits without those of what is deleted, and at 0 where a partition is purged.
+func (c commits) surviving(before, after *metadata.View, deletesGroup bool) commits {
+	left := commits{}
+	for key, o := range c { // order-free: each is looked at by itself
+		p, ok := after.PartitionOf(key.partition)
+		if !ok {
+			continue
+		}
+		if was, _ := before.PartitionOf(key.partition); was.PurgeGeneration != p.PurgeGeneration {
+			o = metadata.KafkaOffset{Partition: p.ID, Epoch: metadata.NoEpoch}
+		}
+		t, _ := after.TopicOf(p)
+		if _, ok := after.ConsumerGroup(t, galgo.NamedID(key.name)); ok || !deletesGroup {
+			left[key] = o
+		}
+	}
+	return left
+}
+
+func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata.View, outcomes []byte, adopted bool) {
+	switch was := kafkaGroupIn(before, w.Name); {
+	case w.Delete:
+		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.KafkaOffset) bool { return k.name == w.Name })
+		return
+	case w.Round != nil && w.Round.Generation <= was.Generation:
+		m.w.fail("kafka groups", "group %s begins generation %d after %d", w.Name, w.Round.Generation, was.Generation)
+	case adopted:
+		l.adopted(m, w.Name, &w.Adoptions[0], before)
+	}
+	for i, c := range w.Commits {
+		key := commitKey{w.Name, c.Group}
+		p, ok := before.PartitionOf(c.Group)
+		switch there := ok && p.PurgeGeneration == c.Purges; {
+		case there != (metadata.KafkaOutcome(outcomes[i]) == metadata.KafkaDone):
+			m.w.fail("kafka groups", "commit %+v has outcome %d, and its partition is %+v", c, outcomes[i], p)
+		case !there:
+		case c.Forget:
+			delete(l.now, key)
+		case c.Next < l.now[key].Next:
+			m.w.fail("kafka groups", "the offset of %v goes back from %d to %d", key, l.now[key].Next, c.Next)
+		default:
+			m.w.cover.KafkaCommits++
+			l.now[key] = c.KafkaOffset
+		}
+	}
+}
+
+// adopted checks that the offsets which have moved are the last ones that the partitions had.
+func (l *kafkaLedger) adopted(m *model, name string, a *metadata.KafkaAdoption, v *metadata.View) {
+	m.w.cover.Adoptions++
+	first, _ := v.PartitionOf(a.Topic)
+	t, _ := v.TopicOf(first)
+	for p := range v.Partitions(t) {
+		moved, found := (&metadata.KafkaShare{Offsets: a.Offsets}).Offset(p.ID)
+		if found {
+			l.now[commitKey{name, p.Group}] = moved
+		}
+		g := m.group(vsr.GroupID(p.Group))
+		if o := g.offsetAt(consumerKey{galgo.ConsumerGroup, a.Group}, g.head()); !g.forgot && (o.set != found || found && int64(o.value)+1 != moved.Next) {
+			m.w.fail("kafka groups", "group %s is adopted with %+v in group %d, which has %+v", name, moved, p.Group, o)
+		}
+	}
+}
+
+func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.View) {
+	p, _ := v.PartitionOf(c.Partition)
+	g, _ := v.ConsumerGroupAt(p.Stream, p.Topic, c.Group)
+	if !g.Owns(c.Member, p.ID) {
+		m.w.fail("kafka groups", "%v commits in partition %d of group %s, which is another member's", c.Member, p.ID, g.Name)
+	}
+	key := commitKey{g.Name, p.Group}
+	if o, ok := l.now[key]; !ok || c.Next > o.Next {
+		l.now[key] = metadata.KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
+	}
+}
