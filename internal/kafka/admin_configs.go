@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -86,23 +87,24 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 
 // describeNode tells settings of this node under Kafka's names.
 func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
-	s, self := r.server, r.cluster().self.id
+	s, self := r.server, r.cluster().self
 	switch {
 	case !r.seesServer():
 		return nil, deny(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
 	case name == "": // what was changed for all brokers while they run
 		return nil, denial{}
-	case name != fmt.Sprint(self):
-		return nil, deny(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self, name)
+	case name != fmt.Sprint(self.id):
+		return nil, deny(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self.id, name)
 	}
 	add := func(name string, kind kmsg.ConfigType, value any) {
 		all = append(all, describedConfig{Name: name, Value: new(fmt.Sprint(value)), ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig, ConfigType: kind})
 	}
+	add("advertised.listeners", kmsg.ConfigTypeString, s.securityProtocol()+"://"+net.JoinHostPort(self.host, fmt.Sprint(self.port)))
 	add("auto.create.topics.enable", kmsg.ConfigTypeBoolean, s.cfg.Kafka.AutoCreateTopics)
-	add("broker.id", kmsg.ConfigTypeInt, self)
+	add("broker.id", kmsg.ConfigTypeInt, self.id)
 	add("default.replication.factor", kmsg.ConfigTypeInt, s.replicas())
 	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
-	add("node.id", kmsg.ConfigTypeInt, self)
+	add("node.id", kmsg.ConfigTypeInt, self.id)
 	add("num.partitions", kmsg.ConfigTypeInt, s.cfg.Kafka.Partitions)
 	for _, c := range s.describeTopic(new(schema.DefaultTopicOptions()), 1) {
 		if name, ok := brokerNames[c.Name]; ok {
@@ -110,6 +112,13 @@ func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
 		}
 	}
 	return all, denial{}
+}
+
+func (s *Server) securityProtocol() string {
+	if s.cfg.Kafka.TLS.Enabled {
+		return "SASL_SSL"
+	}
+	return "SASL_PLAINTEXT"
 }
 
 // brokerNames are what a broker calls the defaults of topics.

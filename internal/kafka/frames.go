@@ -109,7 +109,8 @@ func (c *connection) takeRoom(r *request, size int) (settle func(entries int), e
 	if err := c.held.Acquire(r.ctx, own); err != nil {
 		return nil, err
 	}
-	taken := min(decodedMax(r.api.key, size), s.roomMax)
+	// Never all of it: a join that waits for its group holds some, and the other members would wait behind this request.
+	taken := min(decodedMax(r.api.key, size), s.roomMax/2)
 	if err := s.room.Acquire(r.ctx, taken); err != nil {
 		return nil, err
 	}
