@@ -92,6 +92,20 @@ groups:
         annotations:
           summary: 'Checkpoints fail, and the log grows'
           description: 'The log record "checkpoint failed" has the error of the disk.'
+      - alert: GalgoDamageNotMended
+        expr: sum without (shard) (galgo_damage_waiting) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Damage is not mended'
+          description: 'galgo cluster status names the files, and what to do.'
+      - alert: GalgoDamageMended
+        expr: sum without (shard, kind) (increase(galgo_damage_mended_total[1h])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node has mended damage'
+          description: 'Nothing is lost. Check its disk and its memory.'
       - alert: GalgoRequestsFail
         expr: >-
           sum without (code) (rate(galgo_request_errors_total{code=~"Error|Transient.*"}[5m]))

@@ -114,6 +114,22 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoCheckpointsFail",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_damage_waiting{shard="0",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_damage_waiting{shard="0",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDamageNotMended",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_damage_mended_total{shard="0",kind="segment",instance="bad"}', values: '0x20 1x40'}
+      - {series: 'galgo_damage_mended_total{shard="0",kind="segment",instance="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDamageMended",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'galgo_request_errors_total{kind="send",code="TransientNotAccepted",instance="bad"}', values: '0+10x60'}
       - {series: 'galgo_request_errors_total{kind="send",code="TransientNotAccepted",instance="good"}', values: '0x60'}
       - {series: 'galgo_request_errors_total{kind="send",code="Unauthorized",instance="bad"}', values: '0x60'}

@@ -66,6 +66,8 @@ type Backend interface {
 
 	// Groups tells how this node stands in each of its consensus groups.
 	Groups(done func(replica uint8, groups []GroupStatus))
+	// Damage tells what this node has found damaged, and mended.
+	Damage(done func(Damage))
 	// StepDown has this node give up the primaryship of groups.
 	StepDown(req StepDown, done func([]SteppedDown))
 

@@ -29,7 +29,8 @@ func clusterStatusCommand() *command {
 group: role, view, log view, commit point, lag behind the others. Group 0 is the metadata, every
 partition has one. The exit status is 1 unless all nodes answer, agree about who leads, and are well
 in all groups. JSON has nodes and groups. A cluster without a majority signs nobody in: then it shows
-which of the addresses of --tcp-server-address answer.`,
+which of the addresses of --tcp-server-address answer. Below the table each node tells when its scrub
+last came round, what it has mended, and what it has not; that too makes the exit status 1.`,
 		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
@@ -43,16 +44,17 @@ which of the addresses of --tcp-server-address answer.`,
 
 // nodeAnswer is how a node sees its cluster.
 type nodeAnswer struct {
-	Name    string        `json:"name"`
-	Address string        `json:"address"`
-	Answers bool          `json:"answers"`
-	Millis  float64       `json:"answered_in_ms"`
-	Leader  string        `json:"sees_as_leader"`
-	Reaches int           `json:"nodes_it_reaches"`
-	Leads   int           `json:"groups_it_leads"`
-	Unwell  int           `json:"groups_not_well"`
-	Groups  []groupAnswer `json:"groups"`
-	Error   string        `json:"error,omitempty"`
+	Name    string             `json:"name"`
+	Address string             `json:"address"`
+	Answers bool               `json:"answers"`
+	Millis  float64            `json:"answered_in_ms"`
+	Leader  string             `json:"sees_as_leader"`
+	Reaches int                `json:"nodes_it_reaches"`
+	Leads   int                `json:"groups_it_leads"`
+	Unwell  int                `json:"groups_not_well"`
+	Groups  []groupAnswer      `json:"groups"`
+	Damage  *client.NodeDamage `json:"damage,omitempty"`
+	Error   string             `json:"error,omitempty"`
 }
 
 // groupAnswer is the state of a node in a consensus group.
@@ -103,7 +105,7 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 			answers[i].Groups = f.choose(answers[i].Groups)
 		}
 		shown := slices.DeleteFunc(answers, func(a nodeAnswer) bool { return f.node != "" && a.Name != f.node })
-		err = e.print(shown, f.table(shown))
+		err = errors.Join(e.print(shown, f.table(shown)), e.tellDamage(shown))
 		if !well {
 			err = errors.Join(err, errUnwell)
 		}
@@ -267,5 +269,5 @@ func askStanding(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 	for _, g := range groups.Groups {
 		a.Groups = append(a.Groups, groupAnswerOf(g))
 	}
-	return nil
+	return askDamage(ctx, c, a)
 }

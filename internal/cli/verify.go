@@ -6,33 +6,46 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"galgo/internal/cipher"
 	"galgo/internal/disk"
+	"galgo/internal/layout"
 	"galgo/internal/verify"
 )
 
 func verifyCommand() *command {
-	keyFile := ""
+	keyFile, repair := "", false
 	return &command{
 		use: "verify DIRECTORY...", short: "Verify the data directories of stopped nodes, and compare them", args: atLeast(1),
 		long: `Verify the data directories of the nodes of a cluster, one or several, while the nodes are
 stopped. Checksums of all files; offsets without a gap; no numbered send stored twice; offsets of
 consumers within the log. Of several: that all hold the same committed operations, the same state at
-the same operation, and the same messages, batch by batch and byte by byte. Nothing is changed. It
+the same operation, and the same messages, batch by batch and byte by byte. It
 takes as much memory as the starts of these nodes together. What a log holds and no disk knows to be
 committed is not judged. What is sealed is opened with the keys of --key-file, which may have those
 of several nodes, or of GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS. The exit status is 1 if anything
-is wrong.`,
+is wrong.
+
+Nothing is changed without --repair. With it, damaged messages, indexes, records of logs and small
+files are first mended from the other directories or from second copies; of messages that differ,
+those of more than half of the cluster count. Run it as the user of the server.`,
 		example: "  galgo verify /var/lib/galgo\n  galgo verify a/data b/data c/data --output json",
-		flags:   func(fs *flagSet) { keyFileFlag(fs, &keyFile) },
+		flags: func(fs *flagSet) {
+			keyFileFlag(fs, &keyFile)
+			fs.BoolVar(&repair, "repair", false, "first mend what is damaged, from the other directories")
+		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			keys, err := e.keys(keyFile)
 			if err != nil {
 				return err
 			}
-			report, err := verifyDirectories(ctx, args, keys)
+			examine := verifyDirectories
+			if repair {
+				examine = repairDirectories
+			}
+			report, err := examine(ctx, args, keys)
 			if err != nil {
 				return err
 			}
@@ -58,6 +71,23 @@ func verifyDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 		sources = append(sources, verify.Source{Name: dir, Disk: d, Keys: keys})
 	}
 	return verify.Run(ctx, sources)
+}
+
+// repairDirectories opens the directories as a server does, with its lock.
+func repairDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*verify.Report, error) {
+	var sources []verify.Source
+	for _, dir := range dirs {
+		if _, err := os.Stat(filepath.Join(dir, layout.Metadata)); err != nil { // OpenOS would make it
+			return nil, fmt.Errorf("%s is no data directory: %w", dir, err)
+		}
+		d, err := disk.OpenOS(dir)
+		if err != nil {
+			return nil, err
+		}
+		defer d.Close()
+		sources = append(sources, verify.Source{Name: dir, Disk: d, Keys: keys})
+	}
+	return verify.Repair(ctx, sources)
 }
 
 // hold locks the directory against servers. If it has no file LOCK, there is nothing to lock.
@@ -102,6 +132,9 @@ func (e *env) printReport(r *verify.Report) error {
 	}
 	if err := e.print(r, t); err != nil {
 		return err
+	}
+	for _, m := range r.Mended {
+		e.say("Mended: %s", printable(m.String()))
 	}
 	if r.Sound {
 		e.say("Nothing is wrong.")

@@ -116,6 +116,7 @@ func everyCommand(t *testing.T) []tried {
 		{command: wire.CommandGetSnapshot, rule: "server-info", body: wire.GetSnapshotRequest{Compression: wire.SnapshotStored}},
 		{command: wire.CommandGetClusterMetadata, body: nothing},
 		{command: wire.CommandGetGroups, rule: "server-info", body: nothing},
+		{command: wire.CommandGetDamage, rule: "server-info", body: nothing},
 		{command: wire.CommandStepDown, rule: "manage-server", body: wire.StepDownRequest{Group: 7}},
 		{command: wire.CommandDescribeOptions, body: wire.DescribeOptionsRequest{Scope: galgo.ScopeTopic}},
 		{command: wire.CommandAttachSession, body: wire.SessionRef{Client: clientID(99)}},

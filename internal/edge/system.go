@@ -2,6 +2,7 @@ package edge
 
 import (
 	"context"
+	"encoding/json"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -136,6 +137,20 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 		}
 	}
 	return q.Snapshot(sections, m.Compression == wire.SnapshotDeflated)
+}
+
+// getDamage tells what this node has found damaged, and mended.
+func (c *conn) getDamage(ctx context.Context, r *request) {
+	damage, code := c.Damage(ctx, r.session)
+	body, err := json.Marshal(damage)
+	if err != nil {
+		code = galgo.CodeError
+	}
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+		return
+	}
+	c.answerBounded(ctx, r, body)
 }
 
 // getGroups tells how this node stands in its consensus groups.

@@ -18,6 +18,8 @@ import (
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/superblock"
+	"galgo/internal/verify"
 	"galgo/internal/vsr"
 )
 
@@ -268,5 +270,71 @@ func TestScrubIsPacedAndKeepsItsPlace(t *testing.T) {
 	}
 	if lives < 4 || !bytes.Equal(s.disks[0].Bytes(index), want) {
 		t.Errorf("a round of 20 s took %d lives of 4 s, or left the index damaged", lives)
+	}
+}
+
+// Each kind of file rots under a node that runs, with its copy if it has one. The next start finds nothing.
+func TestScrubWritesOtherFilesAnew(t *testing.T) {
+	for _, nodes := range []int{1, 3} {
+		for _, part := range []string{"FORMAT", "superblock", ".snap", ".ckpt", "metadata/wal/", "0/wal/"} {
+			t.Run(fmt.Sprint(nodes, part), func(t *testing.T) {
+				sealed(t)
+				s := newShelf(t, nodes, 3000)
+				s.wantRead(0, 0, 20) // elections write the superblock
+				s.until("the metadata have a leader", s.nodes[0].engine.Current)
+				s.scrubUntil("a round ends", time.Hour, func() bool { return s.figures(0).Scrub.Ended > 0 })
+				for name, b := range s.disks[0].Files() {
+					if strings.Contains(name, part) && len(b) > 0 {
+						from := len(b) / 2
+						if strings.HasSuffix(name, ".wal") && b[4096] != 0 {
+							from = 4096 // all records; of a spare the header
+						} else if strings.HasSuffix(name, ".wal") {
+							from = 0
+						}
+						clear(b[from:])
+						s.disks[0].Put(name, b)
+					}
+				}
+				var got broker.Damage
+				rounds := 0
+				s.scrubUntil("all is mended", 10*time.Second, func() bool {
+					s.nodes[0].engine.Damage(func(d broker.Damage) { got = d })
+					rounds++
+					return rounds > 20 && got.Mended > 0 && len(got.Waiting) == 0
+				})
+				s.nodes[0], s.disks[0] = nil, s.disks[0].PowerLoss(nil)
+				s.start(0, false)
+				s.wantRead(0, 0, 20)
+			})
+		}
+	}
+}
+
+func TestRepairOfStoppedNodes(t *testing.T) {
+	sealed(t)
+	s := newShelf(t, 3, 100_000)
+	s.disks[0].Put(s.file, s.disks[0].Bytes(s.file)[:5*s.size])
+	s.forge(1, 2)
+	s.flip(1, 7, 33)
+	s.flip(2, 8, 300)
+	s.disks[2].Delete(strings.TrimSuffix(s.file, "log") + "index")
+	var sources []verify.Source
+	for i := range 3 {
+		s.kill(i)
+		if err := superblock.WriteLife(s.disks[i], superblock.Life{Number: s.lives[i]}); err != nil {
+			t.Fatal(err)
+		}
+		sources = append(sources, verify.Source{Name: fmt.Sprint(i), Disk: s.disks[i], Keys: keysOf(i)})
+	}
+	if _, err := verify.Repair(t.Context(), []verify.Source{sources[0], sources[1], sources[1]}); err == nil {
+		t.Error("a directory has two votes")
+	}
+	if r, err := verify.Repair(t.Context(), sources); err != nil || !r.Sound || len(r.Mended) != 4 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	for i := range 3 {
+		if !bytes.Equal(s.durable(i), s.right) {
+			t.Errorf("node %d has other messages", i)
+		}
 	}
 }

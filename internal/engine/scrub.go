@@ -1,6 +1,9 @@
 package engine
 
 import (
+	"math"
+	"time"
+
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/partition"
@@ -10,6 +13,7 @@ import (
 
 // Scrub lets time pass for the scrub of every shard. Call it about once a second, also if the scrub is off.
 func (e *Engine) Scrub(step shard.ScrubStep) {
+	e.metaLoop.Post(func() { e.meta.Scrub(step) })
 	for i, d := range e.data {
 		e.dataLoops[i].Post(func() { d.Scrub(step) })
 	}
@@ -24,4 +28,42 @@ func (e *Engine) pollMended(req broker.PollRequest, r partition.PollRequest, don
 			done(broker.PollReply{Code: d.Poll(id, r, req.Plan)})
 		})
 	}, func() { done(broker.PollReply{Code: galgo.CodeTransientNotAccepted}) })
+}
+
+// Mended reports a file that the node has mended outside of the shards.
+func (e *Engine) Mended(f shard.Finding) { e.metaLoop.Post(func() { e.meta.Mended(f) }) }
+
+// Damage implements broker.Backend.
+func (e *Engine) Damage(done func(broker.Damage)) {
+	figures := make([]shard.Figures, 1+len(e.data))
+	finish := countdown(len(figures), func() { done(damageOf(figures)) })
+	e.onEachLoop(func(i int) {
+		figures[i] = e.Figures(i)
+		finish()
+	}, finish)
+}
+
+func damageOf(figures []shard.Figures) broker.Damage {
+	d, scrubbed := broker.Damage{Lately: []broker.Finding{}, Waiting: []broker.Finding{}}, uint64(math.MaxInt64)
+	for i := range figures {
+		f := &figures[i].Findings
+		d.Lately, d.Waiting = appendFindings(d.Lately, f.Lately), appendFindings(d.Waiting, f.Waiting)
+		for _, n := range f.Mended {
+			d.Mended += n
+		}
+		if s := figures[i].Scrub; s.Begun {
+			scrubbed = min(scrubbed, s.Ended)
+		}
+	}
+	if scrubbed > 0 && scrubbed < math.MaxInt64 {
+		d.Scrubbed = time.UnixMicro(int64(scrubbed)).UTC()
+	}
+	return d
+}
+
+func appendFindings(to []broker.Finding, all []shard.Finding) []broker.Finding {
+	for _, f := range all {
+		to = append(to, broker.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
+	}
+	return to
 }

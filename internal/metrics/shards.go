@@ -38,7 +38,13 @@ func (s *samples) addShard(name string, f *shard.Figures) {
 	s.add(walBytes, float64(f.LogBytes), name)
 	s.add(walLive, float64(f.LogLive), name)
 	s.add(checkpointFailures, float64(f.CheckpointFailures), name)
+	s.add(damageWaiting, float64(len(f.Findings.Waiting)), name)
+	for i, kind := range shard.DamageKinds {
+		s.add(damageMended, float64(f.Findings.Mended[i]), name, string(kind))
+	}
 	if f.TailsLimit > 0 {
+		s.add(scrubEnded, float64(f.Scrub.Ended)/1e6, name)
+		s.add(scrubBytes, float64(f.Scrub.Bytes), name)
 		s.add(tailBytes, float64(f.Tails), name)
 		s.add(tailMax, float64(f.TailsLimit), name)
 	}

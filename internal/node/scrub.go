@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"galgo/internal/disk"
 	"galgo/internal/shard"
+	"galgo/internal/superblock"
 )
 
 // scrub paces the scrub of the shards.
@@ -13,5 +15,26 @@ func (n *Node) scrub(work context.Context) {
 	if c := n.cfg.DataMaintenance.Scrub; c.Enabled {
 		step = shard.ScrubStep{Elapsed: min(time.Second, c.Interval/20), Period: c.Interval}
 	}
-	every(work, step.Elapsed, func() { n.engine.Scrub(step) })
+	var idle time.Duration
+	every(work, step.Elapsed, func() {
+		n.engine.Scrub(step)
+		if idle += step.Elapsed; n.cluster != nil && step.Period > 0 && idle >= step.Period/2 {
+			idle = 0
+			for _, f := range n.cluster.scrubLife() {
+				n.engine.Mended(f)
+			}
+		}
+	})
+}
+
+// scrubLife reads the one file that no shard writes, and returns what it has mended.
+func (c *cluster) scrubLife() []shard.Finding {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	device := disk.Device(c.disk)
+	mended, _ := shard.MendCopies(device, superblock.LifeName) // what it leaves shows below
+	if life, _, _ := superblock.ReadLife(device); life.Number < c.written.Number && superblock.WriteLife(c.disk, c.written) == nil {
+		mended = append(mended, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.LifeName, Detail: "written anew from memory"})
+	}
+	return mended
 }

@@ -73,6 +73,13 @@ func (m *Machine) segmentFrom(at Spot) *segment {
 // Stored returns how many segments and bytes the partition has.
 func (m *Machine) Stored() (segments int, size uint64) { return len(m.segments), m.bytes }
 
+// On returns the examination of the files on another disk: see MendJob.RunOn.
+func (x *Examination) On(d disk.Disk) *Examination {
+	cfg := *x.cfg
+	cfg.Disk = d
+	return &Examination{x.span, &cfg, x.unwritten}
+}
+
 // File is the name of the segment's log.
 func (x *Examination) File() string { return x.seg.logName }
 

@@ -186,6 +186,7 @@ func (d *Data) releaseCovered(number uint64, rows []tableRow) {
 	k.bytes -= k.began
 	for _, row := range rows {
 		d.log.Release(row.id, row.head.Op)
+		d.log.KeepFloor(row.head)
 		if g := d.groups[row.id]; g != nil && g.saved.head.Op < row.head.Op {
 			g.saved = row.groupCheckpoint
 			g.machine.Settled(uint64(row.head.Op))

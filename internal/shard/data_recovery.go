@@ -46,7 +46,7 @@ func OpenDataLog(cfg DataConfig) (*Data, error) {
 	}
 	d.log = log
 	d.writer = logWriter{log: log, apart: cfg.SyncApart, exec: cfg.Executor, fail: cfg.Fail, note: cfg.Note, fileSize: cfg.WALFileSize}
-	d.unrecovered = recovered
+	d.unrecovered, d.scrub.files.soon = recovered, len(recovered.Holes) > 0
 	d.findings.restoredHeads(cfg.Note, recovered)
 	return d, nil
 }

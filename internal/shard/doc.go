@@ -74,6 +74,7 @@
 //   - compare_verdict.go: what follows from them; standing.go: its marks on disk
 //   - compare_groups.go: what differs between the metadata and partitions
 //   - data_tail.go: batches that have changed in memory
+//   - scrub_files.go: so are log, checkpoints and superblock, which are written anew from memory
 //
 // # Files of the transfer of checkpoints
 //

@@ -29,7 +29,7 @@ func (m *Metadata) Figures() Figures {
 // Figures describes the shard as it is now, and wakes no group. Call it on the loop.
 func (d *Data) Figures() Figures {
 	f := Figures{Events: d.events, Findings: d.findings.clone(), Groups: d.Statuses(), CheckpointFailures: d.ckpt.failures, Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
-	f.Scrub = ScrubFigures{d.scrub.ended, d.scrub.bytes}
+	f.Scrub = ScrubFigures{d.scrub.began > 0, d.scrub.ended, d.scrub.bytes}
 	f.LogBytes, f.LogLive = d.log.Usage()
 	return f
 }

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/superblock"
 	"galgo/internal/vsr"
 	"galgo/internal/wal"
 )
@@ -98,6 +99,8 @@ type Metadata struct {
 	retries          retryQueue
 	reports          reportLimit
 	events           Events
+	scrub            fileScrub
+	identity         *superblock.Identity // for the scrub; nil until that has read it
 	findings         Findings
 	handOversPending int // hand-overs under way
 	liveness         liveness

@@ -32,6 +32,7 @@ type metadataCheckpoint struct {
 	op      vsr.Op // of the last complete checkpoint
 	bytes   int64  // of log since then
 	running bool
+	lost    bool // its snapshot is damaged: one is due at the same op
 	backoff
 }
 
@@ -51,7 +52,7 @@ func (m *Metadata) maybeCheckpoint() {
 	ops := uint64(m.group.core().CommitMin() - k.op)
 	due := ops > 0 && (ops+m.cfg.CheckpointMargin >= m.cfg.CheckpointSlots || k.bytes >= m.cfg.CheckpointBytes ||
 		m.writer.full() || m.writer.noRoomForSpare && k.bytes > m.cfg.WALFileSize)
-	if due && !k.running && k.pause == 0 && m.group.compare.sound() {
+	if (due || k.lost) && !k.running && k.pause == 0 && m.group.compare.sound() {
 		m.Checkpoint(func(error) {})
 	}
 }
@@ -61,7 +62,7 @@ func (m *Metadata) maybeCheckpoint() {
 func (m *Metadata) Checkpoint(done func(error)) {
 	k := &m.ckpt
 	m.group.compare.soon()
-	if k.running || m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op {
+	if k.running || m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op && !k.lost {
 		done(nil)
 		return
 	}
@@ -99,7 +100,8 @@ func (m *Metadata) pair(head vsr.Header, sum [16]byte, bytes int64, done func(er
 			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: superblock: %w", head.Op, err), done)
 			return
 		}
-		k.op, k.bytes = head.Op, k.bytes-bytes
+		k.op, k.bytes, k.lost = head.Op, k.bytes-bytes, false
+		m.log.KeepFloor(head)
 		m.group.core().CheckpointDone(head.Op, head.Identity)
 		m.release(head.Op, done)
 	})

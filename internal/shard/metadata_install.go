@@ -244,7 +244,7 @@ func (m *Metadata) useSnapshot() {
 	m.install = metadataInstall{}
 	m.machine = k.machine
 	m.persistReplaced(k.head.Op)
-	m.ckpt.head, m.ckpt.op, m.ckpt.bytes = k.head, k.head.Op, 0
+	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost = k.head, k.head.Op, 0, false
 	m.log.Release(vsr.MetadataGroup, k.head.Op)
 	m.group.skip(k.head.Op, k.reset)
 	m.transfer.installed(k.offer)

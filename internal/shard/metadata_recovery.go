@@ -180,7 +180,7 @@ func (m *Metadata) openLog() (wal.RecoveredGroup, error) {
 	if err != nil {
 		return wal.RecoveredGroup{}, err
 	}
-	m.log = log
+	m.log, m.scrub.soon = log, len(recovered.Holes) > 0
 	m.findings.restoredHeads(m.cfg.Note, recovered)
 	m.writer = logWriter{log: log, apart: m.cfg.SyncApart, exec: m.cfg.Executor, fail: m.cfg.Fail, note: m.cfg.Note, fileSize: m.cfg.WALFileSize}
 	return recoveredGroup(recovered, vsr.MetadataGroup), nil

@@ -32,6 +32,7 @@ func (c *credit) earn(s ScrubStep, total uint64) {
 
 // ScrubFigures describe the scrub of a shard's segments.
 type ScrubFigures struct {
+	Begun bool   // the shard has had something to read
 	Ended uint64 // µs since the epoch at which the last round ended, also in an earlier life; 0: none has
 	Bytes uint64 // read since the start
 }
@@ -39,6 +40,7 @@ type ScrubFigures struct {
 // scrub goes round the segments of a shard, by the numbers of the groups.
 type scrub struct {
 	scrubPlace
+	files   fileScrub
 	credit  credit
 	bytes   uint64
 	reading bool
@@ -56,6 +58,7 @@ func (d *Data) Scrub(step ScrubStep) {
 	if !s.loaded {
 		return
 	}
+	d.scrubFiles(step)
 	if step.Period > 0 {
 		d.paceScrub(step)
 	}
@@ -65,16 +68,19 @@ func (d *Data) Scrub(step ScrubStep) {
 
 func (d *Data) paceScrub(step ScrubStep) {
 	s, now := &d.scrub, d.cfg.Clock.Now()
-	if s.group == 0 && (s.began == 0 || now-s.began >= uint64(step.Period.Microseconds()/2)) { // also if the clock went back
-		s.began, s.group, s.cursor = now, 1, cursor{}
-	}
-	if s.group == 0 {
+	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // not if the clock went back
 		return
 	}
 	total := uint64(0)
 	for _, g := range d.sorted {
 		segments, size := g.machine.Stored()
 		total += size + uint64(segments)*fileCost
+	}
+	if s.group == 0 {
+		if total == 0 && s.began == 0 { // the first round waits for the first message
+			return
+		}
+		s.began, s.group, s.cursor = now, 1, cursor{}
 	}
 	s.credit.earn(step, total)
 	d.scrubOn()

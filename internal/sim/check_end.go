@@ -82,6 +82,7 @@ func (w *world) finish() {
 		continue // so that files which are not needed any more are removed, spare ones too
 	}
 	w.atlas.forge()
+	w.atlas.rotRunningLog()
 	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.scars) == 0) {
 		w.compareFiles()
 	}

@@ -41,7 +41,7 @@ func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	}
 	var names []string
 	for _, name := range n.disk.Names() {
-		if len(n.disk.Bytes(name)) > 0 && !strings.Contains(name, "wal/") {
+		if len(n.disk.Bytes(name)) > 0 && !strings.Contains(name, "wal/") && !s.w.atlas.covers(name) {
 			names = append(names, name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"galgo"
@@ -147,6 +148,9 @@ func (a *segmentAtlas) replaced(n *node) {
 
 // noted checks what a node writes to its log about segments.
 func (a *segmentAtlas) noted(n *node, msg string, args []any) {
+	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.excused(n) && !n.faulted {
+		a.w.fail("mending", "node %d reports a log that nobody has damaged: %v", n.id, args)
+	}
 	if len(args) < 6 || args[1] != any(string(shard.DamagedSegment)) {
 		return
 	}
@@ -161,6 +165,25 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 		if s.n == n && s.life == n.life && !n.faulted && any(s.file) == args[5] && s.healed(n.disk.Clone()) && !s.healed(n.disk.Clone().PowerLoss(nil)) {
 			a.w.fail("mending", "node %d calls %s mended, and a power loss would undo that", n.id, s.file)
 		}
+	}
+}
+
+// writes checks that a write which begins at a scar ends at one. That is known only if nothing else has touched the
+// file: a crash tears patches, and a checkpoint of a peer is written whole.
+func (a *segmentAtlas) writes(t *tap, file string, off int64, size int) {
+	if len(a.scars) == 0 || off == 0 {
+		return
+	}
+	n, begins, ends := a.w.nodes[t.node], false, false
+	for _, s := range a.scars {
+		if s.n == n && s.file == file && n.keys == nil && n.engine != nil && !n.faulted {
+			status, _ := n.status(s.group)
+			begins = begins || int64(s.Pos) == off && !status.Transferring && !a.w.plan.faults[faultHoles] && !n.rotten
+			ends = ends || int64(s.Pos+s.Size) == off+int64(size) || !a.keeps(n, s.storedBatch) || a.w.model.group(s.group).lowAt(status.CommitMin) > s.Base
+		}
+	}
+	if begins && !ends {
+		a.w.fail("mending", "node %d writes %d bytes at %d of %s, over sound batches", n.id, size, off, file)
 	}
 }
 

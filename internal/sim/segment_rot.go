@@ -13,6 +13,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/wal"
 )
 
 // beginDecay damages a segment below the checkpoint from time to time: at one node, at some or at all, running or
@@ -182,6 +183,28 @@ func alter(b batch.Batch) {
 	f[8] ^= 1
 	binary.LittleEndian.PutUint64(f, xxh3.Hash(f[8:]))
 	b.Stamp(b.PartitionID(), b.BaseOffset(), b.BaseTimestamp())
+}
+
+// covers reports whether only decay damages a file: other faults end with a replaced disk.
+func (a *segmentAtlas) covers(name string) bool {
+	return len(a.w.nodes) > 1 && strings.HasPrefix(name, "groups/")
+}
+
+// rotRunningLog damages every record of a log of a single node, whose scrub has to get rid of the files.
+func (a *segmentAtlas) rotRunningLog() {
+	w, n := a.w, a.w.nodes[0]
+	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.rotten || w.failure != nil {
+		return
+	}
+	dir := pick(a.rng, logDirs(w.plan.config.System.Shards)...)
+	for _, r := range vouchedRecords(n, dir) {
+		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in its frame
+	}
+	a.touched[n.id] = true
+	inspect := func() error { return wal.Inspect(n.disk, dir, n.vault(), func(wal.Item) error { return nil }) }
+	if !w.runUntil(calmMax, func() bool { return inspect() == nil }) {
+		w.fail("mending", "the scrub leaves a damaged log: %v", inspect())
+	}
 }
 
 // runUntil goes on until a condition holds, for some µs at most.

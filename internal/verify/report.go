@@ -8,6 +8,7 @@ type Report struct {
 	Directories []Directory `json:"directories"`
 	Groups      []Group     `json:"groups"`
 	Problems    []Problem   `json:"problems"`
+	Mended      []Problem   `json:"mended,omitempty"` // by Repair
 }
 
 // Directory is one of the data directories.

@@ -18,7 +18,7 @@ import (
 // Source is the data directory of a stopped node.
 type Source struct {
 	Name string
-	Disk disk.Disk    // only read
+	Disk disk.Disk    // only Repair writes to it
 	Keys *cipher.Ring // for an encrypted directory; with nil such a directory is a problem
 }
 

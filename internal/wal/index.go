@@ -32,6 +32,7 @@ type group struct {
 	entries []entry
 	placed  []Placed // the entries whose bodies lie in segments
 	state   location
+	kept    kept
 	live    int64 // bytes of entries
 
 	// begun: an op or a reset was read, so the next op is known.

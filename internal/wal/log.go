@@ -110,6 +110,7 @@ type Log struct {
 	dataEnd    Position // end of the last record that is not a mark
 	neededFrom uint64   // lowest file that is needed, as the last mark said
 	unfinished unfinished
+	leaving    bool // the next record begins a file: see Leave
 	batch      batch
 	heads      headsWriter
 

@@ -357,7 +357,7 @@ func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 		}
 		g.cut(vsr.Op(r.number))
 	case KindState:
-		g.state = at
+		g.state, g.kept.state = at, slices.Clone(r.state)
 		states[r.group] = slices.Clone(r.state)
 	case KindReset:
 		g.reset(&r.header, at)

@@ -121,6 +121,7 @@ type carried struct {
 	group vsr.GroupID
 	op    vsr.Op // of the floor; 0 if none is needed
 	floor entry
+	kept  kept
 	state location // file 0 if none is needed
 }
 
@@ -162,7 +163,7 @@ func (l *Log) needs(low uint64) []carried {
 	var all []carried
 	for _, id := range slices.Sorted(maps.Keys(l.groups)) {
 		g := l.groups[id]
-		n := carried{group: id}
+		n := carried{group: id, kept: g.kept}
 		if g.needsFloor(low) {
 			n.op, n.floor = g.base, entry{g.baseID, g.baseAt}
 		}
@@ -186,6 +187,9 @@ func (g *group) needsFloor(low uint64) bool {
 func (l *Log) floorHeader(n carried) (*vsr.Header, error) {
 	f := l.fileOf(n.floor.at)
 	p, err := l.readAt(f, n.floor.at, true)
+	if h := n.kept.floor; err != nil && h != nil && h.Identity == n.floor.id {
+		return h, nil
+	}
 	if err == nil && p.Identity != n.floor.id {
 		err = fmt.Errorf("%w: op %d is %v, want %v", errPayload, p.Op, p.Identity, n.floor.id)
 	}
@@ -198,6 +202,9 @@ func (l *Log) floorHeader(n carried) (*vsr.Header, error) {
 func (l *Log) readState(n carried) ([]byte, error) {
 	f := l.fileOf(n.state)
 	r, b, err := readFrame(f, n.state, n.state.size)
+	if err != nil && n.kept.state != nil {
+		return n.kept.state, nil
+	}
 	if err == nil && (r.kind != KindState || r.group != n.group) {
 		err = fmt.Errorf("%w: %v of group %d, want the state of group %d", errPayload, r.kind, r.group, n.group)
 	}

@@ -3,6 +3,7 @@ package wal
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"galgo/internal/disk"
 	"galgo/internal/vsr"
@@ -225,7 +226,7 @@ func (l *Log) plan(recs []Record) error {
 			room = 0
 		}
 		n := roundUp(l.sizeOf(&recs[i]), disk.Sector)
-		if end+n+room > size {
+		if end+n+room > size || l.leaving {
 			if cur.to = i; cur.to > cur.from || cur.size > 0 {
 				b.spans = append(b.spans, cur)
 			}
@@ -415,7 +416,7 @@ func (l *Log) apply(r *Record, at location) {
 	case KindTruncate:
 		g.cut(r.Op)
 	case KindState:
-		g.state = at
+		g.state, g.kept.state = at, slices.Clone(r.State)
 	case KindReset:
 		g.reset(r.Header, at)
 	case KindFloor:

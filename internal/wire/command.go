@@ -71,6 +71,7 @@ const (
 	// Galgo's own, which stock clients do not know.
 	CommandGetGroups Command = 9001 // of the node that is asked
 	CommandStepDown  Command = 9002 // what that node leads
+	CommandGetDamage Command = 9003 // what that node has found and mended, as JSON
 )
 
 // Plane says who orders and answers a command.
@@ -151,6 +152,7 @@ var commandTable = []commandInfo{
 	{CommandSyncConsumerGroup, "consumer_group.sync", OperationNonReplicated, PlaneLocal},
 	{CommandGetGroups, "cluster.groups", OperationNonReplicated, PlaneLocal},
 	{CommandStepDown, "cluster.step_down", OperationNonReplicated, PlaneLocal},
+	{CommandGetDamage, "cluster.damage", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

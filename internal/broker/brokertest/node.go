@@ -541,3 +541,8 @@ func (n *Node) Advance(µs uint64) {
 	defer n.mu.Unlock()
 	n.time += µs
 }
+
+// Damage implements broker.Backend.
+func (n *Node) Damage(done func(broker.Damage)) {
+	n.Post(func() { done(broker.Damage{Lately: []broker.Finding{}, Waiting: []broker.Finding{}}) })
+}

@@ -18,6 +18,8 @@ var advices = []advice{
 		[]string{"checkpoint failed", "segment not written", "the log takes nothing", "the superblock was not written"}},
 	{"stored data may be damaged: stop this node and run galgo verify on its directory", true,
 		[]string{"poll could not be read", "a peer asked for an op that cannot be read"}},
+	{"galgo cluster status tells whether all is mended; check disk and memory of the node", false,
+		[]string{"damage found", "damage mended", "a damaged file was not written", "another replica has other messages"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability memory"}},
 	{"if the node is not healthy again, look at its process and at the network to it", false,
 		[]string{"a node is gone", "no connection to a node", "connection of a peer ended"}},

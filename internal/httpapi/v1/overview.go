@@ -118,6 +118,9 @@ func (o *overview) judgeCluster() {
 			o.report(severityWarning, "node_"+n.Status, fmt.Sprintf("node %q is %s", n.Name, n.Status), "look at its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
 		}
 	}
+	if waiting := c.Damage.Waiting; len(waiting) > 0 {
+		o.report(severityError, "damage_waiting", fmt.Sprint("damaged files or states of this node that are not mended: ", len(waiting)), "galgo cluster status names them, and what to do")
+	}
 	if c.Quorum && c.Behind > 0 {
 		o.report(severityWarning, "partitions_behind", fmt.Sprint("partitions in which this node catches up: ", c.Behind), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
 	}

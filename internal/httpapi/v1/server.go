@@ -26,13 +26,14 @@ func getMe(r *request) error {
 }
 
 type cluster struct {
-	Name       string `json:"name"`
-	Version    string `json:"version"`
-	Quorum     bool   `json:"quorum"`
-	Nodes      []node `json:"nodes"`
-	Leaderless int    `json:"partitions_leaderless"`
-	Behind     int    `json:"partitions_behind"`
-	Lag        uint64 `json:"replication_lag"`
+	Name       string        `json:"name"`
+	Version    string        `json:"version"`
+	Quorum     bool          `json:"quorum"`
+	Nodes      []node        `json:"nodes"`
+	Leaderless int           `json:"partitions_leaderless"`
+	Behind     int           `json:"partitions_behind"`
+	Lag        uint64        `json:"replication_lag"`
+	Damage     broker.Damage `json:"damage"`
 }
 
 type node struct {
@@ -76,6 +77,9 @@ func (r *request) cluster() (cluster, error) {
 				c.Behind++
 			}
 		}
+	}
+	if code == galgo.CodeOK {
+		c.Damage, code = r.Conn.Damage(r.Context(), r.Session)
 	}
 	return c, r.Refusal(code)
 }

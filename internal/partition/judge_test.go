@@ -1,0 +1,83 @@
+package partition
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/disk/memdisk"
+)
+
+// shelved returns a machine with a batch for each payload in its file, of which the first has a damaged header.
+func shelved(t *testing.T, payloads ...[]byte) (*Machine, [][]byte) {
+	t.Helper()
+	d := memdisk.New(memdisk.Options{})
+	m, err := New(Config{Group: 1, Disk: d, TailBytes: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all [][]byte
+	for i, payload := range payloads {
+		n := uint64(i)
+		all = append(all, stampedAt(n, payload))
+		m.Apply(Entry{Op: n + 1, Timestamp: n + 1, Operation: OpSend, Offset: n, Body: all[i]})
+	}
+	j := m.NextWrite(true)
+	m.WriteDone(j, j.Run())
+	d.FlipBit(m.segments[0].logName, 34, 1)
+	return m, all
+}
+
+func stampedAt(offset uint64, payload []byte) []byte {
+	b, _ := batch.Append(nil, []galgo.Message{{Payload: payload}})
+	batch.Batch(b).Stamp(0, offset, offset+1)
+	return b
+}
+
+func TestCopiesAreVerified(t *testing.T) {
+	m, all := shelved(t, []byte("a"), []byte("b"))
+	flipped := bytes.Clone(all[0])
+	flipped[len(flipped)-1] ^= 1
+	for name, tc := range map[string]struct {
+		batches []byte
+		patches int
+	}{
+		"sound":          {slices.Concat(all...), 1},
+		"flipped":        {flipped, 0},
+		"cut":            {all[0][:300], 0},
+		"another offset": {all[1], 0},
+		"too long":       {stampedAt(0, make([]byte, 1000)), 0},
+	} {
+		j, err := m.Examine(Spot{}).Judge(Hearing{Replicas: 3, Copies: []Copy{{Batches: tc.batches}}})
+		if err != nil || len(j.Patches) != tc.patches || (j.Open == nil) != (tc.patches > 0) {
+			t.Errorf("%s: %d patches, open %v, %v", name, len(j.Patches), j.Open, err)
+		}
+	}
+}
+
+func TestPatchGoesWithItsSegment(t *testing.T) {
+	m, all := shelved(t, []byte("a"))
+	x, h := m.Examine(Spot{}), Hearing{Replicas: 3, Copies: []Copy{{Batches: all[0]}}}
+	j, _ := x.Judge(h)
+	m.Apply(Entry{Op: 2, Operation: OpPurge, Body: AppendPurge(nil, 1)})
+	m.Apply(Entry{Op: 3, Timestamp: 9, Operation: OpSend, Body: func() []byte { b := bytes.Clone(all[0]); m.Stamp(b, 9); return b }()})
+	if m.Patch(j.Patches); len(j.Patches) != 1 || m.NextMend() != nil || m.Examine(Spot{}) != nil {
+		t.Error("a purged segment is still mended")
+	}
+	if _, err := x.Judge(h); !errors.Is(err, ErrStale) {
+		t.Errorf("a purged segment is judged: %v", err)
+	}
+}
+
+func TestBatchInAPayloadIsNotServed(t *testing.T) {
+	m, all := shelved(t, stampedAt(1, []byte("inner")), []byte("b"))
+	var plan Plan
+	var reply Reply
+	m.Poll(PollRequest{Strategy: galgo.FromOffset(1), Count: 1, Lenient: true}, &plan)
+	if err := plan.Read(&reply); err != nil || !bytes.Equal(slices.Concat(reply.Chunks...), all[1]) {
+		t.Errorf("%q, %v", reply.Chunks, err)
+	}
+}

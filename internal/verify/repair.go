@@ -1,0 +1,162 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo/internal/partition"
+	"galgo/internal/shard"
+	"galgo/internal/vsr"
+)
+
+// Repair mends the directories from each other, by the rules of running nodes, and then verifies them as Run does.
+// It writes to their disks. Each step needs what the one before has mended, so each opens them anew.
+func Repair(ctx context.Context, sources []Source) (*Report, error) {
+	var mended []Problem
+	for _, step := range []func(*run) error{(*run).mendCopies, (*run).mendLogs, (*run).mendPartitions} {
+		r := &run{ctx: ctx}
+		for _, s := range sources {
+			p := newReplica(s)
+			p.examine()
+			r.replicas = append(r.replicas, p)
+		}
+		err := r.requireOneCluster()
+		if err == nil {
+			err = step(r)
+		}
+		r.close()
+		if mended = append(mended, r.report.Mended...); err != nil {
+			return nil, fmt.Errorf("repair, after %d files were mended: %w", len(mended), err)
+		}
+	}
+	report, err := Run(ctx, sources)
+	if report != nil {
+		report.Mended = mended
+	}
+	return report, err
+}
+
+// requireOneCluster fails where Run goes on: a second directory of a replica would be a second vote.
+func (r *run) requireOneCluster() error {
+	for _, p := range r.replicas {
+		p.problems = nil
+	}
+	r.checkOneCluster()
+	for _, p := range r.replicas {
+		if len(p.problems) > 0 {
+			return errors.New(p.problems[0].String())
+		}
+	}
+	return r.ctx.Err()
+}
+
+func (r *run) mended(p *replica, found ...shard.Finding) {
+	for _, f := range found {
+		r.report.Mended = append(r.report.Mended, Problem{Directory: p.name, What: f.File + ": " + f.Detail})
+	}
+}
+
+func (r *run) mendCopies() error {
+	for _, p := range r.replicas {
+		found, _ := shard.MendCopies(p.source) // Run names what stays
+		r.mended(p, found...)
+	}
+	return nil
+}
+
+func (r *run) mendLogs() error {
+	known := slices.DeleteFunc(slices.Clone(r.replicas), func(p *replica) bool { return !p.identified || p.id.ReplicaCount == 1 })
+	var all []shard.Stopped
+	for _, p := range known {
+		all = append(all, shard.Stopped{Disk: p.source, Vault: p.vault, Identity: p.id, Shards: p.shards})
+	}
+	for i, p := range known {
+		found, err := shard.MendLogs(all[i], slices.Concat(all[:i], all[i+1:]))
+		if r.mended(p, found...); err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	return nil
+}
+
+func (r *run) mendPartitions() error {
+	if r.compareMetadata(); len(r.report.Problems) > 0 { // two clusters may have one name
+		return fmt.Errorf("the directories do not have one history: %v", r.report.Problems[0])
+	}
+	for _, p := range r.replicas {
+		p.openPartitions()
+	}
+	for _, id := range r.groups() {
+		for _, p := range r.replicas {
+			if err := r.mendPartition(p, id); err != nil {
+				return fmt.Errorf("%s: %w", p.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
+	a := p.partitions[id]
+	if a == nil {
+		return nil
+	}
+	for _, s := range a.Machine.Segments() {
+		at := partition.Spot{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
+		if err := r.mendSegment(p, a, at); err != nil {
+			return err
+		}
+		index, _ := a.Machine.Examine(at).On(p.source).CheckIndex() // Run names a log that is still damaged
+		if err := r.write(p, a, index, "made anew from its segment"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Spot) error {
+	for x := a.Machine.Examine(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
+		j, err := x.Judge(r.hear(p, a, at))
+		if err == nil {
+			err = r.write(p, a, j.Patches, j.Fault)
+		}
+		if err != nil || j.Disputed {
+			return err
+		}
+		at = j.Next
+	}
+	return r.ctx.Err()
+}
+
+func (r *run) hear(p *replica, a *shard.Audit, at partition.Spot) partition.Hearing {
+	h := partition.Hearing{From: at, Replicas: int(p.id.ReplicaCount)}
+	for _, o := range r.replicas {
+		theirs := o.partitions[a.Group]
+		if o == p || theirs == nil || theirs.Incarnation != a.Incarnation {
+			continue
+		}
+		if x := theirs.Machine.Examine(at); x != nil {
+			if c, _, err := x.On(o.source).Copy(at); err == nil {
+				h.Copies = append(h.Copies, c)
+			}
+		}
+	}
+	return h
+}
+
+func (r *run) write(p *replica, a *shard.Audit, patches []partition.Patch, what string) error {
+	a.Machine.Patch(patches)
+	j := a.Machine.NextMend()
+	if j == nil {
+		return nil
+	}
+	err := j.RunOn(p.source)
+	a.Machine.MendDone(j, err)
+	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
+		r.mended(p, shard.Finding{File: j.File, Detail: what})
+	}
+	return err
+}

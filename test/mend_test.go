@@ -1,0 +1,67 @@
+//go:build linux
+
+package test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"galgo"
+)
+
+// The same segment is damaged on each node, at another message. Polls and the scrub mend that, and
+// galgo verify --repair does when the nodes are stopped.
+func TestRottenSegmentOnEachNode(t *testing.T) {
+	const messages = 50
+	f := newFleet(t, 3)
+	f.start()
+	c := f[0].dial()
+	stream, topic := createTopic(t, c, 1)
+	for range messages {
+		if _, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1000)}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, s := range f {
+		at := s.dial()
+		until(t, "the node has all messages", func() bool { return count(t, at, stream, topic, 0) == messages })
+	}
+	rot := func(from int) {
+		for i, s := range f {
+			s.stop()
+			flipByte(t, filepath.Join(s.dir, "groups/00000000000000000001/00000000000000000000.log"), from+10_000*i)
+		}
+	}
+	rot(5_000)
+	f[1].env = append(f[1].env, "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=2s")
+	f.start()
+	if got := count(t, f[0].dial(), stream, topic, 0); got != messages {
+		t.Fatalf("%d messages of %d", got, messages)
+	}
+	flipByte(t, filepath.Join(f[1].dir, "LIFE"), 17)
+	for i, want := range []uint64{1, 2, 1} {
+		at := f[i].dial()
+		until(t, "the node has mended its files", func() bool {
+			d, err := at.Damage(t.Context())
+			return err == nil && d.Mended >= want && len(d.Waiting) == 0 && (i != 1 || !d.Scrubbed.IsZero())
+		})
+	}
+	rot(35_000)
+	if out, status := run(t, nil, "verify", "--repair", f[0].dir, f[1].dir, f[2].dir); status != 0 || strings.Count(out, "Mended:") != 3 {
+		t.Errorf("status %d:\n%s", status, out)
+	}
+}
+
+func flipByte(t *testing.T, name string, at int) {
+	t.Helper()
+	b, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	b[at] ^= 1
+	if err := os.WriteFile(name, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
