@@ -168,6 +168,21 @@ func TestLostSlotOfTheSuperblock(t *testing.T) {
 	}
 }
 
+// A crash between the two writes has left a copy that is ahead, and then the version of the file rots.
+func TestRottenVersionBesideANewerCopy(t *testing.T) {
+	const name = "metadata/superblock.a"
+	b := stoppedCluster(t)
+	d := b.disks[0]
+	old := d.Bytes(name)
+	for slices.Equal(old, d.Bytes(name)) { // each start writes one slot
+		b.startsMended(t, 0, d)
+		d = d.Kill()
+	}
+	d.Put(name, old)
+	d.FlipBit(name, 5, 2)
+	b.startsMended(t, 0, d, name)
+}
+
 // After an earlier release the copies are stale or missing. A start makes them anew; on a full disk it
 // goes on, and they stay unused.
 func TestStartMakesTheCopies(t *testing.T) {
@@ -208,6 +223,17 @@ func TestCopiesGoWithTheirGeneration(t *testing.T) {
 		names := slices.DeleteFunc(b.disks[0].Names(), func(name string) bool { return !strings.Contains(name, ext) })
 		if len(names) != 4 || names[1] != names[0]+".copy" || names[3] != names[2]+".copy" {
 			t.Errorf("%q, want two generations with their copies", names)
+		}
+	}
+}
+
+// A stale copy of a slot would take the commit point back.
+func TestCopiesKeepUpWhileANodeRuns(t *testing.T) {
+	for i, d := range stoppedCluster(t).disks {
+		for _, file := range ownFiles {
+			if name := lastNamed(t, d, file.suffix); !slices.Equal(d.Bytes(name), d.Bytes(name+".copy")) {
+				t.Errorf("node %d: %s differs from its copy", i, name)
+			}
 		}
 	}
 }

@@ -49,18 +49,20 @@ type copiedFile struct {
 	bytes []byte
 	err   error // why it cannot be used
 	later bool  // it says that a later galgo wrote it
+
+	verify func(name string, b []byte) (later bool, err error)
 }
 
 // readCopied reads and verifies a file. That needs no key.
 func readCopied(d disk.Disk, name string) copiedFile {
-	f := copiedFile{name: name, kind: DamagedSuperblock}
-	verify, limit := superblock.Verify, int64(superblock.FileMax)
+	f := copiedFile{name: name, kind: DamagedSuperblock, verify: superblock.Verify}
+	limit := int64(superblock.FileMax)
 	original := strings.TrimSuffix(name, disk.CopySuffix)
 	if snapshot.IsName(path.Base(original)) {
-		f.kind, verify, limit = DamagedCheckpoint, snapshot.Verify, snapshot.SizeMax
+		f.kind, f.verify, limit = DamagedCheckpoint, snapshot.Verify, snapshot.SizeMax
 	}
 	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // one more tells a longer file
-		f.later, f.err = verify(original, f.bytes)
+		f.later, f.err = f.verify(original, f.bytes)
 	}
 	return f
 }
@@ -87,18 +89,30 @@ func (f copiedFile) missing() bool { return errors.Is(f.err, disk.ErrNotExist) }
 
 func (f copiedFile) isSlot() bool { return path.Dir(f.name) == layout.Metadata }
 
-// checksumTail is how many bytes at the end of each of these files are a checksum of the rest.
-const checksumTail = 8
-
 // mends reports whether f may take the place of the other one. A missing file is not brought
 // back: somebody has removed it, or it never got its name. Only a slot is, as no start would
-// miss it. One that names a later version is damaged only if it ends in the checksum of f,
-// which covers the version.
+// miss it.
 func (f copiedFile) mends(other copiedFile) bool {
 	if f.err != nil || other.err == nil || other.missing() && !other.isSlot() {
 		return false
 	}
-	return !other.later || bytes.HasSuffix(other.bytes, f.bytes[len(f.bytes)-checksumTail:])
+	return !other.later || other.verifiesWithVersionOf(f)
+}
+
+// versionEnd is the byte up to which each of these files has had its magic and its version.
+const versionEnd = 12
+
+// verifiesWithVersionOf tells a damaged version from a later one: the checksum covers it. The
+// two files may differ right behind the version, so the bytes are taken over one by one.
+func (f copiedFile) verifiesWithVersionOf(sound copiedFile) bool {
+	b := bytes.Clone(f.bytes)
+	for i := range min(len(b), versionEnd) {
+		b[i] = sound.bytes[i]
+		if _, err := f.verify(f.name, b); err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (f copiedFile) mendedFrom(source copiedFile) Finding {

@@ -24,6 +24,12 @@ func copiedFiles(d *memdisk.Disk) []string {
 	return slices.DeleteFunc(d.Names(), func(name string) bool { return !hasCopy(name) || strings.HasSuffix(name, disk.CopySuffix) })
 }
 
+// outdated reports whether one of copiedFiles has two later generations. A removal that was cut short
+// may have left it without its copy.
+func outdated(names []string, i int) bool {
+	return snapshot.IsName(path.Base(names[i])) && i+2 < len(names) && path.Dir(names[i+2]) == path.Dir(names[i])
+}
+
 // spoiled reports whether such a file, or its copy, is there and does not verify.
 func spoiled(d *memdisk.Disk, name string) bool {
 	original, verify := strings.TrimSuffix(name, disk.CopySuffix), superblock.Verify
@@ -58,12 +64,10 @@ func (s *nemesis) rotOwnOf(n *node) (done bool) {
 	names := copiedFiles(n.disk)
 	for i, name := range names {
 		other := name + disk.CopySuffix
-		// A removal that was cut short may have left an old generation without its copy.
-		old := snapshot.IsName(path.Base(name)) && i+2 < len(names) && path.Dir(names[i+2]) == path.Dir(name)
 		if oneIn(s.rng, 4) {
 			name, other = other, name
 		}
-		if old || oneIn(s.rng, 2) || len(n.disk.Bytes(name)) == 0 || spoiled(n.disk, name) || spoiled(n.disk, other) || spoiled(durable, other) {
+		if outdated(names, i) || oneIn(s.rng, 2) || len(n.disk.Bytes(name)) == 0 || spoiled(n.disk, name) || spoiled(n.disk, other) || spoiled(durable, other) {
 			continue
 		}
 		s.spoilOwn(n, name)
@@ -88,6 +92,19 @@ func (s *nemesis) spoilOwn(n *node, name string) {
 	}
 	n.disk.Put(name, b)
 	s.w.say("%s of n%d %s at byte %d", name, n.id, how, at)
+}
+
+// copiesBeforeStart checks that the life before has left no file without its copy, however it ended.
+func (k *checks) copiesBeforeStart(n *node) {
+	if n.disk.Bytes(layout.Witness) == nil {
+		return
+	}
+	all, names := n.disk.Names(), copiedFiles(n.disk)
+	for i, name := range names {
+		if !outdated(names, i) && !slices.Contains(all, name+disk.CopySuffix) {
+			k.w.fail("copies", "node %d has left %s without a copy", n.id, name)
+		}
+	}
 }
 
 // copiesAfterStart checks that a start on a disk that works leaves each such file sound, twice.

@@ -187,6 +187,7 @@ func (n *node) start() {
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
 	w.checks.torn(n.disk)
+	w.checks.copiesBeforeStart(n)
 	n.tap = &tap{w: w, node: n.id, d: n.disk, begun: map[extent]bool{}}
 	w.nemesis.faultsAtStart(n)
 	w.mark(markNode, uint64(n.id), uint64(n.life))
