@@ -178,7 +178,7 @@ func (in *inspector) end(s *scanner, index int, flt *fault) error {
 	if err := in.visit(it); err != nil {
 		return err
 	}
-	if err := in.behind(s, v); err != nil || v.damage != nil {
+	if err := in.behind(s, v, index, flt.at); err != nil || v.damage != nil {
 		return err
 	}
 	return in.incomplete(s)
@@ -195,10 +195,9 @@ func (in *inspector) incomplete(s *scanner) error {
 	return nil
 }
 
-// behind shows the frames that can be read behind the end.
-func (in *inspector) behind(s *scanner, v verdict) error {
-	from := v.end
-	for _, f := range in.l.files[v.index:] {
+// behind shows the frames that can be read behind the place where reading has stopped.
+func (in *inspector) behind(s *scanner, v verdict, index int, from int64) error {
+	for _, f := range in.l.files[index:] {
 		var stopped error
 		err := s.search(f, from, func(fr frame) bool {
 			it := Item{
