@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -84,7 +85,11 @@ func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group g
 // out, loses its connection or sends nothing for too long. A [GroupConsumer] joins by
 // itself, and again if it has to.
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
-	return c.changeGroup(ctx, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
+	err := c.changeGroup(ctx, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {
+		return fmt.Errorf("%w: Kafka clients are its members; stop them first, or choose another group", err)
+	}
+	return err
 }
 
 // LeaveConsumerGroup ends the membership of this client. The other members get its

@@ -25,13 +25,19 @@ func TestRetention(t *testing.T) {
 		pass    time.Duration
 		first   uint64 // first offset that is left
 	}{
-		"nothing asked":   {nil, nil, 100 * time.Hour, 0},
-		"too young":       {expiry(10 * hour), nil, time.Hour, 0},
-		"too old":         {expiry(10 * hour), nil, 11 * time.Hour, 4},
-		"held":            {expiry(10 * hour), func(g *grouped) { g.storeOffset(g.group("s", "r", 0), 5, 1) }, 11 * time.Hour, 2},
-		"held by a group": {expiry(10 * hour), func(g *grouped) { g.unfenced(g.group("s", "r", 0), 0, 3) }, 11 * time.Hour, 4},
-		"too large":       {size(1 << 20), nil, 0, 2},
-		"large enough":    {size(400 << 20), nil, 0, 0},
+		"nothing asked":         {nil, nil, 100 * time.Hour, 0},
+		"too young":             {expiry(10 * hour), nil, time.Hour, 0},
+		"too old":               {expiry(10 * hour), nil, 11 * time.Hour, 4},
+		"held":                  {expiry(10 * hour), func(g *grouped) { g.storeOffset(g.group("s", "r", 0), 5, 1) }, 11 * time.Hour, 2},
+		"held by a group":       {expiry(10 * hour), func(g *grouped) { g.unfenced(g.group("s", "r", 0), 0, 3) }, 11 * time.Hour, 4},
+		"held by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 11 * time.Hour, 2},
+		"left by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 8 * 24 * time.Hour, 4},
+		"read on by Kafka clients": {expiry(10 * hour), func(g *grouped) {
+			g.unfenced(g.group("s", "r", 0), 0, 0)
+			g.commitAsKafka("g", 2)
+		}, 11 * time.Hour, 2},
+		"too large":    {size(1 << 20), nil, 0, 2},
+		"large enough": {size(400 << 20), nil, 0, 0},
 		"expiry updated": {expiry(10 * hour), func(g *grouped) {
 			options, _ := codec.NewOptions(expiry(100 * hour))
 			g.must(0, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("r"), Name: "r", Options: options}.Append(nil))
@@ -287,4 +293,11 @@ func TestRewindMeetsADeletion(t *testing.T) {
 		back(g, group)
 		begins(g, group, 0)
 	})
+}
+
+// commitAsKafka commits in the topic "r", and adopts its consumer group if that has the name.
+func (g *grouped) commitAsKafka(name string, next int64) {
+	p, _ := g.engine.View().PartitionOf(g.group("s", "r", 0))
+	w := metadata.KafkaWrite{Name: name, Adoptions: []metadata.KafkaAdoption{{Topic: p.Group}}, Commits: []metadata.KafkaCommit{metadata.CommitIn(p, next, 0, "")}}
+	g.metadata(metadata.Request{Operation: schema.OperationKafkaWrite, Body: w.Encode()})
 }
