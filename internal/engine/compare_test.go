@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -296,5 +297,51 @@ func TestBatchThatChangesInMemoryIsNeitherServedNorWritten(t *testing.T) {
 			c.start(0, false)
 			c.equal(c.group, c.want)
 		})
+	}
+}
+
+// A condemned state is replaced although its hash is right. A segment that it has begun in a wrong
+// place goes with it.
+func TestCondemnedStateIsReplaced(t *testing.T) {
+	c := newComparing(t)
+	c.checkpoints()
+	c.kill(0)
+	for group, dir := range []string{"metadata/standing", "shards/0/standing"} {
+		if err := errors.Join(c.disks[0].MkdirAll(dir), disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.condemned", dir, group), nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.start(0, false)
+	if err := disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.log", partition.Dir(c.group), 2), [][]byte{batchOf("m2")}); err != nil {
+		t.Fatal(err)
+	}
+	c.equal(c.group, c.want)
+	c.allServe("s")
+	if c.kinds[vsr.MessageChunk] == 0 || c.data[vsr.MessageChunk] == 0 {
+		t.Error("it serves without a checkpoint of another")
+	}
+}
+
+// No replica has a sound copy of such a batch. That must not make all checkpoints fail.
+func TestBatchThatWasDamagedBeforeTheLogStopsNoCheckpoint(t *testing.T) {
+	c := newComparing(t)
+	damaged := batchOf("m3")
+	damaged[len(damaged)-1] ^= 1
+	c.nodes[c.leader(c.group)].engine.Send(partition.SendRequest{Group: c.group, Batch: damaged}, func(partition.SendReply) {})
+	c.all(c.group, 4)
+	c.checkpoints()
+	c.checkpoints()
+	if s := c.status(0, c.group); s.Saved != s.Head {
+		t.Errorf("op %d of %d is in a checkpoint", s.Saved, s.Head)
+	}
+}
+
+func TestIdleGroupIsComparedOncePerInterval(t *testing.T) {
+	c := newComparing(t)
+	c.holds("the first rounds pass", func() bool { return true })
+	clear(c.data)
+	c.holds("all are sound", func() bool { return c.status(0, c.group).Standing == 0 })
+	if frames := c.data[vsr.MessageRequestHash] + c.data[vsr.MessageHash]; frames < 3*8 || frames > 4*8 {
+		t.Errorf("%d frames in four intervals, want 8 in each", frames)
 	}
 }

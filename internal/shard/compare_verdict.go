@@ -82,13 +82,14 @@ func (c *comparer) judge(r *round) {
 
 func (c *comparer) judgeWithoutMajority(r *round) {
 	c.judged, c.doubted = r.op, nil
-	if r.witnesses[c.replica].hash.IsZero() { // the round was dropped while it was hashed anew
+	own := r.witnesses[c.replica].hash
+	if own.IsZero() { // the round was dropped while it was hashed anew
 		return
 	}
 	switch right := r.trusted(); {
 	case !right.IsZero():
 		c.decide(r, right, Borrowed|Trusted)
-	case c.sound():
+	case c.sound() && r.contradicts(own): // the other may have learnt meanwhile that it is wrong
 		c.become(c.standing&Borrowed|Disputed, "the replicas differ, and no majority has shown: "+r.String()+
 			"; this one does not serve until one does. Start the nodes that are away, or see galgo trust --help")
 	}

@@ -66,6 +66,7 @@ func (k *checks) silent(n *node, group vsr.GroupID) bool {
 // first heartbeat names what was committed meanwhile.
 func (k *checks) hears(n *node, m *vsr.Message) {
 	n.hears[m.Group] = true
+	k.w.spoiler.hears(n, m)
 	s, ok := n.status(m.Group)
 	q := n.silences[m.Group]
 	switch {

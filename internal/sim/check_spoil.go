@@ -2,10 +2,42 @@ package sim
 
 import (
 	"fmt"
+	"math/bits"
 
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
 )
+
+// lifeOfGroup is a group in one life of one node.
+type lifeOfGroup struct {
+	node  uint8
+	life  int
+	group vsr.GroupID
+}
+
+// hashesHeard says whose hashes have arrived there: bit i for node i.
+type hashesHeard struct {
+	all, original uint32
+	copied        bool // it has taken a checkpoint
+}
+
+func (s *spoiler) hears(n *node, m *vsr.Message) {
+	if m.Kind != vsr.MessageHash {
+		return
+	}
+	key := lifeOfGroup{n.id, n.life, m.Group}
+	h := s.heard[key]
+	if h.all |= 1 << m.From; shard.Standing(m.Length)&shard.Borrowed == 0 {
+		h.original |= 1 << m.From
+	}
+	s.heard[key] = h
+}
+
+// confirmable reports whether a node has heard enough others to count its copy as a witness.
+func (s *spoiler) confirmable(n *node, group vsr.GroupID) bool {
+	h, nodes := s.heard[lifeOfGroup{n.id, n.life, group}], len(s.w.nodes)
+	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
+}
 
 // started checks that a restart ends no doubt about a state.
 func (s *spoiler) started(n *node, is *shard.Status) {
@@ -25,6 +57,8 @@ func (s *spoiler) changed(n *node, was, is *shard.Status) {
 	switch {
 	case is.Readable && !is.Standing.Sound():
 		s.w.fail("spoiled", "%v serves group %d with the standing %b", n, is.Group, is.Standing)
+	case was.Standing&^is.Standing&shard.Borrowed != 0 && !s.confirmable(n, is.Group):
+		s.w.fail("spoiled", "%v takes its copy of group %d for confirmed, and has heard too few others", n, is.Group)
 	case g == nil && news&(shard.Disputed|shard.Wrong) != 0:
 		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Standing, is.Group)
 	case g == nil:
@@ -54,6 +88,10 @@ func (s *spoiler) copied(n *node, g *spoiledGroup) {
 
 // installed checks that a node which has taken a checkpoint has written down that it is a copy.
 func (s *spoiler) installed(n *node, group vsr.GroupID) {
+	key := lifeOfGroup{n.id, n.life, group}
+	h := s.heard[key]
+	h.copied = true
+	s.heard[key] = h
 	if s.group(group) == nil {
 		return
 	}

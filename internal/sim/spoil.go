@@ -41,6 +41,7 @@ type spoiler struct {
 	rng    *rand.Rand
 	marks  uint64
 	groups []*spoiledGroup
+	heard  map[lifeOfGroup]hashesHeard
 }
 
 // spoiledGroup is a group of which some replica had a wrong state.
@@ -54,7 +55,9 @@ type spoiledGroup struct {
 	stuck bool // at the operator's last look
 }
 
-func newSpoiler(w *world) *spoiler { return &spoiler{w: w, rng: stream(w.seed, partSpoil)} }
+func newSpoiler(w *world) *spoiler {
+	return &spoiler{w: w, rng: stream(w.seed, partSpoil), heard: map[lifeOfGroup]hashesHeard{}}
+}
 
 func (s *spoiler) begin() {
 	if s.w.plan.faults[faultSpoil] {
