@@ -66,6 +66,7 @@ type Entry struct {
 	Numbered  bool      // the client uses that number for this request only
 	Offset    uint64    // of the prepare: base offset of a send; else 0
 	Body      []byte    // the machine keeps it: it must never change
+	BodySum   [16]byte  // its XXH3-128, as the prepare has it; zero: it is not verified again
 	Placed    Placement // of a batch that is in its segment already; else zero
 }
 
@@ -149,7 +150,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	if placed {
 		m.checkPlaced(e, seg, pos)
 	}
-	m.tail.push(tailBatch{op: e.Op, body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
+	m.tail.push(tailBatch{op: e.Op, sum: e.BodySum, body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
 	m.passPlaced()
 	m.next = r.base + uint64(r.count)
 	m.time = r.time

@@ -33,8 +33,8 @@ type Plan struct {
 	want   target
 	count  uint32
 	bytes  int
-	spans  []span   // on disk, in order
-	memory [][]byte // whole records that follow those of the spans, without a gap
+	spans  []span      // on disk, in order
+	memory []tailBatch // whole records that follow those of the spans, without a gap
 
 	lenient bool
 	careful bool // damage is expected: see readAround
@@ -136,7 +136,7 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 	messages, bytes := uint64(0), 0
 	for i := range batches {
 		r := &batches[i]
-		p.memory = append(p.memory, r.body)
+		p.memory = append(p.memory, *r)
 		bytes += len(r.body)
 		messages += uint64(r.count)
 		if i == 0 && p.want.offset() > r.base {

@@ -46,14 +46,15 @@ func (p *Plan) Read(r *Reply) error {
 			return nil
 		}
 	}
-	for _, b := range p.memory {
-		full, err := r.addVerified(p, b)
-		if err != nil {
+	for i := range p.memory {
+		b := p.memory[i].body
+		head, err := peekRecord(b)
+		if err != nil || !p.intact(&p.memory[i]) {
 			p.tailSuspect.Store(true)
 			r.reset()
 			return ErrStale
 		}
-		if full {
+		if r.add(p, b, &head) {
 			return nil
 		}
 	}

@@ -7,15 +7,15 @@ import (
 
 // tailBatch is a batch of the tail.
 type tailBatch struct {
-	body     []byte // the record, shared: never changed
-	base     uint64
-	count    uint32
-	time     uint64
-	seg      *segment
-	pos      uint64 // of the record in its segment
-	placed   bool   // it is there already
-	asLogged bool   // it does not verify, and the log has the same: see Refresh
-	op       uint64
+	body   []byte // the record, shared: never changed
+	base   uint64
+	count  uint32
+	time   uint64
+	seg    *segment
+	pos    uint64   // of the record in its segment
+	placed bool     // it is there already
+	sum    [16]byte // see Entry.BodySum
+	op     uint64
 }
 
 func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }

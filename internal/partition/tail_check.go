@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"galgo/internal/batch"
 )
 
@@ -14,35 +16,39 @@ import (
 // ErrTailDamaged: a job wrote nothing, as one of its batches has changed in memory.
 var ErrTailDamaged = errors.New("partition: a batch has changed in memory, and is read from the log again")
 
+// changed reports whether a batch is no longer the one in the log. One pass over all its bytes
+// is faster than the checksums of its messages.
+func (r *tailBatch) changed() bool {
+	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
+}
+
 // verify checks the batches that the job is about to write.
 func (j *WriteJob) verify() error {
-	for _, b := range j.unverified {
-		if err := batch.Batch(b).Validate(); err != nil {
+	for i := range j.unverified {
+		if r := &j.unverified[i]; r.changed() {
 			j.suspect.Store(true)
-			return fmt.Errorf("%w: group %d: %w", ErrTailDamaged, j.cfg.Group, err)
+			return fmt.Errorf("%w: group %d, op %d", ErrTailDamaged, j.cfg.Group, r.op)
 		}
 	}
 	return nil
 }
 
-// addVerified is add for a batch from memory. Of its messages it verifies those that it adds.
-func (r *Reply) addVerified(p *Plan, b batch.Batch) (full bool, err error) {
-	if err := b.ValidateOutline(); err != nil {
-		return false, err
+// fewOf is by how much a batch is larger than a poll, at least, if only the polled messages are
+// verified.
+const fewOf = 8
+
+// intact reports whether what the plan may take of a batch in memory is unchanged.
+func (p *Plan) intact(r *tailBatch) bool {
+	if p.count <= r.count/fewOf && p.want == (target{value: p.want.value}) { // by offset
+		from := uint32(max(p.want.value, r.base) - r.base)
+		if batch.Batch(r.body).ValidatePart(from, from+p.count) == nil {
+			return true
+		}
 	}
-	head, err := peekRecord(b)
-	if err != nil {
-		return false, err
-	}
-	before := r.Count
-	if full = r.add(p, b, &head); r.Count == before {
-		return full, nil
-	}
-	to := uint32(r.Last-head.base) + 1
-	return full, b.ValidateFrames(to-(r.Count-before), to)
+	return !r.changed()
 }
 
-// CheckTail finds the damaged batches in memory, if a reader or a job has met one. Those that
+// CheckTail finds the changed batches in memory, if a reader or a job has met one. Those that
 // their segments have are dropped. For the others it returns the operations, which are above the
 // checkpoint: the host reads them from the log, and calls Refresh.
 func (m *Machine) CheckTail() (dropped int, ops []uint64) {
@@ -52,10 +58,10 @@ func (m *Machine) CheckTail() (dropped int, ops []uint64) {
 	m.suspect.Store(false)
 	for i, r := range m.tail.live() {
 		switch {
-		case batch.Batch(r.body).Validate() == nil:
+		case !r.changed():
 		case m.tail.first+uint64(i) < m.tail.written:
 			dropped++
-		case !r.asLogged:
+		default:
 			ops = append(ops, r.op)
 		}
 	}
@@ -65,14 +71,10 @@ func (m *Machine) CheckTail() (dropped int, ops []uint64) {
 	return dropped, ops
 }
 
-// Refresh replaces the batch of an operation by the one in the log, and reports whether that is
-// sound. If not, it was damaged before it was sealed, and no replica has a better one. It is
-// written as it is, so that the partition can go on; its readers are told of the damage.
-func (m *Machine) Refresh(op uint64, body []byte) (sound bool) {
-	sound = batch.Batch(body).Validate() == nil
+// Refresh replaces a batch in memory by the one that the log has.
+func (m *Machine) Refresh(e Entry) {
 	live := m.tail.live()
-	if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == op }); i >= 0 {
-		live[i].body, live[i].asLogged = body, !sound
+	if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == e.Op }); i >= 0 {
+		live[i].body, live[i].sum = e.Body, e.BodySum
 	}
-	return sound
 }

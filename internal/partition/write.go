@@ -31,7 +31,7 @@ type WriteJob struct {
 	chunks     []chunk
 	bufs       [][]byte     // bodies of the batches
 	placed     []bool       // for each of them: the file has it already
-	unverified [][]byte     // those of them that are verified first
+	unverified []tailBatch  // those that are written, and so verified first
 	suspect    *atomic.Bool // of the machine
 	scratch    []byte       // encoded index entries
 	end        uint64       // number in the tail of the batch after the last one taken
@@ -123,8 +123,8 @@ func (j *WriteJob) add(r tailBatch) {
 	}
 	c := &j.chunks[len(j.chunks)-1]
 	j.bufs, j.placed = append(j.bufs, r.body), append(j.placed, r.placed)
-	if !r.placed && !r.asLogged {
-		j.unverified = append(j.unverified, r.body)
+	if !r.placed { // it is written from memory
+		j.unverified = append(j.unverified, r)
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))

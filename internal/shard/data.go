@@ -224,7 +224,7 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 func entryOf(p *vsr.Prepare) partition.Entry {
 	return partition.Entry{
 		Op: uint64(p.Op), Operation: p.Operation, Timestamp: p.Timestamp, Offset: p.Offset,
-		Client: p.Client, Request: p.Request, Numbered: p.RequestSum != [16]byte{}, Body: p.Body,
+		Client: p.Client, Request: p.Request, Numbered: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
 	}
 }
 

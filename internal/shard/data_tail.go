@@ -47,11 +47,10 @@ func (d *Data) reread(g *dataGroup, op vsr.Op) {
 			if g.rereading.failures++; g.rereading.failures >= rereadFailuresMax {
 				g.group.compare.condemn(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
 			}
-		case g.machine.Refresh(uint64(op), p.Body):
+		default:
+			g.machine.Refresh(entryOf(&p))
 			g.rereading.failures = 0
 			d.tailMended(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
-		default:
-			d.cfg.Note("a batch was damaged before it entered the log; its messages cannot be read", "group", id, "op", op, "offset", p.Offset)
 		}
 	})
 }

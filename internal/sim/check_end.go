@@ -29,6 +29,7 @@ func (w *world) waitsFor() string {
 			return fmt.Sprintf("%v was replaced and is not whole: %s", n, n.missing())
 		}
 	}
+	w.spoiler.whenIdle()
 	if left := w.spoiler.waitsFor(); left != "" {
 		return left
 	}

@@ -40,6 +40,7 @@ type spoiler struct {
 	w      *world
 	rng    *rand.Rand
 	marks  uint64
+	last   bool // the damage of the idle cluster is done
 	groups []*spoiledGroup
 	heard  map[lifeOfGroup]hashesHeard
 }
@@ -79,6 +80,14 @@ func (s *spoiler) repeat(f fault, within int64, do func(*node, vsr.GroupID) bool
 		}
 		s.repeat(f, within, do)
 	})
+}
+
+// whenIdle damages a state once more when the clients are done: no op helps to find or mend it.
+func (s *spoiler) whenIdle() {
+	if !s.last && s.w.plan.faults[faultSpoil] {
+		s.last = true
+		s.strike(faultSpoil, s.spoilState)
+	}
 }
 
 // strike damages one group on one, two or all nodes.
