@@ -39,6 +39,8 @@ type chaosLoad struct {
 	end     context.CancelFunc
 	sent    atomic.Int64
 	over    atomic.Bool // the test ends: errors do not count any more
+	// owed is how many messages were acknowledged when the last long pause of a node ended.
+	owed [3][chaosPartitions + 1]atomic.Int64
 
 	mu        sync.Mutex
 	acked     [][chaosPartitions]int // numbered messages of each producer
@@ -238,6 +240,7 @@ func (l *chaosLoad) watch(c *client.Client, at int) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: chaosGroup}
 	for ctx := l.done; ctx.Err() == nil && !l.t.Failed(); {
 		for p := range uint32(len(newest)) {
+			owed := l.owed[at][p].Load()
 			b, err := c.Poll(ctx, client.PollRequest{
 				Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: chaosStream, Topic: chaosTopic, Partition: p, Strategy: galgo.FromLast(), Count: 3,
 			})
@@ -252,6 +255,9 @@ func (l *chaosLoad) watch(c *client.Client, at int) {
 			}
 			if end < newest[p] {
 				l.fail(ctx, "node %d, partition %d: %d messages, and there were %d", at, p, end, newest[p])
+			}
+			if end < min(owed, l.owed[at][p].Load()) {
+				l.fail(ctx, "node %d, partition %d: %d messages, and %d were acknowledged before its pause ended", at, p, end, owed)
 			}
 			newest[p] = end
 			o, found, err := c.Offset(ctx, group, chaosStream, chaosTopic, p)

@@ -55,6 +55,13 @@ type chaos struct {
 	gaveUp     int
 	peak       int // KiB
 	logs       []*bytes.Buffer
+
+	clients     *chaosLoad
+	frozen      [3]*exec.Cmd   // processes that stand still
+	pauses      int            // long ones
+	rottedUnder [3]bool        // the disk has rotted while this process ran
+	spots       []spot         // that have rotted, and may not be mended yet
+	rotted      map[string]int // by kind
 }
 
 // fault is a fault that lasts until mend is called.
@@ -65,8 +72,8 @@ type fault struct {
 }
 
 // Clients lose nothing that was acknowledged, whatever faults a cluster has: nodes lose power, alone or
-// all at once, and freeze; links are cut and slow; disks are full, slow, failing or replaced. At the
-// end all faults are mended, and every node is compared with what clients were told.
+// all at once, and freeze; links are cut and slow; disks are full, slow, failing, rotten or replaced. At
+// the end all faults stop, the nodes mend the rot, and every node is compared with what clients were told.
 func TestChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes half a minute")
@@ -78,6 +85,7 @@ func TestChaos(t *testing.T) {
 	c.f.start()
 	admin := c.dial(0)
 	l := newChaosLoad(t, seed)
+	c.clients = l
 	defer l.leave()
 	l.prepare(admin)
 	c.load(l, clients)
@@ -111,10 +119,10 @@ func chaosInput(t *testing.T) (seed uint64, duration time.Duration, clients int)
 }
 
 func newChaos(t *testing.T, seed uint64) *chaos {
-	c := &chaos{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now(), replaced: -1}
+	c := &chaos{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now(), replaced: -1, rotted: map[string]int{}}
 	env := []string{
 		"GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s", "GALGO_CLUSTER_VIEW_CHANGE_STATUS_TIMEOUT=2s",
-		"GALGO_CONSUMER_GROUP_REBALANCING_TIMEOUT=2s", "GALGO_HEARTBEAT_INTERVAL=3s",
+		"GALGO_CONSUMER_GROUP_REBALANCING_TIMEOUT=2s", "GALGO_HEARTBEAT_INTERVAL=3s", "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=10s",
 		"GALGO_METADATA_JOURNAL_SLOTS=256", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_WAL_LIMIT=" + []string{"2 MiB", "4 MiB", "16 MiB"}[c.rng.IntN(3)],
 		"GALGO_SYSTEM_MEMORY_BUDGET=128 MiB", "GALGO_PARTITION_TAIL_BYTES=1 MiB", fmt.Sprintf("GALGO_SYSTEM_SHARDS=%d", 1+c.rng.IntN(2)),
 	}
@@ -205,14 +213,22 @@ func (c *chaos) between(least, most time.Duration) time.Duration {
 func (c *chaos) step() {
 	if len(c.active) > c.rng.IntN(3) {
 		c.mendOne(c.rng.IntN(len(c.active)))
-	} else if f := c.newFault(); f != nil {
-		c.say("%s", f.what)
-		c.active = append(c.active, f)
+	} else {
+		c.begin(c.newFault())
 	}
+	c.rot()
 	longest := []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second}[c.rng.IntN(3)]
 	time.Sleep(c.between(20*time.Millisecond, longest)) // how long the fault lasts; there is no event to wait for
 	c.checkAlive()
 	c.checkReplaced()
+}
+
+// begin notes a fault that has begun, unless it is nil.
+func (c *chaos) begin(f *fault) {
+	if f != nil {
+		c.say("%s", f.what)
+		c.active = append(c.active, f)
+	}
 }
 
 func (c *chaos) mendOne(at int) {
@@ -254,7 +270,7 @@ func (c *chaos) newFault() *fault {
 			return f
 		}
 	}
-	local := []func(i int) *fault{c.losePower, c.losePower, c.loseAllPower, c.freeze, c.fillDisk, c.slowDisk, c.breakDisk}
+	local := []func(i int) *fault{c.losePower, c.losePower, c.loseAllPower, c.freeze, c.freezeLong, c.fillDisk, c.slowDisk, c.breakDisk}
 	if c.f[i].host == nil {
 		return local[c.rng.IntN(len(local))](i)
 	}
@@ -308,15 +324,6 @@ func (c *chaos) loseAllPower(int) *fault {
 	}}
 }
 
-func (c *chaos) freeze(i int) *fault {
-	cmd := c.f[i].cmd
-	if cmd == nil {
-		return nil
-	}
-	cmd.Process.Signal(syscall.SIGSTOP)
-	return &fault{fmt.Sprintf("node %d stands still", i), i, func() { cmd.Process.Signal(syscall.SIGCONT) }}
-}
-
 func (c *chaos) fillDisk(i int) *fault {
 	c.diskUnfit[i], c.diskFaulty[i] = true, true
 	return c.faultDisk(i, "full")
@@ -343,7 +350,7 @@ func (c *chaos) faultDisk(i int, what string) *fault {
 // replaceDisk gives a node an empty disk. One node at a time: the next may lose its disk only when
 // this one has all data again.
 func (c *chaos) replaceDisk(i int) *fault {
-	if c.replaced >= 0 || len(c.active) > 0 {
+	if c.replaced >= 0 || len(c.active) > 0 || len(c.stillRotten()) > 0 {
 		return nil
 	}
 	c.before = [chaosPartitions]int{}
@@ -433,7 +440,8 @@ func (c *chaos) down(i int) {
 // up starts a node unless its disk is unfit: a start has to write to it.
 func (c *chaos) up(i int) {
 	if c.f[i].cmd == nil && !c.diskUnfit[i] {
-		c.diskFaulty[i] = false
+		c.diskFaulty[i], c.rottedUnder[i] = false, false
+		c.clients.forgive(i)
 		c.f[i].launch()
 	}
 }
@@ -449,7 +457,7 @@ func (c *chaos) checkAlive() {
 		select {
 		case err := <-s.exited:
 			s.cmd = nil
-			if !c.diskFaulty[i] || !endedForDisk(err, s.output.String()) {
+			if excused := c.diskFaulty[i] && endedForDisk(err, s.output.String()) || c.rottedUnder[i] && refusedToStart(err, s.output.String()); !excused {
 				c.t.Errorf("node %d ended by itself: %v\n%s", i, err, s.output)
 				continue
 			}
@@ -517,6 +525,7 @@ func (c *chaos) end(l *chaosLoad) {
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
+	c.awaitMended()
 	for i, s := range c.f {
 		l.verify(c.pinned(i), i)
 		c.measure(s)

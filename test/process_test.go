@@ -20,6 +20,7 @@
 // Faults at random:
 //
 //	chaos_test.go         processes: the faults of TestChaos
+//	chaos_rot_test.go     its disks that rot; chaos_pause_test.go has its pauses
 //	chaos_load_test.go    its clients, and the checks at the end
 //	chaos_history_test.go checks that the changes of a stream are linearizable
 //	virtual_test.go       whole nodes in virtual time, on a network and disks in memory
@@ -28,6 +29,7 @@
 // One subject each:
 //
 //	views_test.go         promises of view changes are on the disks
+//	pause_test.go         no answer from the past after a pause
 //	routing_test.go       consumers that commit over a second connection
 //	upgrade_test.go       data directories of earlier releases
 //	secrets_test.go       no password or token is stored or logged

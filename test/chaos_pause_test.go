@@ -1,0 +1,76 @@
+//go:build linux
+
+package test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// chaosPauseMin is a pause that a node has to notice: half of its election timeout.
+const chaosPauseMin = time.Second
+
+// freeze has a node stand still until the fault is mended.
+func (c *chaos) freeze(i int) *fault {
+	cmd := c.f[i].cmd
+	if cmd == nil {
+		return nil
+	}
+	c.halt(cmd)
+	c.frozen[i] = cmd
+	began := time.Now()
+	return &fault{fmt.Sprintf("node %d stands still", i), i, func() {
+		if c.f[i].cmd == cmd && time.Since(began) > chaosPauseMin {
+			c.clients.owes(i)
+			c.pauses++
+		}
+		c.frozen[i] = nil
+		cmd.Process.Signal(syscall.SIGCONT)
+	}}
+}
+
+// freezeLong has one, two or all nodes stand still for longer than an election takes, and often
+// until their links count as broken. Each goes on by itself.
+func (c *chaos) freezeLong(first int) *fault {
+	for k := range []int{1, 1, 2, 3}[c.rng.IntN(4)] {
+		if i := (first + k) % 3; c.healthy(i) {
+			c.begin(c.freeze(i))
+		}
+	}
+	time.Sleep(c.between(3*time.Second, 8*time.Second)) // how long the fault lasts at least
+	return nil
+}
+
+// halt stops a process, and waits until none of its threads runs.
+func (c *chaos) halt(cmd *exec.Cmd) {
+	cmd.Process.Signal(syscall.SIGSTOP)
+	until(c.t, "the process stands still", func() bool {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", cmd.Process.Pid))
+		return !slices.ContainsFunc(threads, func(name string) bool {
+			stat, err := os.ReadFile(name)
+			return err == nil && !bytes.Contains(stat, []byte(") T "))
+		})
+	})
+}
+
+// owes notes that a node must not show less than what is acknowledged now.
+func (l *chaosLoad) owes(node int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for p := range l.owed[node] {
+		l.owed[node][p].Store(int64(l.acknowledged(p)))
+	}
+}
+
+// forgive ends that with the process: the next one may follow a primary that is cut off, for a while.
+func (l *chaosLoad) forgive(node int) {
+	for p := range l.owed[node] {
+		l.owed[node][p].Store(0)
+	}
+}
