@@ -120,6 +120,7 @@ func stages() []stage {
 		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(),
 		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
+	all = append(all, kafkaStages()...)
 	for i := range all {
 		for j := range all[i].rows {
 			r := &all[i].rows[j]

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/record"
 	"galgo/internal/when"
 )
 
@@ -28,9 +29,10 @@ type messageLine struct {
 	Length    *int     `json:"length"`
 	Payload   *text    `json:"payload"`
 	Headers   []header `json:"headers,omitempty"`
+	Key       *text    `json:"key,omitempty"`
 	// OriginMicros replaces an Origin beyond the year 9999, as of a producer that counts ns.
 	OriginMicros uint64 `json:"origin_timestamp_us,omitempty,string"`
-	// RawHeaders replaces Headers that text would change, such as those with a key that is no string.
+	// RawHeaders replaces Headers and Key that text would change, such as those with a key that is no string.
 	RawHeaders []byte `json:"headers_base64,omitempty"`
 }
 
@@ -38,7 +40,7 @@ func messageLineOf(partition uint32, m galgo.Message) messageLine {
 	p := polledOf(m)
 	l := messageLine{
 		Partition: partition, Offset: p.Offset, Timestamp: p.Timestamp, Origin: p.Origin,
-		ID: p.ID, Length: &p.Length, Payload: &p.Payload, Headers: p.Headers,
+		ID: p.ID, Length: &p.Length, Payload: &p.Payload, Headers: p.Headers, Key: p.Key,
 	}
 	if len(m.Payload) > exportTextMax {
 		l.Payload = &text{Base64: m.Payload}
@@ -47,7 +49,7 @@ func messageLineOf(partition uint32, m galgo.Message) messageLine {
 		l.Origin, l.OriginMicros = "", m.Timestamp
 	}
 	if b, err := l.userHeaders(); err != nil || !bytes.Equal(b, m.UserHeaders) {
-		l.Headers, l.RawHeaders = nil, m.UserHeaders
+		l.Headers, l.Key, l.RawHeaders = nil, nil, m.UserHeaders
 	}
 	return l
 }
@@ -103,6 +105,18 @@ func (l *messageLine) origin() (µs uint64, err error) {
 }
 
 func (l *messageLine) userHeaders() ([]byte, error) {
+	headers, err := l.otherHeaders()
+	if err != nil || l.Key == nil {
+		return headers, err
+	}
+	keyed := record.AppendKeyed(nil, headers, l.Key.bytes())
+	if len(keyed) == len(headers) {
+		return nil, errors.New(`the headers have no room for "key"; shorten it, or remove it`)
+	}
+	return keyed, nil
+}
+
+func (l *messageLine) otherHeaders() ([]byte, error) {
 	switch {
 	case len(l.Headers) == 0:
 		return l.RawHeaders, nil

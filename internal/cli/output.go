@@ -30,7 +30,7 @@ func (e *env) print(v any, t table) error {
 	if e.globals.output == outputJSON {
 		return e.printJSON(v)
 	}
-	inWords := e.globals.output == outputWords || isTerminal(e.program.Stdout)
+	inWords := e.inWords()
 	w := tabwriter.NewWriter(e.program.Stdout, 0, 0, 2, ' ', 0)
 	for _, row := range t {
 		cells := make([]string, len(row))
@@ -59,6 +59,8 @@ func (e *env) sayInline(format string, args ...any) {
 		fmt.Fprintf(e.program.Stderr, format, args...)
 	}
 }
+
+func (e *env) inWords() bool { return e.globals.output == outputWords || isTerminal(e.program.Stdout) }
 
 // printable quotes text with control characters, which could change the terminal or break a table.
 func printable(s string) string {

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/record"
 )
 
 type pollFlags struct {
@@ -212,6 +213,7 @@ type polled struct {
 	Length    int      `json:"length"`
 	Payload   text     `json:"payload"`
 	Headers   []header `json:"headers,omitempty"`
+	Key       *text    `json:"key,omitempty"`
 }
 
 type header struct {
@@ -227,6 +229,9 @@ func polledOf(m galgo.Message) polled {
 	p := polled{
 		Offset: m.Offset, Timestamp: timeOf(m.ServerTimestamp), Origin: timeOf(m.Timestamp),
 		ID: idText(m.ID), Length: len(m.Payload), Payload: textOf(m.Payload),
+	}
+	if others, key := record.CutKey(m.UserHeaders); key != nil {
+		m.UserHeaders, p.Key = others, new(textOf(key))
 	}
 	headers, err := client.Headers(m)
 	if err != nil { // the producer has not encoded them as headers
@@ -261,7 +266,30 @@ func printMessages(e *env, batches []*client.Batch, withHeaders bool) error {
 		}
 		all = append(all, p)
 	}
-	return e.print(nil, messageTable(all, withHeaders))
+	t := messageTable(all, withHeaders)
+	if e.inWords() { // programs read the columns of a pipe
+		addKeys(t, all)
+	}
+	return e.print(nil, t)
+}
+
+// addKeys adds a column if any message has a key.
+func addKeys(t table, all []polled) {
+	if !slices.ContainsFunc(all, func(p polled) bool { return p.Key != nil }) {
+		return
+	}
+	t[0] = append(t[0], "Key")
+	for i, p := range all {
+		t[i+1] = append(t[i+1], string(p.Key.bytes()))
+	}
+}
+
+// bytes is nil only for no text at all.
+func (t *text) bytes() []byte {
+	if t == nil {
+		return nil
+	}
+	return append([]byte(t.Text), t.Base64...)
 }
 
 func messageTable(all []polled, withHeaders bool) table {

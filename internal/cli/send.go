@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/record"
 )
 
 // Limits of a batch and of a message.
@@ -43,7 +44,7 @@ the line is no part of it, be it that of Unix or of Windows.`,
 		oldLetters: map[string]string{"p": "partition-id"},
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
-			fs.StringVarP(&f.key, "message-key", "m", "", "key whose hash picks the partition")
+			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message; its hash picks the partition")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY:KIND:VALUE, a user header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
 		},
@@ -100,6 +101,9 @@ func (f *sendFlags) encodeHeaders() ([]byte, error) {
 	encoded, err := client.EncodeHeaders(headers...)
 	if err != nil {
 		return nil, usagef("--headers: %v", err)
+	}
+	if f.key != "" {
+		encoded = record.AppendKeyed(nil, encoded, []byte(f.key))
 	}
 	return encoded, nil
 }

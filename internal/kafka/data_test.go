@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo"
+	"galgo/client"
 	"galgo/internal/kafka/kafkatest"
 )
 
@@ -178,5 +180,33 @@ func TestProduceRefusals(t *testing.T) {
 		if change(q); producedIn(n.Dial().Ask(q)).ErrorCode != code {
 			t.Errorf("%+v is not refused with %d", q, code)
 		}
+	}
+}
+
+func TestOneMessageEveryProtocol(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1)
+	if err := n.Kafka(kgo.DefaultProduceTopic("t")).ProduceSync(t.Context(), oddRecords()...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	const one = "GET " + recordsPath + "/partitions/0/messages/"
+	n.Do(one+"0", "").Want(200, `"sent_at":"2027-01-15T08:00:00`,
+		`"key":"ada","headers":[{"key":"a","type":"string","value":"1"},{"key":"a","type":"raw","value":"ff"}],"text":"hello"`)
+	for i := range oddRecords() { // a copy by HTTP loses only the time
+		n.Do("POST "+recordsPath+"/messages", fmt.Sprintf(`{"messages":[%s]}`, n.Do(fmt.Sprint(one, i), "").Body)).Want(200)
+	}
+	n.Do("POST "+recordsPath+"/payloads?key=web&header=n:int8=-7", "1").Want(200)
+	headers, _ := client.EncodeHeaders(galgo.Header{Key: galgo.Uint8Value(1), Value: galgo.BoolValue(true)})
+	own := []galgo.Message{{Payload: []byte("own"), UserHeaders: headers, Timestamp: 5000}}
+	if _, err := n.Client().SendMessages(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t"), galgo.ToPartition(0), own); err != nil {
+		t.Fatal(err)
+	}
+	got := readRecords(t, n, 10)
+	for i := range 4 {
+		got[4+i].Timestamp = got[i].Timestamp
+	}
+	wantOddRecords(t, got[:8])
+	text := fmt.Sprintf("%s %s, %v %s %s %d", got[8].Key, got[8].Headers, got[9].Key == nil, got[9].Value, got[9].Headers, got[9].Timestamp.UnixMilli())
+	if text != "web [{n -7}], true own [{1 true}] 5" {
+		t.Error(text)
 	}
 }

@@ -60,6 +60,7 @@ type harvest struct {
 	room         int // bytes that may still be read
 	messages     int
 	stored       int  // their bytes as they are stored, which the limits count
+	plain        int  // as records without compression, which the minimum counts
 	urgent       bool // waiting would not help: there is an error, or more than fits
 }
 
@@ -81,8 +82,8 @@ func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	r.afterwards(f.release)
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
-	for f.look(all, last); !last && !f.urgent && f.stored < int(q.MinBytes); f.look(all, last) {
-		last = !f.await(int(q.MinBytes)-f.stored, deadline)
+	for f.look(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.look(all, last) {
+		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
 	for i := range f.parts {
@@ -161,9 +162,9 @@ func (f *fetching) take(p *fetched, m *broker.Messages) {
 	if f.fetchBuffer == nil {
 		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
 	}
-	p.from = len(f.bytes)
-	f.bytes = f.encoder.Append(f.bytes, m.Chunks, p.log.style())
-	p.to = len(f.bytes)
+	longer, plain := f.encoder.Append(f.bytes, m.Chunks, p.log.style())
+	p.from, p.to = len(f.bytes), len(longer)
+	f.bytes, f.plain = longer, f.plain+plain
 	f.messages, f.stored, f.room = f.messages+int(m.Count), f.stored+m.Bytes, f.room-m.Bytes
 }
 

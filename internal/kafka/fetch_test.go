@@ -54,11 +54,11 @@ func wantFetched(t *testing.T, answer kmsg.Response, want string) {
 func TestFetchWaits(t *testing.T) {
 	n := withTopic(kafkatest.Start(t), 2)
 	reader, writer, q := n.Dial(), n.Dial(), fetchOf(0, 0)
-	q.MinBytes, q.MaxWaitMillis = 800, 10
+	q.MinBytes, q.MaxWaitMillis = 200, 10
 	wantFetched(t, reader.Ask(q), "p0 0 of 0..0, p1 0 of 0..0")
 	q.MaxWaitMillis = 600_000
 	answer := reader.Send(q)
-	for i := range int32(3) { // of 305 bytes each
+	for i := range int32(3) { // of 69 bytes each
 		mustProduce(t, writer, i%2, plainBatch(1))
 	}
 	wantFetched(t, answer(), "p0 2 of 0..2, p1 1 of 0..1")

@@ -106,8 +106,8 @@ func sendingTool() tool {
 			"messages": listOf(objectOf(properties{
 				"text":      text("The payload, also if it is JSON."),
 				"base64":    text("A binary payload, in place of text."),
-				"key":       text("Chooses the partition, and is not stored."),
-				"partition": number("In place of key."),
+				"key":       text("Is stored, and chooses the partition."),
+				"partition": number("Overrides key."),
 				"headers":   listOf(header),
 			})),
 			idempotencyKey: {"type": "string", "pattern": "^[!-~]*$", "description": "Only to repeat a send that failed: the key that its error names."},

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/httpapi"
 	"galgo/internal/metadata"
+	"galgo/internal/record"
 )
 
 const (
@@ -101,7 +102,7 @@ func (s *sending) decodeList() error {
 }
 
 // given counts the members of a message that exclude each other.
-type given struct{ payloads, headers, places int }
+type given struct{ payloads, headers, keys, places int }
 
 // decodeMessage reads a NewMessage.
 func (s *sending) decodeMessage() error {
@@ -120,10 +121,29 @@ func (s *sending) decodeMessage() error {
 		return httpapi.Invalid("", "want exactly one of json, text and base64").Advise("correct the message; " + toPayloads)
 	case n.headers > 1:
 		return httpapi.Invalid("headers", "want only one of headers and headers_base64")
+	case n.keys > 1:
+		return httpapi.Invalid("key", "want only one of key and key_base64")
 	case n.places > 1:
-		return httpapi.Invalid("key", "want only one of key and partition")
+		return httpapi.Invalid("partition", "want only one partition")
 	case len(m.headers) > codec.UserHeadersMax:
 		return httpapi.Invalid("headers", "the headers have %d bytes, want at most %d", len(m.headers), codec.UserHeadersMax)
+	}
+	return s.addKeyed(m)
+}
+
+// addKeyed stores the key with the headers. It chooses the partition, unless that is given.
+func (s *sending) addKeyed(m outgoing) error {
+	if s.to.Kind == galgo.PartitioningKey {
+		m.key = s.to.Key
+	}
+	if start := len(s.arena); m.key != nil {
+		s.arena = record.AppendKeyed(s.arena, m.headers, m.key)
+		if len(s.arena)-start == len(m.headers) && len(m.key) > galgo.KeyMax {
+			return httpapi.Invalid("key", "the headers have no room for a key of %d bytes", len(m.key))
+		}
+		if m.headers = s.arena[start:]; m.to.Kind == 0 {
+			m.to = galgo.ByKey(m.key)
+		}
 	}
 	return s.add(m)
 }
@@ -146,8 +166,11 @@ func (s *sending) decodeMember(name []byte, m *outgoing, n *given) (err error) {
 		m.headers, err = s.base64()
 		n.headers++
 	case "key":
-		m.to, err = s.decodeKey()
-		n.places++
+		m.key, err = s.decodeKey()
+		n.keys++
+	case "key_base64":
+		m.key, err = s.base64()
+		n.keys++
 	case "partition":
 		m.to, err = s.decodePartition()
 		n.places++
@@ -202,12 +225,12 @@ func (s *sending) base64() (_ []byte, err error) {
 	return nil, errors.New("want a string of standard base64, with its padding")
 }
 
-func (s *sending) decodeKey() (galgo.Partitioning, error) {
+func (s *sending) decodeKey() ([]byte, error) {
 	key, err := s.scalar()
-	if err == nil {
-		err = checkKey(key)
+	if err == nil && len(key) == 0 {
+		err = errors.New("has 0 bytes; leave it out")
 	}
-	return galgo.ByKey(key), err
+	return key, err
 }
 
 func (s *sending) decodePartition() (galgo.Partitioning, error) {

@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
+	"galgo/internal/record"
 )
 
 const (
@@ -80,12 +81,26 @@ func (e *encoder) message(partition uint32, m *galgo.Message, s style) {
 	e.RawStr(`","id":"`)
 	e.Buf = uint128Of(m.ID).append(e.Buf)
 	e.number(`","size":`, uint64(len(m.Payload)))
-	if start := len(e.Buf); len(m.UserHeaders) > 0 && !e.headers(m.UserHeaders) {
+	headers, key := record.CutKey(m.UserHeaders)
+	e.key(key)
+	if start := len(e.Buf); len(headers) > 0 && !e.headers(headers) {
 		e.Buf = append(e.Buf[:start], `,"headers_base64":`...)
-		e.Base64(m.UserHeaders)
+		e.Base64(headers)
 	}
 	e.payload(m.Payload, s)
 	e.ObjEnd()
+}
+
+func (e *encoder) key(key []byte) {
+	switch {
+	case key == nil:
+	case len(key) > 0 && utf8.Valid(key) && !slices.ContainsFunc(key, isBinary):
+		e.RawStr(`,"key":`)
+		e.ByteStr(key)
+	default:
+		e.RawStr(`,"key_base64":`)
+		e.Base64(key)
+	}
 }
 
 func (e *encoder) headers(rest []byte) (ok bool) {

@@ -16,6 +16,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/httpapi"
+	"galgo/internal/record"
 )
 
 // messageCost is about what a message takes in memory besides its bytes: an outgoing, a galgo.Message and the header of its frame.
@@ -32,6 +33,7 @@ type sending struct {
 type outgoing struct {
 	id               galgo.MessageID
 	payload, headers []byte
+	key              []byte             // nil: none
 	to               galgo.Partitioning // the kind is 0 for any partition
 }
 
@@ -74,7 +76,7 @@ func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 		return nil, nil, err
 	}
 	count := min(mostMessages(body, r.MediaType()), messagesMax)
-	return s, body, r.ReserveGrowth(count*messageCost + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
+	return s, body, r.ReserveGrowth(count*(messageCost+2*len(key)) + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
 }
 
 // mostMessages bounds how many a body has, without parsing it.
@@ -97,9 +99,13 @@ func isLines(mediaType string) bool {
 func sendPayloads(r *request) error {
 	headers := r.headers()
 	s, body, err := r.beginSend(len(headers))
-	add := func(payload []byte) error { return s.add(outgoing{id: randomID(), payload: payload, headers: headers}) }
+	if err != nil {
+		return err
+	}
+	keyed := record.AppendKeyed(nil, headers, s.to.Key)
+	add := func(payload []byte) error { return s.add(outgoing{id: randomID(), payload: payload, headers: keyed}) }
 	switch kind := r.MediaType(); {
-	case err != nil || len(body) == 0:
+	case len(body) == 0:
 	case kind == jsonType || isLines(kind):
 		err = s.eachValue(body, isLines(kind), add)
 	case strings.HasPrefix(kind, "multipart/"):

@@ -29,8 +29,8 @@ type Encoder struct {
 	baseTime, maxTime int64
 }
 
-// Append appends record batches with all messages of the chunks.
-func (e *Encoder) Append(b []byte, chunks [][]byte, s Style) []byte {
+// Append appends record batches with all messages of the chunks. plain is their size without compression.
+func (e *Encoder) Append(b []byte, chunks [][]byte, s Style) (_ []byte, plain int) {
 	for len(chunks) > 0 {
 		start := len(b)
 		b, e.count = append(b, make([]byte, headerSize)...), 0
@@ -38,13 +38,13 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, s Style) []byte {
 		for len(chunks) > 0 && s.Codec != None && !s.AppendTime && len(b)-start < joinBelow {
 			b, chunks = e.appendStored(b, chunks, s)
 		}
-		if s.Codec != None {
+		if plain += len(b) - start; s.Codec != None {
 			e.scratch = s.Codec.compress(e.scratch[:0], b[start+headerSize:])
 			b = append(b[:start+headerSize], e.scratch...)
 		}
 		e.seal(b[start:], s)
 	}
-	return b
+	return b, plain
 }
 
 // appendStored appends the records of the first stored batch.

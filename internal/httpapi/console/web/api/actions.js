@@ -75,8 +75,9 @@ export function follow(topic, { partition, contains, field, header }) {
 const fitsFlag = ({ key, key_type = 'string', type, value }) =>
   key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
 
-function sendCommand(topic, { text, base64, key, partition, headers = [], headers_base64 }) {
+function sendCommand(topic, { text, base64, key, key_base64, partition, headers = [], headers_base64 }) {
   if (headers_base64 || !headers.every(fitsFlag)) return undefined;
+  if (key_base64 !== undefined || (key && partition !== undefined)) return undefined;
   const flags = { 'message-key': key, 'partition-id': partition, headers: headers.map((h) => `${h.key}:${h.type}:${h.value}`) };
   if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
   const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });

@@ -12,24 +12,26 @@ const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex' });
 const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
 const types = ['string', 'bool', ...integers, 'float32', 'float64', 'raw'].map((type) => [type, type]);
 
-function draftOf({ base64 = '', partition = '', headers = [], headers_base64 }) {
+function draftOf({ base64 = '', partition = '', key = '', key_base64, headers = [], headers_base64 }) {
   const bytes = fromBase64(base64);
   const { text } = recognise(bytes);
   return {
     payload: text ?? toHex(bytes),
     encoding: text === undefined ? 'hex' : 'text',
     partition: String(partition),
-    key: '',
+    key,
+    key_base64,
     headers: headers.map((header) => ({ type: 'string', ...header })),
     headers_base64,
   };
 }
 
-function messageOf({ payload, encoding, partition, key, headers, headers_base64 }) {
+function messageOf({ payload, encoding, partition, key, key_base64, headers, headers_base64 }) {
   const filled = headers.filter((header) => header.key || header.value);
   return {
     ...(encoding === 'hex' ? { base64: toBase64(fromHex(payload)) } : { text: payload }),
-    ...(partition ? { partition: Number(partition) } : { key: key || undefined }),
+    ...(partition && { partition: Number(partition) }),
+    ...(key ? { key } : { key_base64 }),
     ...(filled.length > 0 ? { headers: filled } : { headers_base64 }),
   };
 }
@@ -68,7 +70,7 @@ export function SendMessage({ topic, original = {} }) {
       <div class="row">
         <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />
         <${Field} label="Partition" options=${partitionOptions('Any, or by key', topic.partition_count)} ...${bind('partition')} />
-        ${!draft.partition && html`<${Field} label="Key" placeholder="optional" ...${bind('key')} />`}
+        <${Field} label="Key" placeholder=${draft.key_base64 === undefined ? 'optional' : 'as it is stored'} ...${bind('key')} />
       </div>
       ${draft.headers_base64 && html`<p class="dim">The headers are copied as they are stored.</p>`}
       ${!draft.headers_base64 && html`<${Headers} headers=${draft.headers} onChange=${(headers) => change({ headers })} />`}

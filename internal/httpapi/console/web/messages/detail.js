@@ -75,6 +75,12 @@ function Headers({ topic, message: { headers, headers_base64 }, needle }) {
     </div>`;
 }
 
+function Key({ message: { key, key_base64 }, needle }) {
+  if (key === undefined && key_base64 === undefined) return undefined;
+  const shown = key ? marked(key, needle) : hexDump(fromBase64(key_base64)) || '(empty)';
+  return html`<div class="stack tight"><h3>Key</h3><pre class="dump" tabindex="0">${shown}</pre></div>`;
+}
+
 function Message({ topic, message, needle }) {
   const { partition, offset } = message;
   const around = href(topicPath(topic), { partition, offset: Math.max(offset - 10, 0), message: placeOf(message) });
@@ -82,6 +88,7 @@ function Message({ topic, message, needle }) {
   const facts = { Stored: time(message.time), Sent: time(message.sent_at), Size: size(message.size), Id: html`<code>${message.id}</code>` };
   return html`
     <${Payload} topic=${topic} message=${message} needle=${needle} />
+    <${Key} message=${message} needle=${needle} />
     <${Headers} topic=${topic} message=${message} needle=${needle} />
     <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>
     <div class="row">

@@ -9,6 +9,7 @@ import { coloured, joined, marked, patternOf } from './text.js';
 const lettersMax = 240;
 const lettersBeforeHit = 30;
 const headersMax = 6;
+const keyMax = 40;
 
 /** The part of a line that fits a row. It begins shortly before a hit that would be out of sight. */
 function excerpt(tokens, needle) {
@@ -38,11 +39,15 @@ function headers(message, needle) {
   return message.headers?.slice(0, headersMax).map(pair);
 }
 
+function keyOf({ key }, needle) {
+  return key && html`<span class="badge" title="Key">${marked(key.slice(0, keyMax), needle)}</span>${' '}`;
+}
+
 function Row({ message, opened, needle, withHeaders }) {
   // Preact skips what it has rendered already, so a new row does not cost the others.
   const cells = useMemo(
     () => ({
-      content: html`<td class="content mono">${content(message, needle)}</td>`,
+      content: html`<td class="content mono">${keyOf(message, needle)}${content(message, needle)}</td>`,
       headers: html`<td class="headers mono">${headers(message, needle)}</td>`,
     }),
     [message, needle],

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/internal/freeport"
+)
+
+// kafkaJars is the directory in -bin with the Maven packages of Apache Kafka 4.
+const kafkaJars = "kafka"
+
+// Records of 1 KiB in a full batch, by the defaults of two clients. Both have 5 batches in flight.
+const (
+	kgoBatch  = 966 // 1 MB
+	javaBatch = 15  // 16 KiB
+)
+
+func kafkaStages() []stage {
+	const own, apache = "galgo's own client", "Kafka with flush.messages=1"
+	large, small := sends(1, 5, kgoBatch, 800_000, false), sends(1, 5, javaBatch, 150_000, false)
+	return []stage{{
+		name: "a Kafka client beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large,
+		rows: []row{
+			{id: "K1", what: "kgo produces 1 KiB in its default batches of 1 MB, one node, synced", beside: own, must: 0.5, target: 0.8, ours: large, theirs: []job{large}},
+			{id: "K2", what: "the load of K1 in Java's default batches of 16 KiB", beside: own, must: 0.5, target: 0.8, ours: small, theirs: []job{small}},
+		},
+	}, {
+		// Many small requests have Java compile its code before the measurement.
+		name: "beside Apache Kafka", ours: galgoForKafka, theirs: startKafka, warm: large, warmed: small.scaled(2), needs: []string{kafkaJars},
+		rows: []row{
+			{id: "K3", what: "the load of K1", beside: apache, must: 3, target: 3, ours: large, theirs: []job{large}},
+			{id: "K4", what: "the load of K2", beside: apache, must: 3, target: 3, ours: small, theirs: []job{small}},
+			{id: "K5", what: "kgo fetches what K1 has stored", beside: "Kafka", target: 1, ours: reads(large.count), theirs: []job{reads(large.count)}},
+		},
+	}}
+}
+
+// kafkaServer is any server under the load of a Kafka client in this process.
+type kafkaServer struct {
+	server  *process
+	address string
+	topics  int
+	stored  stored
+}
+
+func galgoForKafka(ctx context.Context, o *options, dir string) (system, error) {
+	ports, err := freeport.Take(1)
+	if err != nil {
+		return nil, err
+	}
+	address := freeport.Loopback(ports[0])
+	g, err := galgoNodes(1, "GALGO_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")(ctx, o, dir)
+	if err != nil {
+		return nil, err
+	}
+	return &kafkaServer{server: g.servers()[0], address: address}, nil
+}
+
+const kafkaSettings = `process.roles=broker,controller
+node.id=1
+listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@%[2]s
+log.dirs=%[3]s
+log.flush.interval.messages=1
+socket.receive.buffer.bytes=-1
+socket.send.buffer.bytes=-1
+`
+
+// startKafka starts one node in KRaft mode that syncs each batch. Its sockets have the buffers of the system, as galgo's.
+func startKafka(ctx context.Context, o *options, dir string) (system, error) {
+	ports, err := freeport.Take(2)
+	if err != nil {
+		return nil, err
+	}
+	k := &kafkaServer{address: freeport.Loopback(ports[0])}
+	settings, jars := filepath.Join(dir, "server.properties"), filepath.Join(o.bin, kafkaJars, "*")
+	if err := os.WriteFile(settings, fmt.Appendf(nil, kafkaSettings, k.address, freeport.Loopback(ports[1]), filepath.Join(dir, "data")), 0o600); err != nil {
+		return nil, err
+	}
+	if _, _, err := tool(ctx, nil, "java", "-cp", jars, "kafka.tools.StorageTool", "format", "-t", "Z2FsZ28tYmVuY2gta2Fma2", "-c", settings); err != nil {
+		return nil, err
+	}
+	if k.server, err = launch(dir, "kafka", nil, "java", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-cp", jars, "kafka.Kafka", settings); err != nil {
+		return nil, err
+	}
+	if err = k.server.awaitPort(ctx, k.address); err != nil {
+		k.stop()
+	}
+	return k, err
+}
+
+func (k *kafkaServer) servers() []*process { return []*process{k.server} }
+
+func (k *kafkaServer) stop() { k.server.kill() }
+
+func (k *kafkaServer) prepare(ctx context.Context, j job) (err error) {
+	if j.kind == consume && k.stored.count < j.count {
+		_, err = k.run(ctx, sends(1, 5, kgoBatch, j.count, false))
+	}
+	return err
+}
+
+func (k *kafkaServer) run(ctx context.Context, j job) (load, error) {
+	work := k.produce
+	if j.kind == consume {
+		work = k.fetch
+	}
+	took, err := work(ctx, j)
+	return load{rate: float64(j.count) / took.Seconds(), bytes: float64(j.count) * messageSize}, err
+}
+
+// produce sends into a new topic of one partition: idempotent, with acks from all, without compression.
+func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error) {
+	k.topics++
+	topic := fmt.Sprint("t", k.topics)
+	options := []kgo.Opt{
+		kgo.SeedBrokers(k.address), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100 * time.Millisecond),
+	}
+	if j.batch == javaBatch {
+		options = append(options, kgo.ProducerBatchMaxBytes(16<<10))
+	} else {
+		k.stored = stored{topic: topic, count: j.count}
+	}
+	c, err := kgo.NewClient(options...)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, 1, 1, nil, topic); err != nil {
+		return 0, err
+	}
+	value := make([]byte, messageSize)
+	rand.Read(value)
+	if err := c.ProduceSync(ctx, kgo.SliceRecord(value)).FirstErr(); err != nil { // it waits for leader and producer id
+		return 0, err
+	}
+	all, start := kgo.AbortingFirstErrPromise(c), time.Now()
+	for range j.count {
+		c.Produce(ctx, kgo.SliceRecord(value), all.Promise())
+	}
+	err = errors.Join(c.Flush(ctx), all.Err())
+	return time.Since(start), err
+}
+
+func (k *kafkaServer) fetch(ctx context.Context, j job) (time.Duration, error) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.ConsumeTopics(k.stored.topic))
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	start := time.Now()
+	for n := 0; n < j.count && err == nil; {
+		fetches := c.PollFetches(ctx)
+		n, err = n+fetches.NumRecords(), fetches.Err()
+	}
+	return time.Since(start), err
+}

@@ -1,0 +1,83 @@
+package record
+
+import (
+	"bytes"
+	"reflect"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/codec"
+)
+
+var golden = "\x02\x01\x00\x00\x00a" + "\x01\x01\x00\x00\x00\xff" +
+	"\x02\x0c\x00\x00\x00galgo.name.1" + "\x06\x04\x00\x00\x00\x00\x00\x00\x00" +
+	"\x02\x0c\x00\x00\x00galgo.data.2" + "\x06\x04\x00\x00\x00\xff\xff\xff\xff" +
+	"\x02\x0a\x00\x00\x00galgo.null" + "\x03\x01\x00\x00\x00\x01" +
+	"\x02\x0a\x00\x00\x00galgo.time" + "\x07\x08\x00\x00\x00\xfe\xff\xff\xff\xff\xff\xff\xff" +
+	"\x02\x09\x00\x00\x00galgo.key" + "\x06\x04\x00\x00\x00\x00\x01\x00\x00" +
+	"\x02\x0c\x00\x00\x00galgo.part.3" + "\x02\xff\x00\x00\x00" + strings.Repeat("k", 255) +
+	"\x02\x0c\x00\x00\x00galgo.part.4" + "\x02\x01\x00\x00\x00k"
+
+func written(r Record) []byte {
+	var w Writer
+	for _, h := range r.Headers {
+		w.Header(h.Name, h.Value)
+	}
+	if r.Null {
+		w.Null()
+	}
+	if r.Timed {
+		w.Time(r.Time)
+	}
+	w.Key(r.Key)
+	return w.Bytes
+}
+
+func read(b []byte) (r Record) {
+	r.Read(b)
+	r.scratch = nil
+	return r
+}
+
+func TestGolden(t *testing.T) {
+	r := Record{Key: bytes.Repeat([]byte("k"), 256), Headers: []Header{{[]byte("a"), []byte{0xff}}, {[]byte{}, nil}}, Null: true, Timed: true, Time: -2}
+	if got := written(r); string(got) != golden {
+		t.Errorf("%q", got)
+	}
+	if got := read([]byte(golden)); !reflect.DeepEqual(got, r) {
+		t.Errorf("%+v", got)
+	}
+}
+
+// Whatever a client has stored reads as a record, and that can be stored again.
+func FuzzRead(f *testing.F) {
+	for _, n := range []int{0, 5, 38, len(golden) - 23, len(golden)} {
+		f.Add([]byte(golden[:n]))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		CutKey(b)
+		r := read(b)
+		again := written(r)
+		if _, key := CutKey(again); !reflect.DeepEqual(read(again), r) || !reflect.DeepEqual(key, r.Key) {
+			t.Fatalf("%+v comes back as %+v with key %q", r, read(again), key)
+		}
+	})
+}
+
+func TestNumbersAreText(t *testing.T) {
+	for kind := galgo.KindBool; kind.Known(); kind++ {
+		v := galgo.Value{Kind: kind, Data: bytes.Repeat([]byte{0xc1}, kind.Width())}
+		if got := new(Record).text(v); string(got) != v.String() {
+			t.Errorf("%v: %s, want %v", kind, got, v)
+		}
+	}
+}
+
+func TestKeySpoilsNoHeaders(t *testing.T) {
+	for _, headers := range []string{"opaque", strings.Repeat(golden[:12], codec.UserHeadersMax/12)} {
+		if got := AppendKeyed([]byte("x"), []byte(headers), []byte("k")); string(got) != "x"+headers {
+			t.Errorf("%d bytes became %d", len(headers), len(got)-1)
+		}
+	}
+}
