@@ -21,9 +21,8 @@ import (
 // The tests of records use the topic "t".
 const recordsPath = "/v1/streams/kafka/topics/t"
 
-func withTopic(n *kafkatest.Node, partitions int) *kafkatest.Node {
-	n.Do("POST /v1/streams", `{"name":"kafka"}`).Want(201)
-	n.Do("POST /v1/streams/kafka/topics", fmt.Sprintf(`{"name":"t","partition_count":%d}`, partitions)).Want(201)
+func withTopic(n *kafkatest.Node, partitions int32, configs ...string) *kafkatest.Node {
+	n.Topic("t", partitions, configs...)
 	return n
 }
 
@@ -208,5 +207,42 @@ func TestOneMessageEveryProtocol(t *testing.T) {
 	text := fmt.Sprintf("%s %s, %v %s %s %d", got[8].Key, got[8].Headers, got[9].Key == nil, got[9].Value, got[9].Headers, got[9].Timestamp.UnixMilli())
 	if text != "web [{n -7}], true own [{1 true}] 5" {
 		t.Error(text)
+	}
+}
+
+func TestRecordsFollowTheirTopic(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1, "compression.type=zstd", "message.timestamp.type=LogAppendTime", "max.message.bytes=1000", "cleanup.policy=compact")
+	c := n.Dial()
+	stored := producedIn(c.Ask(produceOf(0, plainBatch(1)))).LogAppendTime
+	if r := readRecords(t, n, 1)[0]; r.Attrs.CompressionType() != 4 || r.Attrs.TimestampType() != 1 || r.Timestamp.UnixMilli() != stored || listed(c, 2) != [3]int64{0, stored} {
+		t.Errorf("stored at %d: %+v", stored, r)
+	}
+	if large, trim := producedIn(c.Ask(produceOf(0, plainBatch(make([]int64, 200)...)))), deleteBelow(c, 1); large.ErrorCode != 10 || trim.ErrorCode != 44 {
+		t.Errorf("%+v, %+v", large, trim)
+	}
+	old := fetchOf(0)
+	old.Version = 9
+	wantFetched(t, c.Ask(old), "p0 error 76")
+}
+
+func TestRecordsTakeRights(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1)
+	for name, test := range map[string]struct {
+		may  galgo.GlobalPermissions
+		want string
+	}{
+		"sender": {galgo.GlobalPermissions{SendMessages: true}, "0 29 29 29"},
+		"reader": {galgo.GlobalPermissions{PollMessages: true}, "29 0 0 29"},
+	} {
+		if _, err := n.Client().CreateUser(t.Context(), client.UserSpec{Name: name, Password: "secret", Permissions: &galgo.Permissions{Global: test.may}}); err != nil {
+			t.Fatal(err)
+		}
+		c := n.Dial()
+		c.Ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+		c.Ask(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00" + name + "\x00secret")})
+		fetched := c.Ask(fetchOf(0)).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		if got := fmt.Sprint(producedIn(c.Ask(produceOf(0, plainBatch(1)))).ErrorCode, fetched.ErrorCode, listed(c, -1)[2], deleteBelow(c, 0).ErrorCode); got != test.want {
+			t.Errorf("%s: produce, fetch, list and delete end with %s, want %s", name, got, test.want)
+		}
 	}
 }

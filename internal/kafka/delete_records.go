@@ -28,6 +28,9 @@ func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 	if told != 0 {
 		return -1, told
 	}
+	if l.topic.Options.Kafka.KeepsAll() {
+		return -1, kerr.PolicyViolation.Code
+	}
 	// Without its sign -1 is partition.TrimAll, and other negative offsets are beyond the end.
 	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
 	if code == galgo.CodeFeatureUnavailable { // the answer has no room for a text
