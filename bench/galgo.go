@@ -66,6 +66,7 @@ func (g *galgoCluster) plan(n int, settings []string) error {
 	env := []string{
 		"GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false",
 		"GALGO_HTTP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false",
+		"IGGY_KAFKA_ENABLED=false", // earlier releases ignore an unknown variable only with this prefix
 	}
 	env = append(env, settings...)
 	for i := range n {

@@ -58,7 +58,7 @@ func galgoForKafka(ctx context.Context, o *options, dir string) (system, error) 
 		return nil, err
 	}
 	address := freeport.Loopback(ports[0])
-	g, err := galgoNodes(1, "GALGO_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")(ctx, o, dir)
+	g, err := galgoNodes(1, "IGGY_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")(ctx, o, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
 	ports, err := freeport.Take(1)
 	check(err)
 	address := freeport.Loopback(ports[0])
-	s := newServer(t, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
+	s := newServer(t, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_KAFKA_ENABLED=true", "IGGY_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
 	s.dir = unpack(t, "testdata/data-kafka/records.tar.gz")
 	fleet{s}.start()
 	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MaxVersions(kversion.V2_8_0()))

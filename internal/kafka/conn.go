@@ -85,6 +85,7 @@ func (c *connection) admit(r *request) {
 	serve := c.gate(r)
 	if serve == nil && r.api.start != nil {
 		r.finish = r.api.start(r)
+		r.recycleFrame()
 		c.queue <- r
 		return
 	}

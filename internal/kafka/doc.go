@@ -10,4 +10,12 @@
 //	metadata.go     topics and their leaders; cluster.go has the nodes
 //	admin_*.go      requests of administrators; changes.go runs them, configs.go has the configs of topics
 //	errors.go       the broker's codes as Kafka's
+//
+// Records:
+//
+//	data.go            the table of their APIs, and what these share
+//	produce.go         Produce; producers.go for idempotence, frame_pool.go for the memory of requests
+//	fetch.go           Fetch; fetch_session.go
+//	list_offsets.go    ListOffsets; list_times.go searches by time
+//	delete_records.go  DeleteRecords
 package kafka

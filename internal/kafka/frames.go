@@ -41,7 +41,7 @@ func (c *connection) read(r *request) error {
 	}
 	c.socket.SetReadDeadline(time.Now().Add(frameTime))
 	defer c.socket.SetReadDeadline(time.Time{})
-	frame := make([]byte, size)
+	frame := r.newFrame(size)
 	if _, err := io.ReadFull(c.in, frame); err != nil {
 		return err
 	}

@@ -26,7 +26,8 @@ type request struct {
 	version      int16
 	correlation  int32
 	bare         bool         // neither request nor answer has a header: see saslHandshake
-	body         kmsg.Request // its byte slices point into the frame, which is not used again
+	body         kmsg.Request // its byte slices point into the frame: see newFrame
+	frame        *[]byte      // if it is of a pool
 	finish       func() kmsg.Response
 	cleanups     []func()
 	last         error // why the connection ends after this request
