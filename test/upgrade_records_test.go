@@ -33,7 +33,8 @@ func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
 	address := freeport.Loopback(ports[0])
 	s := newServer(t, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_KAFKA_ENABLED=true", "IGGY_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
 	s.dir = unpack(t, "testdata/data-kafka/records.tar.gz")
-	fleet{s}.start()
+	s.start()
+	s.dial() // a login is served when all listeners are open
 	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MaxVersions(kversion.V2_8_0()))
 	check(err)
 	defer c.Close()

@@ -106,15 +106,18 @@ func (p *producer) add(at sequence) *sendRecord {
 
 // flush sends all that is pending over one connection, without waiting in between.
 func (p *producer) flush() {
-	sent := slices.Clone(p.pending)
+	sent, g := slices.Clone(p.pending), p.w.model.group(p.group)
 	try(p.client, "produce", func(e *engine.Engine, done func([]partition.SendReply)) {
 		replies, left := make([]partition.SendReply, len(sent)), len(sent)
+		before := g.head()
 		for i, s := range sent {
 			s.attempts++
 			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Numbered: true, Follows: i > 0}
 			req.Gate = gate(p.w.calm || !oneIn(p.rng, 12))
 			e.Send(req, func(r partition.SendReply) {
-				replies[i] = r
+				if replies[i] = r; r.Code == partition.CodeGap && g.head() == before && !g.forgot {
+					p.w.fail("sequences", "send %d is called out of order, and no commit has shown that the node leads group %d", s.serial, g.id)
+				}
 				if left--; left == 0 {
 					done(replies)
 				}
