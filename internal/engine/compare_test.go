@@ -275,6 +275,10 @@ func TestWrongPartitionsStopTheNode(t *testing.T) {
 		}
 		return errors.Is(c.nodes[1].failed, shard.ErrPartitionsAstray)
 	})
+	c.kill(1)
+	if err := c.startOn(1, c.disks[1], false); !errors.Is(err, shard.ErrPartitionsAstray) {
+		t.Errorf("the next start: %v", err)
+	}
 }
 
 func TestBatchThatChangesInMemoryIsNeitherServedNorWritten(t *testing.T) {
@@ -306,11 +310,8 @@ func TestCondemnedStateIsReplaced(t *testing.T) {
 	c := newComparing(t)
 	c.checkpoints()
 	c.kill(0)
-	for group, dir := range []string{"metadata/standing", "shards/0/standing"} {
-		if err := errors.Join(c.disks[0].MkdirAll(dir), disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.condemned", dir, group), nil)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c.condemn(0, "metadata/standing", 0)
+	c.condemn(0, "shards/0/standing", c.group)
 	c.start(0, false)
 	if err := disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.log", partition.Dir(c.group), 2), [][]byte{batchOf("m2")}); err != nil {
 		t.Fatal(err)
@@ -343,5 +344,69 @@ func TestIdleGroupIsComparedOncePerInterval(t *testing.T) {
 	c.holds("all are sound", func() bool { return c.status(0, c.group).Standing == 0 })
 	if frames := c.data[vsr.MessageRequestHash] + c.data[vsr.MessageHash]; frames < 3*8 || frames > 4*8 {
 		t.Errorf("%d frames in four intervals, want 8 in each", frames)
+	}
+}
+
+// The primary of the partition grants, by its wrong name, a purge that the others refuse.
+func TestOutvotedMetadataPurgesNothing(t *testing.T) {
+	c := newComparing(t)
+	c.unnoticed("s", "x")
+	c.noticed()
+	c.until("it is outvoted", func() bool { return c.standing(1) == shard.Wrong })
+	c.lost = func(m vsr.Message) bool {
+		return m.Kind == vsr.MessageHash || m.Kind == vsr.MessageRequestHash || m.Kind == vsr.MessageOffer
+	}
+	c.round()
+	for range 2 { // the second start finds the purge in its log
+		c.kill(1)
+		c.start(1, false)
+		c.until("it leads the partition", func() bool {
+			for _, i := range []int{0, 2} {
+				_, _ = c.nodes[i].engine.data[0].StepDown(vsr.GroupID(c.group))
+			}
+			return c.status(1, c.group).Primary
+		})
+		c.call(c.admin, schema.OperationPurgeStream, schema.StreamRequest{Stream: galgo.NamedID("x")}.Append(nil))
+		c.change()
+		c.level()
+		if p, _ := c.nodes[1].engine.View().PartitionOf(c.group); p.PurgeGeneration == 0 {
+			t.Fatal("the wrong node has not granted the purge")
+		}
+		c.holds("the messages stay", func() bool { return c.machine(0).Generation() == 0 })
+	}
+}
+
+func TestDisputedPartitionDoesNotPinTheLog(t *testing.T) {
+	c := newComparing(t)
+	c.createTopic(c.admin, "u")
+	c.cfg.WAL.Limit = 4 << 10
+	for i := range 3 {
+		c.kill(i)
+	}
+	c.start(0, false)
+	c.start(1, false)
+	c.machine(0).Spoil(7)
+	c.until("it is disputed", func() bool { return c.status(0, c.group).Standing == shard.Disputed })
+	for range 100 {
+		c.send(c.group+1, "other")
+	}
+	if s := c.status(0, c.group); s.Saved != s.CommitMin {
+		t.Errorf("op %d of %d is in a checkpoint", s.Saved, s.CommitMin)
+	}
+}
+
+func TestCondemnedStateIsReplacedByPeersThatDoNotCompare(t *testing.T) {
+	c := newComparing(t)
+	c.lost = func(m vsr.Message) bool { return m.Kind == vsr.MessageHash || m.Kind == vsr.MessageRequestHash }
+	c.kill(1)
+	c.condemn(1, "metadata/standing", 0)
+	c.start(1, false)
+	c.change()
+	c.allServe("s")
+}
+
+func (c *comparing) condemn(i int, dir string, group uint64) {
+	if err := errors.Join(c.disks[i].MkdirAll(dir), disk.Replace(c.disks[i], fmt.Sprintf("%s/%020d.condemned", dir, group), nil)); err != nil {
+		c.t.Fatal(err)
 	}
 }

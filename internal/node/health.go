@@ -79,6 +79,9 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 		if diskFull(groups) {
 			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, changes and logins may be refused with code 58 until there is room")
 		}
+		if i := slices.IndexFunc(groups, func(g shard.Status) bool { return !g.Standing.Sound() }); i >= 0 {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("the state of group %d is in question, and not served here: see galgo cluster status", groups[i].Group))
+		}
 	}
 	s.OK = len(s.WaitsFor) == 0
 	return s
@@ -164,6 +167,10 @@ func (r *loopSet) reasonsBehind(ctx context.Context) []string {
 // whyBehind says why reads of a group may return old state; "" if they do not.
 func whyBehind(g *shard.Status) string {
 	switch {
+	case !g.Standing.Sound() && g.Group == vsr.MetadataGroup:
+		return "its state differs from that of other replicas"
+	case !g.Standing.Sound():
+		return "" // it is not read at all, perhaps on any node; the other partitions must stay reachable
 	case g.Transferring:
 		return "it takes a checkpoint from another node"
 	case !g.Led:

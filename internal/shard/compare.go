@@ -88,6 +88,7 @@ func (c *comparer) tick() {
 	c.tickVerdicts()
 	if *c.now >= c.next {
 		c.ask()
+		c.mendUnanswered()
 	}
 }
 

@@ -39,7 +39,11 @@ func (m *Metadata) startComparing() error {
 	if err := shared.open(&m.cfg.Replication); err != nil {
 		return err
 	}
+	if shared.found[vsr.MetadataGroup]&Astray != 0 {
+		return ErrPartitionsAstray
+	}
 	m.group.compare.start(shared, vsr.MetadataGroup, comparedMetadata{&m.group, m})
+	m.unsound.Store(!m.group.compare.sound())
 	return nil
 }
 
@@ -86,7 +90,8 @@ func checkPartitions(former, later *metadata.View) error {
 			continue
 		}
 		was, ok := former.PartitionOf(p.Group)
-		if !ok || was.ID != p.ID || was.CreatedRevision != p.CreatedRevision || was.PurgeGeneration > p.PurgeGeneration {
+		if !ok || was.ID != p.ID || was.CreatedRevision != p.CreatedRevision || was.PurgeGeneration > p.PurgeGeneration ||
+			was.PurgeGeneration == p.PurgeGeneration && was.DeletedBelow > p.DeletedBelow {
 			return fmt.Errorf("%w: group %d", ErrPartitionsAstray, p.Group)
 		}
 	}
@@ -105,6 +110,14 @@ func (d *Data) openComparing() error {
 		now: &d.schedule.now, marks: markFiles{d.cfg.Disk, marksDir(d.cfg.Shard)}, exec: d.cfg.Executor, retries: &d.retries, findings: &d.findings, note: d.cfg.Note,
 	}
 	return d.comparing.open(&d.cfg.Replication)
+}
+
+// mayCheckpoint reports whether a checkpoint may seal the state of a group. While it does not, a
+// restart can rebuild a state that is in question. But the log of the whole shard stays for that,
+// and a dispute may last.
+func (d *Data) mayCheckpoint(g *dataGroup) bool {
+	c := &g.group.compare
+	return c.sound() && c.doubted == nil || !c.standing.lost() && g.pinned > logLimitFactor*d.cfg.WALLimit
 }
 
 func (c comparedPartition) hash(done func(stateHash)) { done(c.g.machine.Hash()) }

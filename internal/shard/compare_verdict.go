@@ -69,6 +69,7 @@ func (c *comparer) judge(r *round) {
 		c.nameOthers(r, right)
 		c.decide(r, right, 0)
 	case !r.contradicts(own) && (c.sound() || r.trusted().IsZero()):
+		c.noteAgreement(r, own)
 	case r.complete():
 		c.judgeWithoutMajority(r)
 	default:
@@ -77,6 +78,14 @@ func (c *comparer) judge(r *round) {
 		}
 		c.judged, c.doubted = r.op, r
 		c.of.touch()
+	}
+}
+
+// noteAgreement tells an operator of a dispute that lasts only because copies do not count.
+func (c *comparer) noteAgreement(r *round, own stateHash) {
+	if c.standing&Disputed != 0 && r.most(r.count(func(w witness) bool { return w.hash == own })) {
+		c.findings.damaged(c.note, Finding{Kind: DamagedState, Group: c.id, Detail: "the replicas that answer agree now, but some have only copies; " +
+			"start the nodes that are away, or run galgo trust for one of these"})
 	}
 }
 
@@ -215,6 +224,27 @@ func (c *comparer) mendFrom(peer uint8, applied vsr.Op) {
 		core.TakeCheckpoint(peer)
 	}
 	c.of.touch()
+}
+
+// mendUnanswered is mendFrom beside peers of a release that answers no request for a hash.
+func (c *comparer) mendUnanswered() {
+	core := c.of.core()
+	if c.standing&Condemned == 0 || c.thaws != 0 || core.ViewAge() < frozenPatiences*c.patience {
+		return
+	}
+	for peer := range uint8(c.replicas) {
+		_ = core.StepDown(peer) // only a primary does, for the first that can take over
+	}
+	if core.CommitMax() > core.CommitMin() {
+		core.TakeCheckpoint(core.Primary())
+	}
+	c.of.touch()
+}
+
+// markAstray calls done when it is durable that this node must not start again.
+func (c *comparer) markAstray(done func()) {
+	c.ended, c.rounds, c.doubted, c.whenSaved = true, nil, nil, done
+	c.become(c.standing|Wrong|Astray, ErrPartitionsAstray.Error())
 }
 
 // beforeOffer compares, and then says whether a checkpoint may be offered. One call at a time.

@@ -66,6 +66,8 @@ type DataConfig struct {
 	// GroupDeleted reports whether the metadata has deleted a consumer group of the
 	// partition's topic; nil: none is ever deleted.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool
+	// MetadataSound reports whether deletions may follow from the metadata here; nil: always.
+	MetadataSound func() bool
 	// Moved tells that Stats returns another object for a group from now on.
 	Moved   func(vsr.GroupID)
 	Observe func(*vsr.Prepare) // see MetadataConfig
@@ -129,6 +131,7 @@ type dataGroup struct {
 
 	memory    memoryShare
 	rereading rereading
+	pinned    int64 // bytes of log that checkpoints have kept for it: see mayCheckpoint
 
 	toldOp  vsr.Op // highest op that a client of this node was told of: see Told
 	readers readers

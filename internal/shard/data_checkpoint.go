@@ -75,8 +75,12 @@ func (d *Data) Checkpoint(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted = true, nil, k.bytes, false
 	for _, g := range d.sorted {
-		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active && g.group.compare.sound() { // a rest writes without an op
-			k.todo = append(k.todo, g)
+		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // a rest writes without an op
+			if d.mayCheckpoint(g) {
+				k.todo = append(k.todo, g)
+			} else {
+				g.pinned += k.began
+			}
 		}
 	}
 	if len(k.todo) == 0 && k.bytes == 0 && !d.unsaved() {
@@ -100,7 +104,7 @@ func (d *Data) syncNext() {
 			waiting = append(waiting, k.todo[i:]...)
 			break
 		}
-		if !g.gone && g.group.compare.sound() && !d.syncGroup(g) {
+		if !g.gone && d.mayCheckpoint(g) && !d.syncGroup(g) {
 			waiting = append(waiting, g)
 		}
 	}
@@ -142,7 +146,10 @@ func (d *Data) syncGroup(g *dataGroup) bool {
 			return
 		}
 		d.countUnsynced(g, false)
-		g.synced = groupCheckpoint{head: head, blob: j.Checkpoint().Append(nil)}
+		if d.mayCheckpoint(g) { // the comparison may have shown a difference meanwhile
+			g.synced = groupCheckpoint{head: head, blob: j.Checkpoint().Append(nil)}
+			g.pinned = 0
+		}
 	})
 	g.anchored = g.spec.Sync // what comes now is above this checkpoint
 	return true

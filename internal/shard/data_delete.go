@@ -17,6 +17,11 @@ type deletions struct {
 	offsetDeletions int    // deletions of such under way
 }
 
+// mayDelete reports whether this node may put into a group's log what its metadata has decided.
+func (d *Data) mayDelete(g *dataGroup) bool {
+	return g.group.core().Serving() && (d.cfg.MetadataSound == nil || d.cfg.MetadataSound())
+}
+
 // Truncate drops the segments of a partition that the bound names, except those that a
 // consumer has still to read; done runs when that is applied here. The bound is of the
 // generation, which counts the purges of the partition: after a later purge none of these
@@ -40,7 +45,7 @@ func (d *Data) truncate(g *dataGroup) {
 		return // the usual case, which has to be cheap
 	}
 	below, generation := g.machine.Bounded(g.spec.Deleted), g.spec.PurgeGeneration
-	if below <= g.truncated || g.machine.Generation() != generation || !g.group.core().Serving() {
+	if below <= g.truncated || g.machine.Generation() != generation || !d.mayDelete(g) {
 		return
 	}
 	g.takeOver()
@@ -104,7 +109,7 @@ func (d *Data) Sweep() {
 // if this node leads it. A crash, another primary, or a store that was under way during the
 // deletion may have left something. Numbers of consumer groups are not used again.
 func (d *Data) sweepOffsets(g *dataGroup) {
-	if !g.sweeping || g.offsetDeletions > 0 || !g.group.core().Serving() {
+	if !g.sweeping || g.offsetDeletions > 0 || !d.mayDelete(g) {
 		return
 	}
 	g.sweeping = false
@@ -180,7 +185,7 @@ func (d *Data) Purge(id vsr.GroupID, generation uint64, done func()) {
 // purge that a crash has kept out of the log is made up for here.
 func (d *Data) purge(g *dataGroup) {
 	generation := g.spec.PurgeGeneration
-	if generation <= g.machine.Generation() || generation <= g.purged || !g.group.core().Serving() {
+	if generation <= g.machine.Generation() || generation <= g.purged || !d.mayDelete(g) {
 		return
 	}
 	g.takeOver()

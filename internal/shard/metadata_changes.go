@@ -54,6 +54,9 @@ func (m *Metadata) Hold(op vsr.Op) (finished func()) {
 // change as committed. So at any start the metadata is at least as new as the groups on disk,
 // although no other replica may have said yet what else of the log is committed.
 func (m *Metadata) announceChanges() {
+	if !m.group.compare.sound() { // they may be changes that no other replica makes
+		return
+	}
 	for len(m.unannounced) > 0 && uint64(m.unannounced[0].op) <= m.super.state.CommitMax {
 		o := m.unannounced[0]
 		m.unannounced = m.unannounced[1:]

@@ -125,7 +125,7 @@ func (m *Metadata) verifyStaged() {
 	}, func(err error) {
 		switch {
 		case errors.Is(err, ErrPartitionsAstray):
-			m.cfg.Fail(err)
+			m.group.compare.markAstray(func() { m.cfg.Fail(err) })
 		case err != nil:
 			o := k.offer
 			m.install = metadataInstall{}

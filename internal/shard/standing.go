@@ -22,12 +22,13 @@ const (
 	Condemned                      // the replica itself has found it damaged, whatever its hash is
 	Borrowed                       // it is a copy of a peer's, which nobody else has confirmed
 	Trusted                        // an operator has said that it is the right one
+	Astray                         // of the metadata: see ErrPartitionsAstray
 
-	marksAll = Disputed | Wrong | Condemned | Borrowed | Trusted
+	marksAll = Disputed | Wrong | Condemned | Borrowed | Trusted | Astray
 )
 
 // markNames are the endings of their files, by bit.
-var markNames = [...]string{"disputed", "wrong", "condemned", "borrowed", "trusted"}
+var markNames = [...]string{"disputed", "wrong", "condemned", "borrowed", "trusted", "astray"}
 
 // Sound reports whether the state may be used.
 func (s Standing) Sound() bool { return s&(Disputed|Wrong|Condemned) == 0 }
@@ -104,7 +105,7 @@ func Trust(d disk.Disk, group vsr.GroupID) error {
 	switch {
 	case err != nil:
 		return err
-	case s&Condemned != 0:
+	case s&(Condemned|Astray) != 0:
 		return errors.New("this node has found its own copy damaged; trust another one")
 	case s.Sound() && s&Trusted == 0:
 		return ErrNotDisputed
