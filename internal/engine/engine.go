@@ -42,6 +42,7 @@ type Engine struct {
 	view   atomic.Pointer[metadata.View]
 	commit atomic.Uint64
 	stats  sync.Map // group id -> *partition.Stats
+	scrubs sync.Map // numbers of the loops at which a step of the scrub waits
 	files  *partition.Files
 
 	deliveries    *deliveries

@@ -13,9 +13,14 @@ import (
 
 // Scrub lets time pass for the scrub of every shard. Call it about once a second, also if the scrub is off.
 func (e *Engine) Scrub(step shard.ScrubStep) {
-	e.metaLoop.Post(func() { e.meta.Scrub(step) })
+	post := func(loop int, l Loop, scrub func(shard.ScrubStep)) {
+		if _, waits := e.scrubs.LoadOrStore(loop, true); !waits { // steps must not pile up at a loop that hangs
+			l.Post(func() { e.scrubs.Delete(loop); scrub(step) })
+		}
+	}
+	post(0, e.metaLoop, e.meta.Scrub)
 	for i, d := range e.data {
-		e.dataLoops[i].Post(func() { d.Scrub(step) })
+		post(i+1, e.dataLoops[i], d.Scrub)
 	}
 }
 

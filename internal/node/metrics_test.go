@@ -186,8 +186,8 @@ func TestMetricsWithAHangingLoop(t *testing.T) {
 			w.scrape(0).is(0, `scrape_source_up{source="shard_0"`).is(1, `replicas{shard="metadata"`, "stored_messages", "consumer_groups_unmeasured")
 		}
 		waiting := l.inbox.take(nil)
-		if len(waiting) != 2 {
-			w.Errorf("ten scrapes left %d questions at the loop, want one for its figures and one for lag", len(waiting))
+		if len(waiting) != 3 {
+			w.Errorf("ten scrapes left %d questions at the loop, want one for its figures, one for lag and a step of the scrub", len(waiting))
 		}
 		for _, f := range waiting {
 			l.Post(f)

@@ -216,7 +216,7 @@ func (a *segmentAtlas) waitsFor() string {
 
 // pollAgain does what the broker does when a read has met damage.
 func (q *pollCheck) pollAgain(suspect *partition.Spot) {
-	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: true}
+	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(broker.PollRequest{
 		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: &again.plan, Suspect: suspect,

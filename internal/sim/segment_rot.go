@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -19,7 +20,7 @@ import (
 // beginDecay damages a segment below the checkpoint from time to time: at one node, at some or at all, running or
 // stopped. No disk is replaced for it.
 func (a *segmentAtlas) beginDecay() {
-	a.w.after(between(a.rng, 50*millisecond, 2*second), func() {
+	a.w.after(between(a.rng, 50*millisecond, second), func() {
 		if a.w.calm {
 			return
 		}
@@ -107,6 +108,10 @@ func (a *segmentAtlas) damage(n *node, file string) bool {
 	a.scars = append(a.scars, hit...)
 	a.w.say("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
 	rewrite(n, file, was, now)
+	if n.engine != nil && oneIn(a.rng, 2) { // clients meet it too rarely
+		q := pollCheck{c: a.w.crowd.clients[0], n: n, life: n.life, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
+		q.pollAgain(nil)
+	}
 	return true
 }
 
