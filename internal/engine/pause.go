@@ -13,14 +13,13 @@ const (
 	pauseMax = time.Second
 )
 
-// pauseLimits lets a loop lag by a third of the election timeout, and take as long again from one
-// heartbeat to the next. So it notices before the others elect. Nobody goes on without a single node.
+// pauseLimits lets a loop lag by a third of the election timeout, so that it notices before the others
+// elect. A tick may take half of that without adding to the lag: such a loop is busy, and still hears
+// of a new view in time. Nobody goes on without a single node.
 func (o *Options) pauseLimits() shard.PauseLimits {
 	if o.Replicas == 1 {
 		return shard.PauseLimits{}
 	}
-	third := time.Duration(o.Timing.Election()) * Tick / 3
-	lag := min(max(third, pauseMin), pauseMax)
-	tick := max(min(third, 2*pauseMax)/time.Duration(o.Timing.Heartbeat()), 2*Tick)
-	return shard.PauseLimits{Clocks: o.Clocks, Lag: lag.Microseconds(), Tick: tick.Microseconds()}
+	lag := min(max(time.Duration(o.Timing.Election())*Tick/3, pauseMin), pauseMax).Microseconds()
+	return shard.PauseLimits{Clocks: o.Clocks, Lag: lag, Tick: lag / 2}
 }

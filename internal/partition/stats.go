@@ -14,6 +14,8 @@ type Stats struct {
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// the figures are behind. The engine sets it.
 	Expected atomic.Uint64
+	// Waking has the figures count as behind too: the node stood still, and may have missed ops.
+	Waking atomic.Bool
 }
 
 // Figures is a copy of Stats.
@@ -36,13 +38,13 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 
 // Figures copies all figures.
 func (s *Stats) Figures() Figures {
-	expected, applied := s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
-	arrived := s.arrived.Load()                              // also before the others: who waits for more has seen the messages of these bytes
+	waking, expected, applied := s.Waking.Load(), s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
+	arrived := s.arrived.Load()                                                       // also before the others: who waits for more has seen the messages of these bytes
 	return Figures{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
 		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Trash: s.trash.Load(),
-		Arrived: arrived, Applied: applied, Behind: expected > applied,
+		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
 	}
 }
 

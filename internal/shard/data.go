@@ -196,9 +196,7 @@ func (d *Data) turnGroup(g *dataGroup) {
 	}
 	d.restoreWhenIdle(g)
 	g.answerWaiting(false)
-	if c := g.group.core(); !c.Waking() {
-		g.readers.runApplied(c.CommitMin())
-	}
+	g.runReaders()
 	g.endWatches(false)
 	d.writePatches(g)
 	d.mendTail(g)

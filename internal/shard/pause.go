@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -25,7 +24,7 @@ type pauseWatch struct {
 
 	wallDue, monotonicDue atomic.Int64 // when it is a pause
 	begun                 atomic.Bool
-	waking                atomic.Bool // some group may lack what was committed during the last one
+	waking                atomic.Bool // from a pause until the loop has published what that means for its groups
 }
 
 // overdue reports whether the loop has stood still and has not told its groups yet.
@@ -68,7 +67,7 @@ func (w *pauseWatch) look(ticks int64) (pause time.Duration) {
 // too: the frames that it gets may be as old as the op that made it.
 func (g *group[R]) tellPauses() {
 	if g.pauses != nil && g.pauses.count > 0 && g.rawCore.StoodStill(g.pauses.count) {
-		g.pauses.waking.Store(true)
+		g.touch()
 	}
 }
 
@@ -76,7 +75,7 @@ func (g *group[R]) tellPauses() {
 // meanwhile. Any goroutine may call it.
 func (m *Metadata) Waking() bool { return m.pauses.unsure() }
 
-// Waking is the same for any group of the shard.
+// Waking reports whether the loop stood still, and the Stats of its groups do not say so yet.
 func (d *Data) Waking() bool { return d.pauses.unsure() }
 
 // watchPauses is called before each turn and tick.
@@ -98,11 +97,21 @@ func (m *Metadata) endWaking() {
 func (d *Data) watchPauses(ticks int64) {
 	if d.pauses.look(ticks) > 0 {
 		for _, g := range d.sorted {
+			g.machine.Stats().Waking.Store(true)
 			g.group.touch()
 		}
+		d.pauses.waking.Store(false)
 	}
-	if ticks > 0 && d.pauses.waking.Load() {
-		d.pauses.waking.Store(slices.ContainsFunc(d.sorted, func(g *dataGroup) bool { return g.group.core().Waking() }))
+}
+
+// runReaders runs those whose op is applied, unless the group may lack what was committed during a pause.
+func (g *dataGroup) runReaders() {
+	c := g.group.core()
+	if g.group.pauses.count > 0 {
+		g.machine.Stats().Waking.Store(c.Waking())
+	}
+	if !c.Waking() {
+		g.readers.runApplied(c.CommitMin())
 	}
 }
 

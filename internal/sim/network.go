@@ -96,7 +96,7 @@ func (t *network) deliver(from uint8, to *node, frame []byte) {
 
 func (t *network) arrive(from uint8, to *node, frame []byte) {
 	w := t.w
-	if to.engine == nil {
+	if to.engine == nil || to.paused && to.still.deaf {
 		return
 	}
 	m, err := vsr.DecodeFrame(frame)

@@ -9,9 +9,11 @@ import (
 type standstill struct {
 	since     int64 // µs; when the last one began
 	suspended bool  // the monotonic clock stands still too
+	deaf      bool  // its links count as broken: frames are lost, and do not wait for it
 	slept     int64 // µs that it has missed
-	// owed is what was answered of each group when the node went on after a long pause, in this life.
+	// owed is what was applied of each group, anywhere, when the node went on after a long pause, in this life.
 	owed map[vsr.GroupID]vsr.Op
+	had  map[vsr.GroupID]bool // the groups that it had then
 	life int
 }
 
@@ -42,6 +44,7 @@ func (s *nemesis) pause() (did bool) {
 func (s *nemesis) standStill(n *node) {
 	n.paused, n.still.since = true, s.w.now
 	n.still.suspended = oneIn(s.rng, 2) && !s.w.plan.faults[faultClock]
+	n.still.deaf = oneIn(s.rng, 2)
 	s.w.say("n%d stands still, suspended %v", n.id, n.still.suspended)
 	life := n.life
 	s.w.after(between(s.rng, 10*millisecond, 5*second), func() {
@@ -68,23 +71,28 @@ func (n *node) wakes() {
 	w.cover.LongPauses++
 	n.still.owed, n.still.life = map[vsr.GroupID]vsr.Op{}, n.life
 	for _, g := range w.model.order {
-		n.still.owed[g.id] = g.acked
+		n.still.owed[g.id] = g.head()
 	}
+	n.still.had = map[vsr.GroupID]bool{}
 	for i := range n.loops { // a question may come before any loop runs
 		for _, s := range n.engine.Statuses(i) {
+			n.still.had[s.Group] = true
 			w.checks.notOfThePast(n, &s)
 		}
 	}
 }
 
-// notOfThePast checks that a node would answer no read of a group without what was answered anywhere
+// notOfThePast checks that a node would answer no read of a group without what was applied anywhere
 // before its last long pause ended.
 func (k *checks) notOfThePast(n *node, s *shard.Status) {
-	if n.still.life != n.life {
+	if n.still.life != n.life || s.CommitMin >= n.still.owed[s.Group] {
 		return
 	}
 	answers := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
-	if owed := n.still.owed[s.Group]; answers && s.CommitMin < owed {
-		k.w.fail("past", "node %d would answer from op %d of group %d; op %d was answered before its pause ended", n.id, s.CommitMin, s.Group, owed)
+	if f, ok := n.engine.Stats(uint64(s.Group)); ok && !f.Behind && n.still.had[s.Group] {
+		answers = true // with counts and sizes
+	}
+	if owed := n.still.owed[s.Group]; answers {
+		k.w.fail("past", "node %d would answer from op %d of group %d; op %d was applied before its pause ended", n.id, s.CommitMin, s.Group, owed)
 	}
 }

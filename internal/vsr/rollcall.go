@@ -11,6 +11,9 @@ import (
 // identity names life and pause of the asker: a frame that waited in a buffer cannot have it.
 const rollCallOp Op = math.MaxUint64
 
+// rollCallAgain is the tick of the second question. The others may just be making the group.
+const rollCallAgain = 8
+
 // rollCall is how a replica that stood still finds out whether its view is still the latest.
 type rollCall struct {
 	pause   uint64 // number of the last one
@@ -46,8 +49,8 @@ func (c *Core) rollCallIdentity() (id Identity) {
 	return id
 }
 
-// tickRollCall asks the others, once this replica has the log of its view: after 1, 2, 4 and so on
-// ticks, and then as often as heartbeats go.
+// tickRollCall asks the others, once this replica has the log of its view. It asks again after
+// rollCallAgain ticks, and then as often as heartbeats go: all groups of a node ask at once.
 func (c *Core) tickRollCall() {
 	r := &c.roll
 	if !r.open || !c.settled() {
@@ -56,7 +59,7 @@ func (c *Core) tickRollCall() {
 	if r.view != c.view {
 		r.view, r.answers, r.ticks = c.view, 0, 0
 	}
-	if n := r.ticks; n&(n-1) == 0 || n%c.timing.HeartbeatTicks == 0 {
+	if n := r.ticks; n == rollCallAgain || n%c.timing.HeartbeatTicks == 0 {
 		c.broadcast(&Message{Kind: MessageRequestHeaders, Op: rollCallOp, Low: rollCallOp, Identity: c.rollCallIdentity()})
 	}
 	r.ticks++
@@ -111,6 +114,9 @@ func (c *Core) endRollCall() {
 	here := c.roll.answers | c.self()
 	absent := c.cfg.Replicas - bits.OnesCount32(here)
 	if here>>c.Primary()&1 != 0 && absent < c.quorums.ViewChange {
+		if c.leads() { // backups may have applied more than its own disk holds
+			c.barrier = max(c.barrier, c.commitMax)
+		}
 		c.roll.open, c.roll.owed = false, c.barrier
 	}
 }

@@ -42,9 +42,6 @@ func (t Timing) complete() Timing {
 // Election is ElectionTicks, or its default.
 func (t Timing) Election() int { return t.complete().ElectionTicks }
 
-// Heartbeat is HeartbeatTicks, or its default.
-func (t Timing) Heartbeat() int { return t.complete().HeartbeatTicks }
-
 // backoffMax bounds the doublings between repetitions of a prepare.
 const backoffMax = 4
 
