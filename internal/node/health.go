@@ -79,8 +79,8 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 		if diskFull(groups) {
 			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, changes and logins may be refused with code 58 until there is room")
 		}
-		if i := slices.IndexFunc(groups, func(g shard.Status) bool { return !g.Standing.Sound() }); i >= 0 {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("the state of group %d is in question, and not served here: see galgo cluster status", groups[i].Group))
+		if i := slices.IndexFunc(groups, func(g shard.Status) bool { return !g.Standing.Sound() || g.Holes > 0 }); i >= 0 {
+			s.Warnings = append(s.Warnings, fmt.Sprintf("group %d is not served here, as its log is damaged or its state in question: see galgo cluster status", groups[i].Group))
 		}
 	}
 	s.OK = len(s.WaitsFor) == 0
@@ -169,7 +169,9 @@ func whyBehind(g *shard.Status) string {
 	switch {
 	case !g.Standing.Sound() && g.Group == vsr.MetadataGroup:
 		return "its state differs from that of other replicas"
-	case !g.Standing.Sound():
+	case g.Holes > 0 && g.Group == vsr.MetadataGroup:
+		return fmt.Sprintf("its log has %d damaged ops", g.Holes)
+	case !g.Standing.Sound() || g.Holes > 0:
 		return "" // it is not read at all, perhaps on any node; the other partitions must stay reachable
 	case g.Transferring:
 		return "it takes a checkpoint from another node"
