@@ -3,6 +3,7 @@ package partition
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -29,6 +30,7 @@ type Judgement struct {
 	// Open is a batch that is not decided: sound copies differ (Disputed), or there is none.
 	Open     *Spot
 	Disputed bool
+	Locked   bool // the own batch there is under a key that this node was not given
 	Next     Spot
 	More     bool // the batch at Next may be damaged here
 }
@@ -107,7 +109,7 @@ func (c *court) own() (sound []byte, fault string) {
 		if err == nil {
 			sound = b
 		} else if damage, ok := err.(*DamageError); ok {
-			fault = c.describe(damage.Reason)
+			fault, c.Locked = c.describe(damage.Reason), errors.Is(damage, cipher.ErrKeyUnknown)
 		}
 	}
 	return sound, fault

@@ -51,7 +51,7 @@ func (d *Data) newTransfer(g *dataGroup) checkpointTransfer {
 		newest:  func(above vsr.Op, done func(vsr.Header, parts)) { d.newestCheckpoint(g, above, done) },
 		install: func(o vsr.Offer, reset bool) { d.beginInstall(g, o, reset) },
 	}
-	t.unreadable = func() { d.distrust(g) }
+	t.unreadable = func(p parts) { d.offerUnreadable(g, p) }
 	t.rejected = func() { d.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) }
 	if d.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
 		local := localSegments{config: d.machineConfig(g.spec), spec: g.spec, staging: place}

@@ -223,8 +223,8 @@ func (d *Data) treat(w *wound) {
 		return
 	}
 	d.ask(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &question{
-		g: w.g, wanted: vsr.MessageCopy, ticks: d.cfg.Timing.Election(), patient: w.contested || w.attempts%2 == 1,
-		hurried: func() bool { return len(w.polls) > 0 },
+		g: w.g, wanted: vsr.MessageCopy, ticks: d.cfg.Timing.Election(),
+		hurried: func() bool { return len(w.polls) > 0 && !w.contested },
 		done:    func(answers []vsr.Message, all bool) { d.judge(w, answers, all) },
 	})
 }
@@ -266,8 +266,10 @@ func (d *Data) takeJudgement(w *wound, x *partition.Examination, j *partition.Ju
 	case j.Disputed:
 		w.dispute()
 		d.reportWound(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
+	case j.Open != nil && j.Locked:
+		d.reportWound(w, x, j.Fault, "; add that key to system.encryption.older_keys")
 	case j.Open != nil && w.open == nil:
-		d.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, restore the file from a backup, or delete the segment")
+		d.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
 		d.reportWound(w, x, j.Fault, "")
 	}

@@ -21,8 +21,7 @@ type question struct {
 	id      uint64
 	g       *dataGroup
 	wanted  vsr.MessageKind
-	hurried func() bool // may be nil
-	patient bool        // it waits its whole time
+	hurried func() bool // of a question for copies: a poll waits
 	missing uint8       // a bit for each replica that has not answered
 	answers []vsr.Message
 	useful  bool // it can end without the missing ones
@@ -36,6 +35,10 @@ type questions struct {
 	asked   uint32
 	silent  uint8 // a bit for each replica
 	serving int
+	peers   [vsr.ReplicasMax]struct {
+		boot    uint64
+		answers bool // that life is not of an earlier release
+	}
 }
 
 func rangeOf(at partition.Spot, end uint64) vsr.Range {
@@ -80,13 +83,23 @@ func (s *questions) review(q *question) {
 		s.silent |= q.missing
 		s.open = slices.DeleteFunc(s.open, func(o *question) bool { return o == q })
 		q.done(q.answers, q.missing == 0)
-	case q.patient:
-	case q.useful && q.hurried != nil:
-		if q.hurried() || q.missing&^s.silent == 0 {
-			q.ticks = min(q.ticks, hurriedTicks)
-		}
-	case q.useful && q.missing&^s.silent == 0:
+	case q.missing&^s.silent == 0:
 		q.ticks = min(q.ticks, silentTicks)
+	case q.useful && q.hurried():
+		q.ticks = min(q.ticks, hurriedTicks)
+	}
+}
+
+// heard takes any message. It ends the silence of a replica that knows questions, or has begun another life.
+func (s *questions) heard(m *vsr.Message) {
+	if int(m.From) >= len(s.peers) {
+		return
+	}
+	p := &s.peers[m.From]
+	reborn := m.Boot > p.boot
+	p.boot, p.answers = max(p.boot, m.Boot), m.Kind.AboutRange() || p.answers && !reborn
+	if reborn || p.answers {
+		s.silent &^= 1 << m.From
 	}
 }
 
@@ -98,7 +111,6 @@ func (s *questions) tick() {
 }
 
 func (s *questions) answered(m *vsr.Message) {
-	s.silent &^= 1 << m.From
 	for _, q := range s.open {
 		if q.id == m.Range.Question && q.wanted == m.Kind && q.g.spec.ID == m.Group && q.g.spec.Incarnation == m.Incarnation && q.missing&(1<<m.From) != 0 {
 			q.missing &^= 1 << m.From
@@ -133,6 +145,9 @@ func (d *Data) deliverRange(m vsr.Message) {
 
 // serveRange answers request_copy and request_sum; with nothing if the range is not here.
 func (d *Data) serveRange(g *dataGroup, m *vsr.Message) {
+	if d.unrecovered != nil || g != nil && g.install.active {
+		return // it may be here, and "nothing" could end a dispute
+	}
 	answer := vsr.Message{
 		Kind: vsr.MessageCopy, From: d.cfg.Replica, To: m.From, Group: m.Group, Incarnation: m.Incarnation, Boot: d.cfg.Boot,
 		Rest: &vsr.Rest{Range: vsr.Range{Question: m.Range.Question}},

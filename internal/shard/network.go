@@ -59,6 +59,7 @@ func (m *Metadata) LinkDown(replica uint8) {
 // Deliver hands a partition group a message from another replica. One for a group
 // that is not here, yet or any more, is dropped: the sender repeats what matters.
 func (d *Data) Deliver(msg vsr.Message) {
+	d.mender.questions.heard(&msg)
 	switch g := d.groups[msg.Group]; {
 	case g != nil && !d.cfg.sane(g.group.core(), &msg):
 	case msg.Kind.AboutRange():

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"errors"
+	"path"
 	"slices"
 
 	"galgo/internal/partition"
@@ -81,7 +82,7 @@ func (d *Data) compareSums(g *dataGroup, from partition.Spot, sums []partition.R
 	}
 	end := sums[len(sums)-1].End
 	d.ask(vsr.MessageRequestSum, rangeOf(from, end), &question{
-		g: g, wanted: vsr.MessageSum, useful: true, ticks: d.cfg.Timing.Election(),
+		g: g, wanted: vsr.MessageSum, ticks: d.cfg.Timing.Election(),
 		done: func(answers []vsr.Message, _ bool) {
 			for i := range answers {
 				if r := answers[i].Range; r.End > 0 && !slices.Contains(sums, partition.RangeSum{End: r.End, Sum: r.Sum}) {
@@ -96,31 +97,50 @@ func (d *Data) compareSums(g *dataGroup, from partition.Spot, sums []partition.R
 // sweep is the examination of a whole group, without pauses.
 type sweep struct {
 	cursor
-	waiting []func()
+	waiting []func(sound bool)
 }
+
+// sweepWaitersMax bounds those who wait for a sweep. Each holds one of the core's reads, which repair needs too.
+const sweepWaitersMax = 20
+
+func (g *dataGroup) unhurt() bool { return g.mending.wounds == 0 && g.machine.Patched() == 0 }
 
 // whenExamined calls done when the group was examined lately, with whether its files may be given to a peer.
 func (d *Data) whenExamined(g *dataGroup, done func(sound bool)) {
-	tell := func() { done(g.mending.wounds == 0 && g.machine.Patched() == 0) }
 	if g.mending.sweep == nil && d.schedule.now < g.mending.trusted {
-		tell()
+		done(g.unhurt())
 		return
 	}
-	d.beginSweep(g, tell)
+	d.beginSweep(g, done)
 }
 
 // distrust has a group examined of which something is wrong, and nobody knows where.
 func (d *Data) distrust(g *dataGroup) {
 	g.transfer.offered = vsr.Offer{}
-	d.beginSweep(g, func() {})
+	d.beginSweep(g)
 }
 
-func (d *Data) beginSweep(g *dataGroup, done func()) {
-	if s := g.mending.sweep; s != nil {
-		s.waiting = append(s.waiting[max(0, len(s.waiting)-servingMax):], done) // who asks repeats the question
+// offerUnreadable is distrust, unless a purge or retention explains why a file of a checkpoint cannot be read.
+func (d *Data) offerUnreadable(g *dataGroup, p parts) {
+	if len(p) < 2 {
 		return
 	}
-	g.mending.sweep = &sweep{g.firstCursor(), []func(){done}}
+	oldest, _ := partition.ParseSegmentName(path.Base(p[1].name))
+	if g.examine(partition.Spot{Generation: oldest.Generation, Base: oldest.Base}) != nil {
+		d.distrust(g)
+	}
+}
+
+func (d *Data) beginSweep(g *dataGroup, waiting ...func(bool)) {
+	if s := g.mending.sweep; s != nil {
+		if s.waiting = append(s.waiting, waiting...); len(s.waiting) > sweepWaitersMax {
+			oldest := s.waiting[0]
+			s.waiting = s.waiting[1:]
+			oldest(false) // who asks repeats the question
+		}
+		return
+	}
+	g.mending.sweep = &sweep{g.firstCursor(), waiting}
 	d.mender.sweeps = append(d.mender.sweeps, g)
 	d.sweepOn()
 }
@@ -144,7 +164,7 @@ func (d *Data) sweepOn() {
 		}
 		g.mending.sweep, g.mending.trusted = nil, d.schedule.now+trustTicks
 		for _, done := range s.waiting {
-			done()
+			done(g.unhurt())
 		}
 	}
 }

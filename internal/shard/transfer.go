@@ -32,7 +32,8 @@ type checkpointTransfer struct {
 	// install makes the staged checkpoint the state. It ends with a call of installed.
 	install func(o vsr.Offer, reset bool)
 	// unreadable and rejected, if set, are told that the files here, or those of a peer, may be damaged.
-	unreadable, rejected func()
+	unreadable func(parts)
+	rejected   func()
 
 	offered vsr.Offer // the last one, and what it consists of
 	parts   parts
@@ -129,7 +130,7 @@ func (c *checkpointTransfer) readAndOffer(head vsr.Header, p parts) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			c.readFailed(o, err)
+			c.readFailed(o, p, err)
 			o = vsr.Offer{}
 		} else {
 			c.offered, c.parts = o, p
@@ -155,19 +156,19 @@ func (c *checkpointTransfer) read(t vsr.Transfer) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			c.readFailed(t.Offer, err)
+			c.readFailed(t.Offer, p, err)
 			data = nil
 		}
 		c.core().ChunkRead(t, data)
 	})
 }
 
-func (c *checkpointTransfer) readFailed(o vsr.Offer, err error) {
+func (c *checkpointTransfer) readFailed(o vsr.Offer, p parts, err error) {
 	if !errors.Is(err, disk.ErrNotExist) { // mostly removed since by a purge
 		c.note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
 	}
 	if c.unreadable != nil {
-		c.unreadable()
+		c.unreadable(p)
 	}
 }
 
