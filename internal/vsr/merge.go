@@ -53,10 +53,11 @@ func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 	log.identity = log.commitIdentity
 	for op := m.commit + 1; op <= m.head; op++ {
 		canonical, decides := m.canonical(op)
+		if !decides && !m.forked { // first: votes that may not decide prove no fork either
+			return log, m.undecided()
+		}
 		h, found := m.candidate(op, log.identity, canonical)
 		switch {
-		case !decides && !m.forked:
-			return log, m.undecided()
 		case m.nacks(op, h, found, canonical) >= q.Nack:
 			log.nacked = m.held(op)
 			return log, mergeReady

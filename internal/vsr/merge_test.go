@@ -79,6 +79,7 @@ func TestMerge(t *testing.T) {
 		{"two nacks decide against who cannot tell", 3, []Message{unknown(0, 2, 2), ballot(1, 1, 1, "a"), ballot(2, 1, 1, "a")}, "a"},
 		{"one nacks, one cannot tell", 3, []Message{ballot(0, 1, 1, "a"), doubtful(ballot(1, 1, 1, "a"), 2)}, "!1"},
 		{"who cannot tell may have had what one behind it has", 3, []Message{doubtful(ballot(0, 2, 1, "a"), 2), ballot(1, 1, 1, "a b")}, "!1"},
+		{"an old log with other ops proves no fork", 3, []Message{doubtful(ballot(2, 1, 0, "c@1"), 2), ballot(0, 0, 0, "a b")}, "!1"},
 		{"which then decides with a nack quorum that can tell", 3, []Message{doubtful(ballot(0, 2, 1, "a"), 2), ballot(1, 1, 1, "a b"), ballot(2, 1, 1, "a")}, "a b"},
 		{"also behind who takes a checkpoint", 3, []Message{unknown(0, 2, 2), ballot(1, 1, 1, "a b"), ballot(2, 1, 1, "a")}, "a b"},
 		{"the highest that can tell decides", 5, []Message{doubtful(ballot(0, 3, 1, "a"), 2), ballot(1, 2, 1, "a c@1"), ballot(2, 1, 1, "a b"), ballot(3, 1, 1, "a b")}, "a c@1"},
