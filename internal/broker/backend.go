@@ -64,6 +64,8 @@ type Backend interface {
 	// Offset reads a committed consumer offset.
 	Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply))
 
+	// Leader tells which replica leads a group, as far as this node knows.
+	Leader(group uint64, done func(replica uint8, known bool))
 	// Groups tells how this node stands in each of its consensus groups.
 	Groups(done func(replica uint8, groups []GroupStatus))
 	// Damage tells what this node has found damaged, and mended.

@@ -54,6 +54,15 @@ func (c *Conn) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, 
 	return Span{e.generation, e.first, e.end}, code
 }
 
+// LeadsLog reports whether this node is the primary of the log, as far as it knows.
+func (c *Conn) LeadsLog(ctx context.Context, l *Log) bool {
+	roster := c.Cluster()
+	leads, _ := Ask(ctx, c, func(done func(bool)) {
+		c.broker.backend.Leader(l.Group(), func(replica uint8, known bool) { done(known && replica == roster.Nodes[roster.Self].Replica) })
+	}, nil)
+	return leads
+}
+
 // ConfirmLog has the next read include all that any node has shown of the log.
 func (c *Conn) ConfirmLog(ctx context.Context, s *Session, l *Log) galgo.Code {
 	return c.writeLog(ctx, s, l, 0, c.broker.backend.Confirm)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
@@ -35,10 +36,16 @@ type dataState struct {
 	windows    [1024]chan struct{}
 	remembered atomic.Int64 // partitions in fetch sessions
 	times      timeIndex
+	// share is the part of the broker's budget that fetches may hold, so that consumers who do not take their answers
+	// stop no producer.
+	share    *semaphore.Weighted
+	shareMax int64
 }
 
 func newDataState(cfg *config.Config) *dataState {
 	s := &dataState{decoders: make(chan *records.Decoder, min(runtime.GOMAXPROCS(0), decodersMax))}
+	s.shareMax = int64(cfg.System.MemoryBudget / 4)
+	s.share = semaphore.NewWeighted(s.shareMax)
 	for range cap(s.decoders) {
 		s.decoders <- new(records.Decoder)
 	}
@@ -96,20 +103,12 @@ func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.
 			a := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: leaderEpoch, EndOffset: -1}
 			l, code := r.openLog(partitionName{topic: t.Topic, index: p.Partition}, metadata.RulePoll)
 			if a.ErrorCode = code; code == 0 && p.LeaderEpoch >= 0 {
-				a.LeaderEpoch = p.LeaderEpoch
-				a.EndOffset, a.ErrorCode = r.confirmedEnd(&l)
+				span, code := r.confirmedSpan(&l)
+				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.End), code
 			}
 			topic.Partitions = append(topic.Partitions, a)
 		}
 		answer.Topics = append(answer.Topics, topic)
 	}
 	return answer
-}
-
-func (r *request) confirmedEnd(l *partitionLog) (int64, int16) {
-	if code := r.readCode(r.conn.ConfirmLog(r.ctx, r.session, &l.Log)); code != 0 {
-		return -1, code
-	}
-	span, code := r.span(l)
-	return int64(span.End), code
 }

@@ -110,7 +110,13 @@ func TestRecordsComeBackUnchanged(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wantOddRecords(t, readRecords(t, n, len(codecs)*len(oddRecords())))
+	got := readRecords(t, n, len(codecs)*len(oddRecords()))
+	wantOddRecords(t, got)
+	for i := range codecs {
+		if codec := got[4*i+3].Attrs.CompressionType(); int(codec) != i {
+			t.Errorf("what came with codec %d leaves with %d", i, codec)
+		}
+	}
 }
 
 func TestSequencesAtEveryNode(t *testing.T) {
@@ -129,11 +135,13 @@ func TestSequencesAtEveryNode(t *testing.T) {
 		}{
 			{"damaged", damaged, 2, -1},
 			{"behind one that has failed", rawBatch(id, 0, 2, 1), 7, -1},
+			{"damaged again", damaged, 2, -1},
+			{"further behind it", rawBatch(id, 0, 3, 1), 7, -1},
 			{"first", rawBatch(id, 0, 0, 1, 1), 0, end},
 			{"second", rawBatch(id, 0, 2, 1), 0, end + 2},
 			{"first again", rawBatch(id, 0, 0, 1, 1), 0, end},
-			{"gap", rawBatch(id, 0, 4, 1), 45, -1},
 			{"new epoch, not from 0", rawBatch(id, 1, 3, 1), 45, -1},
+			{"gap", rawBatch(id, 0, 4, 1), 45, -1},
 			{"new epoch", rawBatch(id, 1, 0, 1), 0, end + 3},
 			{"old epoch", rawBatch(id, 0, 3, 1), 47, -1},
 		}

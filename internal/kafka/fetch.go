@@ -110,7 +110,7 @@ func (f *fetching) look(all []*wanted, last bool) {
 		f.parts[i] = p
 	}
 	if f.room = min(expected, f.limit); f.room > 0 {
-		f.charge, _ = f.conn.Acquire(f.ctx, int64(f.room)*fetchCopies) // it fails only with the connection
+		f.hold(int64(f.room) * fetchCopies)
 	}
 	for i := range f.parts {
 		p := &f.parts[i]
@@ -121,6 +121,24 @@ func (f *fetching) look(all []*wanted, last bool) {
 			p.has, f.urgent = noOffsets, true
 		}
 	}
+	f.keep(int64(f.plain) * (fetchCopies - 1))
+}
+
+// hold waits for memory. It gets none only if the connection ends.
+func (f *fetching) hold(bytes int64) {
+	data := f.server.data
+	if bytes = min(bytes, data.shareMax); data.share.Acquire(f.ctx, bytes) == nil {
+		f.charge, _ = f.conn.Acquire(f.ctx, bytes)
+		data.share.Release(bytes - f.charge)
+	}
+}
+
+// keep gives back what is held beyond so many bytes.
+func (f *fetching) keep(bytes int64) {
+	spare := max(0, f.charge-bytes)
+	f.charge -= spare
+	f.conn.Release(spare)
+	f.server.data.share.Release(spare)
 }
 
 func (p *fetched) hasNews() bool { return p.offset != p.has.end || p.log.Figures.Behind }
@@ -162,7 +180,11 @@ func (f *fetching) take(p *fetched, m *broker.Messages) {
 	if f.fetchBuffer == nil {
 		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
 	}
-	longer, plain := f.encoder.Append(f.bytes, m.Chunks, p.log.style())
+	style := p.log.style()
+	if style.Codec == records.AsProduced && f.version < fetchZstdFrom { // it might be one that this client cannot read
+		style.Codec = records.None
+	}
+	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
 	p.from, p.to = len(f.bytes), len(longer)
 	f.bytes, f.plain = longer, f.plain+plain
 	f.messages, f.stored, f.room = f.messages+int(m.Count), f.stored+m.Bytes, f.room-m.Bytes
@@ -190,7 +212,7 @@ func (f *fetching) release() {
 		b.bytes = b.bytes[:0]
 		fetchBuffers.Put(b)
 	}
-	f.conn.Release(f.charge)
+	f.keep(0)
 	f.harvest = harvest{}
 }
 

@@ -107,6 +107,11 @@ func TestEveryNodeServesAndDeletes(t *testing.T) {
 	conns := []*kafkatest.Conn{nodes[0].Dial(), nodes[1].Dial(), nodes[2].Dial()}
 	for i := range 60 { // a backup hears of a commit later than the client
 		end := mustProduce(t, conns[i%3], 0, plainBatch(1)) + 1
+		if i%2 == 0 {
+			if got := listed(conns[(i+1)%3], -1); got[0] != end && got[2] == 0 {
+				t.Fatalf("the end is %v, want %d", got, end)
+			}
+		}
 		if got := fetchedText(conns[(i+1)%3].Ask(fetchOf(end))); got == "p0 error 1" {
 			t.Fatalf("offset %d is out of range", end)
 		}

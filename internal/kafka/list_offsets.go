@@ -49,7 +49,11 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 	if told != 0 {
 		return nowhere, told
 	}
-	span, told := r.span(&l)
+	read := r.span
+	if !r.conn.LeadsLog(r.ctx, &l.Log) { // who reads up to the end must get all that was acknowledged
+		read = r.confirmedSpan
+	}
+	span, told := read(&l)
 	switch {
 	case told != 0, time == listTieredEnd:
 		return nowhere, told
@@ -68,4 +72,11 @@ func (r *request) span(l *partitionLog) (span broker.Span, told int16) {
 		return code
 	}))
 	return span, told
+}
+
+func (r *request) confirmedSpan(l *partitionLog) (broker.Span, int16) {
+	if code := r.conn.Insist(r.ctx, func() galgo.Code { return r.conn.ConfirmLog(r.ctx, r.session, &l.Log) }); code != galgo.CodeOK {
+		return broker.Span{}, r.readCode(code)
+	}
+	return r.span(l)
 }

@@ -89,7 +89,7 @@ func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 
 func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw []byte) {
 	p, err := records.Parse(raw)
-	session, b, stored := r.number(n, &p)
+	session, b, judged := r.number(n, &p)
 	if d.log, d.answer.ErrorCode = r.openLog(n, metadata.RuleSend); d.answer.ErrorCode != 0 {
 		return
 	}
@@ -104,7 +104,7 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 		d.refuse(r, errorOfRecords(err), err.Error())
 		return
 	}
-	d.send(ctx, r, session, b, charge, stored)
+	d.send(ctx, r, session, b, charge, judged)
 }
 
 func (d *delivery) checkSize(p *records.Produced, size int) error {
@@ -155,7 +155,7 @@ func errorOfRecords(err error) *kerr.Error {
 }
 
 // send gives room and window back when the node answers, not the connection: the next batch may wait for them.
-func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, stored *atomic.Bool) {
+func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, judged *atomic.Bool) {
 	conn, windows := r.conn, &r.server.data.windows
 	window := windows[d.log.Group()%uint64(len(windows))]
 	select {
@@ -168,7 +168,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	replies := make(chan partition.SendReply, 1)
 	d.reply = replies
 	conn.Send(s, d.log.Place(), b, func(reply partition.SendReply) {
-		stored.Store(reply.Code == galgo.CodeOK)
+		judged.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
 		<-window
 		conn.Release(charge)
 		replies <- reply

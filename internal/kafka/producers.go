@@ -43,7 +43,7 @@ type lanes map[uint64]*lastBatch
 
 type lastBatch struct {
 	sequence partition.Sequence
-	stored   atomic.Bool
+	judged   atomic.Bool // the partition has stored it, or found a gap before it: it knows the producer
 }
 
 type lane struct {
@@ -53,22 +53,22 @@ type lane struct {
 
 var laneSeed = maphash.MakeSeed()
 
-// number says as whom and under which number a batch is sent. The caller sets stored when it is.
-func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, stored *atomic.Bool) {
+// number says as whom and under which number a batch is sent. The caller sets judged.
+func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, judged *atomic.Bool) {
 	if p.Producer < 0 {
 		return r.session, broker.Batch{}, new(atomic.Bool)
 	}
 	this := &lastBatch{sequence: partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
 	last := r.link.lanes.swap(maphash.Comparable(laneSeed, lane{n, p.Producer}), this)
-	follows := last != nil && !last.stored.Load() && this.sequence.Continues(last.sequence)
+	follows := last != nil && !last.judged.Load() && this.sequence.After(last.sequence)
 	as := &broker.Session{Client: partition.SequencedClient(uint64(p.Producer)), Actor: r.session.Actor}
-	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.stored
+	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.judged
 }
 
 func (l *lanes) swap(key uint64, this *lastBatch) *lastBatch {
 	last := (*l)[key]
 	if len(*l) >= lanesMax {
-		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.stored.Load() }); len(*l) > lanesMax/2 {
+		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.judged.Load() }); len(*l) > lanesMax/2 {
 			clear(*l)
 		}
 	}

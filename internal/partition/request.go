@@ -12,7 +12,7 @@ type SendRequest struct {
 	User     uint32
 	Born     uint64 // of the user, see metadata.Actor
 	Gate     Gate   // nil: nothing is asked
-	// Follows says of a sequenced send that the one before it is under way, or has failed and will come again.
+	// Follows says of a sequenced send that one before it is under way, or has failed and will come again.
 	// It must not overtake that one.
 	Follows bool
 }

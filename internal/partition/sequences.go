@@ -42,8 +42,13 @@ func NewSequence(epoch int16, first, count int32) Sequence {
 func (s Sequence) epoch() uint64 { return uint64(s >> (firstBits + countBits)) }
 func (s Sequence) first() uint64 { return uint64(s >> countBits & firstMask) }
 
-// Continues reports whether s comes right behind last, in the same epoch. After 2³¹−1 comes 0.
-func (s Sequence) Continues(last Sequence) bool {
+// After reports whether s comes later than another in the same epoch, by less than half of all sequences.
+func (s Sequence) After(other Sequence) bool {
+	return s.epoch() == other.epoch() && (s.first()-other.first()-1)&firstMask < firstMask/2
+}
+
+// continues reports whether s comes right behind last, in the same epoch. After 2³¹−1 comes 0.
+func (s Sequence) continues(last Sequence) bool {
 	return s.epoch() == last.epoch() && s.first() == (last.first()+uint64(last&SequenceCountMax))&firstMask
 }
 
@@ -52,7 +57,7 @@ func (s Sequence) behind(last Sequence) Verdict {
 	switch {
 	case s.epoch() < last.epoch():
 		return Fenced
-	case s.Continues(last), s.epoch() > last.epoch() && s.first() == 0:
+	case s.continues(last), s.epoch() > last.epoch() && s.first() == 0:
 		return Fresh
 	}
 	return Gap

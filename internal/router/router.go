@@ -57,8 +57,6 @@ const (
 // Local is what the router needs of this node's engine.
 type Local interface {
 	broker.Backend
-	// Leader tells which replica leads a group, as far as this node knows.
-	Leader(group uint64, done func(replica uint8, known bool))
 	// Reached calls done when an op of the metadata is applied here, or after a bounded time.
 	Reached(op uint64, done func(there bool))
 	// Told notes that a client was told of an op. Reads of the group wait until the op is

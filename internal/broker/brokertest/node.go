@@ -411,6 +411,8 @@ func (n *Node) Confirm(_ partition.OffsetRequest, done func(partition.OffsetRepl
 	n.Post(func() { done(partition.OffsetReply{}) })
 }
 
+func (n *Node) Leader(_ uint64, done func(uint8, bool)) { done(0, true) }
+
 // isMember is the fence of consumer groups.
 func (n *Node) isMember(group uint64, kind galgo.ConsumerKind, key uint32, client galgo.ClientID, has func(*metadata.ConsumerGroup, galgo.ClientID, uint32) bool) bool {
 	if kind != galgo.ConsumerGroup {

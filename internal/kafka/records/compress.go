@@ -23,12 +23,32 @@ const (
 	Snappy
 	LZ4
 	Zstd
+	AsProduced // of a Style: the one that each batch came with
 )
 
 var codecNames = []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"}
 
-// CodecNamed is the codec of a value of compression.type. "producer" is None: messages are stored without compression.
-func CodecNamed(name string) Codec { return Codec(max(0, slices.Index(codecNames, name))) }
+// CodecNamed is the codec of a value of compression.type.
+func CodecNamed(name string) Codec {
+	if i := slices.Index(codecNames, name); i >= 0 {
+		return Codec(i)
+	}
+	return AsProduced
+}
+
+// The id of a produced record is its number in the batch, u32 from 1; this mark; the codec that it came with; 8 random bytes.
+const (
+	idMark    = "kfk"
+	atIDMark  = 4
+	atIDCodec = 7
+)
+
+func codecIn(id [16]byte) Codec {
+	if c := Codec(id[atIDCodec]); string(id[atIDMark:atIDCodec]) == idMark && c <= Zstd {
+		return c
+	}
+	return None
+}
 
 // zstdWindowMax is the window of zstd's highest level.
 const zstdWindowMax = 128 << 20

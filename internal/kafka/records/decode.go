@@ -20,7 +20,7 @@ const (
 // Decoder makes a batch of produced records in two steps, so that the caller can wait for memory in between. It can
 // be used again.
 type Decoder struct {
-	from           Produced // not compressed
+	from           Produced // its records are decompressed
 	size           int
 	oldest, newest int64 // ms: the times that the frames of this batch hold
 	plain, scratch []byte
@@ -86,7 +86,8 @@ func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 	if d.newest == 0 {
 		d.oldest, d.newest = now, now
 	}
-	var id [16]byte
+	id := [16]byte{atIDCodec: byte(d.from.Codec)}
+	copy(id[atIDMark:], idMark)
 	binary.LittleEndian.PutUint64(id[8:], seed)
 	b, all := make([]byte, batch.HeaderSize, d.size), cursor{rest: d.from.records}
 	for i := range d.from.Count {

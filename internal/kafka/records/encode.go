@@ -30,12 +30,17 @@ type Encoder struct {
 }
 
 // Append appends record batches with all messages of the chunks. plain is their size without compression.
-func (e *Encoder) Append(b []byte, chunks [][]byte, s Style) (_ []byte, plain int) {
+func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plain int) {
+	joins := style.Codec != None && style.Codec != AsProduced && !style.AppendTime
 	for len(chunks) > 0 {
-		start := len(b)
+		start, s := len(b), style
+		if s.Codec == AsProduced {
+			_, frames, _ := batch.CutChunks(chunks)
+			s.Codec = codecIn(batch.Frame(frames).ID())
+		}
 		b, e.count = append(b, make([]byte, headerSize)...), 0
 		b, chunks = e.appendStored(b, chunks, s)
-		for len(chunks) > 0 && s.Codec != None && !s.AppendTime && len(b)-start < joinBelow {
+		for len(chunks) > 0 && joins && len(b)-start < joinBelow {
 			b, chunks = e.appendStored(b, chunks, s)
 		}
 		if plain += len(b) - start; s.Codec != None {

@@ -131,7 +131,7 @@ func FuzzProduced(f *testing.F) {
 		if err := stored.ValidateProduced(); err != nil || len(stored) > d.size {
 			t.Fatalf("%d bytes, measured %d: %v", len(stored), d.size, err)
 		}
-		if again, err := store(d, show(stored, None)); err != nil || !bytes.Equal(again, stored) {
+		if again, err := store(d, show(stored, AsProduced)); err != nil || !bytes.Equal(again, stored) {
 			t.Fatalf("a copy differs: %v", err)
 		}
 	})
