@@ -189,8 +189,7 @@ func resultOf(a metadata.Answer) (payload []byte, _ galgo.Code) {
 func keptActivity(view *metadata.View, t *metadata.Topic) (sum uint64) {
 	for g := range view.ConsumerGroups(t) {
 		if g.KeepsOffsets() {
-			k, _ := view.KafkaGroup(g.Name)
-			sum += k.Used
+			sum += g.Kafka.Used
 		}
 	}
 	return sum

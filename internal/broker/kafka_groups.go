@@ -18,17 +18,29 @@ func (c *Conn) Coordinating() (*metadata.View, bool) {
 	return view, roster.Nodes[roster.Self].Role == RoleLeader && c.broker.backend.Current()
 }
 
-// MayUseKafkaGroup reports whether a user may join, see and change a group: who may poll all its
-// topics. Members that read no topic, such as the workers of Kafka Connect, admit their own user
-// and those who may poll everything. Who may poll nothing has no use for a group.
+// MayUseKafkaGroup reports whether a user may join and see a group: who may poll all topics that its
+// members read, or, while it has none, any of its topics. Members that read no topic, such as the
+// workers of Kafka Connect, admit their own user and those who may poll everything.
 func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	if shares := view.KafkaShares(name); len(shares) > 0 {
-		return !slices.ContainsFunc(shares, func(g *metadata.ConsumerGroup) bool { return !view.Allows(who, metadata.RulePoll, g.Stream, g.Topic) })
+	shares, read, any := view.KafkaShares(name), false, false
+	for _, g := range shares {
+		polls, members := view.Allows(who, metadata.RulePoll, g.Stream, g.Topic), len(g.KafkaMembers()) > 0
+		if members && !polls {
+			return false
+		}
+		read, any = read || members, any || polls
 	}
-	if k, ok := view.KafkaGroup(name); ok && k.Members > 0 && k.By != who {
+	if k, ok := view.KafkaGroup(name); ok && k.Members > 0 && !read && k.By != who {
 		return view.AllowsEverywhere(who, metadata.RulePoll)
 	}
-	return view.AllowsSomewhere(who, metadata.RulePoll)
+	return any || len(shares) == 0 && view.AllowsSomewhere(who, metadata.RulePoll)
+}
+
+// MayChangeAsKafka reports whether a Kafka client may join a consumer group, commit in it and delete it.
+// One that Kafka clients have not made takes the right that other protocols ask for.
+func MayChangeAsKafka(view *metadata.View, who metadata.Actor, g *metadata.ConsumerGroup) bool {
+	return view.Allows(who, metadata.RulePoll, g.Stream, g.Topic) &&
+		(g.Kafka != nil && g.Kafka.Origin == metadata.KafkaMade || view.Allows(who, metadata.RuleGetTopic, g.Stream, g.Topic))
 }
 
 // KafkaWritten is what a write of a Kafka group has done.

@@ -132,7 +132,7 @@ func (s *groupSurvey) assignment(share coordinator.Share) (a kmsg.Assignment) {
 func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.surveyGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
-		err := r.tellGroup(name, (*groupHost).delete)
+		err := r.tellGroup(name, func(h *groupHost) *kerr.Error { return h.delete(r.session.Actor) })
 		if err == kerr.GroupIDNotFound && len(s.own()[name]) > 0 { // they share nothing but a name, and are deleted one by one
 			err = kerr.GroupAuthorizationFailed
 		}

@@ -53,6 +53,8 @@ func (r *request) commit(group string, list []commit, check func(*groupHost) *ke
 		for i := range list {
 			switch c := &list[i]; {
 			case err != nil, c.code != 0:
+			case r.isBarred(h, c.topic):
+				c.code = kerr.GroupAuthorizationFailed.Code
 			case isOccupied(h.view, c.topic, h.name): // the log would refuse it too, but leave a group behind
 				c.code = commitErrors[metadata.KafkaOccupied].Code
 			default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -190,10 +191,14 @@ func (h *groupHost) endUnless(code galgo.Code) {
 }
 
 // delete deletes the group, behind what the turn has done so far.
-func (h *groupHost) delete() *kerr.Error {
-	switch h.flush(); {
+func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
+	h.flush()
+	view, _ := h.conn.Coordinating()
+	switch {
 	case h.err != nil:
 		return h.err
+	case slices.ContainsFunc(view.KafkaShares(h.name), func(g *metadata.ConsumerGroup) bool { return !broker.MayChangeAsKafka(view, by, g) }):
+		return kerr.GroupAuthorizationFailed
 	case len(h.group.Members) > 0:
 		return kerr.NonEmptyGroup
 	case h.version == 0:

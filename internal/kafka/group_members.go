@@ -83,8 +83,8 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
 		topics = coordinator.TopicsIn(q.Protocols[0].Metadata)
 	}
 	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.JoinGroupResponse)) {
-		if r.occupied(h, topics) != "" {
-			answer(coordinator.RefusedJoin(q.MemberID, kerr.InconsistentGroupProtocol.Code))
+		if err, _ := r.checkTopics(h, topics); err != nil {
+			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
 		h.group.Join(r.groupClient(), q, answer)
@@ -95,16 +95,22 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
 	return a
 }
 
-// occupied says, also in the log, why a member cannot read these topics in the group; "" if it can.
-func (r *request) occupied(h *groupHost, topics []string) (why string) {
+// checkTopics says, also in the log, why a member cannot read these topics in the group.
+func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, why string) {
 	for _, name := range topics {
-		if t := r.polled(h.view, name, [16]byte{}); t != nil && isOccupied(h.view, t, h.name) {
-			why = fmt.Sprintf("group %q of topic %s has members that are no Kafka clients: stop them first, or choose another group.id", h.name, name)
-			r.conn.Fault("Kafka client refused as a member", slog.String("reason", why))
-			return why
+		switch t := r.polled(h.view, name, [16]byte{}); {
+		case t != nil && r.isBarred(h, t):
+			err, why = kerr.GroupAuthorizationFailed, "was not made by Kafka clients: give the user read_topic"
+		case t != nil && isOccupied(h.view, t, h.name):
+			err, why = kerr.InconsistentGroupProtocol, "has members that are no Kafka clients: stop them first"
+		default:
+			continue
 		}
+		why = fmt.Sprintf("group %q of topic %s %s, or choose another group.id", h.name, name, why)
+		r.conn.Fault("Kafka client refused as a member", slog.String("reason", why))
+		return err, why
 	}
-	return ""
+	return nil, ""
 }
 
 func syncGroup(r *request, q *kmsg.SyncGroupRequest) kmsg.Response {
@@ -166,8 +172,5 @@ func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeat
 			return kerr.TopicAuthorizationFailed, "the user may not poll topic " + name
 		}
 	}
-	if why = r.occupied(h, q.SubscribedTopicNames); why != "" {
-		return kerr.InconsistentGroupProtocol, why
-	}
-	return nil, ""
+	return r.checkTopics(h, q.SubscribedTopicNames)
 }

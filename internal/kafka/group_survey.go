@@ -72,7 +72,7 @@ func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
 // parts are the consumer groups that show under a name.
 func (s *groupSurvey) parts(name string) []*metadata.ConsumerGroup {
 	if _, ok := s.view.KafkaGroup(name); ok {
-		return s.view.KafkaShares(name)
+		return slices.DeleteFunc(s.view.KafkaShares(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
 	}
 	return s.own()[name]
 }

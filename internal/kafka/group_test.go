@@ -274,6 +274,32 @@ func TestGroupRights(t *testing.T) {
 	c.code(neighbour.join("consumer", time.Minute).ErrorCode, kerr.GroupAuthorizationFailed)
 	c.code(neighbour.delete("crew"), kerr.GroupAuthorizationFailed)
 	c.is([]any{neighbour.offsets(), neighbour.listed(), reader.offsets()}, "[[GROUP_AUTHORIZATION_FAILED] [] [0:1]]")
+
+	// A commit in a topic that the reader may not poll does not lock it out, and is not shown to it.
+	c.makeTopic("other")
+	c.conn.Ask(&kmsg.OffsetCommitRequest{Group: "crew", Topics: []kmsg.OffsetCommitRequestTopic{
+		{Topic: "shop.other", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 5}}},
+	}})
+	c.is([]any{neighbour.offsets(), reader.offsets()}, "[[0:5] [0:1]]")
+	c.code(reader.delete("crew"), kerr.GroupAuthorizationFailed)
+	c.code(c.delete("crew"), nil)
+
+	// To poll is not enough for a group of galgo's own.
+	_, err := c.own.CreateConsumerGroup(t.Context(), crewStreamID, crewTopicID, "crew")
+	c.ok(err)
+	c.code(reader.join("consumer", time.Minute).ErrorCode, kerr.GroupAuthorizationFailed)
+	c.code(reader.commit(outsider, 0, 1, ""), kerr.GroupAuthorizationFailed)
+	c.code(c.commit(outsider, 0, 1, ""), nil)
+	c.code(reader.delete("crew"), kerr.GroupAuthorizationFailed)
+}
+
+func TestGroupMembersEndWithAPurge(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	m := c.join("consumer", time.Minute)
+	c.code(c.commit(m, 0, 9, ""), nil)
+	c.ok(c.own.PurgeTopic(t.Context(), crewStreamID, crewTopicID))
+	c.until("the member is unknown", func() bool { return c.commit(m, 0, 10, "") == kerr.UnknownMemberID.Code })
+	c.is([]any{c.offsets(), c.join("consumer", time.Minute).Generation}, "[[0:0] 2]")
 }
 
 // coordinator returns the id of the node that has the group, or -1.

@@ -36,11 +36,17 @@ func isOccupied(view *metadata.View, t *metadata.Topic, group string) bool {
 	return ok && len(g.Members) > 0
 }
 
+// isBarred reports whether a topic has a consumer group of the name that the user may not change.
+func (r *request) isBarred(h *groupHost, t *metadata.Topic) bool {
+	g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
+	return ok && !broker.MayChangeAsKafka(h.view, r.session.Actor, g)
+}
+
 // topicsOf is coordinator.Env.Topics.
 func (h *groupHost) topicsOf(m *coordinator.Member) map[coordinator.TopicID]int32 {
 	r, topics := h.as(m), map[coordinator.TopicID]int32{}
 	for _, name := range slices.Concat(m.Topics, r.matching(m.Regex)) {
-		if t := r.polled(h.view, name, [16]byte{}); t != nil && !isOccupied(h.view, t, h.name) {
+		if t := r.polled(h.view, name, [16]byte{}); t != nil && !isOccupied(h.view, t, h.name) && !r.isBarred(h, t) {
 			topics[topicID(t)] = int32(t.Partitions)
 		}
 	}
@@ -66,7 +72,7 @@ func (r *request) matching(expression string) (names []string) {
 func (h *groupHost) eachRead(m *coordinator.Member, do func(*metadata.Topic, []int32)) {
 	r, assigned := h.as(m), coordinator.PartitionsIn(m.Assignment)
 	for _, name := range h.group.Subscribed(m) {
-		if t := r.polled(h.view, name, [16]byte{}); t != nil {
+		if t := r.polled(h.view, name, [16]byte{}); t != nil && !r.isBarred(h, t) {
 			do(t, assigned[name])
 		}
 	}

@@ -12,7 +12,7 @@ const stateVersionKafka = 2
 // Least sizes of records in bytes, with empty names.
 const (
 	kafkaGroupSizeMin  = 1 + 8 + 8 + 24 + 4
-	kafkaShareSizeMin  = 8 + 1 + 4 + 4
+	kafkaShareSizeMin  = 8 + 1 + 8 + 4 + 4
 	kafkaMemberSizeMin = 1 + 1 + 4
 	kafkaOffsetSizeMin = 4 + 8 + 4 + 2
 )
@@ -28,6 +28,7 @@ const (
 //	   4    shares   count; each, ascending:
 //	   8      key      stream<<44 | topic<<32 | consumer group
 //	   1      origin   0 borrowed, 1 adopted, 2 made
+//	   8      used     µs
 //	 4+n      members  as appendKafkaMembers says
 //	   4      offsets  count; each, ascending, as appendKafkaOffset says
 func (s *state) appendKafkaGroups(b []byte) []byte {
@@ -36,6 +37,7 @@ func (s *state) appendKafkaGroups(b []byte) []byte {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
 		b = appendList(appendKafkaRound(b, &k.KafkaRound), s.sharesOf(name), func(b []byte, g *ConsumerGroup) []byte {
 			b = append(le.AppendUint64(b, uint64(g.key())), uint8(g.Kafka.Origin))
+			b = le.AppendUint64(b, g.Kafka.Used)
 			return appendList(appendKafkaMembers(b, g.Kafka.Members), g.Kafka.Offsets, appendKafkaOffset)
 		})
 		return true
@@ -69,7 +71,7 @@ func (s *state) decodeShares(r *reader, name string) {
 			r.fail(ErrCorrupt, "Kafka group %q names consumer group %#x, which is not its next", name, key)
 			return
 		}
-		k := &KafkaShare{KafkaOrigin(r.u8()), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions)}
+		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions)}
 		if k.Origin > KafkaMade || k.Origin == KafkaBorrowed && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}

@@ -21,19 +21,23 @@ const (
 // onKafkaWrite and onMemberCommit check no rights: the broker has, as for other offsets.
 func (m *Machine) onKafkaWrite(in *Input) Output {
 	w := decoded(in, DecodeKafkaWrite)
-	return m.runKafka(func() result { return m.s.writeKafkaGroup(&w) })
+	bound := kafkaStateMax
+	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c KafkaCommit) bool { return c.Text != "" }) {
+		bound += kafkaReserve
+	}
+	return m.runKafka(bound, func() result { return m.s.writeKafkaGroup(&w) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
-	return m.runKafka(func() result { return result{code: m.s.commitAsMember(&c)} })
+	return m.runKafka(kafkaStateMax+kafkaReserve, func() result { return result{code: m.s.commitAsMember(&c)} })
 }
 
 // runKafka runs an operation, and undoes it if no room can be made for what it adds.
-func (m *Machine) runKafka(run func() result) Output {
+func (m *Machine) runKafka(bound int, run func() result) Output {
 	s, before := &m.s, m.s.copied()
 	res := run()
-	for s.kafkaGroups.len() > KafkaGroupsMax || s.size() > max(kafkaStateMax, before.size()) {
+	for s.kafkaGroups.len() > KafkaGroupsMax || s.size() > max(bound, before.size()) {
 		if !s.evictKafkaGroup() {
 			m.s, res = before, rejected(KafkaFull)
 		}
@@ -91,7 +95,7 @@ func (e *shareEdit) of(g *ConsumerGroup) *KafkaShare {
 		if k = new(KafkaShare); g.Kafka != nil {
 			k = g.Kafka.copied()
 		}
-		e.shares[g.key()] = k
+		e.shares[g.key()], k.Used = k, e.s.timestamp
 	}
 	return k
 }
@@ -109,7 +113,9 @@ func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
 
 func (e *shareEdit) seat(readers []KafkaReaders) {
 	for _, g := range e.s.sharesOf(e.name) {
-		e.of(g).Members = nil
+		if len(g.Kafka.Members) > 0 {
+			e.of(g).Members = nil
+		}
 	}
 	for _, r := range readers {
 		if p, ok := e.s.partitionOf(r.Topic); ok {
@@ -171,6 +177,15 @@ func (e *shareEdit) finish() {
 	}
 }
 
+// endKafkaMembers empties a group, and fences its coordinator. The members join again, and ask where to go on.
+func (s *state) endKafkaMembers(name string) {
+	k, _ := s.kafkaGroups.get(name)
+	s.kafkaGroups.set(name, &KafkaGroup{name, s.applied, s.timestamp, KafkaRound{Generation: k.Generation}})
+	e := shareEdit{s, name, map[groupKey]*KafkaShare{}}
+	e.seat(nil)
+	e.finish()
+}
+
 // commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
 func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	p, ok := s.partitionOf(c.Partition)
@@ -189,9 +204,8 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	}
 	share := g.Kafka.copied()
 	share.store(KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
+	share.Used = s.timestamp
 	s.putShare(g, share)
-	k, _ := s.kafkaGroups.get(g.Name)
-	s.kafkaGroups.set(k.Name, &KafkaGroup{k.Name, k.Version, s.timestamp, k.KafkaRound})
 	return galgo.CodeOK
 }
 
@@ -245,11 +259,6 @@ func (s *state) evictKafkaGroup() (any bool) {
 }
 
 func (s *state) mayEvict(k *KafkaGroup) bool {
-	return k.Version != s.applied && s.isBare(k) || s.isAbandoned(k, s.timestamp)
-}
-
-// isAbandoned reports whether Kafka would have forgotten a group by now. What was adopted never is.
-func (s *state) isAbandoned(k *KafkaGroup, now uint64) bool {
-	return k.Used+kafkaOffsetsKept <= now && !s.hasMembers(k) &&
-		!slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.Kafka.Origin != KafkaMade })
+	return k.Version != s.applied && k.Members == 0 &&
+		!slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return !g.isAbandoned(s.timestamp) })
 }

@@ -22,6 +22,8 @@ const (
 	// kafkaStateMax is the size beyond which they do not make the state grow: whoever may only
 	// poll must not take the room for topics and users.
 	kafkaStateMax = StateMax / 2
+	// kafkaReserve is beyond that, for groups that exist: they must still end a rebalance.
+	kafkaReserve = StateMax / 8
 
 	// A group without members that nobody has used for so many µs goes when another one is made:
 	// at any time if it has no offsets, else only if its room is needed.
@@ -33,7 +35,7 @@ const (
 // the same name has a KafkaShare. See docs/decisions/0032-kafka-groups.md.
 type KafkaGroup struct {
 	Name string
-	// Version is the op of its last KafkaWrite.
+	// Version is the op of its last KafkaWrite, or of a purge that ended its members.
 	Version uint64
 	// Used is when it was last written, µs.
 	Used uint64
@@ -64,6 +66,7 @@ const (
 // KafkaShare is what a Kafka group has in one topic.
 type KafkaShare struct {
 	Origin  KafkaOrigin
+	Used    uint64 // when it last had a commit or members, µs
 	Members []KafkaMember
 	Offsets []KafkaOffset // ascending by partition
 }
@@ -87,6 +90,11 @@ const NoEpoch = -1
 
 // KeepsOffsets reports whether the metadata has the offsets of the group, and not its partitions.
 func (g *ConsumerGroup) KeepsOffsets() bool { return g.Kafka != nil && g.Kafka.Origin != KafkaBorrowed }
+
+// isAbandoned reports whether Kafka would have forgotten a share by now. What was adopted never is.
+func (g *ConsumerGroup) isAbandoned(now uint64) bool {
+	return g.Kafka.Origin == KafkaMade && g.MemberCount() == 0 && g.Kafka.Used+kafkaOffsetsKept <= now
+}
 
 // KafkaMembers are the Kafka clients in the group.
 func (g *ConsumerGroup) KafkaMembers() []KafkaMember {
@@ -135,7 +143,7 @@ func (k *KafkaShare) forget(partition uint32) {
 
 // copied returns a share whose offsets may be changed.
 func (k *KafkaShare) copied() *KafkaShare {
-	return &KafkaShare{k.Origin, k.Members, slices.Clone(k.Offsets)}
+	return &KafkaShare{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets)}
 }
 
 // KafkaGroup finds a group by its name.
@@ -152,7 +160,7 @@ func (v *View) KafkaGroups() iter.Seq[*KafkaGroup] {
 func (v *View) KafkaShares(name string) []*ConsumerGroup { return v.s.sharesOf(name) }
 
 // FirstUnread is the least commit above 0 in a partition, for retention; 0 if there is none. Programs
-// leave Kafka groups behind, since Kafka forgets them after a week: those do not count. now is in µs.
+// leave commits behind, since Kafka forgets them after a week: those do not count. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	p, ok := v.s.partitionOf(partition)
 	if !ok || v.s.kafkaGroups.len() == 0 {
@@ -163,8 +171,7 @@ func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 		if !g.KeepsOffsets() {
 			continue
 		}
-		k, _ := v.s.kafkaGroups.get(g.Name)
-		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !v.s.isAbandoned(k, now) {
+		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !g.isAbandoned(now) {
 			least = uint64(o.Next)
 		}
 	}
@@ -227,6 +234,9 @@ func (s *state) rewindShares(t *Topic) {
 			}
 			s.putShare(g, k)
 		}
+		if len(g.KafkaMembers()) > 0 { // they would commit their positions among the purged messages
+			s.endKafkaMembers(g.Name)
+		}
 	}
 }
 
@@ -236,5 +246,5 @@ func (k *KafkaShare) within(partitions uint32) *KafkaShare {
 		return nil
 	}
 	n, _ := k.find(partitions)
-	return &KafkaShare{k.Origin, k.Members, k.Offsets[:n]}
+	return &KafkaShare{k.Origin, k.Used, k.Members, k.Offsets[:n]}
 }

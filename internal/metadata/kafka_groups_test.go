@@ -145,6 +145,7 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 			r.write(galgo.CodeOK, KafkaWrite{Name: "bare"})
 			r.wantUnread(2)
 			r.op += kafkaOffsetsKept / 1000
+			r.write(galgo.CodeOK, KafkaWrite{Name: "old", Round: new(KafkaRound)}) // is not about this topic
 			r.wantUnread(9)
 			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Commits: commitAt(20)})
 			if all := r.m.s.kafkaGroups; !all.has("old") || all.has("bare") {
@@ -153,7 +154,7 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 			r.change(fill)
 			r.write(galgo.CodeOK, KafkaWrite{Name: "two", Commits: commitAt(20)})
 			r.write(KafkaFull, KafkaWrite{Name: "six", Commits: commitAt(20)})
-			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Commits: commitAt(21)})
+			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Round: &KafkaRound{Memo: make([]byte, 100)}, Commits: commitAt(21)})
 			r.wantUnread(9)
 		})
 	}
