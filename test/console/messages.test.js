@@ -197,6 +197,21 @@ test('a test message and its copy are stored exactly, and once even if the answe
   );
 });
 
+test('a key is shown, and a copy keeps it', async (t) => {
+  const topic = await node.topic('s', 'keyed', 1);
+  const tab = await visit(t, topic.address);
+  await tab.click('Send…');
+  await tab.field('Payload').fill('hello');
+  await tab.field('Key').fill('zoe');
+  await tab.click('Send');
+  await tab.sees(/Key\s*zoe/i);
+  await tab.click('Send a copy…');
+  await tab.click('Send');
+  await tab.sees('Partition 0, offset 1');
+  const { messages } = await topic.ask('GET', '/messages');
+  assert.equal(messages.map((m) => m.key).join(), 'zoe,zoe');
+});
+
 test('the commands of searches find what the page shows', async (t) => {
   const topic = await node.topic('s', 'commands', 2);
   await topic.send([{ text: 'a needle', partition: 0 }]);
