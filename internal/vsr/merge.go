@@ -45,12 +45,7 @@ func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 		return mergedLog{}, mergeAwaitingQuorum
 	}
 	m := newMerger(q, votes)
-	log := mergedLog{commit: m.commit, op: m.commit}
-	var ok bool
-	if log.commitIdentity, ok = m.anchor(); !ok {
-		return log, m.undecided()
-	}
-	log.identity = log.commitIdentity
+	log := mergedLog{commit: m.commit, commitIdentity: m.commitIdentity, op: m.commit, identity: m.commitIdentity}
 	for op := m.commit + 1; op <= m.head; op++ {
 		canonical, decides := m.canonical(op)
 		if !decides && !m.forked { // first: votes that may not decide prove no fork either
@@ -74,12 +69,13 @@ func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 }
 
 type merger struct {
-	quorums Quorums
-	votes   []Message
-	logView View // the highest of the votes
-	commit  Op
-	head    Op
-	forked  bool // canonical votes hold different ops at one position
+	quorums        Quorums
+	votes          []Message
+	logView        View // the highest of the votes
+	commit         Op
+	commitIdentity Identity
+	head           Op
+	forked         bool // canonical votes hold different ops at one position
 }
 
 func newMerger(q Quorums, votes []Message) *merger {
@@ -87,15 +83,8 @@ func newMerger(q Quorums, votes []Message) *merger {
 	for i := range votes {
 		v := &votes[i]
 		m.logView = max(m.logView, v.LogView)
-		if v.Unknown {
-			continue
-		}
-		m.commit = max(m.commit, v.Commit)
-		if n := len(v.Headers); n > 0 {
-			m.commit = max(m.commit, v.Headers[n-1].Commit) // committed when this op was sealed
-		}
-		if v.Op > PipelineCeiling {
-			m.commit = max(m.commit, v.Op-PipelineCeiling) // a pipeline is the most that can be uncommitted
+		if op, id := provenCommit(v); op > m.commit {
+			m.commit, m.commitIdentity = op, id
 		}
 	}
 	m.head = m.commit
@@ -132,24 +121,23 @@ func (m *merger) held(op Op) bool {
 	return false
 }
 
-// anchor returns the identity of the op at the commit point, if a vote names it. Committed
-// ops are the same in all votes.
-func (m *merger) anchor() (Identity, bool) {
-	if m.commit == 0 {
-		return Identity{}, true
+// provenCommit returns the highest op that a vote proves committed. Only this vote may name its identity: another
+// may have a dropped op there, whatever its log_view, if those that know better cannot tell.
+func provenCommit(v *Message) (Op, Identity) {
+	if v.Unknown {
+		return 0, Identity{}
 	}
-	best, id, found := View(0), Identity{}, false
-	for i := range m.votes {
-		v := &m.votes[i]
-		got, ok := v.CommitIdentity, !v.Unknown && v.Commit == m.commit
-		if h, has := at(v, m.commit); has {
-			got, ok = h.Identity, true
-		}
-		if ok && (!found || v.LogView > best) {
-			best, id, found = v.LogView, got, true
-		}
+	op := v.Commit
+	if n := len(v.Headers); n > 0 {
+		op = max(op, v.Headers[n-1].Commit) // committed when this op was sealed
 	}
-	return id, found
+	if v.Op > PipelineCeiling {
+		op = max(op, v.Op-PipelineCeiling) // a pipeline is the most that can be uncommitted
+	}
+	if h, has := at(v, op); has {
+		return op, h.Identity
+	}
+	return v.Commit, v.CommitIdentity
 }
 
 // certain reports whether a vote can tell about op: its sender has it, or never had it.

@@ -96,6 +96,7 @@ func TestMerge(t *testing.T) {
 		{"and what cannot be continued ends the log", 5, []Message{ballot(0, 2, 1, "a b d e"), ballot(1, 2, 1, "a c@1"), ballot(2, 2, 1, "a b d")}, "a c@1"},
 		{"one behind knows of a commit that the canonical log has lost", 3, []Message{doubtful(ballot(0, 2, 1, "a"), 2), ballot(1, 1, 2, "a b")}, "a b"},
 		{"and what one behind has above that is dropped", 3, []Message{doubtful(ballot(0, 2, 1, "a"), 2), ballot(1, 1, 2, "a b"), ballot(2, 1, 1, "a b c@1")}, "a b"},
+		{"who knows of a commit names its op, not a later log that has missed it", 5, []Message{doubtful(ballot(0, 3, 1, "a"), 2), ballot(1, 2, 1, "a b@2"), ballot(2, 1, 2, "a c@3")}, "a c@3"},
 		{"the lowest header is no commit point", 3, []Message{ballot(0, 1, 0, ""), ballot(1, 1, 0, "a"), ballot(2, 1, 0, "")}, ""},
 		{"the head vouches for a commit", 3, []Message{ballot(0, 1, 0, ""), ballot(1, 1, 0, "a b c^2"), ballot(2, 1, 0, "")}, "a b"},
 		{"four replicas: three votes", 4, []Message{ballot(0, 1, 1, "a"), ballot(1, 1, 1, "a b")}, "!0"},
