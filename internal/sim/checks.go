@@ -111,7 +111,7 @@ func (k *checks) turned(n *node, loop int) {
 		if !ok || was == s {
 			continue
 		}
-		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax {
+		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.View == was.State.View {
 			k.w.fail("monotone", "node %d group %d goes back: %s, was %s", n.id, s.Group, statusString(s), statusString(was))
 		}
 		k.w.spoiler.changed(n, &was, &s)

@@ -70,8 +70,8 @@ func (c *Core) tryElection() {
 	}
 }
 
-// enterViewChange leaves the present view for a later one. The commit point stays; the new
-// view decides about the rest of the log.
+// enterViewChange leaves the present view for a later one. What the log has of committed ops
+// stays; the new view decides about the rest.
 func (c *Core) enterViewChange(v View) {
 	c.setView(v)
 	c.status = StatusViewChange
@@ -81,11 +81,16 @@ func (c *Core) enterViewChange(v View) {
 
 // setView moves to a later view and forgets what belonged to the one before.
 func (c *Core) setView(v View) {
-	c.view, c.entered = v, c.now
 	c.verified = min(c.verified, c.commitMax)
 	if c.transfer.stage == transferInstalling {
 		c.verified = c.commitOut
 	}
+	if v > c.view {
+		// A commit point holds only for the log that it came with. Its sender may have had it from
+		// a checkpoint of a view after v, and v may have another op there.
+		c.commitMax = c.verified
+	}
+	c.view, c.entered = v, c.now
 	c.target = nil
 	c.cause = c.election.cause
 	c.election = election{observed: c.election.observed, tries: c.election.tries + 1}

@@ -161,7 +161,7 @@ func (k *checks) sees(c *Cluster, r *replica) {
 		state: state, head: r.core.Head(), min: r.core.CommitMin(), max: r.core.CommitMax(),
 		normal: r.core.Status() == vsr.StatusNormal && state.View == state.LogView && state.Doubt == 0,
 	}
-	if state.View < was.state.View || state.LogView < was.state.LogView || r.seen.min < was.min || r.seen.max < was.max {
+	if state.View < was.state.View || state.LogView < was.state.LogView || r.seen.min < was.min || r.seen.max < was.max && state.View == was.state.View {
 		k.failf("replica %d goes back from %+v to %+v", r.id, was, r.seen)
 	}
 	if was.normal && state.View == was.state.View && r.seen.head < was.head {
