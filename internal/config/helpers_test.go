@@ -189,7 +189,7 @@ var others = map[string]string{
 	"data_maintenance.messages.cleaner_enabled": "false",
 	"data_maintenance.messages.interval":        "10s",
 	"data_maintenance.scrub.enabled":            "false",
-	"data_maintenance.scrub.interval":           "24h",
+	"data_maintenance.scrub.interval":           "12h",
 	"data_maintenance.messages.keep_unread":     "false",
 
 	"personal_access_token.max_tokens_per_user":      "7",

@@ -208,6 +208,8 @@ func TestOperationNumbers(t *testing.T) {
 		OperationJoinConsumerGroup:   148,
 		OperationLeaveConsumerGroup:  149,
 
+		OperationKafkaWrite:            110,
+		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
 		OperationAlterTopic:            121,
 	}
