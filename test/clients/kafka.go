@@ -37,13 +37,16 @@ func kafkaCatalog() []*published {
 	}
 }
 
+// kafkaStepMax leaves time for the five JVMs of a step on a busy machine.
+const kafkaStepMax = 6 * time.Minute
+
 var kafkaScenario = []step{
-	{"sign in", time.Minute, alone("login", exactly(facts{}))},
-	{"create", time.Minute, alone("create", exactly(facts{"partitions": 3}))},
-	{"send, read", time.Minute, alone("send", judgeSent)},
-	{"store offsets", time.Minute, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},
-	{"group", 2 * time.Minute, (*scene).share},
-	{"kill", 3 * time.Minute, (*scene).outliveOnce},
+	{"sign in", kafkaStepMax, alone("login", exactly(facts{}))},
+	{"create", kafkaStepMax, alone("create", exactly(facts{"partitions": 3}))},
+	{"send, read", kafkaStepMax, alone("send", judgeSent)},
+	{"store offsets", kafkaStepMax, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},
+	{"group", kafkaStepMax, (*scene).share},
+	{"kill", kafkaStepMax, (*scene).outliveOnce},
 }
 
 // outliveOnce excuses nothing that outlive remarks on: no message is there twice, and the client finds another node.

@@ -185,6 +185,9 @@ func (s *scene) outlive(ctx context.Context) (remarks []remark, err error) {
 		if err := s.cluster.start(n); err != nil {
 			return nil, err
 		}
+		if err := n.serves(ctx); err != nil { // or the next kill leaves no majority
+			return nil, err
+		}
 	}
 	if waited {
 		remarks = append(remarks, remark{text: "the client waits for the killed node, and does not go to another one"})
