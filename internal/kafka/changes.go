@@ -86,7 +86,9 @@ func (r *request) persist(try func() denial) (d denial) {
 		}
 		return galgo.CodeOK
 	})
-	if d.denied() && r.outcome == galgo.CodeOK {
+	if !d.denied() {
+		r.conn.Begin() // the next part of a long list has its own time
+	} else if r.outcome == galgo.CodeOK {
 		r.outcome = galgo.CodeInvalidCommand
 	}
 	return d

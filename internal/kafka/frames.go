@@ -35,14 +35,17 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
-	settle, err := c.takeRoom(r, size)
-	if err != nil {
+	if err := c.takeRoom(r, size); err != nil {
 		return err
 	}
 	c.socket.SetReadDeadline(time.Now().Add(frameTime))
 	defer c.socket.SetReadDeadline(time.Time{})
 	frame := r.newFrame(size)
 	if _, err := io.ReadFull(c.in, frame); err != nil {
+		return err
+	}
+	settle, err := c.takeGrowth(r, size)
+	if err != nil {
 		return err
 	}
 	entries, err := r.decode(frame)
@@ -99,26 +102,44 @@ func foreign(start []byte) error {
 	return e
 }
 
-// takeRoom waits until there is room for the most that a request can grow to. settle gives back what it has not needed.
-func (c *connection) takeRoom(r *request, size int) (settle func(entries int), err error) {
+// isFree reports whether a request takes no room. Strangers must not keep others waiting.
+func (c *connection) isFree(size int) bool {
+	return size <= smallFrame || c.login.session == nil && size <= strangerFrameMax
+}
+
+// takeRoom waits until there is room for the bytes of a request.
+func (c *connection) takeRoom(r *request, size int) error {
+	if c.isFree(size) {
+		return nil
+	}
 	s := c.server
-	if size <= smallFrame || c.login.session == nil && size <= strangerFrameMax { // strangers must not keep others waiting
+	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.shareMax)
+	if err := c.held.Acquire(r.ctx, own); err != nil {
+		return err
+	}
+	if err := s.room.Acquire(r.ctx, shared); err != nil {
+		return err
+	}
+	r.afterwards(func() { c.held.Release(own); s.room.Release(shared) })
+	return nil
+}
+
+// takeGrowth waits until there is room for the most that a request can grow to. It comes after the last byte, so that a
+// client that stalls holds none. settle gives back what was not needed.
+func (c *connection) takeGrowth(r *request, size int) (settle func(entries int), err error) {
+	s := c.server
+	taken := min(decodedMax(r.api.key, size)-int64(size), s.shareMax)
+	if taken == 0 || c.isFree(size) {
 		return func(int) {}, nil
 	}
-	own := min(int64(size), int64(s.cfg.Limits.BytesPerConnection))
-	if err := c.held.Acquire(r.ctx, own); err != nil {
+	if err := s.growth.Acquire(r.ctx, taken); err != nil {
 		return nil, err
 	}
-	// Never all of it: a join that waits for its group holds some, and the other members would wait behind this request.
-	taken := min(decodedMax(r.api.key, size), s.roomMax/2)
-	if err := s.room.Acquire(r.ctx, taken); err != nil {
-		return nil, err
-	}
-	r.afterwards(func() { c.held.Release(own); s.room.Release(taken) })
+	r.afterwards(func() { s.growth.Release(taken) })
 	return func(entries int) {
 		spare := max(0, taken-int64(size+entries*entrySize))
 		taken -= spare
-		s.room.Release(spare)
+		s.growth.Release(spare)
 	}, nil
 }
 

@@ -62,6 +62,9 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	if code != galgo.CodeOK {
 		return closing(errors.New("its user was deleted, made inactive or given another password"))
 	}
+	if !r.conn.Renewable(&c.login.ticket) {
+		return closing(errors.New("its access token has expired or was deleted"))
+	}
 	r.who, r.session = &who, c.login.session
 	return nil
 }

@@ -47,6 +47,11 @@ func TestLogins(t *testing.T) {
 			t.Errorf("%q: code %d, want %d", token, got, want)
 		}
 	}
+	holder := n.Dial()
+	plainLogin(holder, "\x00token\x00"+made.Token)
+	if n.Do("DELETE /personal-access-tokens/kafka", "").Want(204); isServed(holder) {
+		t.Error("served after the token was deleted")
+	}
 	for password, want := range map[string]bool{"iggy": true, "wrong": false} {
 		c := n.Dial()
 		c.Ask(&kmsg.SASLHandshakeRequest{Mechanism: "PLAIN"})

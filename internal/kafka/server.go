@@ -18,17 +18,19 @@ type Server struct {
 	data   *dataState
 	groups groupHosts
 
-	// room bounds the requests that are held. It is apart from the broker's budget, for which handlers wait while they hold
-	// their request.
-	room    *semaphore.Weighted
-	roomMax int64
+	// room bounds the requests that are held, growth what they are decoded to. Both are apart from the broker's budget,
+	// for which handlers wait while they hold their request.
+	room, growth *semaphore.Weighted
+	// shareMax is the half that one request may take. A join that waits for its group holds some, and the other members
+	// would wait behind a request for all.
+	shareMax int64
 }
 
 // New returns a server of a broker.
 func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}}
-	s.roomMax = int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
-	s.room = semaphore.NewWeighted(s.roomMax)
+	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
+	s.room, s.growth, s.shareMax = semaphore.NewWeighted(most), semaphore.NewWeighted(most), most/2
 	s.add(frontAPIs())
 	s.data = newDataState(cfg)
 	s.add(dataAPIs())
