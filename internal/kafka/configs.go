@@ -40,7 +40,7 @@ var topicConfigs = map[string]topicConfig{
 	"cleanup.policy": {kind: kmsg.ConfigTypeList, usual: "delete", oneOf: "compact delete",
 		effect: "compact alone keeps every message, whatever retention says; nothing is compacted"},
 	"compression.type": {kind: kmsg.ConfigTypeString, usual: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd",
-		effect: "how fetched batches are compressed; producer is uncompressed"},
+		effect: "how fetched batches are compressed"},
 	"max.message.bytes":      {kind: kmsg.ConfigTypeInt, effect: "the largest batch of a Kafka producer"},
 	"message.timestamp.type": {kind: kmsg.ConfigTypeString, usual: "CreateTime", oneOf: "CreateTime LogAppendTime", effect: "which time consumers get"},
 	retentionBytes:           {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1, effect: "the share of each partition in max_topic_size"},
