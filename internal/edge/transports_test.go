@@ -141,6 +141,7 @@ func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 // node does beside it, as to end sessions whose connections are lost.
 func withoutOps(answer []byte) []byte {
 	b := slices.Clone(answer)
+	clear(b[144:152])
 	clear(b[176:192])
 	if h, err := wire.DecodeReplyHeader(b); err == nil && h.Operation == wire.OperationRegister && len(b) > wire.HeaderSize+16 {
 		clear(b[wire.HeaderSize+8 : wire.HeaderSize+16]) // the session
