@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -115,7 +116,7 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			}
 			return nil
 		})
-		if damage != nil {
+		if errors.Is(damage, wal.ErrDamaged) {
 			return nil // what lies behind it may have cut any group
 		}
 	}
