@@ -5,14 +5,13 @@ package test
 import (
 	"bytes"
 	"encoding/hex"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-
-	"galgo/internal/freeport"
 )
 
 // goldenRecords is a batch of producer 7 as kafka-python writes it: two records decades apart, with a null header, an
@@ -28,17 +27,7 @@ func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	ports, err := freeport.Take(1)
-	check(err)
-	address := freeport.Loopback(ports[0])
-	s := newServer(t, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_KAFKA_ENABLED=true", "IGGY_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
-	s.dir = unpack(t, "testdata/data-kafka/records.tar.gz")
-	s.start()
-	s.dial() // a login is served when all listeners are open
-	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MaxVersions(kversion.V2_8_0()))
-	check(err)
-	defer c.Close()
-
+	s, c := openForKafka(t, "records")
 	starts, err := kadm.NewClient(c).ListStartOffsets(t.Context(), "orders.saved", "orders.logged")
 	if check(err); starts["orders.saved"][0].Offset != 1 || starts["orders.logged"][0].Offset != 1 {
 		t.Errorf("the topics begin at %+v, want 1", starts)
@@ -59,4 +48,36 @@ func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
 		t.Errorf("fetched %x of %d records", p.RecordBatches, p.HighWatermark)
 	}
 	fleet{s}.killAndVerify(t)
+}
+
+// The directory is of the same release. A group has read the three records of the compacted topic of its name: "saved"
+// before a snapshot, "logged" after it. The server was killed.
+func TestKafkaGroupsOfEarlierReleases(t *testing.T) {
+	s, c := openForKafka(t, "groups")
+	admin := kadm.NewClient(c)
+	for _, name := range []string{"saved", "logged"} {
+		if offsets, err := admin.FetchOffsets(t.Context(), name); err != nil || offsets["orders."+name][0].At != 3 {
+			t.Errorf("group %s has committed %+v, %v; want 3", name, offsets, err)
+		}
+		compacts := func(c kadm.Config) bool { return c.Key == "cleanup.policy" && c.MaybeValue() == "compact" }
+		if topics, err := admin.DescribeTopicConfigs(t.Context(), "orders."+name); err != nil || !slices.ContainsFunc(topics[0].Configs, compacts) {
+			t.Errorf("topic %s has the configs %+v, %v", name, topics, err)
+		}
+	}
+	fleet{s}.killAndVerify(t)
+}
+
+// openForKafka starts a server on a directory of testdata/data-kafka.
+func openForKafka(t *testing.T, archive string) (*server, *kgo.Client) {
+	address := freeAddress(t)
+	s := newServer(t, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_KAFKA_ENABLED=true", "IGGY_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
+	s.dir = unpack(t, "testdata/data-kafka/"+archive+".tar.gz")
+	s.start()
+	s.dial() // a login is served when all listeners are open
+	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MaxVersions(kversion.V2_8_0()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return s, c
 }
