@@ -84,7 +84,7 @@ func (w *world) finish() {
 	}
 	w.atlas.forge()
 	w.atlas.rotRunningLog()
-	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.scars) == 0) {
+	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.scars) == 0 && !w.nodes[0].rotten) { // a single node has no copy to mend from
 		w.compareFiles()
 	}
 	if w.failure == nil {
