@@ -107,6 +107,8 @@ func (k *checks) turned(n *node, loop int) {
 		}
 		if !ok {
 			n.silences[s.Group] = silence{since: n.loops[loop].ticks}
+			n.applied[s.Group] = s.CommitMin // behind a hole in the metadata, a group is recovered after the start
+			k.keeps(n, s)
 		}
 		if !ok || was == s {
 			continue
