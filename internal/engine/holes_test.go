@@ -176,3 +176,17 @@ func TestHoleThatOthersHaveOnlyInCheckpoints(t *testing.T) {
 	c.start(2, false)
 	c.equal(g, sent)
 }
+
+// The start has verified the table, and could have mended it. The late recovery must not read it again.
+func TestTableThatRotsWhileTheMetadataHasAHole(t *testing.T) {
+	c, admin, g := topicOf(t)
+	sent := c.sendMarked(g, 3, 0)
+	c.idle(10)
+	c.checkpoints()
+	c.createTopic(admin, "rotten-name")
+	c.killAll()
+	c.rotText(2, ".wal", "rotten-name")
+	c.startAll()
+	c.rotText(2, ".ckpt", "")
+	c.equal(g, sent)
+}

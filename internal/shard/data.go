@@ -104,7 +104,8 @@ type Data struct {
 
 	memory memoryUse
 
-	unrecovered *wal.Recovered // what the log has held; nil once the groups are recovered
+	unrecovered     *wal.Recovered           // what the log has held; nil once the groups are recovered
+	unrecoveredRows map[vsr.GroupID]tableRow // and the table that it names
 
 	mender mender
 	scrub  scrub

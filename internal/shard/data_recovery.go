@@ -44,6 +44,9 @@ func OpenDataLog(cfg DataConfig) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
+	if d.unrecoveredRows, err = d.readPairedTable(recovered); err != nil { // now, as the start has just mended it
+		return nil, errors.Join(err, log.Close())
+	}
 	d.log = log
 	d.writer = logWriter{log: log, apart: cfg.SyncApart, exec: cfg.Executor, fail: cfg.Fail, note: cfg.Note, fileSize: cfg.WALFileSize}
 	d.unrecovered, d.scrub.files.soon = recovered, len(recovered.Holes) > 0
@@ -59,15 +62,12 @@ func (d *Data) Recover(specs []GroupSpec, issued uint64) error {
 		d.sorted, d.active, d.placing, d.schedule = nil, nil, nil, tickSchedule{}
 		return err
 	}
-	d.unrecovered = nil
+	d.unrecovered, d.unrecoveredRows = nil, nil
 	return nil
 }
 
 func (d *Data) recover(dir string, specs []GroupSpec, recovered *wal.Recovered, issued vsr.GroupID) error {
-	rows, err := d.readPairedTable(recovered)
-	if err != nil {
-		return err
-	}
+	rows := d.unrecoveredRows
 	known := make(map[vsr.GroupID]bool, len(specs))
 	for _, s := range specs {
 		known[s.ID] = true
