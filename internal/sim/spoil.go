@@ -111,6 +111,9 @@ func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
 }
 
 func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
+	if is, _ := n.status(group); is.Standing&shard.Trusted != 0 {
+		return false // it is the one good copy until the others have confirmed it
+	}
 	s.marks++
 	switch root := rootOf(n.engine.View()); {
 	case n.commitMin(group) == 0 || root == nil:
