@@ -138,7 +138,9 @@ func (s *nemesis) mendable(a atlas, n *node, records []logged, e extent) (size i
 			break
 		}
 		if head {
-			n.disk.Put(copies, heads) // rot takes longer than the system keeps a write to itself
+			// Name and bytes become durable: rot takes longer than the system keeps them to itself.
+			n.disk.Delete(copies)
+			n.disk.Put(copies, heads)
 			s.w.cover.HeadsRotten++
 		}
 		if body {
