@@ -68,6 +68,14 @@ func (m *Machine) Bounded(b Bound) (below uint64) {
 	return m.within(b, m.consumers.least())
 }
 
+// Before reports whether the last segment that a bound names has still to be filled or sealed here.
+func (m *Machine) Before(b Bound) bool {
+	if s := m.newest(); s != nil && !s.sealed && (Bound{s.last + 1, s.time}) == b {
+		return true
+	}
+	return m.next < b.Below && m.time <= b.Until
+}
+
 // Droppable checks a truncation again at the moment when it is put into the log, and
 // returns the offset up to which segments may still be dropped. With hold, messages stay
 // that a consumer has not processed. That includes a consumer that went back to an older

@@ -100,3 +100,23 @@ func TestDroppable(t *testing.T) {
 		t.Errorf("below %d with one of another primary under way, want 0", got)
 	}
 }
+
+func TestBefore(t *testing.T) {
+	m := fiveSegments()
+	m.next, m.time = 50, 500
+	for name, tt := range map[string]struct {
+		bound  Bound
+		before bool
+	}{
+		"no bound":                     {Bound{}, false},
+		"a sealed segment":             {Bound{40, 400}, false},
+		"the open one, sealed early":   {Bound{50, 500}, true},
+		"the open one, with a batch":   {Bound{51, 501}, true},
+		"a later one":                  {Bound{70, 700}, true},
+		"offsets that were given anew": {Bound{70, 450}, false},
+	} {
+		if got := m.Before(tt.bound); got != tt.before {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}

@@ -34,7 +34,12 @@ func (d *Data) Truncate(id vsr.GroupID, generation uint64, bound partition.Bound
 	}
 	g.spec.Deleted = g.spec.Deleted.Max(bound)
 	d.await(g, func() bool {
-		return g.machine.Generation() == generation && g.machine.Bounded(bound) == 0 || g.machine.Generation() > generation
+		if g.machine.Generation() != generation {
+			return g.machine.Generation() > generation
+		}
+		// A single node never lags. What it lacks was lost with the power, and does not come.
+		lags := d.cfg.Replicas > 1 && g.machine.Before(bound)
+		return !lags && g.machine.Bounded(bound) == 0
 	}, done)
 }
 
@@ -169,11 +174,11 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 // before.
 func (d *Data) Purge(id vsr.GroupID, generation uint64, done func()) {
 	g := d.groups[id]
-	if g == nil || g.gone || g.machine.Generation() >= generation {
+	if g == nil || g.gone {
 		done()
 		return
 	}
-	if generation > g.spec.PurgeGeneration {
+	if generation > g.spec.PurgeGeneration { // also if the log has brought the purge first: truncate goes by the spec
 		g.spec.PurgeGeneration, g.spec.Deleted = generation, partition.Bound{}
 	}
 	d.await(g, func() bool { return g.machine.Generation() >= generation }, done)
