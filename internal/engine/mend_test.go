@@ -16,6 +16,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/broker"
 	"galgo/internal/disk/memdisk"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
 	"galgo/internal/superblock"
@@ -234,6 +235,35 @@ func TestCheckpointComesFromDamagedSources(t *testing.T) {
 		s.start(2, true)
 		s.all(s.group, 20)
 		s.wantRead(2, 0, 20)
+	}
+}
+
+// Nobody mends a segment that is dropped, but the last checkpoint still names it. A quiet shard makes no other by itself.
+func TestCheckpointWithADamagedSegmentThatIsDroppedSince(t *testing.T) {
+	for _, encrypted := range []bool{false, true} { // the sender finds the damage as it decrypts, else the receiver
+		t.Run(fmt.Sprint("encrypted ", encrypted), func(t *testing.T) {
+			if encrypted {
+				sealed(t)
+			}
+			s := newSegmented(t)
+			s.fill(3)
+			s.all(s.group, 3)
+			s.checkpoints()
+			for i := range 2 {
+				s.disks[i].FlipBit(partition.Dir(s.group)+"/00000000000000000000.log", int64(300+i*700<<10), 1)
+			}
+			s.call(s.admin, schema.OperationDeleteSegments, deleteOneSegment)
+			s.allBeginAt(2)
+			s.lost = func(m vsr.Message) bool {
+				if s.bytes > 64<<20 { // a round of the cluster would never end
+					t.Fatal("the damaged checkpoint is sent again and again")
+				}
+				return false
+			}
+			s.lose(2)
+			s.start(2, true)
+			s.allBeginAt(2)
+		})
 	}
 }
 

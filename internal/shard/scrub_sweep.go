@@ -117,7 +117,14 @@ func (d *Data) whenExamined(g *dataGroup, done func(sound bool)) {
 // distrust has a group examined of which something is wrong, and nobody knows where.
 func (d *Data) distrust(g *dataGroup) {
 	g.transfer.offered = vsr.Offer{}
+	d.shedDropped(g)
 	d.beginSweep(g)
+}
+
+// shedDropped has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
+// those, so damage in them would spoil every offer.
+func (d *Data) shedDropped(g *dataGroup) {
+	d.ckpt.wanted = d.ckpt.wanted || g.machine.Trash() > 0
 }
 
 // offerUnreadable is distrust, unless a purge or retention explains why a file of a checkpoint cannot be read.
@@ -126,9 +133,11 @@ func (d *Data) offerUnreadable(g *dataGroup, p parts) {
 		return
 	}
 	oldest, _ := partition.ParseSegmentName(path.Base(p[1].name))
-	if g.examine(partition.Spot{Generation: oldest.Generation, Base: oldest.Base}) != nil {
-		d.distrust(g)
+	if g.examine(partition.Spot{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+		d.shedDropped(g)
+		return
 	}
+	d.distrust(g)
 }
 
 func (d *Data) beginSweep(g *dataGroup, waiting ...func(bool)) {

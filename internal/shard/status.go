@@ -69,7 +69,6 @@ func (d *Data) status(g *dataGroup) (s Status) {
 	s = statusOf(g.spec.ID, g.spec.Incarnation, g.group.core())
 	s.Leader, s.Led = d.Primary(g.spec.ID)
 	s.Saved = g.saved.head.Op
-	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
 	s.Standing, s.Unconfirmed = g.group.compare.standing, g.group.compare.unconfirmed
 	s.DiskFull = d.writer.noRoom || d.noRoom && d.failing() && d.tooFarBehind(g)
