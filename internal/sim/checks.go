@@ -117,6 +117,7 @@ func (k *checks) turned(n *node, loop int) {
 			k.w.fail("monotone", "node %d group %d goes back: %s, was %s", n.id, s.Group, statusString(s), statusString(was))
 		}
 		k.w.spoiler.changed(n, &was, &s)
+		n.holesCut(&was, &s)
 		if s.State.View > was.State.View {
 			k.w.cover.ViewChanges++
 		}

@@ -174,9 +174,22 @@ func (k *checks) holeIsNotHeld(n *node, s shard.Status) {
 	}
 }
 
+// holesCut notes a view that has dropped damaged ops. A power loss brings them back until its log is durable.
+func (n *node) holesCut(was, s *shard.Status) {
+	if s.Holes < was.Holes && s.Head < was.Head {
+		n.cuts = append(n.cuts, cut{s.Group, s.State.View})
+	}
+}
+
+type cut struct {
+	group vsr.GroupID
+	view  vsr.View
+}
+
 // holesFilled counts a node as whole again when it has all that was applied before its logs rotted.
 func (k *checks) holesFilled(n *node) {
-	if !n.holed || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s shard.Status) bool { return s.Holes > 0 }) {
+	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.lives(c.group) })
+	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s shard.Status) bool { return s.Holes > 0 }) {
 		return
 	}
 	n.holed = false

@@ -48,6 +48,7 @@ type groupModel struct {
 
 	volatile bool // durability memory: a single node may lose the end of it with power
 	forgot   bool // it has lost something
+	trimmed  bool // its first offset may lie within a segment
 }
 
 // imprint tells one prepare from another without trusting the identities of the system.

@@ -76,6 +76,7 @@ type node struct {
 	// What its disk may have lost: see world.mayLose.
 	rotten   bool                   // a bit of it has flipped
 	holed    bool                   // its logs have damage that it has to mend
+	cuts     []cut                  // of such damage, that may not be durable
 	replaced bool                   // it is empty
 	had      map[vsr.GroupID]vsr.Op // what its logs had before the bit flipped
 	goals    []goal

@@ -94,7 +94,7 @@ func (a *segmentAtlas) survey() {
 		}
 		if slices.ContainsFunc(a.scars, func(s scar) bool { return s.n == n }) {
 			durable := n.disk.Clone().PowerLoss(nil)
-			a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n && (!a.keeps(n, s.storedBatch) || s.healed(durable)) })
+			a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n && (a.dropped(s) || s.healed(durable)) })
 		}
 	}
 }
@@ -102,6 +102,11 @@ func (a *segmentAtlas) survey() {
 // keeps reports whether the last known checkpoint of a node has a batch.
 func (a *segmentAtlas) keeps(n *node, b storedBatch) bool {
 	return a.w.retains(b, a.saved[n.id][b.group])
+}
+
+// dropped reports whether the checkpoints of a node do without a batch. A trimmed one stays in them with its segment.
+func (a *segmentAtlas) dropped(s scar) bool {
+	return !a.keeps(s.n, s.storedBatch) && !(a.w.model.lives(s.group) && a.w.model.group(s.group).trimmed && s.n.disk.Bytes(s.file) != nil)
 }
 
 // retains reports whether a partition has a batch as of an op.

@@ -203,6 +203,7 @@ func (m *model) learnTrim(g *groupModel, p *vsr.Prepare) error {
 	below, err := partition.DecodeTrim(p.Body)
 	if below <= g.next {
 		m.w.cover.Trims++
+		g.trimmed = true
 		g.truncations = append(g.truncations, storedTruncation{p.Op, g.generation(), max(below, g.lowAt(p.Op))})
 	}
 	return err
