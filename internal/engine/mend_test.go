@@ -267,6 +267,26 @@ func TestCheckpointWithADamagedSegmentThatIsDroppedSince(t *testing.T) {
 	}
 }
 
+func TestSnapshotThatRotsAtEverySourceIsMadeAnew(t *testing.T) {
+	c := newCluster(t, 3, worldConfig())
+	admin, _ := c.begin()
+	for i := range 300 { // so that files of the log are freed
+		c.call(admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: fmt.Sprintf("%0200d-", i)}.Append(nil))
+	}
+	c.idle(10)
+	c.checkpoints()
+	for _, d := range c.disks[:2] {
+		for _, name := range d.Names() {
+			if strings.HasSuffix(name, ".snap") {
+				d.FlipBit(name, 300, 1)
+			}
+		}
+	}
+	c.lose(2)
+	c.start(2, true)
+	c.until("the new disk has the metadata", func() bool { return c.nodes[2].engine.CommitOp() >= 300 })
+}
+
 func TestWrongBatchGetsNoSecondVoteByACheckpoint(t *testing.T) {
 	s := newShelf(t, 3, 10)
 	s.forge(0, 7)
