@@ -236,6 +236,7 @@ func (d *Data) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.install = groupInstall{unsaved: k.unsaved}
 	machine.Follow(g.machine)
 	g.machine, g.ledView = machine, noView
+	g.sweeping = true // noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
 	g.head, g.synced = k.row.head, k.row.groupCheckpoint
 	g.anchored = g.spec.Sync
