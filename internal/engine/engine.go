@@ -165,8 +165,7 @@ func (e *Engine) fitGroups(done func()) {
 	done = countdown(len(e.data), done)
 	for i, d := range e.data {
 		specs := e.specs(view, i, len(e.data))
-		release := e.meta.Hold(0)
-		settled := func() { release(); done() }
+		made, deleted := e.meta.Hold()
 		e.dataLoops[i].Post(func() {
 			known := make(map[vsr.GroupID]bool, len(specs))
 			for _, s := range specs {
@@ -179,7 +178,8 @@ func (e *Engine) fitGroups(done func()) {
 				}
 			}
 			d.Sweep()
-			e.catchUpPurges(d, specs, settled)
+			e.metaLoop.Post(made)
+			e.catchUpPurges(d, specs, func() { deleted(); done() })
 		})
 	}
 }

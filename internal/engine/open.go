@@ -203,15 +203,17 @@ func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
 // loop of the metadata, and its result to that of the shard.
 func (e *Engine) recovery(i, shards int) func() error {
 	view, data := e.View(), e.data[i]
-	specs, settled := e.specs(view, i, shards), e.meta.Hold(0)
+	specs := e.specs(view, i, shards)
+	made, deleted := e.meta.Hold()
 	return func() error {
 		if err := data.Recover(specs, view.GroupsIssued()); err != nil {
 			return err
 		}
-		e.catchUpPurges(data, specs, settled)
 		for _, id := range data.Groups() {
 			e.keepStats(data, id)
 		}
+		e.metaLoop.Post(made)
+		e.catchUpPurges(data, specs, deleted)
 		return nil
 	}
 }

@@ -91,21 +91,19 @@ type Metadata struct {
 	unannounced       []groupChanges
 	groupsAt          vsr.Op // the groups on this disk are those of this op at the latest, as of the start
 	behindGroups      bool
-	// unfinished are the ops whose changes of groups are not made yet on this node,
-	// ascending. The client table repeats no answer to them before that.
-	unfinished       []vsr.Op
-	transfer         checkpointTransfer
-	install          metadataInstall
-	retries          retryQueue
-	reports          reportLimit
-	events           Events
-	scrub            fileScrub
-	identity         *superblock.Identity // for the scrub; nil until that has read it
-	findings         Findings
-	handOversPending int // hand-overs under way
-	liveness         liveness
-	readers          readers
-	unsound          atomic.Bool // see Sound
+	held              heldAnswers
+	transfer          checkpointTransfer
+	install           metadataInstall
+	retries           retryQueue
+	reports           reportLimit
+	events            Events
+	scrub             fileScrub
+	identity          *superblock.Identity // for the scrub; nil until that has read it
+	findings          Findings
+	handOversPending  int // hand-overs under way
+	liveness          liveness
+	readers           readers
+	unsound           atomic.Bool // see Sound
 }
 
 // Turn does what the inputs since the last turn made due. The owner of the loop

@@ -1,8 +1,6 @@
 package shard
 
 import (
-	"slices"
-
 	"galgo/internal/metadata"
 	"galgo/internal/superblock"
 	"galgo/internal/vsr"
@@ -28,7 +26,7 @@ func (m *Metadata) answer(a answer[metadata.Output]) {
 		done()
 		return
 	}
-	finished := m.Hold(a.prepare.Op)
+	finished := m.held.op(a.prepare.Op)
 	answer := done
 	done = func() { finished(); answer() }
 	if m.cfg.Replicas == 1 {
@@ -37,17 +35,6 @@ func (m *Metadata) answer(a answer[metadata.Output]) {
 	}
 	m.unannounced = append(m.unannounced, groupChanges{a.prepare.Op, a.result.Changes, done})
 	m.announceChanges()
-}
-
-// Hold notes that this node has still to make the changes of an op, and perhaps of later
-// ones. It returns what to call, on the loop, when they are made.
-func (m *Metadata) Hold(op vsr.Op) (finished func()) {
-	at, _ := slices.BinarySearch(m.unfinished, op)
-	m.unfinished = slices.Insert(m.unfinished, at, op)
-	return func() {
-		at, _ := slices.BinarySearch(m.unfinished, op)
-		m.unfinished = slices.Delete(m.unfinished, at, at+1)
-	}
 }
 
 // announceChanges has the node change its groups once the superblock knows the op of the

@@ -32,7 +32,7 @@ func (m *Metadata) Submit(req metadata.Request, done func(metadata.Answer)) {
 	_, busy := m.busy[req.Client]
 	busy = busy && !req.Client.IsZero()
 	// The table may repeat the answer to an op whose changes this node has still to make.
-	if refused && refusal.Outcome == metadata.OutcomeReply && len(m.unfinished) > 0 && refusal.Op >= uint64(m.unfinished[0]) {
+	if refused && refusal.Outcome == metadata.OutcomeReply && m.held.has(&refusal) {
 		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
 		return
 	}
