@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/client"
 )
 
 // The same segment is damaged on each node, at another message. Polls and the scrub mend that, and
@@ -37,8 +38,14 @@ func TestRottenSegmentOnEachNode(t *testing.T) {
 	rot(5_000)
 	f[1].env = append(f[1].env, "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=2s")
 	f.start()
-	if got := count(t, f[0].dial(), stream, topic, 0); got != messages {
-		t.Fatalf("%d messages of %d", got, messages)
+	b, err := f[0].dial().Poll(t.Context(), client.PollRequest{
+		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: stream, Topic: topic, Strategy: galgo.FromFirst(), Count: messages,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if b.Len() != messages {
+		t.Fatalf("the first poll has %d messages of %d", b.Len(), messages)
 	}
 	flipByte(t, filepath.Join(f[1].dir, "LIFE"), 17)
 	for i, want := range []uint64{1, 2, 1} {
