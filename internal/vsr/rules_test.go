@@ -781,3 +781,20 @@ func TestGoneTurnsToAnother(t *testing.T) {
 		t.Fatalf("asked %v after the time for repair, want one", got)
 	}
 }
+
+// A view begins while a replica waits for a checkpoint, and its log needs nothing for that view. If the checkpoint
+// does not come, no append and no answer is due that could end the installation.
+func TestViewIsInstalledWhenATransferIsGivenUp(t *testing.T) {
+	c, a := fresh(2, 3), after(nil, 0, "a")
+	c.Step(carrying(told(MessagePrepare, 0, 0), a))
+	c.AppendDone(a.Op, a.Identity)
+	c.TakeCheckpoint(0)
+	c.Step(startView(1, 1, 0, a))
+	if got := c.View(); got.View != 1 || got.LogView != 0 {
+		t.Fatalf("during the transfer: %+v", got)
+	}
+	c.Step(told(MessageOffer, 0, 1)) // it has none
+	if got := c.View(); c.Transferring() || got.LogView != 1 {
+		t.Errorf("after the transfer: %+v", got)
+	}
+}

@@ -115,6 +115,7 @@ func (c *Core) abandonTransfer() {
 		c.target.nextSource(c)
 	}
 	c.appendFetched() // bodies that came during the transfer: nobody sends them again
+	c.finishInstall() // the log of the view may be complete: nothing else would look again
 	c.advance()
 }
 
