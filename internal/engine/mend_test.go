@@ -15,6 +15,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/disk"
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -267,24 +268,34 @@ func TestCheckpointWithADamagedSegmentThatIsDroppedSince(t *testing.T) {
 	}
 }
 
-func TestSnapshotThatRotsAtEverySourceIsMadeAnew(t *testing.T) {
-	c := newCluster(t, 3, worldConfig())
-	admin, _ := c.begin()
-	for i := range 300 { // so that files of the log are freed
-		c.call(admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: fmt.Sprintf("%0200d-", i)}.Append(nil))
-	}
-	c.idle(10)
-	c.checkpoints()
-	for _, d := range c.disks[:2] {
-		for _, name := range d.Names() {
-			if strings.HasSuffix(name, ".snap") {
-				d.FlipBit(name, 300, 1)
+func TestSnapshotThatRotsAtEverySourceIsMended(t *testing.T) {
+	for _, copyRots := range []bool{false, true} {
+		t.Run(fmt.Sprint("the copy rots ", copyRots), func(t *testing.T) {
+			sealed(t)
+			c := newCluster(t, 3, worldConfig())
+			admin, _ := c.begin()
+			for i := range 300 { // so that files of the log are freed
+				c.call(admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: fmt.Sprintf("%0200d-", i)}.Append(nil))
 			}
-		}
+			c.idle(10)
+			c.checkpoints()
+			names := c.disks[0].Names()
+			name := names[slices.IndexFunc(names, func(name string) bool { return strings.HasSuffix(name, ".snap") })]
+			was := c.disks[0].Bytes(name)
+			for _, d := range c.disks[:2] {
+				if d.FlipBit(name, 300, 1); copyRots {
+					d.FlipBit(name+disk.CopySuffix, 300, 1)
+				}
+			}
+			c.lost = func(m vsr.Message) bool { return m.To == 1 && m.Kind == vsr.MessageRequestOffer } // node 0 is sealed
+			c.lose(2)
+			c.start(2, true)
+			c.until("the new disk has the metadata", func() bool { return c.nodes[2].engine.CommitOp() >= 300 })
+			if !copyRots && !bytes.Equal(c.disks[0].Bytes(name), was) {
+				t.Error("the snapshot is sealed anew, although its copy was sound")
+			}
+		})
 	}
-	c.lose(2)
-	c.start(2, true)
-	c.until("the new disk has the metadata", func() bool { return c.nodes[2].engine.CommitOp() >= 300 })
 }
 
 func TestWrongBatchGetsNoSecondVoteByACheckpoint(t *testing.T) {

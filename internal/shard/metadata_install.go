@@ -70,8 +70,8 @@ func (m *Metadata) newestSnapshot(above vsr.Op, done func(vsr.Header, parts)) {
 			return err
 		}, func(err error) {
 			if err != nil {
-				m.cfg.Note("no snapshot for a peer; it is written anew", "err", err)
-				m.renew(Finding{File: m.snapshotName()})
+				m.cfg.Note("no snapshot for a peer", "err", err)
+				m.checkSnapshot()
 			}
 			done(head, found)
 		})

@@ -193,9 +193,8 @@ func (d *Data) scrubFiles(step ScrubStep) {
 	}).step(step)
 }
 
-// Scrub is as Data.Scrub.
-func (m *Metadata) Scrub(step ScrubStep) {
-	s := &scrubbed{
+func (m *Metadata) scrubbed() *scrubbed {
+	return &scrubbed{
 		fileScrub: &m.scrub, disk: m.cfg.Disk, writer: &m.writer, findings: &m.findings,
 		holes: func() bool { return m.Status().Holes > 0 },
 		owns:  func(name string) bool { return strings.HasPrefix(name, layout.Metadata+"/") },
@@ -207,6 +206,19 @@ func (m *Metadata) Scrub(step ScrubStep) {
 		},
 		renew: m.renew,
 	}
+}
+
+// checkSnapshot has the scrub look at the small files now. It writes a snapshot anew only if file and copy are
+// proven damaged: a sealed one gets another checksum, which a crash could keep from the superblock.
+func (m *Metadata) checkSnapshot() {
+	if m.scrub.jobs == 0 { // else the peer asks again
+		m.scrubbed().readSmall()
+	}
+}
+
+// Scrub is as Data.Scrub.
+func (m *Metadata) Scrub(step ScrubStep) {
+	s := m.scrubbed()
 	if m.identity == nil && s.jobs == 0 {
 		var id superblock.Identity
 		s.run(LaneCheckpoint, func() (err error) {
