@@ -59,6 +59,8 @@ func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p
 			c.w.cover.MembersFenced++
 		case r.Code != galgo.CodeOK:
 			c.w.fail("members", "claim of group %d at node %d is answered with %v", p.Group, n.id, r.Code)
+		case !c.w.model.group(vsr.GroupID(p.Group)).hasApplied(vsr.Op(r.Op)):
+			c.w.fail("acknowledged", "claim of group %d at node %d is answered with op %d, which nobody has applied", p.Group, n.id, r.Op)
 		case c.node == n:
 			c.w.cover.Claims++
 			c.tenures.Claimed(view, g, c.id, p, since)
@@ -66,6 +68,9 @@ func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p
 		}
 	})
 }
+
+// hasApplied reports whether a replica has applied an op, or may have before a power loss took it.
+func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head() || g.forgot) }
 
 // claim sends the claim to the node that leads the group, as the router does. That node must have
 // applied as much of the metadata as the client's own. The client's node reads nothing for the
