@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,6 +19,9 @@ import (
 // kafkaJars is the directory in -bin with the Maven packages of Apache Kafka 4.
 const kafkaJars = "kafka"
 
+// perfTest is the class of kafka-producer-perf-test, and the tool of a job that it runs.
+const perfTest = "org.apache.kafka.tools.ProducerPerformance"
+
 // Records of 1 KiB in a full batch, by the defaults of two clients. Both have 5 batches in flight.
 const (
 	kgoBatch  = 966 // 1 MB
@@ -27,6 +31,8 @@ const (
 func kafkaStages() []stage {
 	const own, apache = "galgo's own client", "Kafka with flush.messages=1"
 	large, small := sends(1, 5, kgoBatch, 800_000, false), sends(1, 5, javaBatch, 150_000, false)
+	java := sends(1, 5, javaBatch, 1_000_000, false) // so many that the start of the tool's own JVM weighs little
+	java.tool = perfTest
 	return []stage{{
 		name: "a Kafka client beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large,
 		rows: []row{
@@ -40,7 +46,11 @@ func kafkaStages() []stage {
 			{id: "K3", what: "the load of K1", beside: apache, must: 3, target: 3, ours: large, theirs: []job{large}},
 			{id: "K4", what: "the load of K2", beside: apache, must: 3, target: 3, ours: small, theirs: []job{small}},
 			{id: "K5", what: "kgo fetches what K1 has stored", beside: "Kafka", target: 1, ours: reads(large.count), theirs: []job{reads(large.count)}},
+			{id: "K6", what: "kafka-producer-perf-test, 1 KiB in its default batches", beside: apache, must: 3, target: 3, ours: java, theirs: []job{java}},
 		},
+	}, {
+		name: "Kafka's own tool beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large, needs: []string{kafkaJars},
+		rows: []row{{id: "K7", what: "the load of K6", beside: own, must: 0.5, target: 0.8, ours: java, theirs: []job{java}}},
 	}}
 }
 
@@ -48,6 +58,7 @@ func kafkaStages() []stage {
 type kafkaServer struct {
 	server  *process
 	address string
+	jars    string // the class path
 	topics  int
 	stored  stored
 }
@@ -62,8 +73,10 @@ func galgoForKafka(ctx context.Context, o *options, dir string) (system, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &kafkaServer{server: g.servers()[0], address: address}, nil
+	return &kafkaServer{server: g.servers()[0], address: address, jars: classPath(o)}, nil
 }
+
+func classPath(o *options) string { return filepath.Join(o.bin, kafkaJars, "*") }
 
 const kafkaSettings = `process.roles=broker,controller
 node.id=1
@@ -82,8 +95,8 @@ func startKafka(ctx context.Context, o *options, dir string) (system, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kafkaServer{address: freeport.Loopback(ports[0])}
-	settings, jars := filepath.Join(dir, "server.properties"), filepath.Join(o.bin, kafkaJars, "*")
+	settings, jars := filepath.Join(dir, "server.properties"), classPath(o)
+	k := &kafkaServer{address: freeport.Loopback(ports[0]), jars: jars}
 	if err := os.WriteFile(settings, fmt.Appendf(nil, kafkaSettings, k.address, freeport.Loopback(ports[1]), filepath.Join(dir, "data")), 0o600); err != nil {
 		return nil, err
 	}
@@ -111,6 +124,9 @@ func (k *kafkaServer) prepare(ctx context.Context, j job) (err error) {
 }
 
 func (k *kafkaServer) run(ctx context.Context, j job) (load, error) {
+	if j.tool == perfTest {
+		return k.runPerfTest(ctx, j)
+	}
 	work := k.produce
 	if j.kind == consume {
 		work = k.fetch
@@ -150,6 +166,28 @@ func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error)
 	}
 	err = errors.Join(c.Flush(ctx), all.Err())
 	return time.Since(start), err
+}
+
+// runPerfTest has the tool send into a new topic, which it makes by asking for it. All its settings are Java's defaults.
+func (k *kafkaServer) runPerfTest(ctx context.Context, j job) (load, error) {
+	k.topics++
+	out, cpu, err := tool(ctx, nil, "java", "-Xmx512M", "-cp", k.jars, perfTest, "--topic", fmt.Sprint("t", k.topics), "--num-records", fmt.Sprint(j.count),
+		"--record-size", fmt.Sprint(messageSize), "--throughput", "-1", "--producer-props", "bootstrap.servers="+k.address)
+	if err != nil {
+		return load{}, err
+	}
+	rate, err := parsePerfTest(out, j.count)
+	return load{rate: rate, bytes: float64(j.count) * messageSize, cpu: cpu}, err
+}
+
+// parsePerfTest reads the total, which is the last line. The tool ends well also if records have failed.
+func parsePerfTest(out string, want int) (rate float64, err error) {
+	out = strings.TrimSpace(out)
+	total, sent := out[strings.LastIndexByte(out, '\n')+1:], 0
+	if _, err := fmt.Sscanf(total, "%d records sent, %f records/sec", &sent, &rate); err != nil || sent != want {
+		return 0, fmt.Errorf("kafka-producer-perf-test was to send %d records, and ends with %q", want, total)
+	}
+	return rate, nil
 }
 
 func (k *kafkaServer) fetch(ctx context.Context, j job) (time.Duration, error) {

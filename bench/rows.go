@@ -117,7 +117,7 @@ func stages() []stage {
 		metadataStage("metadata of three nodes", 3, "M5", "M6", [2]float64{2, 3}, [2]float64{3, 6}),
 		failoverStage("F1", "etcd", 0.35, etcdNodes(3)),
 		failoverStage("F1n", "NATS, without a sync", 0.35, natsNodes(3, false)),
-		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(),
+		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(), comparisonStage(),
 		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
 	all = append(all, kafkaStages()...)
