@@ -19,8 +19,11 @@ import (
 // kafkaJars is the directory in -bin with the Maven packages of Apache Kafka 4.
 const kafkaJars = "kafka"
 
-// perfTest is the class of kafka-producer-perf-test, and the tool of a job that it runs.
-const perfTest = "org.apache.kafka.tools.ProducerPerformance"
+// Kafka's own tool for loads, as a job names it, and its class.
+const (
+	perfTest      = "kafka-producer-perf-test"
+	perfTestClass = "org.apache.kafka.tools.ProducerPerformance"
+)
 
 // Records of 1 KiB in a full batch, by the defaults of two clients. Both have 5 batches in flight.
 const (
@@ -171,7 +174,7 @@ func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error)
 // runPerfTest has the tool send into a new topic, which it makes by asking for it. All its settings are Java's defaults.
 func (k *kafkaServer) runPerfTest(ctx context.Context, j job) (load, error) {
 	k.topics++
-	out, cpu, err := tool(ctx, nil, "java", "-Xmx512M", "-cp", k.jars, perfTest, "--topic", fmt.Sprint("t", k.topics), "--num-records", fmt.Sprint(j.count),
+	out, cpu, err := tool(ctx, nil, "java", "-Xmx512M", "-cp", k.jars, perfTestClass, "--topic", fmt.Sprint("t", k.topics), "--num-records", fmt.Sprint(j.count),
 		"--record-size", fmt.Sprint(messageSize), "--throughput", "-1", "--producer-props", "bootstrap.servers="+k.address)
 	if err != nil {
 		return load{}, err

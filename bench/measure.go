@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -60,27 +61,12 @@ func (b *bench) all(ctx context.Context, stages []stage) error {
 	return nil
 }
 
-// pair runs galgo and then the peer, each on a fresh directory.
+// pair runs galgo and the peer, each on a fresh directory.
 func (b *bench) pair(ctx context.Context, s stage, n int) error {
 	start := time.Now()
-	ours, err := b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} })
+	ours, theirs, err := b.bothTurns(ctx, s, n)
 	if err != nil {
-		return fmt.Errorf("galgo: %w", err)
-	}
-	jobs := map[string][]job{}
-	for i, r := range s.rows {
-		limit := ours[i][0].limit // the peer gets the load that galgo had
-		if limit > 0 {
-			fmt.Fprintf(b.talk, "%-4s pair %d: both at %.0f MB/s\n", r.id, n+1, float64(limit)/1e6)
-		}
-		for _, j := range b.result(r).kept(r.theirs) {
-			j.limit = limit
-			jobs[r.id] = append(jobs[r.id], j)
-		}
-	}
-	theirs, err := b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return jobs[r.id] })
-	if err != nil {
-		return fmt.Errorf("the peer: %w", err)
+		return err
 	}
 	bare, err := b.bareTurn(ctx, s)
 	if err != nil {
@@ -94,6 +80,51 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 	}
 	fmt.Fprintf(b.talk, "%s: pair %d took %v\n", s.name, n+1, time.Since(start).Round(100*time.Millisecond))
 	return nil
+}
+
+// bothTurns runs galgo and the peer. Each goes first in every other pair, as the first can be a tenth slower for that
+// alone. Only where the peer gets the load that galgo had is galgo always first.
+func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][]sample, err error) {
+	runOurs := func() (err error) {
+		if ours, err = b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} }); err != nil {
+			return fmt.Errorf("galgo: %w", err)
+		}
+		return nil
+	}
+	runTheirs := func() (err error) {
+		jobs := b.peerJobs(s, n, ours)
+		if theirs, err = b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return jobs[r.id] }); err != nil {
+			return fmt.Errorf("the peer: %w", err)
+		}
+		return nil
+	}
+	first, second := runOurs, runTheirs
+	if n%2 == 1 && !slices.ContainsFunc(s.rows, func(r row) bool { return r.ours.kind == halfLoad }) {
+		first, second = second, first
+	}
+	if err = first(); err == nil {
+		err = second()
+	}
+	return ours, theirs, err
+}
+
+// peerJobs returns the jobs of the peer by row. They have the limits that galgo had, if it has run.
+func (b *bench) peerJobs(s stage, n int, ours [][]sample) map[string][]job {
+	jobs := map[string][]job{}
+	for i, r := range s.rows {
+		limit := 0
+		if ours != nil {
+			limit = ours[i][0].limit
+		}
+		if limit > 0 {
+			fmt.Fprintf(b.talk, "%-4s pair %d: both at %.0f MB/s\n", r.id, n+1, float64(limit)/1e6)
+		}
+		for _, j := range b.result(r).kept(r.theirs) {
+			j.limit = limit
+			jobs[r.id] = append(jobs[r.id], j)
+		}
+	}
+	return jobs
 }
 
 // bareTurn runs the bare program on the rows that it supports, and returns its rates.
