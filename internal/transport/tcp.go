@@ -20,7 +20,7 @@ func OverStream(conn net.Conn) Conn {
 	if c, ok := conn.(*tls.Conn); ok {
 		return newTLSStream(c)
 	}
-	return stream{conn}
+	return plainStream(conn)
 }
 
 func (s stream) WriteFrames(pieces *net.Buffers) error {
@@ -31,12 +31,15 @@ func (s stream) WriteFrames(pieces *net.Buffers) error {
 // Hurry asks a peer for the rest of a frame, if the connection is one over TCP. Some clients write a frame in pieces, and
 // their system keeps a short piece back until the one before is acknowledged, which ours delays by 40 ms.
 func Hurry(conn Conn) {
-	var beneath net.Conn
-	switch c := conn.(type) {
-	case stream:
-		beneath = c.Conn
-	case tlsStream:
-		beneath = c.Conn.(*tls.Conn).NetConn()
+	if s, ok := conn.(interface{ hurry() }); ok {
+		s.hurry()
+	}
+}
+
+func (s stream) hurry() {
+	beneath := s.Conn
+	if secured, ok := beneath.(*tls.Conn); ok {
+		beneath = secured.NetConn()
 	}
 	if tcp, ok := beneath.(*net.TCPConn); ok {
 		acknowledge(tcp)
@@ -82,7 +85,7 @@ type streamListener struct {
 func ListenTCP(listener net.Listener, config *tls.Config) Listener {
 	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
 		if config == nil {
-			return stream{conn}, nil
+			return plainStream(conn), nil
 		}
 		secured, err := handshake(ctx, conn, config)
 		if err != nil {
