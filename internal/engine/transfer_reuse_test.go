@@ -6,11 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/codec"
 	"galgo/internal/disk/memdisk"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -39,14 +36,8 @@ func TestWhatIsHereIsNotFetched(t *testing.T) {
 		}, (before + after) * size, (before + 2*after + 8) * size},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newCluster(t, 3, worldConfig())
-			admin, group := n.begin()
-			options, err := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(galgo.OptionSegmentSize), Value: galgo.Uint64Value(1 << 20)}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			n.call(admin, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 1, Options: options}.Append(nil))
-			g := group("t", 0)
+			n := newSegmented(t)
+			g := n.group
 			var want []string
 			send := func(count int) {
 				for range count {
