@@ -208,6 +208,11 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 	if err := awaitQuiet(ctx, b.quiet); err != nil {
 		return sample{}, err
 	}
+	if b.touch {
+		if err := touchMemory(touchedFor(j, len(s.servers()))); err != nil {
+			return sample{}, err
+		}
+	}
 	var before float64
 	for _, p := range s.servers() {
 		if err := p.resetPeak(); err != nil {
