@@ -40,6 +40,7 @@ type bench struct {
 	talk    io.Writer
 	results map[string]*result
 	runs    int
+	cache   cacheFiller
 }
 
 // preparer is a system that has something to do before a job, outside the measurement.
@@ -205,13 +206,13 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 			return sample{}, err
 		}
 	}
-	if err := awaitQuiet(ctx, b.quiet); err != nil {
-		return sample{}, err
-	}
-	if b.touch {
-		if err := touchMemory(touchedFor(j, len(s.servers()))); err != nil {
+	if b.fill {
+		if err := b.cache.fill(b.dir); err != nil {
 			return sample{}, err
 		}
+	}
+	if err := awaitQuiet(ctx, b.quiet); err != nil {
+		return sample{}, err
 	}
 	var before float64
 	for _, p := range s.servers() {

@@ -7,41 +7,49 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// touchLeast is touched before any job, for the heaps of its programs.
-const touchLeast = 256 << 20
-
-// touchedFor returns how many bytes of new memory a job may need on so many servers. Small messages are in a log and
-// in a segment, and take more room than their payload.
-func touchedFor(j job, servers int) int64 {
-	if j.kind == consume {
-		return touchLeast
-	}
-	payload := int64(j.count) * messageSize * int64(max(servers, 1))
-	if j.batch <= 1 {
-		payload *= 4
-	}
-	return touchLeast + payload + payload/4
+// cacheFiller keeps the page cache full, as it is on a machine that has served for a day: a new page is then the
+// oldest of the cache. Free pages are not alike. The host of a virtual machine may take them back after seconds, and the
+// first write to such a page takes several times as long. So a job would be fast or slow by what the job before has freed.
+type cacheFiller struct {
+	holes *os.File // has no name and no blocks
+	end   int64
 }
 
-// touchMemory writes to so many bytes of free memory, at most half of what there is, and frees them again.
-//
-// The host of a virtual machine may take back the pages that have been free for seconds. The first write to such a page
-// takes several times as long as the copy. Without this a job is fast or slow by what the job before it has freed.
-func touchMemory(size int64) error {
+// fill reads as many new bytes of holes as there is free memory. dir is where the first call makes its file.
+func (c *cacheFiller) fill(dir string) error {
 	var machine unix.Sysinfo_t
 	if err := unix.Sysinfo(&machine); err != nil {
 		return os.NewSyscallError("sysinfo", err)
 	}
-	if size = min(size, int64(machine.Freeram)*int64(machine.Unit)/2); size <= 0 {
-		return nil
+	if err := c.read(dir, int64(machine.Freeram)*int64(machine.Unit)); err != nil {
+		return fmt.Errorf("fill the page cache, which -fill=false leaves out: %w", err)
 	}
-	memory, err := unix.Mmap(-1, 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
-	if err != nil {
-		return fmt.Errorf("map %d bytes to touch them; -touch=false does without: %w", size, err)
+	return nil
+}
+
+func (c *cacheFiller) read(dir string, size int64) (err error) {
+	if c.holes == nil {
+		if c.holes, err = os.CreateTemp(dir, "holes-"); err != nil {
+			return err
+		}
+		if err := os.Remove(c.holes.Name()); err != nil {
+			return err
+		}
 	}
-	_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // only saves time
-	for at, page := 0, os.Getpagesize(); at < len(memory); at += page {
-		memory[at] = 1
+	buffer := make([]byte, 1<<20)
+	end := c.end + size&^int64(len(buffer)-1)
+	if err := c.holes.Truncate(end); err != nil {
+		return err
 	}
-	return unix.Munmap(memory)
+	for ; c.end < end && err == nil; c.end += int64(len(buffer)) {
+		_, err = c.holes.ReadAt(buffer, c.end)
+	}
+	return err
+}
+
+// close gives the memory back.
+func (c *cacheFiller) close() {
+	if c.holes != nil {
+		c.holes.Close()
+	}
 }
