@@ -26,7 +26,7 @@
 //
 //	process.go    servers and tools as processes
 //	machine.go    processor time, and waiting for a quiet machine
-//	memory.go     a full page cache
+//	memory.go     new pages are equally fast for each job
 package main
 
 import (
@@ -53,7 +53,7 @@ type options struct {
 	foreign         float64
 	quiet           time.Duration
 	markdown, list  bool
-	bare, fill      bool
+	bare, supply    bool
 }
 
 func (o *options) register(fs *flag.FlagSet) {
@@ -67,7 +67,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.DurationVar(&o.quiet, "quiet", 10*time.Second, "how long to wait before a run until others use less than 12 % of the machine")
 	fs.BoolVar(&o.markdown, "markdown", false, "print the table of docs/benchmarks.md")
 	fs.BoolVar(&o.bare, "bare", false, "run the bare program in each pair, too, and say how much of what it reaches galgo does")
-	fs.BoolVar(&o.fill, "fill", true, "fill the page cache before each job, so that no job meets free memory; turn it off under a limit on memory")
+	fs.BoolVar(&o.supply, "supply", true, "give each job memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")
 }
 
@@ -119,7 +119,6 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	}
 	chosen = runnable(chosen, o.bin, talk)
 	b := &bench{options: o, talk: talk, results: map[string]*result{}}
-	defer b.cache.close()
 	err = b.all(ctx, chosen)
 	// Results from before an error are valid, so they are printed.
 	b.report(out, chosen)

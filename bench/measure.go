@@ -40,7 +40,6 @@ type bench struct {
 	talk    io.Writer
 	results map[string]*result
 	runs    int
-	cache   cacheFiller
 }
 
 // preparer is a system that has something to do before a job, outside the measurement.
@@ -206,13 +205,15 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 			return sample{}, err
 		}
 	}
-	if b.fill {
-		if err := b.cache.fill(b.dir); err != nil {
-			return sample{}, err
-		}
-	}
 	if err := awaitQuiet(ctx, b.quiet); err != nil {
 		return sample{}, err
+	}
+	if b.supply {
+		stop, err := supplyMemory(supplyFor(j, len(s.servers())))
+		if err != nil {
+			return sample{}, err
+		}
+		defer stop()
 	}
 	var before float64
 	for _, p := range s.servers() {

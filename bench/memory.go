@@ -3,53 +3,73 @@ package main
 import (
 	"fmt"
 	"os"
+	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// cacheFiller keeps the page cache full, as it is on a machine that has served for a day: a new page is then the
-// oldest of the cache. Free pages are not alike. The host of a virtual machine may take them back after seconds, and the
-// first write to such a page takes several times as long. So a job would be fast or slow by what the job before has freed.
-type cacheFiller struct {
-	holes *os.File // has no name and no blocks
-	end   int64
+// Free pages are not alike. The host of a virtual machine may take back those that have been free for a second or two,
+// and the first write to such a page takes several times as long. So a job would be fast or slow by what the job before
+// it has freed. Linux gives out first what was freed last: a job gets pages that this program has just let go of.
+const (
+	supplyLeast = 256 << 20 // for the heaps of the programs of any job
+	supplyStep  = 64 << 20  // bytes that are freed at once, and ahead of the job
+	supplyPause = 10 * time.Millisecond
+)
+
+// supplyFor returns how many bytes of new memory a job may need on so many servers. Small messages are in a log and
+// in a segment, and take more room than their payload.
+func supplyFor(j job, servers int) int64 {
+	if j.kind == consume {
+		return supplyLeast
+	}
+	payload := int64(j.count) * messageSize * int64(max(servers, 1))
+	if j.batch <= 1 {
+		payload *= 4
+	}
+	return supplyLeast + payload + payload/8
 }
 
-// fill reads as many new bytes of holes as there is free memory. dir is where the first call makes its file.
-func (c *cacheFiller) fill(dir string) error {
+// supplyMemory touches so many bytes, at most half of what is free, and frees them as fast as others take memory.
+func supplyMemory(size int64) (stop func(), err error) {
+	size = max(min(size, freeMemory()/2)/supplyStep, 1) * supplyStep
+	memory, err := unix.Mmap(-1, 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		return nil, fmt.Errorf("map %d bytes for a job, which -supply=false leaves out: %w", size, err)
+	}
+	_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // only saves time
+	for at, page := 0, os.Getpagesize(); at < len(memory); at += page {
+		memory[at] = 1
+	}
+	stopped := make(chan struct{})
+	var freeing sync.WaitGroup
+	freeing.Go(func() { keepFree(freeMemory()+supplyStep, memory, stopped) })
+	return func() {
+		close(stopped)
+		freeing.Wait()
+		_ = unix.Munmap(memory) // fails only for what is no mapping
+	}, nil
+}
+
+// keepFree gives up parts of memory whenever less than level is free.
+func keepFree(level int64, memory []byte, stopped <-chan struct{}) {
+	again := time.NewTicker(supplyPause)
+	defer again.Stop()
+	for {
+		for ; len(memory) > 0 && freeMemory() < level; memory = memory[supplyStep:] {
+			_ = unix.Madvise(memory[:supplyStep], unix.MADV_DONTNEED)
+		}
+		select {
+		case <-stopped:
+			return
+		case <-again.C:
+		}
+	}
+}
+
+func freeMemory() int64 {
 	var machine unix.Sysinfo_t
-	if err := unix.Sysinfo(&machine); err != nil {
-		return os.NewSyscallError("sysinfo", err)
-	}
-	if err := c.read(dir, int64(machine.Freeram)*int64(machine.Unit)); err != nil {
-		return fmt.Errorf("fill the page cache, which -fill=false leaves out: %w", err)
-	}
-	return nil
-}
-
-func (c *cacheFiller) read(dir string, size int64) (err error) {
-	if c.holes == nil {
-		if c.holes, err = os.CreateTemp(dir, "holes-"); err != nil {
-			return err
-		}
-		if err := os.Remove(c.holes.Name()); err != nil {
-			return err
-		}
-	}
-	buffer := make([]byte, 1<<20)
-	end := c.end + size&^int64(len(buffer)-1)
-	if err := c.holes.Truncate(end); err != nil {
-		return err
-	}
-	for ; c.end < end && err == nil; c.end += int64(len(buffer)) {
-		_, err = c.holes.ReadAt(buffer, c.end)
-	}
-	return err
-}
-
-// close gives the memory back.
-func (c *cacheFiller) close() {
-	if c.holes != nil {
-		c.holes.Close()
-	}
+	_ = unix.Sysinfo(&machine) // fails only for a bad address
+	return int64(machine.Freeram) * int64(machine.Unit)
 }
