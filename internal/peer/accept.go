@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"galgo/internal/socket"
 	"galgo/internal/vsr"
 )
 
@@ -113,6 +114,7 @@ func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, hello, e
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		detectDeadPeer(tcp)
 	}
+	conn = socket.Quick(conn)
 	if l.o.TLS != nil {
 		t := tls.Server(conn, l.o.TLS.server())
 		if err := t.HandshakeContext(ctx); err != nil {

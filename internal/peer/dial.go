@@ -11,6 +11,7 @@ import (
 	"net"
 	"time"
 
+	"galgo/internal/socket"
 	"galgo/internal/vsr"
 )
 
@@ -118,20 +119,20 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	detectDeadPeer(conn.(*net.TCPConn))
-	return conn, nil
+	return socket.Quick(conn), nil
 }
 
 // connect dials the peer and does the handshake. It returns the life of the process at the
 // other end.
 func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err error) {
 	l := o.link.links
-	socket, err := l.dial(ctx, o.link.node().Address)
+	bare, err := l.dial(ctx, o.link.node().Address)
 	if err != nil {
 		return nil, 0, err
 	}
-	conn := socket
+	conn := bare
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	closed := context.AfterFunc(ctx, func() { socket.Close() })
+	closed := context.AfterFunc(ctx, func() { bare.Close() })
 	defer closed()
 	if l.o.TLS != nil {
 		t := tls.Client(conn, l.o.TLS.client(o.link.node()))

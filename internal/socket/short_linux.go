@@ -1,11 +1,12 @@
 //go:build (amd64 || arm64) && !race
 
-package transport
+package socket
 
 import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"syscall"
 	"unsafe"
 )
@@ -13,91 +14,107 @@ import (
 // shortMax bounds the bytes of a raw call. The garbage collector cannot stop a goroutine in one.
 const shortMax = 64 << 10
 
-// socket is a stream over TCP whose short reads and writes are raw system calls. They never wait, as Go's sockets do not
-// block. A usual call wakes the runtime's monitor, which then moves the other goroutines to another thread: with single
-// messages that costs a tenth of the rate or more.
-// The race detector needs the usual calls to see the order of events.
-type socket struct {
-	stream
+// quickConn embeds the type and not the interface, so that net.Buffers still writes with one call.
+type quickConn struct {
+	*net.TCPConn
 	raw     syscall.RawConn
 	in, out shortCall
 }
 
-// shortCall is recvfrom or sendto. It is kept in the socket so that no call allocates.
+// shortCall is recvfrom or sendto. It is kept in the connection so that no call allocates.
 type shortCall struct {
 	number, flags uintptr
 	run           func(fd uintptr) (done bool)
 
-	bytes []byte
+	mu    sync.Mutex // any number of goroutines may use a net.Conn
+	bytes []byte     // still to be moved
 	n     int
 	errno syscall.Errno
 }
 
-func plainStream(conn net.Conn) Conn {
+// Quick returns a connection that behaves as conn does. If conn is not over TCP, that is conn itself.
+func Quick(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
-		return stream{conn}
+		return conn
 	}
 	raw, err := tcp.SyscallConn()
 	if err != nil {
-		return stream{conn}
+		return conn
 	}
-	s := &socket{stream: stream{conn}, raw: raw}
-	s.in = shortCall{number: syscall.SYS_RECVFROM, run: s.in.try}
-	s.out = shortCall{number: syscall.SYS_SENDTO, flags: syscall.MSG_NOSIGNAL, run: s.out.try}
-	return s
+	c := &quickConn{TCPConn: tcp, raw: raw}
+	c.in.number, c.in.run = syscall.SYS_RECVFROM, c.in.once
+	c.out.number, c.out.flags, c.out.run = syscall.SYS_SENDTO, syscall.MSG_NOSIGNAL, c.out.all
+	return c
 }
 
-// try returns false if the goroutine has to wait for the socket.
-func (c *shortCall) try(fd uintptr) (done bool) {
-	for c.errno = syscall.EINTR; c.errno == syscall.EINTR; {
+// once makes one call. It returns false if the goroutine has to wait for the socket.
+func (c *shortCall) once(fd uintptr) (done bool) {
+	for {
 		n, _, errno := syscall.RawSyscall6(c.number, fd, uintptr(unsafe.Pointer(&c.bytes[0])), uintptr(len(c.bytes)), c.flags, 0, 0)
-		c.n, c.errno = int(n), errno
+		switch errno {
+		case syscall.EINTR:
+			continue
+		case syscall.EAGAIN:
+			return false
+		case 0:
+			c.n, c.bytes = c.n+int(n), c.bytes[n:]
+		}
+		c.errno = errno
+		return true
 	}
-	return c.errno != syscall.EAGAIN
 }
 
-// outcome returns what the call has moved, or the error that package net would give. err is that of the wait.
-func (s *socket) outcome(c *shortCall, op string, err error) (int, error) {
-	c.bytes = nil
-	if wait, ok := err.(*net.OpError); ok {
-		err = wait.Err
+// all makes calls until no byte is left. They are one write to package net, so no other comes between them.
+func (c *shortCall) all(fd uintptr) (done bool) {
+	for len(c.bytes) > 0 && c.errno == 0 {
+		if !c.once(fd) {
+			return false
+		}
 	}
-	if err == nil && c.errno != 0 {
-		err = os.NewSyscallError(op, c.errno)
-	}
-	if err != nil {
-		return 0, &net.OpError{Op: op, Net: "tcp", Source: s.LocalAddr(), Addr: s.RemoteAddr(), Err: err}
-	}
-	return c.n, nil
+	return true
 }
 
 func isShort(b []byte) bool { return len(b) > 0 && len(b) <= shortMax }
 
-func (s *socket) Read(p []byte) (int, error) {
+func (c *quickConn) Read(p []byte) (int, error) {
 	if !isShort(p) {
-		return s.stream.Read(p)
+		return c.TCPConn.Read(p)
 	}
-	s.in.bytes = p
-	n, err := s.outcome(&s.in, "read", s.raw.Read(s.in.run))
+	c.in.begin(p)
+	n, err := c.end(&c.in, "read", c.raw.Read(c.in.run))
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
 	return n, err
 }
 
-func (s *socket) WriteFrames(pieces *net.Buffers) error {
-	if len(*pieces) != 1 || !isShort((*pieces)[0]) {
-		return s.stream.WriteFrames(pieces)
+func (c *quickConn) Write(p []byte) (int, error) {
+	if !isShort(p) {
+		return c.TCPConn.Write(p)
 	}
-	for rest := &(*pieces)[0]; len(*rest) > 0; {
-		s.out.bytes = *rest
-		n, err := s.outcome(&s.out, "write", s.raw.Write(s.out.run))
-		if err != nil {
-			return err
-		}
-		*rest = (*rest)[n:]
+	c.out.begin(p)
+	return c.end(&c.out, "write", c.raw.Write(c.out.run))
+}
+
+func (c *shortCall) begin(p []byte) {
+	c.mu.Lock()
+	c.bytes, c.n, c.errno = p, 0, 0
+}
+
+// end returns what the call has moved, and the error that package net would give. err is that of the wait.
+func (c *quickConn) end(call *shortCall, op string, err error) (int, error) {
+	n, errno := call.n, call.errno
+	call.bytes = nil
+	call.mu.Unlock()
+	if wait, ok := err.(*net.OpError); ok {
+		err = wait.Err
 	}
-	(*pieces)[0], *pieces = nil, (*pieces)[1:]
-	return nil
+	if err == nil && errno != 0 {
+		err = os.NewSyscallError(op, errno)
+	}
+	if err != nil {
+		return n, &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
+	}
+	return n, nil
 }

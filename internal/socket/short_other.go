@@ -1,7 +1,8 @@
 //go:build !linux || !(amd64 || arm64) || race
 
-package transport
+package socket
 
 import "net"
 
-func plainStream(conn net.Conn) Conn { return stream{conn} }
+// Quick returns conn: this build has no raw calls.
+func Quick(conn net.Conn) net.Conn { return conn }

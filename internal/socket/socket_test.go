@@ -1,4 +1,4 @@
-package transport
+package socket
 
 import (
 	"bytes"
@@ -7,12 +7,13 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"slices"
 	"testing"
 	"time"
 )
 
-// socketPair returns one end of a TCP connection as a Conn, and the other one bare.
-func socketPair(t *testing.T) (Conn, *net.TCPConn) {
+// socketPair returns one end of a TCP connection made quick, and the other one bare.
+func socketPair(t *testing.T) (net.Conn, *net.TCPConn) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +28,7 @@ func socketPair(t *testing.T) (Conn, *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close(); far.Close() })
-	return OverStream(near), far.(*net.TCPConn)
+	return Quick(near), far.(*net.TCPConn)
 }
 
 // More is written than the sockets hold, so writes wait and end in the middle of a frame.
@@ -44,10 +45,8 @@ func TestSocketKeepsBytesInOrder(t *testing.T) {
 		var err error
 		for i, rest := 0, want; len(rest) > 0 && err == nil; i++ {
 			n := min(len(rest), sizes[i%len(sizes)])
-			pieces := net.Buffers{rest[:n]}
-			if err, rest = near.WriteFrames(&pieces), rest[n:]; err == nil && len(pieces) > 0 {
-				err = errors.New("the pieces are not consumed")
-			}
+			n, err = near.Write(rest[:n])
+			rest = rest[n:]
 		}
 		written <- err
 	}()
@@ -63,19 +62,45 @@ func TestSocketKeepsBytesInOrder(t *testing.T) {
 	}
 }
 
+// The sockets are small, so writes end in the middle while others wait.
+func TestWritesOfSeveralGoroutinesDoNotMix(t *testing.T) {
+	near, far := socketPair(t)
+	near.(interface{ SetWriteBuffer(int) error }).SetWriteBuffer(16 << 10)
+	sizes := []int{50_000, 64 << 10, 100_000}
+	const rounds = 20
+	for writer, size := range sizes {
+		go func() {
+			for range rounds {
+				near.Write(bytes.Repeat([]byte{byte(writer)}, size))
+			}
+		}()
+	}
+	got := make([]byte, slices.Max(sizes))
+	for range rounds * len(sizes) {
+		if _, err := io.ReadFull(far, got[:1]); err != nil {
+			t.Fatal(err)
+		}
+		size := sizes[got[0]]
+		if _, err := io.ReadFull(far, got[1:size]); err != nil || bytes.Count(got[:size], got[:1]) != size {
+			t.Fatalf("a write of %d bytes has others within it: %v", size, err)
+		}
+	}
+}
+
 func TestSocketFailsAsPackageNetDoes(t *testing.T) {
 	for name, tc := range map[string]struct {
-		cause func(near Conn, far *net.TCPConn)
+		cause func(near net.Conn, far *net.TCPConn)
 		want  error // nil: any
 	}{
-		"deadline":    {func(near Conn, _ *net.TCPConn) { near.SetDeadline(time.Now().Add(10 * time.Millisecond)) }, os.ErrDeadlineExceeded},
-		"closed here": {func(near Conn, _ *net.TCPConn) { time.AfterFunc(10*time.Millisecond, func() { near.Close() }) }, net.ErrClosed},
-		"reset":       {func(_ Conn, far *net.TCPConn) { far.SetLinger(0); far.Close() }, nil},
+		"deadline":    {func(near net.Conn, _ *net.TCPConn) { near.SetDeadline(time.Now().Add(10 * time.Millisecond)) }, os.ErrDeadlineExceeded},
+		"closed here": {func(near net.Conn, _ *net.TCPConn) { time.AfterFunc(10*time.Millisecond, func() { near.Close() }) }, net.ErrClosed},
+		"reset":       {func(_ net.Conn, far *net.TCPConn) { far.SetLinger(0); far.Close() }, nil},
 	} {
 		near, far := socketPair(t)
 		tc.cause(near, far)
 		_, readErr := near.Read(make([]byte, 10))
-		for op, err := range map[string]error{"read": readErr, "write": near.WriteFrames(&net.Buffers{{1}})} {
+		_, writeErr := near.Write([]byte{1})
+		for op, err := range map[string]error{"read": readErr, "write": writeErr} {
 			if _, ok := errors.AsType[*net.OpError](err); !ok || tc.want != nil && !errors.Is(err, tc.want) {
 				t.Errorf("%s, %s: %v", name, op, err)
 			}

@@ -1,12 +1,9 @@
 package transport
 
-import (
-	"net"
-	"syscall"
-)
+import "syscall"
 
 // acknowledge has the system tell the peer at once what has come.
-func acknowledge(conn *net.TCPConn) {
+func acknowledge(conn syscall.Conn) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return

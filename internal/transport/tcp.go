@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"syscall"
 
+	"galgo/internal/socket"
 	"galgo/internal/wire"
 )
 
@@ -20,11 +22,16 @@ func OverStream(conn net.Conn) Conn {
 	if c, ok := conn.(*tls.Conn); ok {
 		return newTLSStream(c)
 	}
-	return plainStream(conn)
+	return stream{socket.Quick(conn)}
 }
 
 func (s stream) WriteFrames(pieces *net.Buffers) error {
-	_, err := pieces.WriteTo(s.Conn) // one system call on a TCP socket
+	if len(*pieces) != 1 {
+		_, err := pieces.WriteTo(s.Conn) // one system call on a TCP socket
+		return err
+	}
+	_, err := s.Conn.Write((*pieces)[0])
+	(*pieces)[0], *pieces = nil, (*pieces)[1:]
 	return err
 }
 
@@ -41,7 +48,7 @@ func (s stream) hurry() {
 	if secured, ok := beneath.(*tls.Conn); ok {
 		beneath = secured.NetConn()
 	}
-	if tcp, ok := beneath.(*net.TCPConn); ok {
+	if tcp, ok := beneath.(syscall.Conn); ok {
 		acknowledge(tcp)
 	}
 }
@@ -85,7 +92,7 @@ type streamListener struct {
 func ListenTCP(listener net.Listener, config *tls.Config) Listener {
 	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
 		if config == nil {
-			return plainStream(conn), nil
+			return stream{conn}, nil
 		}
 		secured, err := handshake(ctx, conn, config)
 		if err != nil {
@@ -124,5 +131,5 @@ func (i incomingStream) Open(ctx context.Context) (Conn, error) {
 	if tcp, ok := i.Conn.(*net.TCPConn); ok {
 		tcp.SetNoDelay(true) // an error shows again at the first read
 	}
-	return i.open(ctx, i.Conn)
+	return i.open(ctx, socket.Quick(i.Conn))
 }

@@ -6,7 +6,6 @@
 //
 //	transport.go      the interfaces that the edge and the client use; start here
 //	tcp.go            TCP, plain or under TLS
-//	socket_*.go       short reads and writes of plain TCP, as raw system calls
 //	hurry_*.go        what keeps clients from waiting that write frames in pieces
 //	websocket.go      WebSocket, both ends
 //	upgrade.go        the HTTP request that opens a WebSocket connection
