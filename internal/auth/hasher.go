@@ -34,6 +34,8 @@ type Hasher struct {
 	places chan struct{} // holds a token for each caller inside, waiting or computing
 	turns  chan struct{} // holds a token for each computation
 	decoy  string        // a hash of nothing anybody knows, at the cost of new hashes
+	proven *proven
+	verify func(hash string, password []byte) (bool, error) // Verify, but in tests
 }
 
 // NewHasher returns a Hasher. The error says which option is out of range or
@@ -62,6 +64,8 @@ func NewHasher(o HasherOptions) (*Hasher, error) {
 		random: o.Random,
 		places: make(chan struct{}, o.Concurrency+o.Queue),
 		turns:  make(chan struct{}, o.Concurrency),
+		proven: newProven(),
+		verify: Verify,
 	}
 	return h, h.makeDecoy()
 }
@@ -92,20 +96,38 @@ func (h *Hasher) Hash(ctx context.Context, password []byte) (string, error) {
 }
 
 // Verify says whether password belongs to hash. Errors: ErrBusy, the context's,
-// or ErrFormat.
+// or ErrFormat. A password that has fitted lately waits for its turn as any other, and is not computed: so each wrong
+// guess still costs a turn and a computation.
 func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err
 	}
 	defer h.leave()
-	return Verify(hash, password)
+	if h.proven.has(hash, password) {
+		return true, nil
+	}
+	right, err := h.verify(hash, password)
+	if right {
+		h.proven.add(hash, password)
+	}
+	return right, err
 }
 
-// VerifyNothing costs as much as Verify of a new hash. It returns nil, ErrBusy or the error of the
+// VerifyAnew is Verify that always computes, and remembers nothing. It is for a user who is refused in any case: the
+// time of the refusal must not tell that the password was right.
+func (h *Hasher) VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error) {
+	if err := h.enter(ctx); err != nil {
+		return false, err
+	}
+	defer h.leave()
+	return h.verify(hash, password)
+}
+
+// VerifyNothing costs as much as Verify of a new hash with a wrong password. It returns nil, ErrBusy or the error of the
 // context. It stands in for users who do not exist, so that the time of an answer does not reveal
 // who does.
 func (h *Hasher) VerifyNothing(ctx context.Context, password []byte) error {
-	_, err := h.Verify(ctx, h.decoy, password)
+	_, err := h.VerifyAnew(ctx, h.decoy, password)
 	return err
 }
 

@@ -82,7 +82,11 @@ func (c *Conn) checkPassword(ctx context.Context, login *NameAndPassword) (Ident
 		}
 		return Identity{}, refused
 	}
-	right, err := hasher.Verify(ctx, u.PasswordHash, password)
+	verify := hasher.Verify
+	if !u.Active {
+		verify = hasher.VerifyAnew
+	}
+	right, err := verify(ctx, u.PasswordHash, password)
 	switch {
 	case errors.Is(err, auth.ErrFormat):
 		c.broker.events.badHash(u.ID, err)

@@ -29,11 +29,12 @@ const (
 	detachRetry       = 50 * time.Millisecond
 )
 
-// Passwords hashes and checks passwords in bounded number: *auth.Hasher. All functions cost the same, and fail
+// Passwords hashes and checks passwords in bounded number: *auth.Hasher. A wrong password costs the same in each function. They fail
 // only if there is no room or the context ends, but for auth.ErrFormat.
 type Passwords interface {
 	Hash(ctx context.Context, password []byte) (string, error)
 	Verify(ctx context.Context, hash string, password []byte) (bool, error)
+	VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error)
 	VerifyNothing(ctx context.Context, password []byte) error
 }
 

@@ -398,8 +398,8 @@ func TestLateRegisterIsDetached(t *testing.T) {
 // countingHasher counts what it is asked, and refuses when it is told to.
 type countingHasher struct {
 	broker.Passwords
-	hashed, verified, nothing int
-	err                       error
+	hashed, verified, anew, nothing int
+	err                             error
 }
 
 func (h *countingHasher) Hash(ctx context.Context, password []byte) (string, error) {
@@ -414,6 +414,13 @@ func (h *countingHasher) Verify(ctx context.Context, hash string, password []byt
 		return false, h.err
 	}
 	return h.Passwords.Verify(ctx, hash, password)
+}
+
+func (h *countingHasher) VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error) {
+	if h.anew++; h.err != nil {
+		return false, h.err
+	}
+	return h.Passwords.VerifyAnew(ctx, hash, password)
 }
 
 func (h *countingHasher) VerifyNothing(ctx context.Context, password []byte) error {
@@ -467,11 +474,14 @@ func TestEveryLoginCostsOneHash(t *testing.T) {
 		{"iggy", "wrong", 1}, {"nobody", "iggy", 1}, {"sleeper", "secret", 1},
 		{"ig", "iggy", 0}, {"iggy", "x", 0}, {strings.Repeat("n", 51), "iggy", 0}, {"iggy", strings.Repeat("p", 101), 0},
 	} {
-		before := hasher.verified + hasher.nothing
+		before := hasher.verified + hasher.anew + hasher.nothing
 		p.ask(registerHeader(p.client), loginBody(login.user, login.password))
-		if n := hasher.verified + hasher.nothing - before; n != login.want {
+		if n := hasher.verified + hasher.anew + hasher.nothing - before; n != login.want {
 			t.Errorf("login %q cost %d hashes, want %d", login.user, n, login.want)
 		}
+	}
+	if hasher.anew != 1 {
+		t.Error("the password of the inactive user may be recognised without a hash")
 	}
 }
 
