@@ -13,6 +13,7 @@ type Broker struct {
 	backend  *keptOffsets
 	registry *registry
 	budget   *allowance // bytes of requests, polled messages and long answers
+	aheads   *allowance // connections for which messages are read ahead
 	places   *allowance // connections
 	turns    *turns
 	throttle *throttle
@@ -35,6 +36,7 @@ func New(options Options, backend Backend) *Broker {
 		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
 		budget:   newAllowance(options.ByteBudget),
+		aheads:   newAllowance(aheadPlaces()),
 		places:   newAllowance(int64(options.Connections)),
 		turns:    newTurns(),
 		throttle: newThrottle(options.LoginsUnslowed),

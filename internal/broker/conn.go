@@ -54,6 +54,7 @@ type Conn struct {
 
 	// Of the goroutine that serves requests alone.
 	begun time.Time // when the request came that is being served
+	ahead readAhead
 }
 
 // NewID gives a connection its number. Connections are numbered as they arrive, before their transport is open.
@@ -80,6 +81,7 @@ func (c *Conn) NeverReturns() { c.once = true }
 
 // Disconnect forgets the connection. A session that it still has is reported to the node as lost.
 func (c *Conn) Disconnect() {
+	c.ahead.drop()
 	if lost := c.broker.registry.remove(c); lost != nil {
 		c.lost(lost)
 	}
@@ -131,6 +133,7 @@ func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 		return n, true
 	}
 	c.link.Flush()
+	c.ahead.drop()
 	if c.broker.budget.Acquire(ctx, n) != nil {
 		return 0, false
 	}

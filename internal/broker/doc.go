@@ -18,7 +18,8 @@
 //	sends.go        where a batch goes, and sending it; turns.go spreads batches over partitions
 //	logs.go         partitions for clients that keep their own offsets: reads, waits, trims
 //	offsets.go      offsets of consumers
-//	polls.go        polls; claims.go and tenures.go for members of consumer groups, waits.go for polls that wait
+//	polls.go        polls; claims.go and tenures.go for members of consumer groups, waits.go for polls that wait,
+//	                ahead.go for those that go through files
 //	queries.go      reads of the metadata: entities.go, system.go, diagnostics.go
 //	catalog.go      streams, topics and groups by name, a page at a time
 //	lag.go          how far consumer groups are behind; seek.go moves them, peek.go looks into partitions for both

@@ -14,3 +14,6 @@ func (c *Conn) Unreadable(p *metadata.Partition, err error) (*Messages, galgo.Co
 	m.Count = 3
 	return m, c.unreadable(p, m, err)
 }
+
+// AheadPlaces is for how many connections at a time messages are read ahead.
+var AheadPlaces = aheadPlaces()

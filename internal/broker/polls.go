@@ -177,6 +177,7 @@ func (c *Conn) serveMessages(ctx context.Context, who *Caller, p *Poll, request 
 		return galgo.CodeOK
 	}
 	m.correctCharge()
+	c.ahead.follow(c.broker, request, m)
 	code := galgo.CodeOK
 	if p.Commit {
 		code = c.autoCommit(ctx, who, request, m.Last)
@@ -285,6 +286,9 @@ func (c *Conn) readPlanned(ctx context.Context, request *PollRequest, into *Mess
 			return reply.Code, nil
 		}
 		request.Ticket = reply.Ticket
+		if c.ahead.serve(into) {
+			return galgo.CodeOK, nil
+		}
 		if request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply); errors.Is(err, partition.ErrStale) {
 			if stale++; stale < pollTries {
 				continue

@@ -80,6 +80,11 @@ func (l *loop) runLane(ctx context.Context, lane int) error {
 			return nil
 		case <-q.wake:
 		}
+		if shard.Lane(lane) == shard.LaneSegments {
+			// No answer waits for this lane. The loop wakes it last, so it would run first, and keep the
+			// writers of connections from this processor for as long as its system calls take.
+			runtime.Gosched()
+		}
 		batch := q.take(spare)
 		for _, f := range batch {
 			if ctx.Err() != nil {

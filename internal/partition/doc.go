@@ -41,6 +41,7 @@
 //
 //	poll.go        plans a poll, without I/O
 //	read.go        reads the messages of a plan, and mends indexes
+//	ahead.go       reads those of the next poll before it comes
 //
 // Jobs on files, and recovery:
 //

@@ -23,9 +23,9 @@ type Reply struct {
 	Last   uint64
 
 	// Only the first and the last record can be cut. Cut records have new headers.
-	headers [2][batch.HeaderSize]byte
-	slices  int      // headers in use
-	buffers [][]byte // reused for reading; buffers[:used] hold this reply
+	headers *[2][batch.HeaderSize]byte // apart, so that a Reply can be moved
+	slices  int                        // headers in use
+	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
 	used    int
 }
 
@@ -152,6 +152,9 @@ func (r *Reply) fit(p *Plan, b []byte, from, to uint32) uint32 {
 }
 
 func (r *Reply) slice(b []byte, from, to uint32) {
+	if r.headers == nil {
+		r.headers = new([2][batch.HeaderSize]byte)
+	}
 	header := r.headers[r.slices][:]
 	r.slices++
 	frames := batch.Batch(b).Slice(from, to, header)
@@ -163,7 +166,7 @@ func (r *Reply) slice(b []byte, from, to uint32) {
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]
 	p.suspect = s.seg.spot(0, 0)
-	if p.careful || len(s.patches) > 0 {
+	if !p.plain(s) {
 		return p.readAround(s, r)
 	}
 	log, err := p.open(s.seg, s.seg.logName)

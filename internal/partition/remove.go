@@ -97,6 +97,10 @@ func (j *RemoveJob) Run() error {
 		s.awaitMending()
 	}
 	if j.whole {
+		for _, s := range j.segments { // a reader may have opened them again since the machine has ended
+			j.cfg.Files.drop(s.logName)
+			j.cfg.Files.drop(s.indexName)
+		}
 		return RemoveDir(j.cfg.Disk, j.cfg.Dir)
 	}
 	for _, s := range slices.Concat(j.spares, j.segments) {

@@ -185,7 +185,7 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 			return fmt.Errorf("%w: %w", ErrSync, err)
 		}
 	}
-	if c.end-c.pos >= reserveFrom && !j.cfg.Preallocate {
+	if c.end-c.pos+c.passed >= reserveFrom && !j.cfg.Preallocate {
 		disk.Reserve(c.seg.log.File, int64(c.end))
 	}
 	if err := j.writeBatches(c); err != nil {

@@ -161,6 +161,24 @@ func (p *fakePartition) apply(n *Node, e partition.Entry) partition.Result {
 	return p.Machine.Apply(e)
 }
 
+// WriteSegments moves the messages of all partitions out of memory, into their files.
+func (n *Node) WriteSegments(t testing.TB) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, p := range n.partitions {
+		for j := p.NextWrite(true); j != nil; j = p.NextWrite(true) {
+			if err := j.Run(); err != nil {
+				t.Fatal(err)
+			}
+			p.WriteDone(j, nil)
+		}
+		p.Trim(0)
+	}
+}
+
+// DiskReads counts the reads of segments and their indexes.
+func (n *Node) DiskReads() int { return n.disk.Reads() }
+
 func (n *Node) View() *metadata.View {
 	n.mu.Lock()
 	defer n.mu.Unlock()
