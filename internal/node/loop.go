@@ -81,7 +81,7 @@ func (l *loop) runLane(ctx context.Context, lane int) error {
 		case <-q.wake:
 		}
 		if shard.Lane(lane) == shard.LaneSegments {
-			// No answer waits for this lane. The loop wakes it last, so it would run first, and keep the
+			// Answers seldom wait for this lane. The loop wakes it last, so it would run first, and keep the
 			// writers of connections from this processor for as long as its system calls take.
 			runtime.Gosched()
 		}

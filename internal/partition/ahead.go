@@ -26,9 +26,6 @@ func (a *Ahead) Follow(p *Plan, r *Reply, limit int) bool {
 	return true
 }
 
-// plain reports whether a span is read without regard to damage.
-func (p *Plan) plain(s *span) bool { return !p.careful && len(s.patches) == 0 }
-
 // Read reads and verifies the messages, on any goroutine, and reports whether they can serve a poll. A fault is left
 // to the poll, which meets it too.
 func (a *Ahead) Read() bool {

@@ -163,6 +163,12 @@ func (f *Files) drop(name string) {
 	o.dropped = true
 }
 
+// dropSegment drops the log and the index of a segment.
+func (f *Files) dropSegment(s *segment) {
+	f.drop(s.logName)
+	f.drop(s.indexName)
+}
+
 // Close closes the unused files. The others are closed by their last user.
 func (f *Files) Close() {
 	f.mu.Lock()

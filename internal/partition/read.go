@@ -162,6 +162,9 @@ func (r *Reply) slice(b []byte, from, to uint32) {
 	r.Bytes += len(header) + len(frames)
 }
 
+// plain reports whether a span is read without regard to damage.
+func (p *Plan) plain(s *span) bool { return !p.careful && len(s.patches) == 0 }
+
 // readSpan adds the wanted messages of span i.
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]

@@ -83,8 +83,7 @@ func (m *Machine) end() {
 	for _, s := range slices.Concat(m.segments, m.trash) {
 		s.gone.Store(true)
 		s.release()
-		m.cfg.Files.drop(s.logName)
-		m.cfg.Files.drop(s.indexName)
+		m.cfg.Files.dropSegment(s)
 	}
 }
 
@@ -98,8 +97,7 @@ func (j *RemoveJob) Run() error {
 	}
 	if j.whole {
 		for _, s := range j.segments { // a reader may have opened them again since the machine has ended
-			j.cfg.Files.drop(s.logName)
-			j.cfg.Files.drop(s.indexName)
+			j.cfg.Files.dropSegment(s)
 		}
 		return RemoveDir(j.cfg.Disk, j.cfg.Dir)
 	}
