@@ -27,7 +27,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/disk/... ./internal/edge ./internal/httpapi/... ./internal/kafka ./internal/metrics ./internal/tracing ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
+RACE := ./client/... ./internal/auth ./internal/broker ./internal/disk/... ./internal/edge ./internal/httpapi/... ./internal/kafka ./internal/metrics ./internal/tracing ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
 
 .PHONY: help
 help: ## list the targets

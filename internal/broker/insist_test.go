@@ -78,6 +78,7 @@ func TestAsk(t *testing.T) {
 		if took := time.Since(start); ok || took != broker.DefaultReplyTimeout {
 			t.Errorf("answered: %t, after %v", ok, took)
 		}
+		synctest.Wait() // the node has set answer on its own goroutine
 		if answer(partition.SendReply{Base: 7}); heard != 7 {
 			t.Error("an answer that came late was not passed on")
 		}
