@@ -52,6 +52,8 @@ type call struct {
 	done   chan answer // of capacity 1: how the round ended
 	// unattended: a heartbeat, for which nobody waits. It has no slot.
 	unattended bool
+	// hasTurn: the bundler has taken the turn of the metadata for it.
+	hasTurn bool
 
 	// -----
 
@@ -82,7 +84,7 @@ func (k *call) outcome(err error, answered bool) Outcome {
 		return unknownIf(k.maybeApplied || k.sent)
 	case refused(err, galgo.CodeTransientNotCommitted):
 		return Unknown
-	case k.rule != replayInSession:
+	case k.rule != replayInSession, k.header.Operation == wire.OperationBundle: // the log refuses no bundle as a whole
 		return unknownIf(k.maybeApplied || refused(err, galgo.CodeRequestAlreadyApplied))
 	case refused(err, galgo.CodeRequestAlreadyApplied):
 		return Unknown // the server has forgotten whether it succeeded

@@ -26,6 +26,7 @@ type Client struct {
 	// metadataTurn holds a token while an operation on metadata is in flight. The server
 	// runs one of a client at a time, and recognises a repeated one only if it is the last.
 	metadataTurn   chan struct{}
+	bundler        bundler
 	window         *window
 	unknownSession chan uint64 // capacity 1: a session that the server says it does not have
 	frames         framePool

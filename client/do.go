@@ -17,6 +17,14 @@ const (
 // do runs a call to its end: until the server has answered and does not ask to repeat
 // it, ctx ends or the retry budget is spent. The caller owns the answer's frame.
 func (c *Client) do(ctx context.Context, k *call) (answer, error) {
+	if c.mayBundle(k) {
+		return c.ride(ctx, k)
+	}
+	return c.doAlone(ctx, k)
+}
+
+// doAlone is do for a call that is a request of its own.
+func (c *Client) doAlone(ctx context.Context, k *call) (answer, error) {
 	if err := c.begin(ctx, k); err != nil {
 		return answer{}, err
 	}
@@ -41,7 +49,7 @@ func (c *Client) begin(ctx context.Context, k *call) error {
 
 // acquire waits until a call may go out: for its turn among its kind, and for a slot.
 func (c *Client) acquire(ctx context.Context, k *call) error {
-	if !c.acquireTurn(ctx, k) {
+	if !k.hasTurn && !c.acquireTurn(ctx, k) {
 		return c.interrupted(ctx)
 	}
 	select {

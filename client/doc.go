@@ -10,6 +10,10 @@
 // a call does not wait for the answers to others. [Producer] gathers messages into
 // batches, [Consumer] reads one partition, [GroupConsumer] shares a topic with others.
 //
+// Changes of the metadata go out one request at a time. Those of streams, topics and consumer
+// groups that wait meanwhile share the next request, if the server is a galgo that takes that.
+// Each still has its own outcome.
+//
 // # Lost connections
 //
 // The client connects again by itself, under the same client id, and sends the calls
@@ -42,7 +46,7 @@
 //
 //   - the life of a call: client.go makes it, do.go runs it to its end, call.go has the
 //     rules for repeating it, pending.go the calls without an answer, errors.go what it
-//     can end with;
+//     can end with; bundle.go joins changes of the metadata that wait;
 //   - the connection: options.go, link.go (one connection), run.go (the next one);
 //   - messages: send.go, partitions.go (which partition), window.go (numbers of sends),
 //     producer.go; poll.go, consumer.go, group_consumer.go, commit.go (when offsets are

@@ -28,8 +28,9 @@ type pendingCalls struct {
 	queue []*call
 	// lineage grows with each session in which the server may not recognise operations of
 	// the session before.
-	lineage uint64
-	seq     uint64
+	lineage     uint64
+	connections uint64 // so far
+	seq         uint64
 	// The last numbers given out. The server remembers those of operations on metadata, so
 	// they are counted apart. Sends get their numbers from the window.
 	metadata, others uint64
@@ -42,7 +43,7 @@ type pendingCalls struct {
 }
 
 func newPendingCalls(release func(*call)) *pendingCalls {
-	return &pendingCalls{calls: make(map[callKey]*call), wake: make(chan struct{}, 1), release: release}
+	return &pendingCalls{connections: 1, calls: make(map[callKey]*call), wake: make(chan struct{}, 1), release: release}
 }
 
 // submit starts a round of a call. In its first round a call gets its number, unless it
@@ -199,9 +200,17 @@ func (l *pendingCalls) connected(continued bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.connFailure = nil
+	l.connections++
 	if !continued {
 		l.lineage++
 	}
+}
+
+// connection is the number of the latest connection, from 1.
+func (l *pendingCalls) connection() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.connections
 }
 
 // setConnErr notes why the last attempt to connect failed.

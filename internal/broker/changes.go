@@ -33,6 +33,9 @@ type Repeat struct {
 
 // Change runs a change for a session, at most once, and waits for it.
 func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Answer {
+	if change.Operation == schema.OperationBundle && c.Cluster().has(BundlesRefused) {
+		return refused(change.Operation, galgo.CodeFeatureUnavailable)
+	}
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,
@@ -42,7 +45,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) 
 		return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
 	case reply.Outcome == metadata.OutcomeReply:
 		c.leftGroup(s, &change)
-		reply.Body = tellNewTopic(&reply)
+		reply.Body = tellNewTopics(&reply)
 	case reply.Outcome == metadata.OutcomeEvict:
 		// The session is gone at the node too: there is nothing to detach.
 		c.broker.registry.unbind(c, s)
@@ -60,20 +63,25 @@ func refused(op schema.Operation, code galgo.Code) metadata.Answer {
 	return metadata.Answer{Outcome: outcome, Operation: op, Code: code}
 }
 
-// tellNewTopic is the body of an answer, with all that clients are told of a topic if it made one: the state keeps
+// tellNewTopics is the body of an answer, with all that clients are told of the topics that it made: the state keeps
 // a shorter answer.
-func tellNewTopic(reply *metadata.Answer) []byte {
-	if reply.Operation != schema.OperationCreateTopicWithAssignments {
-		return reply.Body
+func tellNewTopics(reply *metadata.Answer) []byte {
+	switch reply.Operation {
+	case schema.OperationBundle:
+		return schema.WithNewTopics(reply.Body, tellNewTopic)
+	case schema.OperationCreateTopicWithAssignments:
+		if code, payload, err := schema.SplitResult(reply.Body); err == nil && code == galgo.CodeOK {
+			return append(schema.AppendResultOK(nil), tellNewTopic(payload)...)
+		}
 	}
-	code, payload, err := schema.SplitResult(reply.Body)
-	if err != nil || code != galgo.CodeOK {
-		return reply.Body
-	}
+	return reply.Body
+}
+
+func tellNewTopic(payload []byte) []byte {
 	details, err := schema.DecodeTopicDetails(payload)
 	if err != nil {
-		return reply.Body
+		return payload
 	}
 	details.TellDurability()
-	return details.Append(schema.AppendResultOK(nil))
+	return details.Append(nil)
 }

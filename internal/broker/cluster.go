@@ -1,5 +1,7 @@
 package broker
 
+import "slices"
+
 // NodeRole is what a node is in its cluster.
 type NodeRole uint8
 
@@ -31,8 +33,19 @@ type Node struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
-	Older     bool // by its last handshake with this node it runs an earlier release
+	Older     bool // by its last handshake with this node it runs a release without Kafka's protocol
+	Bundles   Bundling
 }
+
+// Bundling says whether a node can apply a bundle, by its last handshake with this node. One that cannot stops there.
+type Bundling uint8
+
+// What is known of a node.
+const (
+	BundlesApplied Bundling = iota
+	BundlesRefused
+	BundlesUnknown // this node has not met it since its start
+)
 
 // Roster is the cluster; Self is the index of this node.
 type Roster struct {
@@ -41,7 +54,7 @@ type Roster struct {
 	Self  int
 }
 
-// Older names the nodes that are known to run an earlier release. Such a node stops at an
+// Older names the nodes that are known to run a release without Kafka's protocol. Such a node stops at an
 // operation that it does not know. A node that this one has not met since its start is not named.
 func (r Roster) Older() (names []string) {
 	for _, n := range r.Nodes {
@@ -50,6 +63,14 @@ func (r Roster) Older() (names []string) {
 		}
 	}
 	return names
+}
+
+// OffersBundles reports whether clients may begin to send bundles: every node is known to apply them. Change is less
+// strict, as a bundle that was sent before this node started must get its answer also while another node is away.
+func (r Roster) OffersBundles() bool { return !r.has(BundlesRefused) && !r.has(BundlesUnknown) }
+
+func (r Roster) has(b Bundling) bool {
+	return slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Bundles == b })
 }
 
 // GroupStatus is how this node stands in a consensus group. Group 0 is the metadata.

@@ -33,6 +33,8 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		c.getGroups(ctx, r)
 	case wire.CommandGetDamage:
 		c.getDamage(ctx, r)
+	case wire.CommandGetAbilities:
+		c.getAbilities(r)
 	case wire.CommandStepDown:
 		c.stepDown(ctx, r)
 	case wire.CommandLegacyLogin, wire.CommandLegacyTokenLogin:

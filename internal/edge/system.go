@@ -210,3 +210,11 @@ func (c *conn) answerBounded(ctx context.Context, r *request, body []byte) {
 	}
 	c.answerQuery(r, q, body)
 }
+
+func (c *conn) getAbilities(r *request) {
+	var abilities wire.Abilities
+	if c.Cluster().OffersBundles() {
+		abilities |= wire.AbilityBundles
+	}
+	c.answer(r, abilities.Append(nil))
+}

@@ -72,6 +72,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, schema.DecodeGroupRequest, canonical[schema.GroupRequest])
 	case schema.OperationJoinConsumerGroup:
 		return admitted(op, body, schema.DecodeGroupRequest, admitJoin)
+	case schema.OperationBundle:
+		return admitted(op, body, schema.DecodeBundle, v.admitBundle)
 	case schema.OperationDeleteSegments:
 		return admitted(schema.Logged(op), body, decodeTruncation, canonical[Truncation])
 	}

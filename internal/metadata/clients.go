@@ -58,11 +58,19 @@ type Reply struct {
 // Body returns the body that was sent, result section included. The caller must
 // not change it.
 func (r *Reply) Body() []byte {
-	if r.partitions == 0 {
-		return r.body
+	if r.Operation != schema.OperationBundle {
+		return r.withPartitions(r.body, r.partitions)
 	}
-	b := append([]byte(nil), r.body...)
-	for id := range r.partitions {
+	return schema.WithNewTopics(r.body, func(topic []byte) []byte {
+		t, _ := schema.DecodeTopicInfo(topic) // the machine has encoded it
+		return r.withPartitions(topic, t.PartitionsCount)
+	})
+}
+
+// withPartitions appends the records of new partitions to a copy of the answer that made their topic.
+func (r *Reply) withPartitions(topic []byte, count uint32) []byte {
+	b := slices.Clip(topic)
+	for id := range count {
 		b = appendNewPartition(b, id, r.Timestamp)
 	}
 	return b

@@ -37,6 +37,7 @@
 //	kafka_group*.go                groups of Kafka clients, and their offsets
 //	sessions.go clients.go         logins and logouts; the client table, which runs each request once
 //	departure.go                   sessions whose node is gone
+//	bundle.go                      several changes in one request
 //	permissions.go                 who may do what
 //	credentials.go newtopic.go     bodies that differ in the log from what the client sent
 //	memberbodies.go

@@ -272,6 +272,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.joinConsumerGroup(c, decoded(in, decodeJoin)) }
 	case schema.OperationLeaveConsumerGroup:
 		return func(c call) result { return m.leaveConsumerGroup(c, decoded(in, schema.DecodeGroupRequest)) }
+	case schema.OperationBundle:
+		return func(c call) result { return m.runBundle(c, decoded(in, decodeLoggedBundle)) }
 	case schema.OperationTruncatePartition:
 		return func(c call) result { return m.truncatePartition(c, decoded(in, decodeTruncation)) }
 	}

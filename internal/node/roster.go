@@ -12,23 +12,35 @@ import (
 func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Roster) {
 	roster.Name = n.cfg.ClusterName()
 	for i, m := range n.cfg.Roster(bound, client) {
-		role, status := broker.RoleLeader, broker.NodeHealthy
+		role, status, version := broker.RoleLeader, broker.NodeHealthy, uint16(peer.VersionMax)
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {
 				roster.Self = i
+			} else {
+				version = n.cluster.links.Status(uint8(m.ReplicaID)).Version
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
 		roster.Nodes = append(roster.Nodes, broker.Node{
 			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status,
-			Older: n.cluster != nil && n.cluster.links.Status(uint8(m.ReplicaID)).Older,
+			Older: version != 0 && version < peer.VersionKafka, Bundles: bundling(version),
 		})
 	}
 	if n.http == nil || n.http.awaited.Load() {
 		roster.Nodes[roster.Self].HTTP = 0 // clients would take their credentials to whoever has the port
 	}
 	return roster
+}
+
+func bundling(version uint16) broker.Bundling {
+	switch {
+	case version == 0:
+		return broker.BundlesUnknown
+	case version < peer.VersionBundles:
+		return broker.BundlesRefused
+	}
+	return broker.BundlesApplied
 }
 
 // memberState is the role and the state of a node of the roster, as far as this node knows.

@@ -12,7 +12,11 @@ import (
 // questions belong to the version.
 const (
 	VersionMin = 1
-	VersionMax = 2
+	// VersionKafka adds kinds of frames, questions, and the operations that Kafka's protocol asks for.
+	VersionKafka = 2
+	// VersionBundles adds bundles of changes to the operations of the metadata.
+	VersionBundles = 3
+	VersionMax     = VersionBundles
 )
 
 // Phase says how far a node has come in joining its cluster. Nodes exchange their phases when

@@ -171,7 +171,7 @@ type Status struct {
 	Phase     Phase
 	Life      uint64 // the latest life that has begun; 0: none is known
 	Judged    bool   // it has accepted this node, and said which life of it it knows; see Handler.Outlived
-	Older     bool   // its last handshake was in a version before VersionMax
+	Version   uint16 // of its last handshake; 0: there was none
 }
 
 // Status returns what this node knows of a peer.
@@ -182,7 +182,7 @@ func (l *Links) Status(replica uint8) Status {
 	k := l.peers[replica]
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Life: k.life, Judged: k.judged, Older: k.older}
+	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Life: k.life, Judged: k.judged, Version: k.version}
 }
 
 // link holds all connections between this node and one peer.
@@ -191,11 +191,11 @@ type link struct {
 	id    uint8
 	out   [lanes]*outgoing
 
-	mu    sync.Mutex
-	in    [lanes]*incoming // the newest of each lane
-	phase Phase
-	life  uint64 // the latest life that has begun
-	older bool   // see Status
+	mu      sync.Mutex
+	in      [lanes]*incoming // the newest of each lane
+	phase   Phase
+	life    uint64 // the latest life that has begun
+	version uint16 // see Status
 	// judged: the peer has accepted the control connection that this node dialed.
 	judged bool
 	// process is the life that the peer named on its newest connection. It identifies the

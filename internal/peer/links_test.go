@@ -288,7 +288,9 @@ func TestReconnect(t *testing.T) {
 	a.await(t, 1)
 	a.holds(t, "the phase is heard", func() bool { return a.Status(1).Phase == Formed })
 	again.SetState(201, 100, Begun)
-	a.holds(t, "the change is heard", func() bool { return a.Status(1) == Status{Connected: true, Phase: Begun, Life: 201, Judged: true} })
+	a.holds(t, "the change is heard", func() bool {
+		return a.Status(1) == Status{Connected: true, Phase: Begun, Life: 201, Judged: true, Version: VersionMax}
+	})
 }
 
 // When two processes run as the same replica, the earlier one is told, and nothing from it is

@@ -15,5 +15,5 @@ func (e *entry) knownIn(version uint16) bool {
 func (k *link) spoke(version uint16) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.older = version < VersionMax
+	k.version = version
 }

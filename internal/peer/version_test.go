@@ -33,8 +33,8 @@ func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 	defer lb.Close()
 	a := run(t, options(0, la.Addr().String(), lb.Addr().String()), la)
 	b := mustNew(t, options(1, la.Addr().String(), lb.Addr().String()))
-	if a.Status(1).Older {
-		t.Error("a peer that was never met counts as older")
+	if a.Status(1).Version != 0 {
+		t.Error("a peer that was never met has a version")
 	}
 	for range lanes {
 		conn, err := lb.Accept()
@@ -50,9 +50,9 @@ func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 		a.Send(vsr.Message{Kind: vsr.MessageSuspect, To: 1})
 		return len(b.frames) > 2
 	})
-	if !a.Status(1).Older {
-		t.Error("a peer of version 1 does not count as older")
+	if a.Status(1).Version != 1 {
+		t.Error("a peer of version 1 is not known as such")
 	}
 	b.begin(t, listen(t, "127.0.0.1:0"))
-	a.holds(t, "the upgrade is noticed", func() bool { return !a.Status(1).Older })
+	a.holds(t, "the upgrade is noticed", func() bool { return a.Status(1).Version == VersionMax })
 }

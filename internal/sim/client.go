@@ -21,6 +21,7 @@ type workPlan struct {
 	big        int   // one message in so many has up to 300 KiB
 	saved      uint32
 	seals      bool   // retention seals segments early; few of them get full then
+	bundles    bool   // clients send several changes in one request
 	expiry     uint64 // µs, of all topics; 0: never
 	streams    int
 	topics     int

@@ -20,15 +20,7 @@ import (
 // stricter check, but the search grows exponentially with such operations.
 type history struct {
 	ops  []porcupine.Operation
-	open []openChange
-}
-
-// openChange is an operation whose client was evicted before it got an answer.
-type openChange struct {
-	client  *client
-	input   changeInput
-	began   int64
-	request uint64
+	open []*changeRecord // whose clients were evicted before they got an answer
 }
 
 type changeKind uint8
@@ -81,14 +73,24 @@ func (h *history) add(client int, in changeInput, began int64, out changeOutput,
 	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: in, Call: began, Output: out, Return: ended})
 }
 
+// note adds the changes of a request that have run.
+func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
+	for _, o := range outcomes {
+		h.add(r.client.index, o.input, r.began, changeOutput{ok: o.code == galgo.CodeOK}, ended)
+	}
+}
+
 // close takes the outcome of operations without an answer from the log.
 func (h *history) close(m *model) {
 	for _, o := range h.open {
 		for i := range m.results {
 			r := &m.results[i]
 			if r.client == o.client.id && r.request == o.request && r.output.Verdict.Kind == metadata.VerdictNew && isRequest(r.operation) {
-				code, _, err := schema.SplitResult(r.output.Body)
-				h.add(o.client.index, o.input, o.began, changeOutput{ok: err == nil && code == galgo.CodeOK}, r.time)
+				outcomes, err := o.outcomes(&r.output)
+				if err != nil {
+					m.w.fail("acknowledged", "%v: request %d: %v", o.client, o.request, err)
+				}
+				h.note(o, outcomes, r.time)
 			}
 		}
 	}

@@ -176,6 +176,7 @@ func draw(o Options) (plan, error) {
 	}
 	p.work.memory = pick(aim, 0, 2, 4)
 	p.work.twins = pick(stream(o.Seed, partTwins), 0, 0, 30)
+	p.work.bundles = oneIn(stream(o.Seed, partBundles), 5)
 	if p.faults[faultFork] && p.replicas > 1 && !oneIn(aim, 4) {
 		p.concentrate(aim)
 		if o.Steps > 0 {

@@ -23,6 +23,7 @@ const (
 	partDecay
 	partTwins
 	partDoubt
+	partBundles
 )
 
 // partKeys draws which nodes encrypt their disks, and their nonces. Its number is far from the others, as

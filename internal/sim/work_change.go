@@ -18,6 +18,7 @@ type changeRecord struct {
 	client  *client
 	op      schema.Operation
 	input   changeInput
+	parts   []changeInput // of a bundle, whose first is input
 	body    []byte
 	request uint64
 	born    uint64 // session.born when it was first sent
@@ -37,6 +38,7 @@ func (c *client) change(kind work) {
 	in, op, body := c.drawChange(kind)
 	c.session.request++
 	r := &changeRecord{client: c, op: op, input: in, body: body, request: c.session.request, born: c.session.born, began: c.w.now}
+	r.bundle()
 	c.changes++
 	c.begun()
 	c.w.cover.Changes++
@@ -169,7 +171,7 @@ func (r *changeRecord) ended(reply metadata.Answer, f fate) {
 	case metadata.OutcomeReply:
 		r.replied(reply)
 	case metadata.OutcomeStatus:
-		r.finish(changeOutput{})
+		r.finish([]outcome{{r.input, reply.Code}})
 	case metadata.OutcomeResult:
 		if reply.Code == galgo.CodeRequestAlreadyApplied {
 			c.w.fail("once", "%v: the answer to its last request, %d, is forgotten", c, r.request)
@@ -195,7 +197,7 @@ func (r *changeRecord) resume() {
 			r.over()
 			return
 		}
-		c.w.history.open = append(c.w.history.open, openChange{client: c, input: r.input, began: r.began, request: r.request})
+		c.w.history.open = append(c.w.history.open, r)
 		r.over()
 		return
 	}
@@ -222,7 +224,7 @@ func (r *changeRecord) replied(reply metadata.Answer) {
 		w.fail("acknowledged", "%v: request %d, op %d is answered with %x, the log says %x", c, r.request, reply.Op, reply.Body, at.output.Body)
 		return
 	}
-	code, _, err := schema.SplitResult(at.output.Body)
+	outcomes, err := r.outcomes(&at.output)
 	if err != nil {
 		w.fail("acknowledged", "%v: request %d: %v", c, r.request, err)
 		return
@@ -231,7 +233,7 @@ func (r *changeRecord) replied(reply metadata.Answer) {
 		w.cover.AnsweredFromTable++
 	}
 	w.cover.ChangesAcked++
-	if r.op == schema.OperationJoinConsumerGroup && code == galgo.CodeOK && !w.calm {
+	if r.op == schema.OperationJoinConsumerGroup && outcomes[0].code == galgo.CodeOK && !w.calm {
 		for range c.w.plan.work.partitions { // as consumers do
 			c.pollAsMember()
 		}
@@ -250,19 +252,20 @@ func (r *changeRecord) replied(reply metadata.Answer) {
 		}
 	}
 	if c.guest {
-		r.guestIn(reply.Op, code)
+		for _, o := range outcomes {
+			r.guestIn(reply.Op, o.code)
+		}
 		r.over()
 		return
 	}
-	r.finish(changeOutput{ok: code == galgo.CodeOK})
+	r.finish(outcomes)
 }
 
 // tokenTold is the answer to a repeated creation of a token.
 var tokenTold = schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
 
-func (r *changeRecord) finish(out changeOutput) {
-	c := r.client
-	c.w.history.add(c.index, r.input, r.began, out, c.w.now)
+func (r *changeRecord) finish(outcomes []outcome) {
+	r.client.w.history.note(r, outcomes, r.client.w.now)
 	r.over()
 }
 

@@ -69,9 +69,11 @@ const (
 	CommandSyncConsumerGroup      Command = 606
 
 	// Galgo's own, which stock clients do not know.
-	CommandGetGroups Command = 9001 // of the node that is asked
-	CommandStepDown  Command = 9002 // what that node leads
-	CommandGetDamage Command = 9003 // what that node has found and mended, as JSON
+	CommandGetGroups    Command = 9001 // of the node that is asked
+	CommandStepDown     Command = 9002 // what that node leads
+	CommandGetDamage    Command = 9003 // what that node has found and mended, as JSON
+	CommandGetAbilities Command = 9004
+	CommandBundle       Command = 9005 // several changes of the metadata
 )
 
 // Plane says who orders and answers a command.
@@ -153,6 +155,8 @@ var commandTable = []commandInfo{
 	{CommandGetGroups, "cluster.groups", OperationNonReplicated, PlaneLocal},
 	{CommandStepDown, "cluster.step_down", OperationNonReplicated, PlaneLocal},
 	{CommandGetDamage, "cluster.damage", OperationNonReplicated, PlaneLocal},
+	{CommandGetAbilities, "abilities", OperationNonReplicated, PlaneLocal},
+	{CommandBundle, "bundle", OperationBundle, PlaneMetadata},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -39,6 +39,7 @@ var requestCoders = []codectest.Coder{
 }
 
 var replyCoders = []codectest.Coder{
+	codectest.Body("abilities", DecodeAbilities, codectest.Prefix),
 	codectest.Body("register", DecodeRegisterReply, codectest.Exact),
 	bytesOnly(codectest.Body("stats", DecodeStats, codectest.Exact)), // not every float equals itself
 	codectest.Body("cluster", DecodeClusterMetadata, codectest.Exact),

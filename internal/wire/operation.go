@@ -50,6 +50,8 @@ const (
 	OperationSendMessages         Operation = 160
 	OperationStoreConsumerOffset  Operation = 161
 	OperationDeleteConsumerOffset Operation = 162
+
+	OperationBundle = Operation(schema.OperationBundle) // galgo's own
 )
 
 // Internal operations are 64..127.
@@ -63,7 +65,7 @@ func (o Operation) Known() bool {
 	switch {
 	case o >= OperationRegister && o <= OperationLogout,
 		o >= OperationCreateTopicWithAssignments && o <= OperationTruncatePartition,
-		o >= OperationCreateStream && o <= OperationLeaveConsumerGroup,
+		o.IsMetadata(),
 		o >= OperationSendMessages && o <= OperationDeleteConsumerOffset:
 		return true
 	}
@@ -74,7 +76,7 @@ func (o Operation) Known() bool {
 func (o Operation) IsInternal() bool { return o >= internalFirst && o <= internalLast }
 
 // IsMetadata reports whether a client sends the operation to the metadata group:
-// 128..149. Register and Logout go there too, by their own procedures.
+// 128..149, and a bundle. Register and Logout go there too, by their own procedures.
 func (o Operation) IsMetadata() bool { return schema.Operation(o).IsChange() }
 
 // IsPartition reports whether a client sends the operation to a partition's group.

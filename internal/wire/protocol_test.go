@@ -40,14 +40,14 @@ func TestVersions(t *testing.T) {
 // where they go, and which replies have a result section.
 func TestOperations(t *testing.T) {
 	known := map[int]bool{}
-	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 149}, {160, 162}} {
+	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 149}, {160, 162}, {240, 240}} {
 		for o := span[0]; o <= span[1]; o++ {
 			known[o] = true
 		}
 	}
 	for i := range 256 {
 		o := Operation(i)
-		metadata := i >= 128 && i <= 149
+		metadata := i >= 128 && i <= 149 || i == 240
 		partition := i >= 160 && i <= 162
 		framed := i == 1 || i >= 64 && i <= 68 || metadata && i != 138 || i == 161 || i == 162
 		if o.Known() != known[i] {
@@ -75,7 +75,7 @@ func TestOperations(t *testing.T) {
 
 // TestCommands holds the table of commands against that of operations.
 func TestCommands(t *testing.T) {
-	if len(commandTable) != 55+3 { // three are galgo's own
+	if len(commandTable) != 55+5 { // five are galgo's own
 		t.Errorf("%d commands", len(commandTable))
 	}
 	operations := map[Operation]int{}

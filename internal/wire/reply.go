@@ -46,10 +46,13 @@ func parseBody(h ReplyHeader, body []byte) (ReplyHeader, []byte, error) {
 		return ReplyHeader{}, nil, err
 	}
 	if code != galgo.CodeOK {
-		return h, nil, serverError(code, "rejected")
+		return h, nil, Rejection(code)
 	}
 	return h, payload, nil
 }
+
+// Rejection is the error of a request that was answered with this code.
+func Rejection(code galgo.Code) error { return serverError(code, "rejected") }
 
 func serverError(code galgo.Code, verb string) *galgo.Error {
 	if !code.Known() {

@@ -27,6 +27,7 @@ var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, CheapParams)
 // on… functions, which run there too and report whether they took the request.
 type Node struct {
 	Stale      atomic.Bool
+	Others     []broker.Node // of the roster
 	mu         sync.Mutex
 	meta       *metadata.Machine
 	op         uint64
@@ -221,9 +222,9 @@ func (n *Node) Fresh(done func(bool)) {
 
 // Cluster implements broker.Backend.
 func (n *Node) Cluster(netip.Addr) broker.Roster {
-	return broker.Roster{Name: "single-node", Nodes: []broker.Node{{
+	return broker.Roster{Name: "single-node", Nodes: append([]broker.Node{{
 		Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092,
-	}}}
+	}}, n.Others...)}
 }
 
 // Groups implements broker.Backend.

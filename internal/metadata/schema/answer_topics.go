@@ -84,6 +84,13 @@ func readTopicInfo(c *codec.Reader) TopicInfo {
 	}
 }
 
+// DecodeTopicInfo reads a topic without its partitions.
+func DecodeTopicInfo(body []byte) (TopicInfo, error) {
+	c := codec.NewReader("topic", body)
+	t := readTopicInfo(&c)
+	return t, c.End()
+}
+
 // AppendTopics appends [u32 count] and the topics, in the order of ids. It is the
 // only list that has a count.
 func AppendTopics(b []byte, topics []TopicInfo) []byte {

@@ -24,6 +24,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("partitions", DecodePartitionsRequest, codectest.Prefix),
 	codectest.Body("segments", DecodeDeleteSegmentsRequest, codectest.Prefix),
 	codectest.Body("group", DecodeGroupRequest, codectest.Prefix),
+	codectest.Body("bundle", DecodeBundle, codectest.Exact),
 	codectest.Body("create group", DecodeCreateGroupRequest, codectest.Prefix),
 }
 
@@ -31,6 +32,7 @@ var answerCoders = []codectest.Coder{
 	codectest.Body("user", DecodeUserDetails, codectest.Lenient),
 	codectest.Body("stream", DecodeStreamDetails, codectest.Exact),
 	codectest.Body("topic", DecodeTopicDetails, codectest.Exact),
+	codectest.Body("topic alone", DecodeTopicInfo, codectest.Exact),
 	codectest.Body("group", DecodeConsumerGroupDetails, codectest.Exact),
 	codectest.Body("assignment", DecodeGroupAssignment, codectest.Exact),
 	codectest.List("users", DecodeUsers, AppendUsers),
@@ -63,6 +65,7 @@ func answers(t testing.TB) [][]byte {
 	all := [][]byte{
 		StreamDetails{stream, []TopicInfo{topic, topic}}.Append(nil), AppendStreams(nil, []StreamInfo{stream, stream}),
 		AppendTopics(nil, []TopicInfo{topic, topic}), AppendGroups(nil, []GroupInfo{{Name: "g"}, {Name: "h"}}),
+		topic.Append(nil), Bundle{{Operation: OperationDeleteStream, Code: 1}, {Operation: OperationCreateStream, Body: []byte{1}}}.Append(nil),
 		AppendUsers(nil, []UserInfo{{Username: "u"}, {Username: "v"}}), GroupAssignment{2, []uint32{0, 2}}.Append(nil),
 	}
 	for _, g := range goldens(t) {

@@ -211,7 +211,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationKafkaWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
-		OperationAlterTopic:            121,
+		OperationAlterTopic:            121, OperationBundle: 240,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}
 	for o, want := range numbers {

@@ -68,6 +68,9 @@ const (
 	OperationAlterTopic            Operation = 121
 )
 
+// OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
+const OperationBundle Operation = 240
+
 // InSession reports whether the operation is a change of any protocol.
 func (o Operation) InSession() bool {
 	return o.IsChange() || o == OperationCreateConfiguredTopic || o == OperationAlterTopic
@@ -75,7 +78,7 @@ func (o Operation) InSession() bool {
 
 // IsChange reports whether a client asks for the operation within a session.
 func (o Operation) IsChange() bool {
-	return o >= OperationCreateStream && o <= OperationLeaveConsumerGroup
+	return o >= OperationCreateStream && o <= OperationLeaveConsumerGroup || o == OperationBundle
 }
 
 // Logged is the operation as which a request enters the log: its body there has what the primary has
@@ -117,6 +120,7 @@ var operationNames = map[Operation]string{
 	OperationSweepTokens:                     "sweep tokens",
 	OperationDepart:                          "depart",
 	OperationKafkaWrite:                      "write Kafka group",
+	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",
 }
 

@@ -1,0 +1,275 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+	"galgo/client/clienttest"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/wire"
+)
+
+// queue has changes wait behind one that the server does not answer yet. Each creates a stream.
+type queue struct {
+	t       *testing.T
+	s       *clienttest.Server
+	release chan struct{}
+	ended   map[string]chan error
+	cancel  map[string]context.CancelFunc
+}
+
+func queued(t *testing.T, s *clienttest.Server, c *Client, names ...string) *queue {
+	q := &queue{t, s, make(chan struct{}), map[string]chan error{}, map[string]context.CancelFunc{}}
+	s.Script(wire.CommandDeleteStream, clienttest.OK(nil).After(q.release))
+	s.Handle(wire.CommandCreateStream, func(r *clienttest.Request) clienttest.Answer { return clienttest.OK(created(r.Body).Body) })
+	go c.DeleteStream(t.Context(), orders)
+	synctest.Wait()
+	for _, name := range names {
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		q.ended[name], q.cancel[name] = ended, cancel
+		go func() {
+			stream, err := c.CreateStream(ctx, name)
+			if err == nil && stream.Name != name {
+				t.Errorf("%s gets the answer of %s", name, stream.Name)
+			}
+			ended <- err
+		}()
+		synctest.Wait()
+	}
+	return q
+}
+
+func offerBundles(s *clienttest.Server) {
+	s.Script(wire.CommandGetAbilities, clienttest.OK(wire.AbilityBundles.Append(nil)))
+}
+
+func streamName(body []byte) string {
+	r, _ := schema.DecodeCreateStreamRequest(body)
+	return r.Name
+}
+
+func created(body []byte) schema.Part {
+	if streamName(body) == "taken" {
+		return schema.Part{Operation: schema.OperationCreateStream, Code: galgo.CodeStreamNameAlreadyExists}
+	}
+	return schema.Part{Operation: schema.OperationCreateStream, Body: schema.StreamInfo{Name: streamName(body)}.Append(nil)}
+}
+
+// runs answers for the first n changes of a bundle.
+func runs(n int) clienttest.Handler {
+	return func(r *clienttest.Request) clienttest.Answer {
+		parts, _ := schema.DecodeBundle(r.Body)
+		var answers schema.Bundle
+		for _, p := range parts[:min(n, len(parts))] {
+			answers = append(answers, created(p.Body))
+		}
+		return clienttest.OK(answers.Append(nil))
+	}
+}
+
+// first answers the first bundles so, and runs all later ones.
+func first(answers ...clienttest.Answer) clienttest.Handler {
+	return func(r *clienttest.Request) (a clienttest.Answer) {
+		if len(answers) == 0 {
+			return runs(schema.BundleMax)(r)
+		}
+		a, answers = answers[0], answers[1:]
+		return a
+	}
+}
+
+func (q *queue) succeed(names ...string) {
+	q.t.Helper()
+	for _, name := range names {
+		if err := <-q.ended[name]; err != nil {
+			q.t.Fatalf("%s: %v", name, err)
+		}
+	}
+}
+
+// wantSent compares the bundles, and then the changes that went alone.
+func (q *queue) wantSent(want ...string) {
+	q.t.Helper()
+	var sent []string
+	for _, r := range q.s.Requests(wire.CommandBundle) {
+		parts, _ := schema.DecodeBundle(r.Body)
+		var names []string
+		for _, p := range parts {
+			names = append(names, streamName(p.Body))
+		}
+		sent = append(sent, strings.Join(names, "+"))
+	}
+	for _, r := range q.s.Requests(wire.CommandCreateStream) {
+		sent = append(sent, streamName(r.Body))
+	}
+	if !slices.Equal(sent, want) {
+		q.t.Fatalf("sent %q, want %q", sent, want)
+	}
+}
+
+func TestChangesThatWaitShareARequest(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		s.Handle(wire.CommandBundle, runs(2))
+		q := queued(t, s, c, "a", "taken", "c", "d", "e")
+		close(q.release)
+		q.succeed("a", "c", "d", "e")
+		wantCode(t, <-q.ended["taken"], galgo.CodeStreamNameAlreadyExists, NotApplied)
+		q.wantSent("a+taken+c+d+e", "c+d+e", "e")
+	})
+}
+
+func TestChangesOneAfterTheOtherAskForNoBundles(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		s.Script(wire.CommandDeleteStream, clienttest.OK(nil))
+		for range 3 {
+			if err := c.DeleteStream(t.Context(), orders); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if n := len(s.Requests(wire.CommandGetAbilities)); n != 0 {
+			t.Fatalf("asked %d times", n)
+		}
+	})
+}
+
+func TestServerWithoutBundles(t *testing.T) {
+	for name, abilities := range map[string]clienttest.Answer{
+		"does not know the question": clienttest.Deny(galgo.CodeInvalidCommand),
+		"answers it without a body":  clienttest.OK(nil),
+		"has other abilities":        clienttest.OK((^wire.AbilityBundles).Append(nil)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+				s.Script(wire.CommandGetAbilities, abilities)
+				q := queued(t, s, c, "a", "b")
+				close(q.release)
+				q.succeed("a", "b")
+				q.wantSent("a", "b")
+				if n := len(s.Requests(wire.CommandGetAbilities)); n != 1 {
+					t.Fatalf("asked %d times", n)
+				}
+
+				offerBundles(s)
+				s.Handle(wire.CommandBundle, first())
+				time.Sleep(bundlesAskAgain)
+				q = queued(t, s, c, "c", "d")
+				close(q.release)
+				q.succeed("c", "d")
+				q.wantSent("c+d", "a", "b")
+			})
+		})
+	}
+}
+
+func TestNextServerIsAskedForBundlesAgain(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		q := queued(t, s, c, "a", "b")
+		s.Script(wire.CommandGetAbilities, clienttest.Deny(galgo.CodeInvalidCommand))
+		s.Script(wire.CommandDeleteStream, clienttest.OK(nil))
+		s.HangUp()
+		q.succeed("a", "b")
+		q.wantSent("a", "b")
+	})
+}
+
+func TestBundleIsRepeatedAsItWas(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		s.Handle(wire.CommandBundle, first(clienttest.HangUp(), clienttest.Reject(galgo.CodeTransientNotCommitted)))
+		q := queued(t, s, c, "a", "b")
+		close(q.release)
+		q.succeed("a", "b")
+		sameBytes(t, s.Requests(wire.CommandBundle), 3)
+	})
+}
+
+func TestBundleThatIsRefusedGoesInPieces(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		s.Script(wire.CommandBundle, clienttest.Deny(galgo.CodeFeatureUnavailable))
+		q := queued(t, s, c, "a", "b", "c")
+		close(q.release)
+		q.succeed("a", "b", "c")
+		q.wantSent("a+b+c", "a", "b", "c")
+	})
+}
+
+// No change of a bundle that may have run is sent under another number.
+func TestBundleOfUnknownOutcome(t *testing.T) {
+	deleted := schema.Part{Operation: schema.OperationDeleteStream}
+	one := created(nil)
+	for name, c := range map[string]struct {
+		answers []clienttest.Answer
+		want    error
+	}{
+		"refused when it is repeated": {[]clienttest.Answer{clienttest.HangUp(), clienttest.Deny(galgo.CodeFeatureUnavailable)}, &galgo.Error{Code: galgo.CodeFeatureUnavailable}},
+		"answer not kept":             {[]clienttest.Answer{clienttest.Reject(galgo.CodeRequestAlreadyApplied).At(7)}, &galgo.Error{Code: galgo.CodeRequestAlreadyApplied}},
+		"no answers":                  {[]clienttest.Answer{clienttest.OK(nil)}, ErrProtocol},
+		"too many answers":            {[]clienttest.Answer{clienttest.OK(schema.Bundle{one, one, one}.Append(nil))}, ErrProtocol},
+		"answers of others":           {[]clienttest.Answer{clienttest.OK(deleted.Append(nil))}, ErrProtocol},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, s *clienttest.Server, client *Client) {
+				offerBundles(s)
+				s.Handle(wire.CommandBundle, first(c.answers...))
+				q := queued(t, s, client, "a", "b")
+				close(q.release)
+				wantErr(t, <-q.ended["a"], c.want, Unknown)
+				wantErr(t, <-q.ended["b"], c.want, Unknown)
+				q.wantSent(slices.Repeat([]string{"a+b"}, len(c.answers))...)
+			})
+		})
+	}
+}
+
+func TestCallerLeavesABundle(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		answer := make(chan struct{})
+		s.Handle(wire.CommandBundle, func(r *clienttest.Request) clienttest.Answer { return runs(1)(r).After(answer) })
+		q := queued(t, s, c, "a", "b", "c", "d")
+		q.cancel["b"]()
+		wantErr(t, <-q.ended["b"], context.Canceled, NotApplied)
+		close(q.release)
+		synctest.Wait()
+		q.cancel["c"]()
+		wantErr(t, <-q.ended["c"], context.Canceled, Unknown)
+		close(answer)
+		q.succeed("a", "d")
+		q.wantSent("a+c+d", "d")
+	})
+}
+
+func TestBundleWithoutCallersIsGivenUp(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		s.Script(wire.CommandBundle, clienttest.Silence())
+		q := queued(t, s, c, "a", "b")
+		close(q.release)
+		synctest.Wait()
+		q.cancel["a"]()
+		q.cancel["b"]()
+		start := time.Now()
+		if _, err := c.CreateStream(t.Context(), "c"); err != nil || time.Since(start) > 0 {
+			t.Fatalf("the next change ends after %v with %v", time.Since(start), err)
+		}
+	})
+}
+
+func TestCloseEndsChangesThatWait(t *testing.T) {
+	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+		offerBundles(s)
+		q := queued(t, s, c, "a", "b")
+		c.Close()
+		wantErr(t, <-q.ended["a"], ErrClosed, NotApplied)
+		wantErr(t, <-q.ended["b"], ErrClosed, NotApplied)
+	})
+}

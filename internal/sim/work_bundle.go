@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// bundle makes a change the first of a bundle, now and then.
+func (r *changeRecord) bundle() {
+	c := r.client
+	if !c.w.plan.work.bundles || !r.op.Bundles() || oneIn(c.rng, 3) {
+		return
+	}
+	parts := schema.Bundle{{Operation: r.op, Body: r.body}}
+	r.parts = []changeInput{r.input}
+	for range c.rng.IntN(4) {
+		in, op, body := c.drawChange(pick(c.rng, workCreate, workCreate, workCreate, workRemove, workRename, workGroup))
+		parts, r.parts = append(parts, schema.Part{Operation: op, Body: body}), append(r.parts, in)
+	}
+	r.op, r.body = schema.OperationBundle, parts.Append(nil)
+	c.w.cover.Bundles++
+}
+
+// outcome is a change that has run, and its code.
+type outcome struct {
+	input changeInput
+	code  galgo.Code
+}
+
+// outcomes reads what the log has answered to a request.
+func (r *changeRecord) outcomes(out *metadata.Output) (all []outcome, err error) {
+	code, payload, err := schema.SplitResult(out.Body)
+	if r.op != schema.OperationBundle || err != nil {
+		return []outcome{{r.input, code}}, err
+	}
+	answers, err := schema.DecodeBundle(payload)
+	for i, a := range answers {
+		all = append(all, outcome{r.parts[i], a.Code})
+	}
+	return all, err
+}
