@@ -135,7 +135,7 @@ func (g *galgoCluster) run(ctx context.Context, j job) (load, error) {
 	case consume:
 		return g.consume(ctx, j)
 	case metadata:
-		return g.bench(ctx, 0, "metadata", "--clients", strconv.Itoa(j.clients), "--count", strconv.Itoa(j.count))
+		return g.bench(ctx, 0, append([]string{"metadata"}, shared(j)...)...)
 	case offsets:
 		return g.offsets(ctx, j)
 	case writers:
@@ -233,10 +233,16 @@ func (g *galgoCluster) prepare(ctx context.Context, j job) error {
 func (g *galgoCluster) offsets(ctx context.Context, j job) (load, error) {
 	g.topics++
 	g.newGroups(j.connections)
-	l, err := g.bench(ctx, 0, "offsets", "--reuse", "--keep", "--stream", stream, "--topic", fmt.Sprint("t", g.topics), "--partitions", strconv.Itoa(j.connections),
-		"--clients", strconv.Itoa(j.connections), "--in-flight", strconv.Itoa((j.clients+j.connections-1)/j.connections), "--count", strconv.Itoa(j.count))
+	args := []string{"offsets", "--reuse", "--keep", "--stream", stream, "--topic", fmt.Sprint("t", g.topics), "--partitions", strconv.Itoa(j.connections)}
+	l, err := g.bench(ctx, 0, append(args, shared(j)...)...)
 	l.bytes = 0 // offsets have no payload
 	return l, err
+}
+
+// shared are the flags of a job whose clients share connections.
+func shared(j job) []string {
+	inFlight := (j.clients + j.connections - 1) / j.connections
+	return []string{"--clients", strconv.Itoa(j.connections), "--in-flight", strconv.Itoa(inFlight), "--count", strconv.Itoa(j.count)}
 }
 
 // galgoReport is the output of galgo bench.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -129,6 +130,7 @@ func (f *benchFlags) check(kind string) (err error) {
 // Limits of a benchmark.
 const (
 	benchClientsMax = 4096
+	benchChangesMax = 1 << 16 // of the metadata, in flight
 	benchBatchBytes = 60 << 20
 )
 
@@ -263,25 +265,30 @@ func benchMetadataCommand() *command {
 	return &command{
 		use: "metadata", short: "Make operations on metadata: create streams and delete them", args: exactly(0), connects: true,
 		flags: func(fs *flagSet) {
-			fs.IntVarP(&f.clients, "clients", "c", 64, "connections, each with one operation at a time")
+			fs.IntVarP(&f.clients, "clients", "c", 64, "connections")
+			fs.IntVar(&f.inFlight, "in-flight", 1, "operations that a connection has in flight")
 			fs.Uint64VarP(&f.count, "count", "n", 1000, "operations in total")
-			fs.StringVar(&f.stream, "stream", "bench", "start of the names of the streams: no more exist at a time than there are clients")
+			fs.StringVar(&f.stream, "stream", "bench", "start of the names of the streams: no more exist at a time than operations are in flight")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if f.clients < 1 || f.clients > benchClientsMax || f.count < 1 {
 				return usagef("want --clients of 1..%d and --count above 0", benchClientsMax)
+			}
+			if f.inFlight < 1 || f.inFlight > benchChangesMax/f.clients {
+				return usagef("--in-flight %d: want 1..%d with %d clients", f.inFlight, benchChangesMax/f.clients, f.clients)
 			}
 			return benchMetadata(ctx, e, &f)
 		},
 	}
 }
 
-// benchMetadata has each client create and delete a stream again and again.
+// benchMetadata has each worker create and delete a stream again and again.
 func benchMetadata(ctx context.Context, e *env, f *benchFlags) error {
 	b := &bench{e: e, f: f, progress: startProgress(e)}
 	quota := newQuota(f.count)
-	s, err := b.each(ctx, f.clients, 1, func(ctx context.Context, c *client.Client, number int, w *worker) error {
-		name := fmt.Sprintf("%s-%d", f.stream, number)
+	var workers atomic.Int64
+	s, err := b.each(ctx, f.clients, f.inFlight, func(ctx context.Context, c *client.Client, _ int, w *worker) error {
+		name := fmt.Sprintf("%s-%d", f.stream, workers.Add(1)-1)
 		for quota.take(1) > 0 {
 			start := time.Now()
 			if _, err := c.CreateStream(ctx, name); err != nil {
