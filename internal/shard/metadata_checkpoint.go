@@ -32,7 +32,8 @@ type metadataCheckpoint struct {
 	op      vsr.Op // of the last complete checkpoint
 	bytes   int64  // of log since then
 	running bool
-	lost    bool // its snapshot is damaged: one is due at the same op
+	next    []func(error) // asked for while one was running
+	lost    bool          // its snapshot is damaged: one is due at the same op
 	backoff
 }
 
@@ -57,12 +58,16 @@ func (m *Metadata) maybeCheckpoint() {
 	}
 }
 
-// Checkpoint takes one now, unless nothing has changed, one is under way, a snapshot from
-// a peer is being installed, or the state is in question. done is called on the loop.
+// Checkpoint takes one now, or after the one under way, which may lack the last ops. It takes none if nothing has
+// changed, a snapshot from a peer is being installed, or the state is in question. done is called on the loop.
 func (m *Metadata) Checkpoint(done func(error)) {
 	k := &m.ckpt
 	m.group.compare.soon()
-	if k.running || m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op && !k.lost {
+	if k.running {
+		k.next = append(k.next, done)
+		return
+	}
+	if m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op && !k.lost {
 		done(nil)
 		return
 	}
@@ -124,6 +129,7 @@ func (m *Metadata) release(op vsr.Op, done func(error)) {
 func (m *Metadata) checkpointDone(err error, done func(error)) {
 	k := &m.ckpt
 	k.running = false
+	defer m.checkpointAgain()
 	if err == nil {
 		k.backoff = backoff{}
 		done(nil)
@@ -137,4 +143,12 @@ func (m *Metadata) checkpointDone(err error, done func(error)) {
 		m.cfg.Fail(fmt.Errorf("%w: %w", ErrCheckpointWedged, err))
 	}
 	done(err)
+}
+
+func (m *Metadata) checkpointAgain() {
+	next := m.ckpt.next
+	m.ckpt.next = nil
+	for _, done := range next {
+		m.Checkpoint(done)
+	}
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"maps"
-	"slices"
 
 	"galgo"
 	"galgo/internal/metadata"
@@ -54,9 +53,7 @@ func (l *kafkaLedger) read(w *world, n *node, v *metadata.View) {
 // learn follows an op of the metadata, which the model has just applied.
 func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out *metadata.Output) {
 	after := m.metadata.View()
-	deletesGroup := schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup || schema.Operation(p.Operation) == schema.OperationBundle &&
-		slices.ContainsFunc(out.Changes, func(c metadata.Change) bool { return c.Kind == metadata.ConsumerGroupRemoved })
-	l.now = l.now.surviving(before, after, deletesGroup)
+	l.now = l.now.surviving(before, after, schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup)
 	code, outcomes, _ := schema.SplitResult(out.Body)
 	switch schema.Operation(p.Operation) {
 	case schema.OperationKafkaWrite:
@@ -89,19 +86,12 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 		if was, _ := before.PartitionOf(key.partition); was.PurgeGeneration != p.PurgeGeneration {
 			o = metadata.KafkaOffset{Partition: p.ID, Epoch: metadata.NoEpoch}
 		}
-		if !deletesGroup || sameGroup(before, after, p, key.name) {
+		t, _ := after.TopicOf(p)
+		if _, ok := after.ConsumerGroup(t, galgo.NamedID(key.name)); ok || !deletesGroup {
 			left[key] = o
 		}
 	}
 	return left
-}
-
-// sameGroup reports whether a consumer group of a partition's topic has outlived an op, which may make it anew.
-func sameGroup(before, after *metadata.View, p *metadata.Partition, name string) bool {
-	t, _ := after.TopicOf(p)
-	was, _ := before.ConsumerGroup(t, galgo.NamedID(name))
-	is, ok := after.ConsumerGroup(t, galgo.NamedID(name))
-	return ok && is.ID == was.ID
 }
 
 func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata.View, outcomes []byte, adopted bool) {
