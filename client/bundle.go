@@ -174,7 +174,7 @@ func (c *Client) load(giveUp context.CancelFunc) (k *call, riders []*rider, more
 	}
 	c.askForBundles()
 	parts := b.next()
-	if len(parts) < 2 {
+	if len(parts) < 2 || c.pending.connErr() != nil { // the next server may be of another kind
 		b.waiting[0].done <- arrival{alone: true}
 		b.waiting[0], b.waiting = nil, b.waiting[1:]
 		return nil, nil, true
@@ -216,7 +216,7 @@ func (c *Client) unload(riders []*rider, payload []byte, err error) {
 	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if refused(err, galgo.CodeFeatureUnavailable) && OutcomeOf(err) == NotApplied { // a node went back to an earlier release
+	if lacksBundles(err) {
 		b.taken, b.asked, err = false, time.Now(), nil
 	}
 	var again []*rider
@@ -236,6 +236,12 @@ func (c *Client) unload(riders []*rider, payload []byte, err error) {
 	if len(again) > 0 {
 		b.waiting = append(again, b.waiting...)
 	}
+}
+
+// lacksBundles reports whether a bundle has not run because a node went back to an earlier release. A primary of such a
+// release does not know the operation.
+func lacksBundles(err error) bool {
+	return OutcomeOf(err) == NotApplied && (refused(err, galgo.CodeFeatureUnavailable) || refused(err, galgo.CodeInvalidCommand))
 }
 
 // answersTo reads the answers to the first riders, at least one.

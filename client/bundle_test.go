@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -192,13 +193,29 @@ func TestBundleIsRepeatedAsItWas(t *testing.T) {
 }
 
 func TestBundleThatIsRefusedGoesInPieces(t *testing.T) {
+	for _, code := range []galgo.Code{galgo.CodeFeatureUnavailable, galgo.CodeInvalidCommand} {
+		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+			offerBundles(s)
+			s.Script(wire.CommandBundle, clienttest.Deny(code))
+			q := queued(t, s, c, "a", "b", "c")
+			close(q.release)
+			q.succeed("a", "b", "c")
+			q.wantSent("a+b+c", "a", "b", "c")
+		})
+	}
+}
+
+func TestNoBundleIsMadeWithoutAConnection(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
-		s.Script(wire.CommandBundle, clienttest.Deny(galgo.CodeFeatureUnavailable))
-		q := queued(t, s, c, "a", "b", "c")
-		close(q.release)
-		q.succeed("a", "b", "c")
-		q.wantSent("a+b+c", "a", "b", "c")
+		q := queued(t, s, c, "a", "b")
+		s.Script(wire.CommandGetAbilities, clienttest.Deny(galgo.CodeInvalidCommand))
+		s.Refuse(io.EOF)
+		s.HangUp()
+		time.Sleep(c.opts.retryBudget + time.Second) // the change before them fails
+		s.Refuse(nil)
+		q.succeed("a", "b")
+		q.wantSent("a", "b")
 	})
 }
 

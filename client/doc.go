@@ -10,9 +10,9 @@
 // a call does not wait for the answers to others. [Producer] gathers messages into
 // batches, [Consumer] reads one partition, [GroupConsumer] shares a topic with others.
 //
-// Changes of the metadata go out one request at a time. Those of streams, topics and consumer
-// groups that wait meanwhile share the next request, if the server is a galgo that takes that.
-// Each still has its own outcome.
+// Changes of the metadata go out one request at a time. Creations, updates and deletions of
+// streams and topics, and creations of consumer groups, share the next request if they have to
+// wait and the server is a galgo that takes that. Each still has its own outcome.
 //
 // # Lost connections
 //

@@ -33,9 +33,6 @@ type Repeat struct {
 
 // Change runs a change for a session, at most once, and waits for it.
 func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Answer {
-	if change.Operation == schema.OperationBundle && c.Cluster().has(BundlesRefused) {
-		return refused(change.Operation, galgo.CodeFeatureUnavailable)
-	}
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,

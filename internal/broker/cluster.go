@@ -34,18 +34,8 @@ type Node struct {
 	Role      NodeRole
 	Status    NodeStatus
 	Older     bool // by its last handshake with this node it runs a release without Kafka's protocol
-	Bundles   Bundling
+	Bundles   bool // by the same it applies bundles; false if there was none
 }
-
-// Bundling says whether a node can apply a bundle, by its last handshake with this node. One that cannot stops there.
-type Bundling uint8
-
-// What is known of a node.
-const (
-	BundlesApplied Bundling = iota
-	BundlesRefused
-	BundlesUnknown // this node has not met it since its start
-)
 
 // Roster is the cluster; Self is the index of this node.
 type Roster struct {
@@ -65,12 +55,9 @@ func (r Roster) Older() (names []string) {
 	return names
 }
 
-// OffersBundles reports whether clients may begin to send bundles: every node is known to apply them. Change is less
-// strict, as a bundle that was sent before this node started must get its answer also while another node is away.
-func (r Roster) OffersBundles() bool { return !r.has(BundlesRefused) && !r.has(BundlesUnknown) }
-
-func (r Roster) has(b Bundling) bool {
-	return slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Bundles == b })
+// OffersBundles reports whether clients may begin to send bundles: every node is known to apply them.
+func (r Roster) OffersBundles() bool {
+	return !slices.ContainsFunc(r.Nodes, func(n Node) bool { return !n.Bundles })
 }
 
 // GroupStatus is how this node stands in a consensus group. Group 0 is the metadata.

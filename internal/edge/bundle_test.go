@@ -10,29 +10,13 @@ import (
 	"galgo/internal/wire"
 )
 
-func TestBundlesNeedNodesThatApplyThem(t *testing.T) {
-	bundle := schema.Bundle{{Operation: schema.OperationCreateStream, Body: schema.CreateStreamRequest{Name: "s"}.Append(nil)}}.Append(nil)
-	for name, c := range map[string]struct {
-		other   broker.Bundling
-		offered wire.Abilities
-		status  galgo.Code
-	}{
-		"all do":         {broker.BundlesApplied, wire.AbilityBundles, galgo.CodeOK},
-		"one is not met": {broker.BundlesUnknown, 0, galgo.CodeOK},
-		"one does not":   {broker.BundlesRefused, 0, galgo.CodeFeatureUnavailable},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
-			r.node.Others = []broker.Node{{}, {Bundles: c.other}}
-			p := r.signedIn()
-			if got, err := wire.DecodeAbilities(p.mustRead(wire.CommandGetAbilities, nil)); err != nil || got != c.offered {
-				t.Errorf("abilities %b, %v; want %b", got, err, c.offered)
-			}
-			h, _, _ := wire.ParseReply(p.ask(p.header(wire.OperationBundle), bundle))
-			if _, made := r.node.View().Stream(galgo.NamedID("s")); h.Status != c.status || made != (c.status == galgo.CodeOK) {
-				t.Errorf("status %v, want %v; the stream is made: %v", h.Status, c.status, made)
-			}
-		})
+func TestBundlesAreOfferedWhenAllNodesApplyThem(t *testing.T) {
+	for applies, want := range map[bool]wire.Abilities{true: wire.AbilityBundles, false: 0} {
+		r := newRig(t)
+		r.node.Others = []broker.Node{{Bundles: true}, {Bundles: applies}}
+		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got != want {
+			t.Errorf("the last node applies them: %v; abilities %b, %v", applies, got, err)
+		}
 	}
 }
 

@@ -50,6 +50,8 @@ type Engine struct {
 	segmentSize   uint64 // see Options
 	handOverAfter uint64 // µs until a partition moves although its owner has not committed
 
+	lacksBundles func() bool // see Options
+
 	handOversFrom groupKey // consumer group where the next look for hand-overs begins; metadata loop only
 
 	replica uint8
@@ -228,11 +230,14 @@ func (e *Engine) Shown(group uint64, done func(ok bool)) {
 
 // Metadata implements broker.Backend.
 func (e *Engine) Metadata(req metadata.Request, done func(metadata.Answer)) {
-	if req.Operation == schema.OperationDeleteSegments {
+	switch {
+	case req.Operation == schema.OperationDeleteSegments:
 		e.resolveSegments(req, func(req metadata.Request) { e.submit(req, done) }, done)
-		return
+	case req.Operation == schema.OperationBundle && e.lacksBundles != nil && e.lacksBundles():
+		done(metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
+	default:
+		e.submit(req, done)
 	}
-	e.submit(req, done)
 }
 
 func (e *Engine) submit(req metadata.Request, done func(metadata.Answer)) {

@@ -73,7 +73,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationJoinConsumerGroup:
 		return admitted(op, body, schema.DecodeGroupRequest, admitJoin)
 	case schema.OperationBundle:
-		return admitted(op, body, schema.DecodeBundle, v.admitBundle)
+		return admitted(op, body, schema.DecodeBundle, admitBundle)
 	case schema.OperationDeleteSegments:
 		return admitted(schema.Logged(op), body, decodeTruncation, canonical[Truncation])
 	}

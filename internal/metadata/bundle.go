@@ -14,8 +14,8 @@ const (
 	// bundleAnswerMax is more than the answer to one change takes, in bytes. A bundle goes on only while the client
 	// table has that much left for its reply: a repeated bundle must learn the outcome of each change.
 	bundleAnswerMax = 1 << 10
-	// bundleChangesMax is from how many changes of the node on a bundle ends. That bounds the work of an op, and keeps the
-	// reply with its new partitions within the smallest frame.
+	// bundleChangesMax is from how many entries of Output.Changes on a bundle ends. That bounds the groups that an op makes and
+	// removes, and keeps the reply with its new partitions within the smallest frame.
 	bundleChangesMax = 256
 )
 
@@ -39,16 +39,19 @@ func decodeLoggedBundle(body []byte) (loggedBundle, error) {
 	return loggedBundle(parts), err
 }
 
+// noState is what the changes of a bundle are admitted against: those before a change may alter what it is about.
+var noState = New().View()
+
 // admitBundle admits each change. One that is refused stays in the bundle with its code: were the whole request refused
 // for it, a repeated bundle could be refused although the first has run.
-func (v *View) admitBundle(parts schema.Bundle) ([]byte, error) {
+func admitBundle(parts schema.Bundle) ([]byte, error) {
 	for i, p := range parts {
 		if !p.Operation.Bundles() || p.Code != galgo.CodeOK {
 			return nil, galgo.Errorf(galgo.CodeInvalidCommand, "part %d of a bundle is %v with code %d", i, p.Operation, p.Code)
 		}
 		parts[i].Operation = schema.Logged(p.Operation)
 		var err error
-		if _, parts[i].Body, err = Admit(v, p.Operation, p.Body); err != nil {
+		if _, parts[i].Body, err = Admit(noState, p.Operation, p.Body); err != nil {
 			parts[i].Code = codeOf(err)
 		}
 	}

@@ -36,6 +36,11 @@ func (r *rig) bundle(parts ...schema.Part) (schema.Bundle, Output) {
 	return answers, out
 }
 
+func sizeOption(key string, value uint64) codec.Options {
+	options, _ := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(key), Value: galgo.Uint64Value(value)}})
+	return options
+}
+
 func drawPart(rng *rand.Rand) schema.Part {
 	name := func() string { return fmt.Sprint("n", rng.IntN(2)) }
 	stream, topic := galgo.NamedID(name()), galgo.NamedID(name())
@@ -48,9 +53,10 @@ func drawPart(rng *rand.Rand) schema.Part {
 		part(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: topic, Name: name()}),
 		part(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}),
 		part(schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: stream, Topic: topic, Name: name()}),
-		part(schema.OperationDeleteConsumerGroup, schema.GroupRequest{Stream: stream, Topic: topic, Group: galgo.NamedID(name())}),
+		part(schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Name: name(), Options: sizeOption(galgo.OptionSegmentSize, galgo.SegmentSizeMin)}),
+		part(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: galgo.NamedID("n0"), Name: "n0", Options: sizeOption(galgo.OptionMaxTopicSize, 10*galgo.SegmentSizeMin)}),
 		{Operation: schema.OperationCreateStream, Body: []byte{9}},
-	}[rng.IntN(11)]
+	}[rng.IntN(12)]
 }
 
 // alone runs a change of client 1 at a given time, and returns what a bundle has to answer for it.
@@ -73,15 +79,15 @@ func TestBundleDoesWhatItsChangesDoAlone(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	r, single := newRig(t), newRig(t)
 	succeeded := map[schema.Operation]bool{}
-	for range 500 {
-		parts := make(schema.Bundle, 1+rng.IntN(6))
+	for range 2000 {
+		parts := make(schema.Bundle, 1+rng.IntN(12))
 		for i := range parts {
 			parts[i] = drawPart(rng)
 		}
 		answers, out := r.bundle(parts...)
 		var want schema.Bundle
 		var changes []Change
-		for _, p := range parts {
+		for _, p := range parts[:len(answers)] {
 			a, c := single.alone(p, r.now())
 			want, changes = append(want, a), append(changes, c...)
 			succeeded[p.Operation] = succeeded[p.Operation] || a.Code == galgo.CodeOK

@@ -95,7 +95,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Home, o.Refused = c.home(), c.refusedFrame
+	o.Home, o.Refused, o.LacksBundles = c.home(), c.refusedFrame, c.lacksBundles
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.life, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
 

@@ -12,19 +12,19 @@ import (
 func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Roster) {
 	roster.Name = n.cfg.ClusterName()
 	for i, m := range n.cfg.Roster(bound, client) {
-		role, status, version := broker.RoleLeader, broker.NodeHealthy, uint16(peer.VersionMax)
+		role, status, runs := broker.RoleLeader, broker.NodeHealthy, release(peer.VersionMax)
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {
 				roster.Self = i
 			} else {
-				version = n.cluster.links.Status(uint8(m.ReplicaID)).Version
+				runs = n.cluster.releaseOf(m.ReplicaID)
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
 		roster.Nodes = append(roster.Nodes, broker.Node{
 			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status,
-			Older: version != 0 && version < peer.VersionKafka, Bundles: bundling(version),
+			Older: runs.lacksKafka(), Bundles: runs.hasBundles(),
 		})
 	}
 	if n.http == nil || n.http.awaited.Load() {
@@ -33,14 +33,25 @@ func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Rost
 	return roster
 }
 
-func bundling(version uint16) broker.Bundling {
-	switch {
-	case version == 0:
-		return broker.BundlesUnknown
-	case version < peer.VersionBundles:
-		return broker.BundlesRefused
+// release is what a peer runs, as the version of the links in its last handshake; 0 if there was none.
+type release uint16
+
+func (r release) lacksKafka() bool   { return r != 0 && r < peer.VersionKafka }
+func (r release) lacksBundles() bool { return r != 0 && !r.hasBundles() }
+func (r release) hasBundles() bool   { return r >= peer.VersionBundles }
+
+func (c *cluster) releaseOf(replica int) release {
+	return release(c.links.Status(uint8(replica)).Version)
+}
+
+// lacksBundles reports whether any node is known to stop at a bundle.
+func (c *cluster) lacksBundles() bool {
+	for replica := range c.replicas {
+		if c.releaseOf(replica).lacksBundles() {
+			return true
+		}
 	}
-	return broker.BundlesApplied
+	return false
 }
 
 // memberState is the role and the state of a node of the roster, as far as this node knows.

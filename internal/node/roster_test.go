@@ -1,15 +1,14 @@
 package node
 
-import (
-	"testing"
+import "testing"
 
-	"galgo/internal/broker"
-)
-
-func TestBundlingByTheVersionOfTheLinks(t *testing.T) {
-	for version, want := range []broker.Bundling{broker.BundlesUnknown, broker.BundlesRefused, broker.BundlesRefused, broker.BundlesApplied} {
-		if got := bundling(uint16(version)); got != want {
-			t.Errorf("version %d: %d, want %d", version, got, want)
+func TestWhatAPeerCanApply(t *testing.T) {
+	for version, want := range []struct{ lacksKafka, lacksBundles bool }{{false, false}, {true, true}, {false, true}, {false, false}} {
+		if v := release(version); v.lacksKafka() != want.lacksKafka || v.lacksBundles() != want.lacksBundles {
+			t.Errorf("version %d lacks Kafka: %v, bundles: %v; want %+v", version, v.lacksKafka(), v.lacksBundles(), want)
+		}
+		if got := release(version).hasBundles(); got != (version == 3) {
+			t.Errorf("version %d has bundles: %v", version, got)
 		}
 	}
 }

@@ -16,7 +16,9 @@ func (r *changeRecord) bundle() {
 	r.parts = []changeInput{r.input}
 	for range c.rng.IntN(4) {
 		in, op, body := c.drawChange(pick(c.rng, workCreate, workCreate, workCreate, workRemove, workRename, workGroup))
-		parts, r.parts = append(parts, schema.Part{Operation: op, Body: body}), append(r.parts, in)
+		if op.Bundles() {
+			parts, r.parts = append(parts, schema.Part{Operation: op, Body: body}), append(r.parts, in)
+		}
 	}
 	r.op, r.body = schema.OperationBundle, parts.Append(nil)
 	c.w.cover.Bundles++

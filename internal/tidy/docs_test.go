@@ -164,6 +164,9 @@ var documented = []struct {
 	{formats, "metadata.newTopic", layout("metadata.newTopic")},
 	{formats, "metadata.appendMember", layout("metadata.appendMember")},
 	{formats, "metadata.join", layout("metadata.join")},
+	{formats, "metadata.loggedBundle", layout("metadata.loggedBundle")},
+	{formats, "metadata.TopicAlteration", layout("metadata.TopicAlteration")},
+	{formats, "schema.Bundle", layout("schema.Bundle")},
 	{formats, "metadata.Departure", layout("metadata.Departure")},
 	{formats, "metadata.appendKafkaGroups", layout("metadata.appendKafkaGroups")},
 	{formats, "metadata.appendKafkaRound", layout("metadata.appendKafkaRound")},
@@ -220,6 +223,20 @@ func TestDocumentedTables(t *testing.T) {
 			}
 		default:
 			t.Errorf("%s: table %s is not what the code says; run go test ./internal/tidy -run TestDocumentedTables -update. It should be\n%s", d.file, d.name, want)
+		}
+	}
+}
+
+// A table that nothing makes would stay as it is, also if it is empty.
+func TestMarkedTablesAreMade(t *testing.T) {
+	left := map[string]int{}
+	for _, d := range documented {
+		left[d.file]--
+	}
+	for file := range left {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if n := left[file] + strings.Count(string(text), "<!-- table "); err != nil || n != 0 {
+			t.Errorf("%s marks %d tables more than the list of this test has (%v)", file, n, err)
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (n *Node) Fresh(done func(bool)) {
 // Cluster implements broker.Backend.
 func (n *Node) Cluster(netip.Addr) broker.Roster {
 	return broker.Roster{Name: "single-node", Nodes: append([]broker.Node{{
-		Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092,
+		Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Bundles: true,
 	}}, n.Others...)}
 }
 

@@ -14,7 +14,7 @@ func (o Operation) Bundles() bool {
 	switch o {
 	case OperationCreateStream, OperationUpdateStream, OperationDeleteStream,
 		OperationCreateTopic, OperationUpdateTopic, OperationDeleteTopic,
-		OperationCreateConsumerGroup, OperationDeleteConsumerGroup:
+		OperationCreateConsumerGroup:
 		return true
 	}
 	return false
