@@ -14,6 +14,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/disk/memdisk"
+	"galgo/internal/memnet"
 )
 
 // gaps measures the longest time between two acknowledgements of each producer.
@@ -129,4 +130,31 @@ func TestGapsInVirtualTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node answers a change when it has applied it. With a network and disks that take no time, none waits for a tick.
+func TestChangeAtAnyNodeWaitsForNoTick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newVirtual(t, 0, 3)
+		v.net = memnet.New(0)
+		for i, n := range v.nodes {
+			n.host = v.net.Host(n.name)
+			v.start(i)
+		}
+		for i := range v.nodes {
+			v.serves(i)
+		}
+		time.Sleep(time.Second) // all links are up
+		for i := range v.nodes {
+			began := time.Now()
+			c := v.dial(i)
+			if _, err := c.CreateStream(t.Context(), fmt.Sprint("s", i)); err != nil || time.Since(began) > 0 {
+				t.Errorf("a sign-in and a change at node %d take %v: %v", i, time.Since(began), err)
+			}
+			c.Close()
+		}
+		for i := range v.nodes {
+			v.leave(i)
+		}
+	})
 }

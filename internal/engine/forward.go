@@ -71,3 +71,6 @@ func raise(to *atomic.Uint64, n uint64) {
 	for old := to.Load(); old < n && !to.CompareAndSwap(old, n); old = to.Load() {
 	}
 }
+
+// TellCommit implements router.Local.
+func (e *Engine) TellCommit() { e.metaLoop.Post(e.meta.TellCommit) }

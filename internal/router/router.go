@@ -62,6 +62,9 @@ type Local interface {
 	// Told notes that a client was told of an op. Reads of the group wait until the op is
 	// applied here. Group 0 is the metadata, which do not count as current before that.
 	Told(group, op uint64)
+	// TellCommit has the other nodes learn at once how far the metadata is committed, if this one leads it. The node
+	// that has asked holds its client's answer until it has applied as much.
+	TellCommit()
 	// Stored notes an offset that another node has stored for a client of this one.
 	Stored(partition.OffsetRequest)
 }
@@ -234,6 +237,7 @@ func (r *Router) Asked(from, subject uint8, question []byte, answer func([]byte)
 				if refusedMetadata(&v) {
 					r.refuse(0, answer)
 				} else {
+					r.TellCommit()
 					answer(appendMetadataReply(nil, &v))
 				}
 			})
@@ -241,7 +245,10 @@ func (r *Router) Asked(from, subject uint8, question []byte, answer func([]byte)
 		}
 	case subjectFresh:
 		if len(question) == 0 {
-			r.freshHere(func(v freshness) { answer(appendFreshness(nil, &v)) })
+			r.freshHere(func(v freshness) {
+				r.TellCommit()
+				answer(appendFreshness(nil, &v))
+			})
 			return
 		}
 	case subjectSend, subjectStoreOffset, subjectDeleteOffset, subjectClaim, subjectTrim, subjectConfirm:

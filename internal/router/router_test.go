@@ -369,3 +369,5 @@ func TestKindsOfSendsTravel(t *testing.T) {
 		}
 	}
 }
+
+func (*fakeNode) TellCommit() {}

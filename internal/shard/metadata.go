@@ -189,6 +189,12 @@ func (m *Metadata) handOver() {
 	}
 }
 
+// TellCommit has a primary tell its commit point now, and not with the next tick.
+func (m *Metadata) TellCommit() {
+	m.group.core().TellCommit()
+	m.group.touch()
+}
+
 // View returns the metadata as of the last applied op.
 func (m *Metadata) View() *metadata.View { return m.machine.View() }
 

@@ -22,6 +22,7 @@ type workPlan struct {
 	saved      uint32
 	seals      bool   // retention seals segments early; few of them get full then
 	bundles    bool   // clients send several changes in one request
+	forwarded  bool   // the primary takes their changes for those of another node
 	expiry     uint64 // µs, of all topics; 0: never
 	streams    int
 	topics     int

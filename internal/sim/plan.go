@@ -176,7 +176,8 @@ func draw(o Options) (plan, error) {
 	}
 	p.work.memory = pick(aim, 0, 2, 4)
 	p.work.twins = pick(stream(o.Seed, partTwins), 0, 0, 30)
-	p.work.bundles = oneIn(stream(o.Seed, partBundles), 5)
+	changes := stream(o.Seed, partChanges)
+	p.work.bundles, p.work.forwarded = oneIn(changes, 5), oneIn(changes, 5)
 	if p.faults[faultFork] && p.replicas > 1 && !oneIn(aim, 4) {
 		p.concentrate(aim)
 		if o.Steps > 0 {

@@ -23,7 +23,7 @@ const (
 	partDecay
 	partTwins
 	partDoubt
-	partBundles
+	partChanges
 )
 
 // partKeys draws which nodes encrypt their disks, and their nonces. Its number is far from the others, as

@@ -153,6 +153,9 @@ func (r *changeRecord) attempt() {
 			Operation: r.op, Client: c.id, Session: c.session.epoch, Request: r.request, RequestSum: sum, Body: r.body,
 		}, func(reply metadata.Answer) {
 			c.w.checks.usable(n, reply)
+			if c.w.plan.work.forwarded {
+				e.TellCommit()
+			}
 			done(reply)
 		})
 	}, r.ended)

@@ -261,6 +261,32 @@ func TestCommitPointIsToldSoon(t *testing.T) {
 	}
 }
 
+func TestCommitPointIsToldOnDemand(t *testing.T) {
+	for name, c := range map[string]struct {
+		before func(c *Core)
+		sends  int
+	}{
+		"by a primary":           {func(*Core) {}, 2},
+		"once":                   {func(c *Core) { c.clocks.told = 1 }, 0},
+		"not by one that doubts": {func(c *Core) { c.election.suspecting = true }, 0},
+	} {
+		g := newGroup(3)
+		g.cores[0].heard = true
+		propose(t, g.cores[0], "a")
+		for range 3 {
+			for i := range 3 {
+				g.perform(i, true, nil)
+			}
+		}
+		c.before(g.cores[0])
+		g.cores[0].TellCommit()
+		sent, _ := g.perform(0, true, nil)
+		if _, commits := g.perform(1, true, nil); len(sent) != c.sends || len(commits) != c.sends/2 {
+			t.Errorf("%s: %d messages, and a backup applies %v", name, len(sent), commits)
+		}
+	}
+}
+
 // A backup that hears of a commit applies the op when its disk holds it, not before: the state
 // must never be ahead of the log on the same disk.
 func TestNothingIsAppliedBeforeThisDiskHoldsIt(t *testing.T) {

@@ -174,6 +174,13 @@ func (c *Core) tickPrimary() {
 	c.tickRetransmit()
 }
 
+// TellCommit has a primary tell the backups its commit point at once, and not with a tick: somebody waits for it there.
+func (c *Core) TellCommit() {
+	if c.IsPrimary() && c.commitMax > c.clocks.told {
+		c.sendHeartbeats(false)
+	}
+}
+
 // owesCommit reports whether the backups have to be told of the commit point now, before
 // the next heartbeat is due. It counts the ticks since they were not told.
 func (c *Core) owesCommit() bool {
