@@ -154,6 +154,7 @@ type iggyReport struct {
 	Clients []struct {
 		Summary struct {
 			Messages float64 `json:"total_messages"`
+			Seconds  float64 `json:"total_time_secs"`
 		} `json:"summary"`
 	} `json:"individual_metrics"`
 }
@@ -168,8 +169,14 @@ func parseIggy(text string) (load, error) {
 	}
 	s := r.Groups[0].Summary
 	l := load{rate: s.PerSecond, p50: s.P50, p99: s.P99}
+	longest := 0.0
 	for _, c := range r.Clients {
 		l.bytes += c.Summary.Messages * iggyMessageSize
+		longest = max(longest, c.Summary.Seconds)
 	}
+	if longest <= 0 {
+		return load{}, fmt.Errorf("the report of %s has no client that took any time", iggyBench)
+	}
+	l.carried = l.bytes / iggyMessageSize / longest
 	return l, nil
 }

@@ -23,7 +23,7 @@ func script(t *testing.T, dir, name, text string) string {
 // scripted starts a system whose iggy-bench reports 4000 messages, and adds its arguments to the file calls.
 func scripted(t *testing.T, calls string, perSecond, p99 float64) starter {
 	report := fmt.Sprintf(`{"group_metrics":[{"summary":{"total_throughput_messages_per_second":%v,"average_p50_latency_ms":1,"average_p99_latency_ms":%v}}],
-"individual_metrics":[{"summary":{"total_messages":3000}},{"summary":{"total_messages":1000}}]}`, perSecond, p99)
+"individual_metrics":[{"summary":{"total_messages":3000,"total_time_secs":0.5}},{"summary":{"total_messages":1000,"total_time_secs":0.1}}]}`, perSecond, p99)
 	binary := script(t, t.TempDir(), iggyBench, `echo "$*" >>'`+calls+`'; for out; do :; done; mkdir "$out/x"; echo '`+report+`' >"$out/x/report.json"`)
 	return func(_ context.Context, _ *options, dir string) (system, error) {
 		p, err := launch(dir, "server", nil, "sleep", "60")
@@ -53,6 +53,13 @@ func TestBothServersGetHalfOfGalgosLoad(t *testing.T) {
 	}
 	if !strings.Contains(table, "| 4.00 ms | 10 ms | 0.40 (0.40 to 0.40) | at most 0.5, must 1 | reached |") {
 		t.Errorf("no ratio of p99 in\n%s", table)
+	}
+}
+
+func TestRateByTheSlowestClient(t *testing.T) {
+	l, err := parseIggy(`{"group_metrics":[{}],"individual_metrics":[{"summary":{"total_messages":30,"total_time_secs":0.5}},{"summary":{"total_messages":30,"total_time_secs":2}}]}`)
+	if err != nil || l.carried != 30 {
+		t.Errorf("%+v, %v; want 60 messages in 2 s", l, err)
 	}
 }
 

@@ -122,21 +122,26 @@ func lineOf(r row, res *result, value func(sample) float64, unit func(float64) s
 	return l
 }
 
-// derived returns rows for the resources that other rows have used.
+// derived are rows with other figures of the runs of a row: the resources that it has used, and its rate by the clock.
 var derived = []struct {
 	id, of, what string
 	must, target float64
 	value        func(sample) float64
 	unit         func(float64) string
+	less         bool
 }{
-	{"U1", "P1", "processor seconds a GB of the servers in P1", 0, 0.2, cost, processor},
-	{"U1", "P3", "processor seconds a GB of the servers in P3", 0, 0.2, cost, processor},
-	{"U1", "P4", "processor seconds a GB of the servers in P4", 0, 0.2, cost, processor},
-	{"U2", "C1", "processor seconds a GB of the server in C1", 0, 0.2, cost, processor},
-	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes},
-	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes},
-	{"U4", "R2", "processor seconds a GB of the server in R2", 1, 0.7, cost, processor},
+	{"R2t", "R2", "R2 as all messages in the time of the slowest client", 0, 2, carried, perSecond, false},
+	{"R5t", "R5", "R5 as all messages in the time of the slowest client", 0, 3, carried, perSecond, false},
+	{"U1", "P1", "processor seconds a GB of the servers in P1", 0, 0.2, cost, processor, true},
+	{"U1", "P3", "processor seconds a GB of the servers in P3", 0, 0.2, cost, processor, true},
+	{"U1", "P4", "processor seconds a GB of the servers in P4", 0, 0.2, cost, processor, true},
+	{"U2", "C1", "processor seconds a GB of the server in C1", 0, 0.2, cost, processor, true},
+	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes, true},
+	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes, true},
+	{"U4", "R2", "processor seconds a GB of the server in R2", 1, 0.7, cost, processor, true},
 }
+
+func carried(s sample) float64 { return s.carried }
 
 func peakOf(s sample) float64 { return float64(s.peak) }
 
@@ -154,7 +159,7 @@ func (b *bench) lines(stages []stage) (lines []line) {
 	}
 	for _, d := range derived {
 		if r, ok := rows[d.of]; ok {
-			r.id, r.what, r.must, r.target, r.less = d.id, d.what, d.must, d.target, true
+			r.id, r.what, r.must, r.target, r.less = d.id, d.what, d.must, d.target, d.less
 			l := lineOf(r, b.results[d.of], d.value, d.unit)
 			l.bare = nil
 			lines = append(lines, l)
@@ -258,6 +263,12 @@ func figure(r row, v float64) string {
 		return millis(1000*v) + " ms"
 	case r.less:
 		return fmt.Sprintf("%.2f s", v)
+	}
+	return perSecond(v)
+}
+
+func perSecond(v float64) string {
+	switch {
 	case v >= 1e6:
 		return fmt.Sprintf("%.2f M/s", v/1e6)
 	case v >= 1e4:

@@ -48,6 +48,7 @@ type load struct {
 	p50, p99 float64 // ms; of a batch, or of an operation
 	bytes    float64 // of payload, in total
 	cpu      float64 // processor seconds of the tool
+	carried  float64 // messages a second in all, where rate is a sum over clients that end at different times
 	limit    int     // bytes a second that the tool was held to; 0: none
 }
 
@@ -102,8 +103,7 @@ func single(clients, count int, memory bool) job { return sends(clients, 1, 1, c
 
 func reads(count int) job { return job{kind: consume, clients: 1, batch: 1000, count: count} }
 
-// operations returns a job of puts at a peer, or of metadata operations at galgo. At galgo each client
-// needs its own connection, as a session has one operation at a time.
+// operations returns a job of puts at a peer, or of metadata operations at galgo.
 func operations(k kind, clients, connections, count int) job {
 	return job{kind: k, clients: clients, connections: connections, count: count}
 }
