@@ -28,7 +28,7 @@ type Driver interface {
 	Turn()
 	Tick()
 	Ticking() bool
-	// Checkpoint takes a checkpoint now. done runs on the loop.
+	// Checkpoint takes a checkpoint now, or joins the one under way. done runs on the loop.
 	Checkpoint(done func(error))
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"galgo"
 	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
 	"galgo/internal/shard"
 )
 
@@ -77,14 +76,8 @@ func createLongStreams(t *testing.T, w *world, round, n int) {
 // It fails without any of these:
 //   - the snapshot names the last op of the state that it holds, not a later one
 //   - the log is released only up to that op
-//   - one checkpoint runs at a time
-//   - a second caller, such as a stop, gets a checkpoint of its own
+//   - one checkpoint runs at a time, and a second caller waits for it
 func TestOperationsDuringAMetadataCheckpoint(t *testing.T) {
-	operationsDuringCheckpoint(t, 1)
-	operationsDuringCheckpoint(t, 2)
-}
-
-func operationsDuringCheckpoint(t *testing.T, callers int) {
 	d := healthy()
 	w, err := open(t, d, worldConfig(), 1, 1_000_000)
 	if err != nil {
@@ -92,7 +85,7 @@ func operationsDuringCheckpoint(t *testing.T, callers int) {
 	}
 	createLongStreams(t, w, 0, 10)
 	ended := 0
-	for range callers {
+	for range 2 {
 		w.engine.meta.Checkpoint(func(error) { ended++ })
 	}
 	if n := len(w.loops[0].jobs[shard.LaneCheckpoint]); n != 1 {
@@ -100,13 +93,13 @@ func operationsDuringCheckpoint(t *testing.T, callers int) {
 	}
 	release := w.hold(0, shard.LaneCheckpoint)
 	createLongStreams(t, w, 1, 400) // fills several log files
+	if ended > 0 {
+		t.Fatal("a caller hears of the end while the checkpoint runs")
+	}
 	release()
 	w.settle()
-	if ended != callers {
-		t.Fatalf("%d of %d callers heard of the end", ended, callers)
-	}
-	if snapshots, err := d.List(layout.MetadataSnapshots); err != nil || len(snapshots) != callers {
-		t.Errorf("%d callers leave the snapshots %v: %v", callers, snapshots, err)
+	if ended != 2 {
+		t.Fatalf("%d of 2 callers heard of the end", ended)
 	}
 	again, err := open(t, d.PowerLoss(nil), worldConfig(), 2, 2_000_000)
 	if err != nil {

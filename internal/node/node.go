@@ -273,7 +273,7 @@ func notCanceled(err error) error {
 func (n *Node) drain(ctx context.Context) {
 	for i, d := range n.engine.Drivers() {
 		done := make(chan error, 1)
-		n.loops[i].Post(func() { d.Checkpoint(func(err error) { done <- err }) })
+		n.loops[i].Post(func() { lastCheckpoint(d, func(err error) { done <- err }) })
 		select {
 		case err := <-done:
 			if err != nil {
@@ -284,6 +284,18 @@ func (n *Node) drain(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// lastCheckpoint covers all that d has applied. The first call may join a checkpoint that began before the last ops; the
+// second takes none if nothing has changed.
+func lastCheckpoint(d engine.Driver, done func(error)) {
+	d.Checkpoint(func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		d.Checkpoint(done)
+	})
 }
 
 // wallClock is the node's clock.

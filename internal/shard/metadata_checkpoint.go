@@ -32,7 +32,7 @@ type metadataCheckpoint struct {
 	op      vsr.Op // of the last complete checkpoint
 	bytes   int64  // of log since then
 	running bool
-	next    []func(error) // asked for while one was running
+	joined  []func(error) // wait for the one that is running
 	lost    bool          // its snapshot is damaged: one is due at the same op
 	backoff
 }
@@ -58,13 +58,13 @@ func (m *Metadata) maybeCheckpoint() {
 	}
 }
 
-// Checkpoint takes one now, or after the one under way, which may lack the last ops. It takes none if nothing has
-// changed, a snapshot from a peer is being installed, or the state is in question. done is called on the loop.
+// Checkpoint takes one now, or joins the one under way. It takes none if nothing has changed, a snapshot from
+// a peer is being installed, or the state is in question. done is called on the loop.
 func (m *Metadata) Checkpoint(done func(error)) {
 	k := &m.ckpt
 	m.group.compare.soon()
 	if k.running {
-		k.next = append(k.next, done)
+		k.joined = append(k.joined, done)
 		return
 	}
 	if m.install.active || !m.group.compare.sound() || m.group.core().CommitMin() == k.op && !k.lost {
@@ -128,27 +128,25 @@ func (m *Metadata) release(op vsr.Op, done func(error)) {
 
 func (m *Metadata) checkpointDone(err error, done func(error)) {
 	k := &m.ckpt
-	k.running = false
-	defer m.checkpointAgain()
+	waiting := append([]func(error){done}, k.joined...)
+	k.running, k.joined = false, nil
 	if err == nil {
 		k.backoff = backoff{}
-		done(nil)
-		return
+	} else {
+		m.checkpointFailed(err)
 	}
+	for _, done := range waiting {
+		done(err)
+	}
+}
+
+func (m *Metadata) checkpointFailed(err error) {
+	k := &m.ckpt
 	wedged := k.failed(err)
 	if rare(k.failures) {
 		m.cfg.Note("checkpoint failed; the log grows until one succeeds", "attempt", k.failures, "err", err)
 	}
 	if wedged {
 		m.cfg.Fail(fmt.Errorf("%w: %w", ErrCheckpointWedged, err))
-	}
-	done(err)
-}
-
-func (m *Metadata) checkpointAgain() {
-	next := m.ckpt.next
-	m.ckpt.next = nil
-	for _, done := range next {
-		m.Checkpoint(done)
 	}
 }
