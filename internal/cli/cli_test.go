@@ -409,7 +409,7 @@ func TestConfigCommand(t *testing.T) {
 
 func TestBenchAgainstAScript(t *testing.T) {
 	_, environ := start(t)
-	for _, line := range []string{"bench producer -n 25 -b 10 -m 8 -c 2 -q", "bench metadata -n 5 -c 2 -q"} {
+	for _, line := range []string{"bench producer -n 25 -b 10 -m 8 -c 2 -q", "bench metadata -n 5 -c 2 -q", "bench metadata -n 20 -c 2 --in-flight 3 -q"} {
 		if r := run(strings.Fields(line+" -o json"), environ, ""); r.status != 0 || !strings.Contains(r.stdout, `"p99_ms"`) {
 			t.Errorf("%s: exit %d, %s%s", line, r.status, r.stdout, r.stderr)
 		}
