@@ -131,10 +131,7 @@ func (c *Client) leave(ctx context.Context, r *rider) arrival {
 	default:
 	}
 	r.gone = true
-	err := &Error{Call: r.call.name, Err: c.interrupted(ctx)}
-	if connErr := c.pending.connErr(); connErr != nil {
-		err.Err = fmt.Errorf("%w: %w", err.Err, connErr)
-	}
+	err := &Error{Call: r.call.name, Err: c.withConnErr(c.interrupted(ctx))}
 	if r.trip == nil {
 		b.waiting = slices.DeleteFunc(b.waiting, func(w *rider) bool { return w == r })
 		return arrival{err: err}

@@ -145,10 +145,15 @@ func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (a
 	if ended {
 		return a, nil
 	}
+	return answer{}, &Error{Call: k.name, Outcome: outcome, Err: c.withConnErr(err)}
+}
+
+// withConnErr adds to the end of a wait why there is no connection, if there is none.
+func (c *Client) withConnErr(err error) error {
 	if connErr := c.pending.connErr(); connErr != nil {
-		err = fmt.Errorf("%w: %w", err, connErr)
+		return fmt.Errorf("%w: %w", err, connErr)
 	}
-	return answer{}, &Error{Call: k.name, Outcome: outcome, Err: err}
+	return err
 }
 
 func (c *Client) pause(ctx context.Context, d time.Duration, budget <-chan time.Time) error {

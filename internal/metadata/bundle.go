@@ -1,10 +1,7 @@
 package metadata
 
 import (
-	"fmt"
-
 	"galgo"
-	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 )
 
@@ -32,10 +29,11 @@ func (parts loggedBundle) encode() []byte {
 }
 
 func decodeLoggedBundle(body []byte) (loggedBundle, error) {
-	if len(body) == 0 || body[0] != internalVersion {
-		return nil, fmt.Errorf("%w: a bundle of another version than %d", codec.ErrUndecodable, internalVersion)
+	r := reader{part: "bundle body", b: body}
+	if r.version(internalVersion); r.err != nil {
+		return nil, r.err
 	}
-	parts, err := schema.DecodeBundle(body[1:])
+	parts, err := schema.DecodeBundle(body[r.off:])
 	return loggedBundle(parts), err
 }
 
