@@ -68,6 +68,29 @@ async def join(client, name, **settings):
     return await consumer if inspect.isawaitable(consumer) else consumer
 
 
+async def join_and_read_one(client, name):
+    """Returns a new consumer and the number of its first message, and leaves no poll under way.
+
+    Before 0.9 a poll that is under way when consume_messages ends keeps the lock of a WebSocket,
+    and the next call of the client waits for ever.
+    """
+    settings = {"auto_commit": AutoCommit.Disabled(), "polling_strategy": PollingStrategy.Next(), "batch_length": 1}
+    if VERSION >= (0, 7):
+        consumer = await join(client, name, **settings)
+        return consumer, number(await anext(consumer.iter_messages()))
+
+    # The interval counts from the start of the first poll, so a slow answer would use up a short one.
+    consumer = await join(client, name, poll_interval=timedelta(hours=1), **settings)
+    read, enough = [], asyncio.Event()
+
+    async def take(message):
+        read.append(number(message))
+        enough.set()
+
+    await consumer.consume_messages(take, enough)
+    return consumer, read[0]
+
+
 # The same for all versions. A stream and its only topic have one name.
 
 
@@ -139,26 +162,10 @@ async def store_offsets():
     client = await connect()
     await create(client, "stored")
     await send(client, "stored", range(100))
-    # The pause between polls matters: in 0.8 a consumer that stops while a poll is under way over
-    # WebSocket has the next call of its client wait for ever.
-    consumer = await join(
-        client, "stored", auto_commit=AutoCommit.Disabled(), polling_strategy=PollingStrategy.Next(), batch_length=1,
-        poll_interval=timedelta(milliseconds=50),
-    )
-
-    async def take_one():
-        read, enough = [], asyncio.Event()
-
-        async def take(message):
-            read.append(number(message))
-            enough.set()
-
-        await consumer.consume_messages(take, enough)
-        return read[0]
-
-    await take_one()
+    consumer, _ = await join_and_read_one(client, "stored")
     await consumer.store_offset(41, FIRST)
-    stored, following = consumer.get_last_stored_offset(FIRST), await take_one()
+    stored = consumer.get_last_stored_offset(FIRST)
+    consumer, following = await join_and_read_one(client, "stored")
     await consumer.delete_offset(FIRST)
     return {"stored": stored, "next": following, "deleted": True}
 
