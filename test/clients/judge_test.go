@@ -85,9 +85,6 @@ func TestTable(t *testing.T) {
 		{"A 1", []string{"quic"}, []string{"1"}, well}, {"A 1", []string{"quic"}, []string{"3"}, ill},
 		{"B 1", []string{"tcp"}, []string{"1"}, well},
 	}
-	if n := made.failures(); n != 1 {
-		t.Errorf("%d failures, want 1", n)
-	}
 	made.remark("A 1, kill", "tcp on 3", remark{"sent again", 10})
 	made.remark("A 1, kill", "ws on 3", remark{"sent again", 20})
 	lines := strings.Split(strings.TrimSpace(made.String()), "\n")

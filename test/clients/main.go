@@ -24,6 +24,7 @@ type runner struct {
 	galgo       string // the program
 	authority   *authority
 	iggy, kafka table
+	failures    []error // end the output, where a log that is cut short still has them
 }
 
 func main() {
@@ -60,7 +61,6 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		return err
 	}
 	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // also what there is when the run is interrupted
-	missing := false
 	for _, c := range catalog() {
 		if !slices.ContainsFunc(clients, func(begin string) bool { return strings.HasPrefix(c.folder(), begin) }) {
 			continue
@@ -69,7 +69,9 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		if err := c.install(ctx, cache); err != nil {
 			say("%v", err)
 			r.tableOf(c).remark(c.name(), "not installed", remark{text: firstLine(err)})
-			missing = missing || clients[0] != "" // it was asked for by name
+			if clients[0] != "" { // it was asked for by name
+				r.failures = append(r.failures, fmt.Errorf("%s is not installed: %s", c.name(), firstLine(err)))
+			}
 			continue
 		}
 		for _, transport := range strings.Fields(c.transports) {
@@ -87,8 +89,8 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 			}
 		}
 	}
-	if n := r.iggy.failures() + r.kafka.failures(); n > 0 || missing {
-		return fmt.Errorf("%d steps failed; clients that are missing: %t", n, missing)
+	if len(r.failures) > 0 {
+		return fmt.Errorf("these failed; -clients, -transports and -nodes run one again, and -keep keeps its logs:\n%w", errors.Join(r.failures...))
 	}
 	return nil
 }
@@ -167,6 +169,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 			cells[i] = "–"
 		default:
 			cells[i] = failed
+			r.failures = append(r.failures, fmt.Errorf("%s, %s, %s: %w", c.name(), place, step.title, err))
 		}
 		if err != nil {
 			remarks = append(remarks, remark{text: firstLine(err)})

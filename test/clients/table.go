@@ -51,18 +51,6 @@ func (t *table) remark(about, place string, k remark) {
 // failed stands for a step that a client did not get through.
 const failed = "**no**"
 
-// failures counts such steps.
-func (t *table) failures() (n int) {
-	for _, r := range t.rows {
-		for _, c := range r.cells {
-			if c == failed {
-				n++
-			}
-		}
-	}
-	return n
-}
-
 // String is the table in Markdown. Rows that say the same are one.
 func (t *table) String() string {
 	if len(t.rows)+len(t.remarks) == 0 {
