@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -70,6 +71,28 @@ func catalog() (all []*published) {
 	}, "0.11.0", "0.10.0")
 	return append(all, kafkaCatalog()...)
 }
+
+// choose is the clients whose folders begin with one of the names, each with those of the transports that it has. A
+// name that chooses nothing is refused: the run would pass without having tried it.
+func choose(names, transports []string) (chosen []*published, err error) {
+	var folders []string
+	for _, c := range catalog() {
+		folders = append(folders, c.folder())
+		c.transports = strings.Join(slices.DeleteFunc(strings.Fields(c.transports), func(t string) bool { return !slices.Contains(transports, t) }), " ")
+		if c.transports != "" && slices.ContainsFunc(names, c.isCalled) {
+			chosen = append(chosen, c)
+		}
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(chosen, func(c *published) bool { return c.isCalled(name) }) {
+			return nil, fmt.Errorf("no client begins with %q and has one of the transports %s; the clients are %s",
+				name, strings.Join(transports, ","), strings.Join(folders, ", "))
+		}
+	}
+	return chosen, nil
+}
+
+func (p *published) isCalled(name string) bool { return strings.HasPrefix(p.folder(), name) }
 
 // name is such as "Python 0.9.0".
 func (p *published) name() string { return p.language + " " + p.version }

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,7 +33,7 @@ func main() {
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, strings.Split(*clients, ","), strings.Split(*transports, ","), strings.Split(*sizes, ","), *keep)
+	err := run(ctx, list(*clients), list(*transports), list(*sizes), *keep)
 	stop()
 	if err != nil {
 		say("clients: %v", err)
@@ -42,10 +41,19 @@ func main() {
 	}
 }
 
+// list is the values of a flag, of which there is at least one.
+func list(text string) []string {
+	return strings.Split(strings.ToLower(strings.ReplaceAll(text, " ", "")), ",")
+}
+
 // say tells how the run goes. Only the table goes to standard output.
 func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
 func run(ctx context.Context, clients, transports, sizes []string, keep string) error {
+	chosen, err := choose(clients, transports)
+	if err != nil {
+		return err
+	}
 	cache, err := cacheDir()
 	if err != nil {
 		return err
@@ -61,10 +69,7 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		return err
 	}
 	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // also what there is when the run is interrupted
-	for _, c := range catalog() {
-		if !slices.ContainsFunc(clients, func(begin string) bool { return strings.HasPrefix(c.folder(), begin) }) {
-			continue
-		}
+	for _, c := range chosen {
 		say("%s: installing", c.name())
 		if err := c.install(ctx, cache); err != nil {
 			say("%v", err)
@@ -75,9 +80,6 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 			continue
 		}
 		for _, transport := range strings.Fields(c.transports) {
-			if !slices.Contains(transports, transport) {
-				continue
-			}
 			for _, text := range sizes {
 				size, err := strconv.Atoi(text)
 				if err != nil {
