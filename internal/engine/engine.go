@@ -30,6 +30,9 @@ type Driver interface {
 	Ticking() bool
 	// Checkpoint takes a checkpoint now, or joins the one under way. done runs on the loop.
 	Checkpoint(done func(error))
+	// Checkpointed reports whether the checkpoint that a start would open covers every op of the log. A Checkpoint
+	// that ends well does not imply that: it leaves out ops that are not applied, and a state that is in question.
+	Checkpointed() bool
 }
 
 // Engine is the shards of one node and what they share.

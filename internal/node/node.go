@@ -259,6 +259,9 @@ func (n *Node) stop(work, patience context.Context, lanes, loops *errgroup.Group
 		failed = notCanceled(context.Cause(work))
 		err = errors.Join(err, n.engine.Close())
 	}
+	if failed == nil && err == nil {
+		n.logCheckpointed()
+	}
 	return errors.Join(failed, err)
 }
 
@@ -267,35 +270,6 @@ func notCanceled(err error) error {
 		return nil
 	}
 	return err
-}
-
-// drain asks every shard for a last checkpoint and waits for it.
-func (n *Node) drain(ctx context.Context) {
-	for i, d := range n.engine.Drivers() {
-		done := make(chan error, 1)
-		n.loops[i].Post(func() { lastCheckpoint(d, func(err error) { done <- err }) })
-		select {
-		case err := <-done:
-			if err != nil {
-				n.log.Warn("no checkpoint at shutdown; the next start replays the log", "err", err)
-			}
-		case <-ctx.Done():
-			n.log.Warn("shutdown ran out of time; the next start replays the log", "setting", "shutdown_timeout")
-			return
-		}
-	}
-}
-
-// lastCheckpoint covers all that d has applied. The first call may join a checkpoint that began before the last ops; the
-// second takes none if nothing has changed.
-func lastCheckpoint(d engine.Driver, done func(error)) {
-	d.Checkpoint(func(err error) {
-		if err != nil {
-			done(err)
-			return
-		}
-		d.Checkpoint(done)
-	})
 }
 
 // wallClock is the node's clock.

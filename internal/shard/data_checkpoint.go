@@ -91,6 +91,16 @@ func (d *Data) Checkpoint(done func(error)) {
 	d.syncNext()
 }
 
+// Checkpointed reports whether the table that a start would open covers every op of every group.
+func (d *Data) Checkpointed() bool {
+	for _, g := range d.sorted {
+		if g.install.active || g.group.core().Head() > g.saved.head.Op {
+			return false
+		}
+	}
+	return d.unrecovered == nil
+}
+
 // syncNext starts the sync of further groups: phase 1. A group that has a job under way comes
 // later.
 func (d *Data) syncNext() {

@@ -94,6 +94,11 @@ func (m *Metadata) Checkpoint(done func(error)) {
 	})
 }
 
+// Checkpointed reports whether the checkpoint that a start would open covers every op of the log.
+func (m *Metadata) Checkpointed() bool {
+	return !m.install.active && m.group.core().Head() <= m.ckpt.op
+}
+
 // pair is phase 2.
 func (m *Metadata) pair(head vsr.Header, sum [16]byte, bytes int64, done func(error)) {
 	k, commit := &m.ckpt, uint64(m.group.core().CommitMin())

@@ -1,0 +1,20 @@
+package shard
+
+import (
+	"testing"
+
+	"galgo/internal/wal"
+)
+
+// While a checkpoint is installed, and before a shard is recovered, memory does not tell what the log on disk has.
+func TestNotCheckpointedWhileTheLogIsUnknown(t *testing.T) {
+	for name, s := range map[string]interface{ Checkpointed() bool }{
+		"metadata that is installed":  &Metadata{install: metadataInstall{active: true}},
+		"partition that is installed": &Data{sorted: []*dataGroup{{install: groupInstall{active: true}}}},
+		"shard that is not recovered": &Data{unrecovered: new(wal.Recovered)},
+	} {
+		if s.Checkpointed() {
+			t.Errorf("%s: all its ops count as covered", name)
+		}
+	}
+}
