@@ -23,8 +23,8 @@ func (n *Node) drain(ctx context.Context) {
 	}
 }
 
-// lastCheckpoint covers all that d has applied. The first call may join a checkpoint that began before the last ops; the
-// second takes none if nothing has changed.
+// lastCheckpoint asks twice. The first call may join a checkpoint that began before the last ops; the second takes none
+// if nothing has changed.
 func lastCheckpoint(d engine.Driver, done func(error)) {
 	d.Checkpoint(func(err error) {
 		if err != nil {

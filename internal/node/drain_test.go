@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -13,6 +15,7 @@ import (
 	"galgo/client"
 	"galgo/internal/disk"
 	"galgo/internal/disk/memdisk"
+	"galgo/internal/engine"
 	"galgo/internal/snapshot"
 )
 
@@ -89,6 +92,32 @@ func TestLastCheckpointFollowsOneUnderWay(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// countingDriver counts its checkpoints, and ends each with err.
+type countingDriver struct {
+	engine.Driver
+	checkpoints int
+	err         error
+}
+
+func (d *countingDriver) Checkpoint(done func(error)) {
+	d.checkpoints++
+	done(d.err)
+}
+
+func TestLastCheckpointEndsOnceAndAtTheFirstError(t *testing.T) {
+	for _, c := range []struct {
+		err         error
+		checkpoints int
+	}{{nil, 2}, {io.ErrShortWrite, 1}} {
+		d := &countingDriver{err: c.err}
+		var told []error
+		lastCheckpoint(d, func(err error) { told = append(told, err) })
+		if len(told) != 1 || !errors.Is(told[0], c.err) || d.checkpoints != c.checkpoints {
+			t.Errorf("told %v after %d checkpoints; want %v and %d", told, d.checkpoints, c.err, c.checkpoints)
+		}
 	}
 }
 

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +73,17 @@ func TestJudgeErrors(t *testing.T) {
 		if err := judgeErrors(facts{"answers": map[string]any{"get": answer}}); (err == nil) != ok {
 			t.Errorf("%q: got %v, want it accepted: %t", answer, err, ok)
 		}
+	}
+}
+
+func TestOnlyAFailedStepFailsTheRun(t *testing.T) {
+	var r runner
+	cells := []string{r.cell("create", nil), r.cell("group", fmt.Errorf("%w: join", errImpossible)), r.cell("kill", errors.New("it hangs"))}
+	if want := []string{"yes", "–", failed}; !slices.Equal(cells, want) {
+		t.Errorf("cells %q, want %q", cells, want)
+	}
+	if len(r.failures) != 1 || r.failures[0].Error() != "kill: it hangs" {
+		t.Errorf("failures %q, want that of kill", r.failures)
 	}
 }
 

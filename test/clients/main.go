@@ -164,19 +164,12 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		switch {
-		case err == nil:
-			cells[i] = "yes"
-		case errors.Is(err, errImpossible):
-			cells[i] = "–"
-		default:
-			cells[i] = failed
-			r.failures = append(r.failures, fmt.Errorf("%s, %s, %s: %w", c.name(), place, step.title, err))
-		}
+		what := fmt.Sprintf("%s, %s, %s", c.name(), place, step.title)
+		cells[i] = r.cell(what, err)
 		if err != nil {
 			remarks = append(remarks, remark{text: firstLine(err)})
 		}
-		say("%s, %s, %s: %s, %.1fs", c.name(), place, step.title, cells[i], time.Since(began).Seconds())
+		say("%s: %s, %.1fs", what, cells[i], time.Since(began).Seconds())
 		for _, k := range remarks {
 			say("\t%s", k)
 			t.remark(c.name()+", "+step.title, place, k)
@@ -187,6 +180,18 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	}
 	t.rows = append(t.rows, row{c.name(), []string{transport}, []string{strconv.Itoa(size)}, cells})
 	return nil
+}
+
+// cell is the table's word for a step that has ended with err. A step that has failed fails the run.
+func (r *runner) cell(what string, err error) string {
+	switch {
+	case err == nil:
+		return "yes"
+	case errors.Is(err, errImpossible):
+		return "–"
+	}
+	r.failures = append(r.failures, fmt.Errorf("%s: %w", what, err))
+	return failed
 }
 
 // firstLine is an error without the output of a program that follows it.
