@@ -226,6 +226,7 @@ type Cluster struct {
 	Enabled   bool
 	Name      string // is written into the data directory and cannot change
 	ReplicaID int    // the roster entry this process is
+	LevelMax  int    // the level of the cluster is not raised above this; 0: no bound. It binds a single node too
 	Nodes     []Node
 	Timing    ClusterTiming
 	Rebalance ClusterRebalance

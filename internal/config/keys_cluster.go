@@ -5,6 +5,8 @@ var clusterKeys = []key{
 		help: "run as a member of the cluster in cluster.nodes, not as a single node"},
 	{name: "cluster.name", def: "iggy-cluster", check: checkName, at: func(c *Config) any { return &c.Cluster.Name },
 		help: "name of the cluster; it is written into the data directory and cannot change"},
+	{name: "cluster.level_max", def: "0", check: checkLevelMax, at: func(c *Config) any { return &c.Cluster.LevelMax },
+		help: "highest level to which the cluster is raised; 0: the highest that all nodes know. 2 keeps a downgrade possible"},
 
 	{name: "cluster.heartbeat_timeout", def: "5s", min: "2s", max: "10m", at: func(c *Config) any { return &c.Cluster.Timing.HeartbeatTimeout },
 		help: "how long a primary may be silent before an election starts; a broken connection starts one at once"},

@@ -106,6 +106,8 @@ var keyTables = []struct {
 }{
 	{"General", generalKeys},
 	{"Clients and connections", transportKeys},
+	{"HTTP", httpKeys},
+	{"Kafka's protocol", kafkaKeys},
 	{"Data directory, memory, encryption and logging", systemKeys},
 	{"Write-ahead log, metadata and partitions", storageKeys},
 	{"Access tokens", tokenKeys},

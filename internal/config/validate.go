@@ -206,6 +206,15 @@ func (v *validation) cluster(c *Cluster) {
 	}
 }
 
+// checkLevelMax refuses 1 and below, as every cluster is at level 2 at least.
+func checkLevelMax(text string) error {
+	level, err := strconv.Atoi(text)
+	if err != nil || level != 0 && level < 2 {
+		return errors.New("want 0 for no bound, or a level of at least 2")
+	}
+	return nil
+}
+
 func checkName(text string) error {
 	if text == "" || len(text) > clusterNameMax {
 		return errors.New("want 1 to " + strconv.Itoa(clusterNameMax) + " bytes")
