@@ -129,6 +129,13 @@ groups:
         annotations:
           summary: 'More than 90 % of the allowed connections are open'
           description: 'Look for a client that leaks them, or raise limits.connections and the limit of open files.'
+      - alert: GalgoLimitNearlyReached
+        expr: galgo_limit_used / galgo_limit_max >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The limit {{ $labels.limit }} is at least 80 % used'
+          description: 'docs/limits.md says what is refused at the limit, and how to free or raise it.'
       - alert: GalgoConsumersBehind
         expr: galgo_consumer_group_max_lag_seconds > 900
         for: 10m

@@ -190,3 +190,13 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="GalgoLogRecordsDropped",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_limit_used{limit="connections",instance="bad"}', values: '80x60'}
+      - {series: 'galgo_limit_used{limit="connections",instance="good"}', values: '79x60'}
+      - {series: 'galgo_limit_max{limit="connections",instance="bad"}', values: '100x60'}
+      - {series: 'galgo_limit_max{limit="connections",instance="good"}', values: '100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoLimitNearlyReached",instance="bad"}', value: 1}]

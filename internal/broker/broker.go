@@ -19,6 +19,7 @@ type Broker struct {
 	throttle *throttle
 	detacher *detacher
 	events   *events
+	limits   *Limits
 	counters Counters
 	snapshot sync.Mutex // held while diagnostics are packed
 	care     care
@@ -41,7 +42,9 @@ func New(options Options, backend Backend) *Broker {
 		turns:    newTurns(),
 		throttle: newThrottle(options.LoginsUnslowed),
 		events:   newEvents(options.Logger),
+		limits:   newLimits(options.Logger),
 	}
+	b.limits.Watch(b.sampleLimits)
 	b.detacher = newDetacher(backend, b.events)
 	return b
 }
@@ -71,6 +74,7 @@ func (b *Broker) Enter(patience time.Duration) bool {
 	if b.places.TryAcquire(1) {
 		return true
 	}
+	b.limits.Refused(LimitConnections)
 	b.registry.endSilent(patience)
 	return false
 }
@@ -102,6 +106,7 @@ func (b *Broker) Serve() (done func()) {
 		b.detacher.begin()
 		c.running.Go(b.detacher.run)
 		c.running.Go(func() { b.watch(ctx) })
+		c.running.Go(func() { b.limits.run(ctx) })
 	}
 	return b.served
 }

@@ -16,6 +16,12 @@ type Usage struct {
 // Usage tells of the places for connections, and of the bytes of the budget.
 func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.budget.usage() }
 
+// sampleLimits returns the limits that the broker itself knows.
+func (b *Broker) sampleLimits() []Limit {
+	places := b.places.usage()
+	return []Limit{{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)}}
+}
+
 // allowance is a weighted semaphore that can tell its usage.
 type allowance struct {
 	free  *semaphore.Weighted

@@ -42,6 +42,15 @@ var (
 	budgetWaits    = define(counter, "galgo_memory_budget_waits_total", "Times that a request waited for the memory budget.")
 )
 
+// Limits.
+var (
+	limitUsed     = define(gauge, "galgo_limit_used", "Usage of a limit, in its own unit; the highest if it applies to each of many things.", "limit")
+	limitMax      = define(gauge, "galgo_limit_max", "Maximum of a limit.", "limit")
+	limitRefusals = define(counter, "galgo_limit_refusals_total", "Times that a limit refused a request or closed a connection.", "limit")
+	waits         = define(counter, "galgo_waits_total", "Times that a request waited for a resource that clients share.", "resource")
+	waitTime      = define(counter, "galgo_wait_seconds_total", "Time that requests waited for a resource that clients share.", "resource")
+)
+
 // Topics and consumer groups.
 var (
 	objects        = define(gauge, "galgo_objects", "Users, streams, topics, partitions and consumer groups.", "kind")

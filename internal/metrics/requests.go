@@ -19,6 +19,7 @@ func bucketEnd(i int) float64 { return float64(uint64(1)<<i) / 1e6 }
 func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
 	t := &topics{metrics: m, broker: b, lags: b.NewLagMeter(), namesMax: namesMax}
 	m.watch(&source{name: "requests", read: func(s *samples) { s.addTotals(b.Counters().Totals()); s.addUsage(b) }})
+	m.watch(&source{name: "limits", read: func(s *samples) { s.addLimits(b.Limits()) }})
 	m.watch(&source{name: "topics", read: t.readSizes})
 	m.watch(&source{name: "consumer_groups", read: t.readLags})
 }
@@ -68,4 +69,18 @@ func (s *samples) addUsage(b *broker.Broker) {
 	s.add(budgetUsed, float64(budget.Used))
 	s.add(budgetMax, float64(budget.Limit))
 	s.add(budgetWaits, float64(budget.Waits))
+}
+
+func (s *samples) addLimits(limits *broker.Limits) {
+	for _, l := range limits.Read() {
+		s.add(limitRefusals, float64(l.Refusals), l.Name)
+		if l.Max > 0 {
+			s.add(limitUsed, float64(l.Used), l.Name)
+			s.add(limitMax, float64(l.Max), l.Name)
+		}
+	}
+	for _, w := range limits.Waits() {
+		s.add(waits, float64(w.Count), w.Resource)
+		s.add(waitTime, w.Time.Seconds(), w.Resource)
+	}
 }

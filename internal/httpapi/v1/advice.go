@@ -13,7 +13,10 @@ type advice struct {
 	records []string
 }
 
+const limitAdvice = "look the limit up by its name in docs/limits.md, which says how to free or raise it"
+
 var advices = []advice{
+	{limitAdvice, false, []string{"a limit is nearly reached", "a limit was reached"}},
 	{"make room on the disk, or check the device; the node goes on by itself", true,
 		[]string{"checkpoint failed", "segment not written", "the log takes nothing", "the superblock was not written"}},
 	{"stored data may be damaged: stop this node and run galgo verify on its directory", true,

@@ -85,6 +85,7 @@ func getOverview(r *request) error {
 		},
 		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
 	}
+	o.judgeLimits(r.Server.Broker.Limits().Read())
 	o.judge(&s, r.warnings.Warnings())
 	return r.JSON(http.StatusOK, o)
 }
@@ -136,6 +137,14 @@ func (o *overview) judgeHost(s *broker.Stats) {
 	}
 	if free := 100 * s.AvailableMemory; free < memoryPercent*s.TotalMemory {
 		o.report(severityWarning, "memory_low", fmt.Sprintf("%d %% of the machine's memory is available", free/s.TotalMemory), "lower system.memory_budget, or move other programs away")
+	}
+}
+
+func (o *overview) judgeLimits(limits []broker.Limit) {
+	for _, l := range limits {
+		if l.NearlyReached() {
+			o.report(severityWarning, "limit_nearly_reached", fmt.Sprintf("the limit %s is at %d of %d", l.Name, l.Used, l.Max), limitAdvice)
+		}
 	}
 }
 

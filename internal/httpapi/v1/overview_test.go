@@ -26,3 +26,11 @@ func TestProblems(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestLimitThatIsNearlyReachedIsAProblem(t *testing.T) {
+	var o overview
+	o.judgeLimits([]broker.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
+	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice}}; !slices.Equal(o.Problems, want) {
+		t.Errorf("got %v, want %v", o.Problems, want)
+	}
+}
