@@ -5,15 +5,12 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker"
-	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 )
 
@@ -35,15 +32,6 @@ func (r *Request) authenticate() (err error) {
 		return e
 	}
 	r.Session = broker.Guest(&r.Who, "")
-	return nil
-}
-
-// checkOrigin refuses the pages of other sites. * among the allowed origins does not count, nor an Origin that equals Host: a
-// site can point its name at any address.
-func (r *Request) checkOrigin() error {
-	if origin := r.Header.Get("Origin"); origin != "" && !r.isFromThisMachine() && !slices.Contains(r.Server.Config.HTTP.CORS.Origins, origin) {
-		return Refuse(http.StatusForbidden, "pages of the origin %q may not use %s", origin, r.URL.Path).Advise("name it in http.cors.allowed_origins")
-	}
 	return nil
 }
 
@@ -116,9 +104,11 @@ func (r *Request) checkAccessToken(token string) (who broker.Identity, err error
 }
 
 func (r *Request) checkPassword(login *broker.NameAndPassword) (who broker.Identity, err error) {
-	if login.Password == auth.WellKnown && r.Server.loopback && !r.isFromThisMachine() {
-		return who, Refuse(http.StatusForbidden, "the well-known password is not taken from other sites, or under another host name").
-			Advise("use localhost or 127.0.0.1, or set a password: galgo user password")
+	if login.Password == auth.WellKnown {
+		if refusal := r.asError(r.checkNoForeignPage()); refusal != nil {
+			refusal.Reason = "the well-known password is refused: " + refusal.Reason
+			return who, refusal.Advise("set a password with galgo user password, or " + refusal.Next)
+		}
 	}
 	var no broker.Refusal
 	code := r.Try(func() galgo.Code {
@@ -131,17 +121,15 @@ func (r *Request) checkPassword(login *broker.NameAndPassword) (who broker.Ident
 	return who, r.Refusal(code)
 }
 
-// isFromThisMachine tells local programs from the pages in a local browser. A fresh server has the well-known password because
-// only this machine reaches it, but any site can have a browser call it: across origins, or under a name of the site that
-// resolves to 127.0.0.1.
-func (r *Request) isFromThisMachine() bool {
-	origin := r.Header.Get("Origin")
-	return isLocal("//"+r.Host) && (origin == "" || isLocal(origin) || slices.Contains(r.Server.Config.HTTP.CORS.Origins, origin))
-}
-
-func isLocal(address string) bool {
-	u, err := url.Parse(address)
-	return err == nil && config.IsLoopbackHost(u.Hostname())
+// checkNoForeignPage also refuses requests that cannot be told from those of a page: reads under an unknown host name.
+// At a loopback address programs have no reason to use such a name, whatever the method.
+func (r *Request) checkNoForeignPage() error {
+	guard := r.Server.guard
+	err := guard.Check(r.Request)
+	if err == nil && (isRead(r.Request) || r.Server.loopback) {
+		return guard.CheckHost(r.Request)
+	}
+	return err
 }
 
 // Login is what a client gets for its credentials.

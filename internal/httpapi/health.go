@@ -40,9 +40,9 @@ type Health interface {
 
 // Serve answers /livez, /readyz and /metrics on a listener until ctx ends. It then closes the listener and
 // returns nil.
-func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, log *slog.Logger) error {
+func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, guard *OriginGuard, log *slog.Logger) error {
 	server := &http.Server{
-		Handler: handler(h, metrics), MaxHeaderBytes: headerMax, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime,
+		Handler: guard.protect(handler(h, metrics)), MaxHeaderBytes: headerMax, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime,
 		WriteTimeout: requestTime, IdleTimeout: idleTime, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}

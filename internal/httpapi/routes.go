@@ -27,7 +27,7 @@ type Route struct {
 	Uncounted bool
 	// Open routes need no credentials, and take short bodies only.
 	Open bool
-	// NamedOrigins refuses pages that are neither local nor named in http.cors.allowed_origins, whatever their credentials.
+	// NamedOrigins refuses the pages that the OriginGuard does not allow, whatever their credentials.
 	NamedOrigins bool
 	// Serve writes the answer, or returns the refusal: an *Error or a *galgo.Error. An error after the answer has begun cuts
 	// the connection, so that the client does not take a part for the whole.
@@ -142,7 +142,7 @@ func (r *Request) run(route *Route) (err error) {
 		}
 	}()
 	if route.NamedOrigins {
-		if err := r.checkOrigin(); err != nil {
+		if err := r.Server.guard.Check(r.Request); err != nil {
 			return err
 		}
 	}

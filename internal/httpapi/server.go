@@ -45,6 +45,7 @@ type Server struct {
 	issuers  []*issuer
 	attempts attempts
 	senders  senders
+	guard    *OriginGuard
 	loopback bool // only this machine can connect
 	open     atomic.Int64
 
@@ -57,7 +58,7 @@ type Server struct {
 func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
 	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: newIssuers(c.HTTP.JWT.TrustedIssuers)}
 	s.serving = semaphore.NewWeighted(math.MaxInt64)
-	s.loopback = isLocal("//" + c.HTTP.Address)
+	s.guard, s.loopback = NewOriginGuard(c), config.IsLoopbackHost(hostName(c.HTTP.Address))
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.mux.HandleFunc(anyPath, s.noRoute)
 	return s
@@ -128,8 +129,8 @@ func (s *Server) withCORS() http.Handler {
 		return s
 	}
 	return cors.New(cors.Options{
-		AllowedOrigins: c.Origins, AllowedMethods: c.Methods, ExposedHeaders: c.Exposed,
-		AllowedHeaders:   slices.Concat(c.Headers, []string{idempotencyHeader, "Last-Event-ID"}),
+		AllowedOrigins: allowedOrigins(s.Config), AllowedMethods: c.Methods, ExposedHeaders: c.Exposed,
+		AllowedHeaders:   slices.Concat(c.Headers, []string{idempotencyHeader, "Last-Event-ID", "traceparent", "tracestate", "baggage"}),
 		AllowCredentials: c.Credentials, AllowPrivateNetwork: c.PrivateNetwork,
 	}).Handler(s)
 }

@@ -125,7 +125,7 @@ func TestOriginsThatMayAsk(t *testing.T) {
 		inRig(t, func(r *rig) {
 			for _, line := range []string{"OPTIONS /me", me} { // the second is refused, and the page has to see why
 				response, _, err := r.with("").do(r.Context(), line, "", "Origin: https://app.example",
-					"Access-Control-Request-Method: GET", "Access-Control-Request-Headers: authorization,idempotency-key")
+					"Access-Control-Request-Method: GET", "Access-Control-Request-Headers: authorization,idempotency-key,traceparent,tracestate")
 				if err != nil || response.Header.Get("Access-Control-Allow-Origin") != want {
 					t.Errorf("origins %q, %s: got %v, %v, want %q", origins, line, response, err, want)
 				}

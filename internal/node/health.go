@@ -45,7 +45,7 @@ func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if err := httpapi.Serve(work, l, n, n.adminMetrics(), n.log); err != nil {
+		if err := httpapi.Serve(work, l, n, n.adminMetrics(), httpapi.NewOriginGuard(&n.cfg), n.log); err != nil {
 			n.log.Error("health is told no more; the node goes on", "err", err)
 		}
 	}()

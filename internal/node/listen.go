@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"galgo/internal/config"
+	"galgo/internal/httpapi"
 	"galgo/internal/transport"
 )
 
@@ -84,7 +85,8 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	return transport.ListenWebSocket(l, secure, int64(min(w.MaxMessageSize, n.cfg.MessageBus.MaxMessageSize))), nil
+	sizeMax := int64(min(w.MaxMessageSize, n.cfg.MessageBus.MaxMessageSize))
+	return transport.ListenWebSocket(l, secure, sizeMax, httpapi.NewOriginGuard(&n.cfg).Check), nil
 }
 
 func (n *Node) listenQUIC(address string) (transport.Listener, error) {

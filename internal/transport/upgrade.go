@@ -17,8 +17,9 @@ import (
 const upgradeMax = 16 << 10
 
 // ListenWebSocket carries frames over WebSocket on the connections of a listener, under TLS if
-// config is not nil. Messages have sizeMax bytes at most.
-func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64) Listener {
+// config is not nil. Messages have sizeMax bytes at most. The checks decide which web pages may
+// connect. Without any, those may whose Origin equals Host, which does not stop DNS rebinding.
+func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, checks ...func(*http.Request) error) Listener {
 	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
 		if config != nil {
 			secured, err := handshake(ctx, conn, config)
@@ -27,7 +28,7 @@ func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64) L
 			}
 			conn = secured
 		}
-		ws, err := acceptWebSocket(ctx, conn)
+		ws, err := acceptWebSocket(ctx, conn, checks)
 		if err != nil {
 			conn.Close()
 			return nil, err
@@ -38,7 +39,7 @@ func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64) L
 
 // acceptWebSocket reads and answers the request to upgrade. It does without net/http's server,
 // which would own the deadlines and the goroutine of the connection.
-func acceptWebSocket(ctx context.Context, conn net.Conn) (*websocket.Conn, error) {
+func acceptWebSocket(ctx context.Context, conn net.Conn, checks []func(*http.Request) error) (*websocket.Conn, error) {
 	ended := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	in := bufio.NewReader(io.LimitReader(conn, upgradeMax))
 	request, err := readUpgrade(in)
@@ -46,7 +47,18 @@ func acceptWebSocket(ctx context.Context, conn net.Conn) (*websocket.Conn, error
 		ended()
 		return nil, err
 	}
-	ws, err := websocket.Accept(&upgrade{conn: conn, in: in, header: http.Header{}}, request, nil)
+	if secured, ok := conn.(*tls.Conn); ok {
+		request.TLS = new(secured.ConnectionState())
+	}
+	response := &upgrade{conn: conn, in: in, header: http.Header{}}
+	for _, check := range checks {
+		if err := check(request); err != nil {
+			http.Error(response, err.Error(), http.StatusForbidden)
+			ended()
+			return nil, err
+		}
+	}
+	ws, err := websocket.Accept(response, request, &websocket.AcceptOptions{InsecureSkipVerify: len(checks) > 0})
 	if !ended() && err == nil {
 		ws.CloseNow()
 		err = context.Cause(ctx)

@@ -95,7 +95,7 @@ func askHere(ctx context.Context, c call) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.Host, request.RemoteAddr = outer.Host, outer.RemoteAddr
+	request.Host, request.RemoteAddr = "localhost", outer.RemoteAddr // the outer request has passed the check of its Host
 	answer := newRecorder()
 	outer.Server.ServeHTTP(answer, request)
 	return decodeAnswer(answer.status, answer.body)
