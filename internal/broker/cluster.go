@@ -1,6 +1,9 @@
 package broker
 
-import "slices"
+import (
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
 
 // NodeRole is what a node is in its cluster.
 type NodeRole uint8
@@ -33,31 +36,31 @@ type Node struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
-	Older     bool // by its last handshake with this node it runs a release without Kafka's protocol
-	Bundles   bool // by the same it applies bundles; false if there was none
+	// Level is what the last handshake with the node proves, or 0 if there was none. For this node it
+	// is the highest level that it allows.
+	Level schema.Level
 }
 
 // Roster is the cluster; Self is the index of this node.
 type Roster struct {
-	Name  string
-	Nodes []Node
-	Self  int
+	Name   string
+	ID     metadata.ClusterID // zero below schema.Level3
+	Nodes  []Node
+	Self   int
+	Levels Levels
 }
 
-// Older names the nodes that are known to run a release without Kafka's protocol. Such a node stops at an
-// operation that it does not know. A node that this one has not met since its start is not named.
-func (r Roster) Older() (names []string) {
+// Lacking names the nodes that are known to run a release below a level which the cluster does not support.
+func (r Roster) Lacking(level schema.Level) (names []string) {
+	if r.Levels.Supports(level) {
+		return nil
+	}
 	for _, n := range r.Nodes {
-		if n.Older {
+		if n.Level != 0 && n.Level < level {
 			names = append(names, n.Name)
 		}
 	}
 	return names
-}
-
-// OffersBundles reports whether clients may begin to send bundles: every node is known to apply them.
-func (r Roster) OffersBundles() bool {
-	return !slices.ContainsFunc(r.Nodes, func(n Node) bool { return !n.Bundles })
 }
 
 // GroupStatus is how this node stands in a consensus group. Group 0 is the metadata.

@@ -53,7 +53,7 @@ type KafkaWritten struct {
 // those who asked may poll the topics; by is one of them. CodeFeatureUnavailable says that a node of
 // the cluster would stop at the operation.
 func (c *Conn) WriteKafkaGroup(ctx context.Context, by metadata.Actor, w metadata.KafkaWrite) (KafkaWritten, galgo.Code) {
-	if len(c.Cluster().Older()) > 0 {
+	if !c.Cluster().Levels.Supports(schema.Level2) {
 		return KafkaWritten{}, galgo.CodeFeatureUnavailable
 	}
 	view := c.broker.backend.View()

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -71,7 +72,7 @@ func (c *Conn) ConfirmLog(ctx context.Context, s *Session, l *Log) galgo.Code {
 // TrimLog deletes the messages below an offset, or with partition.TrimAll all. CodeInvalidOffset: it is beyond the
 // end. CodeFeatureUnavailable: a node of an earlier release would stop at the op.
 func (c *Conn) TrimLog(ctx context.Context, s *Session, l *Log, below uint64) galgo.Code {
-	if len(c.Cluster().Older()) > 0 {
+	if !c.Cluster().Levels.Supports(schema.Level2) {
 		return galgo.CodeFeatureUnavailable
 	}
 	return c.writeLog(ctx, s, l, below, c.broker.backend.Trim)

@@ -30,7 +30,8 @@ group: role, view, log view, commit point, lag behind the others. Group 0 is the
 partition has one. The exit status is 1 unless all nodes answer, agree about who leads, and are well
 in all groups. JSON has nodes and groups. A cluster without a majority signs nobody in: then it shows
 which of the addresses of --tcp-server-address answer. Below the table each node tells when its scrub
-last came round, what it has mended, and what it has not; that too makes the exit status 1.`,
+last came round, what it has mended, and what it has not; that too makes the exit status 1. The last
+lines have the level of the cluster, and the nodes that keep it from being raised.`,
 		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
@@ -44,17 +45,18 @@ last came round, what it has mended, and what it has not; that too makes the exi
 
 // nodeAnswer is how a node sees its cluster.
 type nodeAnswer struct {
-	Name    string             `json:"name"`
-	Address string             `json:"address"`
-	Answers bool               `json:"answers"`
-	Millis  float64            `json:"answered_in_ms"`
-	Leader  string             `json:"sees_as_leader"`
-	Reaches int                `json:"nodes_it_reaches"`
-	Leads   int                `json:"groups_it_leads"`
-	Unwell  int                `json:"groups_not_well"`
-	Groups  []groupAnswer      `json:"groups"`
-	Damage  *client.NodeDamage `json:"damage,omitempty"`
-	Error   string             `json:"error,omitempty"`
+	Name    string               `json:"name"`
+	Address string               `json:"address"`
+	Answers bool                 `json:"answers"`
+	Millis  float64              `json:"answered_in_ms"`
+	Leader  string               `json:"sees_as_leader"`
+	Reaches int                  `json:"nodes_it_reaches"`
+	Leads   int                  `json:"groups_it_leads"`
+	Unwell  int                  `json:"groups_not_well"`
+	Groups  []groupAnswer        `json:"groups"`
+	Damage  *client.NodeDamage   `json:"damage,omitempty"`
+	Level   *client.ClusterLevel `json:"level,omitempty"`
+	Error   string               `json:"error,omitempty"`
 }
 
 // groupAnswer is the state of a node in a consensus group.
@@ -104,8 +106,12 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		for i := range answers {
 			answers[i].Groups = f.choose(answers[i].Groups)
 		}
+		level := levelLines(answers)
 		shown := slices.DeleteFunc(answers, func(a nodeAnswer) bool { return f.node != "" && a.Name != f.node })
 		err = errors.Join(e.print(shown, f.table(shown)), e.tellDamage(shown))
+		for _, line := range level {
+			e.say("%s", line)
+		}
 		if !well {
 			err = errors.Join(err, errUnwell)
 		}
@@ -268,6 +274,9 @@ func askStanding(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 	}
 	for _, g := range groups.Groups {
 		a.Groups = append(a.Groups, groupAnswerOf(g))
+	}
+	if err := askLevel(ctx, c, a); err != nil {
+		return err
 	}
 	return askDamage(ctx, c, a)
 }

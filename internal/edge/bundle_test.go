@@ -11,11 +11,11 @@ import (
 )
 
 func TestBundlesAreOfferedWhenAllNodesApplyThem(t *testing.T) {
-	for applies, want := range map[bool]wire.Abilities{true: wire.AbilityBundles, false: 0} {
+	for level, want := range map[schema.Level]wire.Abilities{schema.Level2: wire.AbilityBundles, 0: 0} {
 		r := newRig(t)
-		r.node.Others = []broker.Node{{Bundles: true}, {Bundles: applies}}
+		r.node.Others = []broker.Node{{Level: schema.Level2}, {Level: level}}
 		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got != want {
-			t.Errorf("the last node applies them: %v; abilities %b, %v", applies, got, err)
+			t.Errorf("the last node has level %d; abilities %b, %v", level, got, err)
 		}
 	}
 }

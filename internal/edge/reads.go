@@ -31,6 +31,8 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		c.getOffset(ctx, r)
 	case wire.CommandGetGroups:
 		c.getGroups(ctx, r)
+	case wire.CommandGetLevel:
+		c.getLevel(ctx, r)
 	case wire.CommandGetDamage:
 		c.getDamage(ctx, r)
 	case wire.CommandGetAbilities:

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/wire"
 )
 
@@ -142,7 +143,17 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 // getDamage tells what this node has found damaged, and mended.
 func (c *conn) getDamage(ctx context.Context, r *request) {
 	damage, code := c.Damage(ctx, r.session)
-	body, err := json.Marshal(damage)
+	c.answerJSON(ctx, r, damage, code)
+}
+
+func (c *conn) getLevel(ctx context.Context, r *request) {
+	level, code := c.LevelStatus(r.session)
+	c.answerJSON(ctx, r, level, code)
+}
+
+// answerJSON answers with a value as JSON, or refuses with a code other than CodeOK.
+func (c *conn) answerJSON(ctx context.Context, r *request, value any, code galgo.Code) {
+	body, err := json.Marshal(value)
 	if err != nil {
 		code = galgo.CodeError
 	}
@@ -213,7 +224,7 @@ func (c *conn) answerBounded(ctx context.Context, r *request, body []byte) {
 
 func (c *conn) getAbilities(r *request) {
 	var abilities wire.Abilities
-	if c.Cluster().OffersBundles() {
+	if c.Cluster().Levels.Confirms(schema.Level2) {
 		abilities |= wire.AbilityBundles
 	}
 	c.answer(r, abilities.Append(nil))

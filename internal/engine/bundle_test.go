@@ -17,7 +17,7 @@ func TestNoBundleEntersTheLogOfANodeThatWouldStop(t *testing.T) {
 	s, _ := w.login(galgo.ClientID{1})
 	bundle := schema.Bundle{{Operation: schema.OperationCreateStream, Body: schema.CreateStreamRequest{Name: "s"}.Append(nil)}}.Append(nil)
 	for _, lacks := range []bool{true, false} {
-		w.engine.lacksBundles = func() bool { return lacks }
+		w.engine.supports = func(schema.Level) bool { return !lacks }
 		before := w.engine.CommitOp()
 		a, _ := w.call(s, schema.OperationBundle, bundle)
 		refused := a.Outcome == metadata.OutcomeStatus && a.Code == galgo.CodeFeatureUnavailable

@@ -53,7 +53,7 @@ type Engine struct {
 	segmentSize   uint64 // see Options
 	handOverAfter uint64 // µs until a partition moves although its owner has not committed
 
-	lacksBundles func() bool // see Options
+	supports func(schema.Level) bool // see Options
 
 	handOversFrom groupKey // consumer group where the next look for hand-overs begins; metadata loop only
 
@@ -236,7 +236,7 @@ func (e *Engine) Metadata(req metadata.Request, done func(metadata.Answer)) {
 	switch {
 	case req.Operation == schema.OperationDeleteSegments:
 		e.resolveSegments(req, func(req metadata.Request) { e.submit(req, done) }, done)
-	case req.Operation == schema.OperationBundle && e.lacksBundles != nil && e.lacksBundles():
+	case req.Operation == schema.OperationBundle && e.supports != nil && !e.supports(schema.Level2):
 		done(metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
 	default:
 		e.submit(req, done)

@@ -86,9 +86,8 @@ type Options struct {
 	Observe func(*vsr.Prepare)
 	// Refused, if set, is called on a loop for each message that no sane replica sends.
 	Refused func(from uint8, err error)
-	// LacksBundles, if set, reports whether a node is known to stop at a bundle. One that was not met does not count:
-	// a bundle that is repeated after a restart needs its answer while a node is away.
-	LacksBundles func() bool
+	// Supports, if set, reports whether the operations of a level may be proposed. See broker.Levels.
+	Supports func(schema.Level) bool
 	// Fail is called with the reason why the node must stop, Note with warnings for the log.
 	Fail func(error)
 	Note func(string, ...any)
@@ -107,7 +106,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, home: o.Home, lacksBundles: o.LacksBundles, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
+	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
 		deliveries: newDeliveries(), retention: retention{hold: c.DataMaintenance.Messages.Hold, batch: uint64(c.MessageBus.MaxMessageSize)}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
 	vault, err := shard.VaultOf(d, o.Keys)
 	if err != nil {

@@ -35,7 +35,7 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 		return answer
 	}
 	c := r.cluster()
-	answer.ClusterID, answer.ControllerID = c.name, c.orSelf(c.primary)
+	answer.ClusterID, answer.ControllerID = c.id, c.orSelf(c.primary)
 	for _, n := range c.live {
 		answer.Brokers = append(answer.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
 	}

@@ -105,7 +105,7 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
 
 // upgraded refuses what a node of an earlier release would stop at.
 func (r *request) upgraded() denial {
-	if older := r.conn.Cluster().Older(); len(older) > 0 {
+	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 {
 		return deny(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
 	}
 	return denial{}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"slices"
 
 	"galgo/internal/broker"
@@ -15,7 +16,7 @@ type node struct {
 
 // cluster is the roster as this client is told of it.
 type cluster struct {
-	name     string
+	id       string // the name of the cluster below level 3
 	self     node
 	live     []node  // that serve Kafka's clients, and that this node hears
 	replicas []int32 // all nodes
@@ -25,7 +26,7 @@ type cluster struct {
 
 func (r *request) cluster() cluster {
 	roster := r.conn.Cluster()
-	c := cluster{name: roster.Name, primary: -1}
+	c := cluster{id: cmp.Or(roster.ID.String(), roster.Name), primary: -1}
 	for i, m := range roster.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(i, m.Address, r.link.socket.LocalAddr().String())
 		n := node{int32(m.Replica), host, int32(port)}

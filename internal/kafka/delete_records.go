@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
@@ -34,7 +35,7 @@ func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 	// Without its sign -1 is partition.TrimAll, and other negative offsets are beyond the end.
 	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
 	if code == galgo.CodeFeatureUnavailable { // the answer has no room for a text
-		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Older()))
+		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
 		r.outcome = code
 		return -1, kerr.PolicyViolation.Code
 	}

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/kafka/coordinator"
+	"galgo/internal/metadata/schema"
 )
 
 // regexMax bounds the expression of a subscription, in bytes: each heartbeat applies it.
@@ -71,7 +72,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 
 // olderNodes says why groups cannot be stored yet; "" if they can.
 func olderNodes(c *broker.Conn) string {
-	if names := c.Cluster().Older(); len(names) > 0 {
+	if names := c.Cluster().Lacking(schema.Level2); len(names) > 0 {
 		return "groups of Kafka clients need this release on every node: upgrade " + strings.Join(names, ", ")
 	}
 	return ""

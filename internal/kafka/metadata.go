@@ -35,7 +35,7 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 		return nil
 	}
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
-	answer.ClusterID, answer.ControllerID = &c.name, c.orSelf(c.primary)
+	answer.ClusterID, answer.ControllerID = &c.id, c.orSelf(c.primary)
 	for _, n := range c.live {
 		answer.Brokers = append(answer.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
 	}

@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/kafka/records"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -20,7 +21,7 @@ import (
 // would then acknowledge the batches of a new producer as those of an old one.
 func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	refusal := &kmsg.InitProducerIDResponse{ProducerID: -1, ProducerEpoch: -1}
-	switch older := r.conn.Cluster().Older(); {
+	switch older := r.conn.Cluster().Lacking(schema.Level2); {
 	case q.TransactionalID != nil && *q.TransactionalID != "":
 		refusal.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
 	case len(older) > 0: // they would not check sequences; clients ask again

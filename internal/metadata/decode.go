@@ -41,8 +41,12 @@ const (
 func (s *state) decodeState(b []byte) error {
 	r := &reader{part: "state", b: b}
 	version := r.u8()
-	if version != stateVersion && version != stateVersionKafka {
-		r.fail(ErrVersion, "%d, this release reads %d and %d", version, stateVersion, stateVersionKafka)
+	if version < stateVersion || version > stateVersionLevel {
+		r.fail(ErrVersion, "%d, this release reads %d to %d", version, stateVersion, stateVersionLevel)
+	}
+	if version == stateVersionLevel {
+		recorded := r.level()
+		s.level, s.id = recorded.Level, recorded.ID
 	}
 	s.applied = r.u64()
 	s.timestamp = r.u64()
@@ -56,7 +60,7 @@ func (s *state) decodeState(b []byte) error {
 	}
 	s.decodeUsers(r)
 	s.decodeStreams(r)
-	if version == stateVersionKafka {
+	if version != stateVersion {
 		s.decodeKafkaGroups(r)
 	}
 	return r.end()

@@ -42,6 +42,7 @@
 //	credentials.go newtopic.go     bodies that differ in the log from what the client sent
 //	memberbodies.go
 //	internalops.go                 operations that galgo proposes itself
+//	level.go                       the level and the id of the cluster
 //	state.go entities.go           the state: its maps, what is in them, finding things,
 //	lookup.go table.go cow.go      the size in a snapshot, maps with an O(1) copy
 //	limits.go                      every bound

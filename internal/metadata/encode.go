@@ -3,13 +3,16 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/metadata/schema"
 )
 
 // Versions of the two parts of a snapshot. A part with another version is refused
 // before anything else of it is looked at.
 const (
-	stateVersion   = 1
-	clientsVersion = 1
+	stateVersion = 1
+	// stateVersionLevel is that of a state from schema.Level3 on.
+	stateVersionLevel = 3
+	clientsVersion    = 1
 )
 
 // EncodeState returns the state without the client table. It is sorted by id and
@@ -17,7 +20,9 @@ const (
 // encode equal bytes. The snapshot file around it has the checksum.
 //
 //	size  field
-//	   1  version        1
+//	   1  version        1; 2 with Kafka groups; 3 from level 3 on
+//	   1  level          only in version 3
+//	  16  cluster_id     only in version 3
 //	   8  applied        op of the last input
 //	   8  timestamp      µs, of the last input
 //	   8  revision
@@ -49,7 +54,10 @@ const (
 //	   4    topics       count; each, ascending by id, as appendTopic says
 func (v *View) EncodeState() []byte {
 	s := &v.s
-	b := []byte{stateVersion}
+	b := []byte{s.version()}
+	if s.level >= schema.Level3 {
+		b = append(append(b, uint8(s.level)), s.id[:]...)
+	}
 	b = le.AppendUint64(b, s.applied)
 	b = le.AppendUint64(b, s.timestamp)
 	b = le.AppendUint64(b, s.revision)
@@ -60,11 +68,21 @@ func (v *View) EncodeState() []byte {
 	s.users.all(func(_ uint32, u *User) bool { b = s.appendTokens(appendUser(b, u), u); return true })
 	b = le.AppendUint32(b, uint32(s.streams.len()))
 	s.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
-	if s.kafkaGroups.len() > 0 {
-		b[0] = stateVersionKafka
+	if s.version() != stateVersion {
 		b = s.appendKafkaGroups(b)
 	}
 	return b
+}
+
+// version is the lowest that can hold the state, so that earlier releases read it if they can.
+func (s *state) version() uint8 {
+	switch {
+	case s.level >= schema.Level3:
+		return stateVersionLevel
+	case s.kafkaGroups.len() > 0:
+		return stateVersionKafka
+	}
+	return stateVersion
 }
 
 func appendUser(b []byte, u *User) []byte {

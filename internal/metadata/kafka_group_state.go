@@ -3,6 +3,8 @@ package metadata
 import (
 	"math"
 	"slices"
+
+	"galgo/internal/metadata/schema"
 )
 
 // stateVersionKafka is that of a state with Kafka groups: version 1, then what appendKafkaGroups
@@ -20,7 +22,7 @@ const (
 // appendKafkaGroups appends each Kafka group, ascending by name:
 //
 //	size  field
-//	   4  groups     count, at least 1; each:
+//	   4  groups     count, in version 2 at least 1; each:
 //	 1+n    name
 //	   8    version  op of its last write
 //	   8    used     µs
@@ -47,7 +49,7 @@ func (s *state) appendKafkaGroups(b []byte) []byte {
 
 func (s *state) decodeKafkaGroups(r *reader) {
 	n, before := r.count(KafkaGroupsMax, kafkaGroupSizeMin), ""
-	if n == 0 {
+	if n == 0 && s.level < schema.Level3 {
 		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionKafka)
 	}
 	for range n {
@@ -165,7 +167,7 @@ func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []
 
 // kafkaSize is how many bytes appendKafkaGroups adds, without the shares: their consumer groups count those.
 func (s *state) kafkaSize() int {
-	if s.kafkaGroups.len() == 0 {
+	if s.version() == stateVersion {
 		return 0
 	}
 	return 4 + s.kafkaGroups.bytes

@@ -114,6 +114,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onBootstrap(&in)
 	case schema.OperationConfigure:
 		return m.onConfigure(&in)
+	case schema.OperationRaiseLevel:
+		return m.onRaiseLevel(&in)
 	case schema.OperationDetach:
 		return m.onDetach(&in)
 	case schema.OperationDepart:

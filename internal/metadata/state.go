@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 )
 
 // state is everything that the log of the metadata group has decided. All maps are ordered, and all
@@ -14,6 +15,9 @@ type state struct {
 	applied   uint64 // op of the last input; 0 before the first
 	timestamp uint64 // µs, of the last input
 	settings  Settings
+	// level decides the effect of operations and the version of snapshots. id is set by its first raise.
+	level schema.Level
+	id    ClusterID
 	// rooted is set by Bootstrap. Before that there is no user and no session.
 	rooted bool
 	// revision grows with each op that makes, deletes, purges or truncates partitions, deletes a
@@ -117,6 +121,7 @@ func expiryKey(t *Token) string {
 
 func newState() state {
 	return state{
+		level:       schema.Level2,
 		nextGroup:   1,
 		users:       newTable[uint32, *User](),
 		tokens:      newTable[tokenKey, *Token](),

@@ -13,12 +13,17 @@ import (
 )
 
 // bootstrap creates the root user at the first start. At every start it brings the replicated
-// settings in line with the configuration. Both are operations of the log.
+// settings in line with the configuration. Both are operations of the log. A single node and a new
+// cluster raise their level first, so that no client sees the lower one.
 func (n *Node) bootstrap(ctx context.Context) error {
 	settings := metadata.Settings{ClientsMax: uint32(n.cfg.Metadata.ClientsTableMax), TokensMax: uint32(n.cfg.Tokens.MaxPerUser)}
+	if err := n.checkLevel(); err != nil {
+		return err
+	}
 	if n.cluster != nil {
 		return n.bootstrapTogether(ctx, settings)
 	}
+	n.raiseLevel(ctx)
 	for {
 		// A log on a full disk keeps the first operation, and refuses those behind it.
 		if err := n.bootstrapAlone(ctx, settings); !retriable(err) {
@@ -75,6 +80,7 @@ func (n *Node) bootstrapTogether(ctx context.Context, settings metadata.Settings
 	defer again.Stop()
 	for !n.engine.View().Bootstrapped() {
 		if n.leads() {
+			n.raiseLevel(ctx)
 			if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {
 				return err
 			}

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/disk"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/peer"
 	"galgo/internal/router"
 	"galgo/internal/superblock"
@@ -95,7 +96,8 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Home, o.Refused, o.LacksBundles = c.home(), c.refusedFrame, c.lacksBundles
+	o.Home, o.Refused = c.home(), c.refusedFrame
+	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.life, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
 
@@ -378,7 +380,7 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 // Asked implements peer.Handler.
 func (c *cluster) Asked(from, subject uint8, question []byte, answer func([]byte)) {
 	if subject == router.SubjectSurvey {
-		answer(router.AppendSurvey(nil, c.node.clock.wall()))
+		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if r := c.router.Load(); r != nil {
 		r.Asked(from, subject, question, answer)
 	} else {

@@ -220,6 +220,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	}
 	var jobs sync.WaitGroup
 	jobs.Go(func() { n.sweepTokens(ctx) })
+	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	err = n.serveAll(ctx, listeners)
 	stop()
 	jobs.Wait()

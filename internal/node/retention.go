@@ -5,36 +5,36 @@ import (
 	"time"
 
 	"galgo/internal/engine"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/router"
 )
 
-// surveyTimeout is how long a pass of retention waits for the answer of another node.
+// surveyTimeout is how long a survey waits for the response of another node.
 const surveyTimeout = 2 * time.Second
 
 // retain runs one pass of retention.
 func (n *Node) retain(work context.Context) {
-	all := true
 	if c := n.cluster; c != nil {
-		all = c.survey(work, c.links)
+		c.survey(work, c.links)
 	}
-	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: all})
+	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
 }
 
-// survey asks the other nodes for their clocks, and reports whether all have answered. An earlier
-// answer does not count for that: a node that is away may come back with an earlier release.
-func (c *cluster) survey(work context.Context, links router.Peers) (all bool) {
-	all = true
+// survey compares the clocks of the other nodes with that of this one. It returns the highest level
+// that all of them allow; 0 if one has not responded.
+func (c *cluster) survey(work context.Context, links router.Peers) schema.Level {
+	level := schema.LevelMax
 	for replica := range c.replicas {
 		if replica == int(c.self) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(work, surveyTimeout)
-		clock, ok := router.Survey(ctx, links, uint8(replica))
+		response, ok := router.Survey(ctx, links, uint8(replica))
 		cancel()
 		if ok {
-			c.node.clock.heard(c.name(replica), clock)
+			c.node.clock.heard(c.name(replica), response.Clock)
 		}
-		all = all && ok
+		level = min(level, response.Level)
 	}
-	return all
+	return level
 }

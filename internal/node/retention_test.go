@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/metadata/schema"
 	"galgo/internal/peer"
 	"galgo/internal/router"
 )
@@ -15,7 +16,7 @@ func (p oddPeer) Ask(to uint8, _ peer.Lane, _ uint8, _, _ []byte, done func([]by
 	if to == 1 {
 		p(done)
 	} else {
-		done(router.AppendSurvey(nil, fromNow(0)), nil)
+		done(router.SurveyResponse{Clock: fromNow(0), Level: schema.LevelMax}.Append(nil), nil)
 	}
 	return func() {}
 }
@@ -28,7 +29,7 @@ func TestSurveyWantsAllNodes(t *testing.T) {
 	} {
 		watching(t, 24*time.Hour, func(clock *settable) {
 			c := cluster{node: &Node{clock: clock.clockWatch}, replicas: 3}
-			if c.survey(clock.t.Context(), odd) {
+			if c.survey(clock.t.Context(), odd) != 0 {
 				clock.t.Errorf("a node that is %s counts", name)
 			}
 			clock.wantTold("another node differs")
@@ -42,7 +43,7 @@ func TestSurveyIsAnswered(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	for range 600 {
-		if a.node.cluster.survey(t.Context(), a.node.cluster.links) {
+		if a.node.cluster.survey(t.Context(), a.node.cluster.links) == schema.LevelMax {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

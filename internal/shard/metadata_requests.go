@@ -99,6 +99,10 @@ func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.A
 	case schema.OperationKafkaWrite, schema.OperationMemberCommit:
 		refusal := metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
 		return req, refusal, !metadata.AdmitKafka(req.Operation, req.Body)
+	case schema.OperationRaiseLevel:
+		// A node of a later release may pass on a level that this one would stop at.
+		_, err := metadata.DecodeRaiseLevel(req.Body)
+		return req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Answer{}, false
 	}
@@ -206,7 +210,8 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Answer {
 	switch op {
 	case schema.OperationRegister:
 		refusal, refused = answerOfLogin(out.Login)
-	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart:
+	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
+		schema.OperationRaiseLevel:
 	default:
 		refusal, refused = answerOf(out.Verdict, op)
 	}

@@ -23,6 +23,7 @@ type workPlan struct {
 	seals      bool   // retention seals segments early; few of them get full then
 	bundles    bool   // clients send several changes in one request
 	forwarded  bool   // the primary takes their changes for those of another node
+	raiseAt    int    // step from which the level of the cluster is raised
 	expiry     uint64 // µs, of all topics; 0: never
 	streams    int
 	topics     int
@@ -84,6 +85,7 @@ func drawWork(rng *rand.Rand) workPlan {
 
 // crowd is all clients and what they have sent.
 type crowd struct {
+	raising bool // the raise of the level has begun
 	w       *world
 	clients []*client
 	sends   []*sendRecord // by serial - 1
@@ -135,6 +137,7 @@ func (c *client) keepActing() {
 			return
 		}
 		if d := c.w.nemesis.dance; d == nil || !d.noRequests && !d.onlyReads {
+			c.raiseLevelWhenDue()
 			c.act()
 		}
 		c.keepActing()

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -184,6 +185,8 @@ func draw(o Options) (plan, error) {
 			p.steps = steps
 		}
 	}
+	level := stream(o.Seed, partLevel)
+	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
 	return p, nil
 }
 

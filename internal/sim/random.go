@@ -24,6 +24,7 @@ const (
 	partTwins
 	partDoubt
 	partChanges
+	partLevel
 )
 
 // partKeys draws which nodes encrypt their disks, and their nonces. Its number is far from the others, as

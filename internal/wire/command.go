@@ -74,6 +74,7 @@ const (
 	CommandGetDamage    Command = 9003 // what that node has found and mended, as JSON
 	CommandGetAbilities Command = 9004
 	CommandBundle       Command = 9005 // several changes of the metadata
+	CommandGetLevel     Command = 9006 // the level of the cluster as that node sees it, as JSON
 )
 
 // Plane says who orders and answers a command.
@@ -157,6 +158,7 @@ var commandTable = []commandInfo{
 	{CommandGetDamage, "cluster.damage", OperationNonReplicated, PlaneLocal},
 	{CommandGetAbilities, "abilities", OperationNonReplicated, PlaneLocal},
 	{CommandBundle, "bundle", OperationBundle, PlaneMetadata},
+	{CommandGetLevel, "cluster.level", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -222,9 +222,13 @@ func (n *Node) Fresh(done func(bool)) {
 
 // Cluster implements broker.Backend.
 func (n *Node) Cluster(netip.Addr) broker.Roster {
-	return broker.Roster{Name: "single-node", Nodes: append([]broker.Node{{
-		Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Bundles: true,
-	}}, n.Others...)}
+	view := n.View()
+	return broker.Roster{
+		Name: "single-node", ID: view.ClusterID(), Levels: broker.Levels{Recorded: view.Level(), Lowest: schema.LevelMax, Unknown: slices.ContainsFunc(n.Others, func(o broker.Node) bool { return o.Level == 0 })},
+		Nodes: append([]broker.Node{{
+			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelMax,
+		}}, n.Others...),
+	}
 }
 
 // Groups implements broker.Backend.

@@ -181,6 +181,7 @@ func TestOperationNumbers(t *testing.T) {
 
 		OperationBootstrap:   96,
 		OperationConfigure:   97,
+		OperationRaiseLevel:  101,
 		OperationDetach:      98,
 		OperationSweepTokens: 99,
 		OperationDepart:      100,

@@ -55,6 +55,8 @@ const (
 	OperationSweepTokens Operation = 99
 	// OperationDepart does for the sessions of a node that is gone what OperationDetach does for one.
 	OperationDepart Operation = 100
+	// OperationRaiseLevel raises the level of the cluster, and gives it its id.
+	OperationRaiseLevel Operation = 101
 
 	// OperationKafkaWrite changes a group of Kafka clients.
 	OperationKafkaWrite Operation = 110
@@ -119,6 +121,7 @@ var operationNames = map[Operation]string{
 	OperationDetach:                          "detach",
 	OperationSweepTokens:                     "sweep tokens",
 	OperationDepart:                          "depart",
+	OperationRaiseLevel:                      "raise level",
 	OperationKafkaWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"galgo"
+	"galgo/client"
+)
+
+// askLevel leaves the level empty for a node of a release below level 3.
+func askLevel(ctx context.Context, c *client.Client, a *nodeAnswer) error {
+	level, err := c.Level(ctx)
+	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("its level: %w", err)
+	}
+	a.Level = &level
+	return nil
+}
+
+// levelLines describes the level of the cluster, and names the nodes that keep it from being raised.
+func levelLines(answers []nodeAnswer) (lines []string) {
+	var cluster client.ClusterLevel
+	for i := range answers {
+		if l := answers[i].Level; l != nil {
+			cluster.Level, cluster.Known = max(cluster.Level, l.Level), max(cluster.Known, l.Known)
+			cluster.ClusterID = max(cluster.ClusterID, l.ClusterID)
+		}
+	}
+	if cluster.Known == 0 {
+		return nil
+	}
+	first := fmt.Sprintf("level %d of %d", cluster.Level, cluster.Known)
+	if cluster.ClusterID != "" {
+		first += ", cluster id " + printable(cluster.ClusterID)
+	}
+	lines = []string{first}
+	for i := range answers {
+		if reason := answers[i].holdsLevel(cluster.Level); reason != "" && cluster.Level < cluster.Known {
+			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", printable(answers[i].Name), reason))
+		}
+	}
+	return lines
+}
+
+func (a *nodeAnswer) holdsLevel(level int) string {
+	switch {
+	case a.Level == nil && a.Error != "":
+		return "it does not answer"
+	case a.Level == nil || a.Level.Known <= level:
+		return "it runs an earlier release"
+	case a.Level.Allowed <= level:
+		return fmt.Sprintf("its cluster.level_max is %d", a.Level.Allowed)
+	}
+	return ""
+}

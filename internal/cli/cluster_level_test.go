@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"slices"
+	"testing"
+
+	"galgo/client"
+)
+
+func TestLevelLines(t *testing.T) {
+	for _, test := range []struct {
+		answers []nodeAnswer
+		want    []string
+	}{
+		{[]nodeAnswer{{Name: "old"}}, nil},
+		{
+			[]nodeAnswer{{Name: "a", Level: &client.ClusterLevel{Level: 3, Known: 3, Allowed: 3, ClusterID: "id"}}, {Name: "b", Error: "refused"}},
+			[]string{"level 3 of 3, cluster id id"},
+		},
+		{
+			[]nodeAnswer{
+				{Name: "a", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 3}}, {Name: "b", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 2}},
+				{Name: "c"}, {Name: "d", Error: "refused"},
+			},
+			[]string{
+				"level 2 of 3", "b keeps the level from being raised: its cluster.level_max is 2",
+				"c keeps the level from being raised: it runs an earlier release", "d keeps the level from being raised: it does not answer",
+			},
+		},
+	} {
+		if got := levelLines(test.answers); !slices.Equal(got, test.want) {
+			t.Errorf("got %q, want %q", got, test.want)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package metadata
+
+import (
+	"encoding/base64"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// ClusterID tells a cluster from all others, also from those of the same name.
+type ClusterID [16]byte
+
+// String returns the id in the form that Kafka's tools show, or "" for the zero id.
+func (id ClusterID) String() string {
+	if id == (ClusterID{}) {
+		return ""
+	}
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
+// RaiseLevel is the body of schema.OperationRaiseLevel.
+//
+//	off  size   field
+//	  0     1   version       1
+//	  1     1   level         3 or more
+//	  2    16   cluster_id    random, not zero; only the first raise sets it
+type RaiseLevel struct {
+	Level schema.Level
+	ID    ClusterID
+}
+
+// Encode returns the body.
+func (o RaiseLevel) Encode() []byte {
+	return append([]byte{internalVersion, uint8(o.Level)}, o.ID[:]...)
+}
+
+// DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a level that this
+// release does not know.
+func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
+	r := reader{part: "raise level body", b: body}
+	r.version(internalVersion)
+	o := r.level()
+	return o, r.end()
+}
+
+func (r *reader) level() RaiseLevel {
+	o := RaiseLevel{schema.Level(r.u8()), r.array16()}
+	switch {
+	case o.Level > schema.LevelMax:
+		r.fail(ErrVersion, "the cluster is at level %d, and this release knows levels up to %d", o.Level, schema.LevelMax)
+	case o.Level < schema.Level3 || o.ID == ClusterID{}:
+		r.fail(ErrCorrupt, "level %d with cluster id %x", o.Level, o.ID[:])
+	}
+	return o
+}
+
+// onRaiseLevel may come before Bootstrap, so that a new cluster never serves a client at a lower
+// level. Several nodes may propose it: one that does not raise the level changes nothing.
+func (m *Machine) onRaiseLevel(in *Input) Output {
+	o, s := decoded(in, DecodeRaiseLevel), &m.s
+	if o.Level <= s.level {
+		return Output{Body: schema.AppendResultError(nil, galgo.CodeInvalidCommand)}
+	}
+	if s.level < schema.Level3 {
+		s.id = o.ID
+	}
+	s.level = o.Level
+	return Output{Body: schema.AppendResultOK(nil)}
+}
+
+// Level is the level of the cluster. It is Level2 until the first raise, since no release before
+// Level3 recorded one.
+func (v *View) Level() schema.Level { return v.s.level }
+
+// ClusterID is zero below Level3.
+func (v *View) ClusterID() ClusterID { return v.s.id }
+
+// levelSize is how many bytes the level and the cluster id take in a snapshot.
+func (s *state) levelSize() int {
+	if s.level < schema.Level3 {
+		return 0
+	}
+	return 1 + len(s.id)
+}

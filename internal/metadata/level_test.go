@@ -1,0 +1,88 @@
+package metadata
+
+import (
+	"bytes"
+	"encoding/hex"
+	"errors"
+	"testing"
+
+	"galgo/internal/metadata/schema"
+)
+
+// raise brings the machine to the highest level.
+func (r *rig) raise() *rig {
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.LevelMax, ClusterID{7}}.Encode()})
+	return r
+}
+
+// reopen replaces the machine by one that is decoded from its snapshot, and checks its sizes.
+func (r *rig) reopen() {
+	r.t.Helper()
+	state := r.m.View().EncodeState()
+	m, err := Decode(state, r.m.View().EncodeClients())
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if !bytes.Equal(m.View().EncodeState(), state) || m.s.size() != len(state) || r.m.s.size() != len(state) {
+		r.t.Fatalf("a snapshot of %d bytes encodes differently after decoding, or is counted as %d and %d", len(state), r.m.s.size(), m.s.size())
+	}
+	r.m = m
+}
+
+func TestRaiseLevel(t *testing.T) {
+	r := newRig(t)
+	if v := r.m.View(); v.Level() != schema.Level2 || v.ClusterID().String() != "" || v.EncodeState()[0] != stateVersion {
+		t.Fatalf("before the raise: level %d, id %q, version %d", v.Level(), v.ClusterID(), v.EncodeState()[0])
+	}
+	r.raise()
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level3, ClusterID{8}}.Encode()})
+	r.reopen()
+	if v := r.m.View(); v.Level() != schema.Level3 || v.ClusterID().String() != "BwAAAAAAAAAAAAAAAAAAAA" || v.EncodeState()[0] != stateVersionLevel {
+		t.Errorf("after two raises: level %d, id %q, version %d", v.Level(), v.ClusterID(), v.EncodeState()[0])
+	}
+}
+
+func TestRaiseLevelBeforeBootstrap(t *testing.T) {
+	r := &rig{t: t, m: New()}
+	r.raise().reopen()
+	r.bootstrap(ClientsDefault)
+	r.reopen()
+	if v := r.m.View(); v.Level() != schema.Level3 || !v.Bootstrapped() {
+		t.Errorf("level %d, bootstrapped %v", v.Level(), v.Bootstrapped())
+	}
+}
+
+func TestRaiseLevelBody(t *testing.T) {
+	const id = "0102030405060708090a0b0c0d0e0f10"
+	for body, want := range map[string]error{
+		"0103" + id:                            nil,
+		"0104" + id:                            ErrVersion,
+		"0203" + id:                            ErrVersion,
+		"0102" + id:                            ErrCorrupt,
+		"010300000000000000000000000000000000": ErrCorrupt,
+	} {
+		b, _ := hex.DecodeString(body)
+		o, err := DecodeRaiseLevel(b)
+		if !errors.Is(err, want) || err == nil && !bytes.Equal(o.Encode(), b) {
+			t.Errorf("%s: %+v, %v; want %v", body, o, err, want)
+		}
+	}
+}
+
+func TestSnapshotOfALaterLevelIsRefused(t *testing.T) {
+	v := newRig(t).raise().m.View()
+	state := v.EncodeState()
+	state[1] = uint8(schema.LevelMax + 1)
+	if _, err := Decode(state, v.EncodeClients()); !errors.Is(err, ErrVersion) {
+		t.Error(err)
+	}
+}
+
+func FuzzRaiseLevel(f *testing.F) {
+	f.Add(RaiseLevel{schema.Level3, ClusterID{1}}.Encode())
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if o, err := DecodeRaiseLevel(body); err == nil && !bytes.Equal(o.Encode(), body) {
+			t.Errorf("%x encodes as %x", body, o.Encode())
+		}
+	})
+}

@@ -1,0 +1,19 @@
+package schema
+
+// Level numbers the sets of operations and formats that releases know. A cluster writes only what
+// its level includes, so that every node can apply it. A level is never lowered.
+//
+// A release that adds an operation or a format, or changes the effect of an operation, adds a level.
+type Level uint8
+
+const (
+	// Level1 is what the first release knows.
+	Level1 Level = 1
+	// Level2 adds the operations of Kafka's protocol, early seals of segments, and bundles.
+	Level2 Level = 2
+	// Level3 is the first level that the metadata records. docs/upgrades.md lists what it changes.
+	Level3 Level = 3
+
+	// LevelMax is the highest level that this release knows.
+	LevelMax = Level3
+)

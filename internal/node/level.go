@@ -1,0 +1,115 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/peer"
+)
+
+// ErrLevelAboveMax: cluster.level_max asks for a level below the one that the cluster has reached.
+var ErrLevelAboveMax = errors.New("node: the level of the cluster is above cluster.level_max")
+
+const (
+	// levelInterval is how often the primary of the metadata tries to raise the level.
+	levelInterval = time.Second
+	// levelTimeout bounds one attempt, so that a node on a full disk starts and serves reads.
+	levelTimeout = 5 * time.Second
+)
+
+// allowedLevel is the highest level to which this node lets the cluster be raised.
+func (n *Node) allowedLevel() schema.Level {
+	if limit := n.cfg.Cluster.LevelMax; limit != 0 && limit < int(schema.LevelMax) {
+		return schema.Level(limit)
+	}
+	return schema.LevelMax
+}
+
+// checkLevel refuses a cluster.level_max that cannot have its effect. Its operator would otherwise
+// rely on a downgrade that is no longer possible.
+func (n *Node) checkLevel() error {
+	if level := n.engine.View().Level(); level > n.allowedLevel() {
+		return fmt.Errorf("%w: it is %d and is never lowered, but the setting is %d; remove the setting. Only a backup from before the raise opens in an earlier release",
+			ErrLevelAboveMax, level, n.cfg.Cluster.LevelMax)
+	}
+	return nil
+}
+
+// keepRaisingLevel returns when the cluster has reached the highest level of this release, or ctx ends.
+func (n *Node) keepRaisingLevel(ctx context.Context) {
+	ctx, reached := context.WithCancel(ctx)
+	defer reached()
+	every(ctx, levelInterval, func() {
+		n.raiseLevel(ctx)
+		if err := n.checkLevel(); err != nil {
+			n.log.Error("the other nodes have raised the level, and this node will refuse its next start", "err", err)
+			reached()
+		} else if n.engine.View().Level() == schema.LevelMax {
+			reached()
+		}
+	})
+}
+
+// raiseLevel makes one attempt to raise the level to the highest that all nodes allow. It asks every
+// node again each time: one that is down may come back with an earlier release.
+func (n *Node) raiseLevel(ctx context.Context) {
+	raise, before := metadata.RaiseLevel{Level: n.allowedLevel()}, n.engine.View()
+	if raise.Level <= before.Level() || !n.leads() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
+	defer cancel()
+	if c := n.cluster; c != nil {
+		raise.Level = min(raise.Level, c.survey(ctx, c.links))
+	}
+	if raise.Level <= before.Level() {
+		return
+	}
+	rand.Read(raise.ID[:])
+	if err := n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode()); err != nil {
+		n.log.Debug("the level of the cluster is not raised yet", "level", raise.Level, "err", err)
+		return
+	}
+	if before.Bootstrapped() {
+		n.log.Info("raised the level of the cluster: earlier releases no longer open its data", "from", before.Level(), "to", raise.Level,
+			"cluster_id", n.engine.View().ClusterID().String())
+	}
+}
+
+// levels combines the level of the metadata with what the handshakes have said of the other nodes.
+func (n *Node) levels() broker.Levels {
+	l := broker.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
+	if c := n.cluster; c != nil {
+		for replica := range c.replicas {
+			switch level := c.levelOf(replica); {
+			case replica == int(c.self):
+			case level == 0:
+				l.Unknown = true
+			default:
+				l.Lowest = min(l.Lowest, level)
+			}
+		}
+	}
+	return l
+}
+
+// levelOf is the level that the last handshake with a peer proves; 0 if there was none.
+func (c *cluster) levelOf(replica int) schema.Level {
+	return levelOfLinks(c.links.Status(uint8(replica)).Version)
+}
+
+func levelOfLinks(version uint16) schema.Level {
+	switch {
+	case version == 0:
+		return 0
+	case version < peer.VersionBundles:
+		return schema.Level1
+	}
+	return schema.Level2
+}

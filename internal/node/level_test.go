@@ -1,0 +1,105 @@
+package node
+
+import (
+	"encoding/binary"
+	"errors"
+	"testing"
+	"time"
+
+	"galgo/internal/disk/memdisk"
+	"galgo/internal/metadata/schema"
+)
+
+func (p *running) level() schema.Level { return p.node.engine.View().Level() }
+
+// stopped ends the node in order, and returns its disk.
+func (p *running) stopped(t *testing.T) *memdisk.Disk {
+	t.Helper()
+	p.stop()
+	d, err := p.ends(t)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
+	free, held := runConfig(), runConfig()
+	held.Cluster.LevelMax = 2
+	p := begin(t, held, empty())
+	p.serves(t)
+	if p.level() != schema.Level2 {
+		t.Fatalf("level %d with cluster.level_max 2", p.level())
+	}
+	p = begin(t, free, p.stopped(t))
+	p.serves(t)
+	other := begin(t, free, empty())
+	other.serves(t)
+	if id := p.node.engine.View().ClusterID(); p.level() != schema.LevelMax || id == other.node.engine.View().ClusterID() {
+		t.Fatalf("level %d; the id %s must differ from that of another node", p.level(), id)
+	}
+	if _, err := begin(t, held, p.stopped(t)).ends(t); !errors.Is(err, ErrLevelAboveMax) {
+		t.Errorf("cluster.level_max below the level: %v", err)
+	}
+}
+
+func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
+	c := roster(t, 3)
+	for _, p := range []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, c[2], empty())} {
+		if p.serves(t); p.level() != schema.LevelMax {
+			t.Errorf("level %d", p.level())
+		}
+	}
+}
+
+func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
+	c := roster(t, 3)
+	held := c[2]
+	held.Cluster.LevelMax = 2
+	all := []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, held, empty())}
+	attempt := func(when string, nodes []*running) {
+		for tried := false; !tried; time.Sleep(10 * time.Millisecond) {
+			for _, p := range nodes {
+				tried = tried || p.node.leads()
+				p.node.raiseLevel(t.Context())
+				if p.level() != schema.Level2 {
+					t.Fatalf("level %d while the node that holds it is %s", p.level(), when)
+				}
+			}
+		}
+	}
+	for _, p := range all {
+		p.serves(t)
+	}
+	attempt("up", all)
+	disk := all[2].stopped(t)
+	attempt("down", all[:2])
+	all[2] = begin(t, c[2], disk)
+	for _, p := range all {
+		p.serves(t)
+		for p.level() != schema.LevelMax {
+			time.Sleep(10 * time.Millisecond)
+		}
+		if id := p.node.engine.View().ClusterID(); id != all[0].node.engine.View().ClusterID() {
+			t.Errorf("id %s differs from that of the first node", id)
+		}
+	}
+}
+
+func TestSurveyOfTheReleaseBeforeLevels(t *testing.T) {
+	watching(t, 24*time.Hour, func(clock *settable) {
+		c := cluster{node: &Node{clock: clock.clockWatch}, replicas: 3}
+		clockOnly := oddPeer(func(done func([]byte, error)) { done(binary.LittleEndian.AppendUint64(nil, fromNow(0)), nil) })
+		if level := c.survey(clock.t.Context(), clockOnly); level != schema.Level2 {
+			clock.t.Errorf("level %d", level)
+		}
+	})
+}
+
+func TestLevelOfLinks(t *testing.T) {
+	for version, want := range []schema.Level{0, schema.Level1, schema.Level1, schema.Level2} {
+		if got := levelOfLinks(uint16(version)); got != want {
+			t.Errorf("version %d of the links proves level %d, want %d", version, got, want)
+		}
+	}
+}

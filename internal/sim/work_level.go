@@ -1,0 +1,32 @@
+package sim
+
+import (
+	"galgo/internal/engine"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// raiseLevelWhenDue begins the raise once, so that runs have ops of both levels in their logs.
+func (c *client) raiseLevelWhenDue() {
+	if c.w.steps >= c.w.plan.work.raiseAt && !c.crowd.raising {
+		c.crowd.raising = true
+		c.begun()
+		c.raiseLevel()
+	}
+}
+
+// raiseLevel proposes the highest level until the cluster has it, as the primary of a real cluster
+// does. Each attempt has another cluster id, of which only one may count.
+func (c *client) raiseLevel() {
+	if c.w.model.metadata.View().Level() == schema.LevelMax {
+		c.done()
+		return
+	}
+	raise := metadata.RaiseLevel{Level: schema.LevelMax, ID: metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())}}
+	try(c, "raise level", func(e *engine.Engine, done func(metadata.Answer)) {
+		e.Metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}, done)
+	}, func(metadata.Answer, fate) {
+		c.move()
+		c.w.after(c.backoff(), c.raiseLevel)
+	})
+}
