@@ -106,7 +106,6 @@ func (b *Broker) Serve() (done func()) {
 		b.detacher.begin()
 		c.running.Go(b.detacher.run)
 		c.running.Go(func() { b.watch(ctx) })
-		c.running.Go(func() { b.limits.run(ctx) })
 	}
 	return b.served
 }

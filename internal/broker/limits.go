@@ -142,8 +142,8 @@ func (l *Limits) Read() []Limit {
 	return slices.SortedFunc(maps.Values(byName), func(a, b Limit) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// run logs the limits that are nearly reached, until the context ends.
-func (l *Limits) run(ctx context.Context) {
+// Run logs the limits that are nearly reached, until the context ends.
+func (l *Limits) Run(ctx context.Context) {
 	for sleep(ctx, limitCheckInterval) {
 		for _, limit := range l.Read() {
 			if limit.NearlyReached() && l.isWarningDue(limit.Name) {

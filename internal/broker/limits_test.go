@@ -25,7 +25,7 @@ func TestLimitWarnsBeforeItIsReached(t *testing.T) {
 		}{{79, time.Hour, 0}, {80, time.Minute, 1}, {90, time.Minute, 1}, {90, limitWarnInterval, 2}} {
 			used.Store(step.used)
 			ctx, cancel := context.WithTimeout(t.Context(), step.lasts)
-			l.run(ctx)
+			l.Run(ctx)
 			cancel()
 			if got := strings.Count(log.String(), `"a limit is nearly reached" limit=things`); got != step.warnings {
 				t.Fatalf("%d warnings after %+v:\n%s", got, step, &log)

@@ -43,8 +43,9 @@ func (n *Node) watchPeers() {
 	})
 }
 
-// watchEngine adds the metrics of the broker and of the shards, whose loops run until work ends.
+// watchEngine adds the metrics of the broker and of the shards, and logs the limits that are nearly reached, until work ends.
 func (n *Node) watchEngine(work context.Context) {
+	go n.broker.Limits().Run(work)
 	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
 	for i, l := range n.loops {
 		name := "metadata"
