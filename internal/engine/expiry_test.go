@@ -88,6 +88,7 @@ func TestQuietTopicExpires(t *testing.T) {
 		e.want(1, 1)
 		e.minutes(1)
 		e.want(0, 0)
+		e.idle(5 * time.Second)
 		if names := e.files.Names(); slices.ContainsFunc(names, func(n string) bool { return strings.HasSuffix(n, ".log") }) {
 			t.Fatalf("a segment is left: %v", names)
 		}

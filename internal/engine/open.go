@@ -79,6 +79,8 @@ type Options struct {
 	SyncApart int
 	// SegmentSize, unless 0, replaces that of every topic, so that a simulation fills many.
 	SegmentSize uint64
+	// Producers, unless 0, replaces the size of each partition's table of producers, so that a simulation fills it.
+	Producers int
 	// Loop makes a loop. It is called for the metadata first, then for each data shard.
 	Loop func() Loop
 	// Observe, if set, is called with each operation before a group applies it, also when a
@@ -107,7 +109,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
-		deliveries: newDeliveries(), retention: retention{hold: c.DataMaintenance.Messages.Hold, batch: uint64(c.MessageBus.MaxMessageSize)}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
+		deliveries: newDeliveries(), retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
 	vault, err := shard.VaultOf(d, o.Keys)
 	if err != nil {
 		return nil, err
@@ -181,7 +183,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
-		GroupDeleted: e.groupDeleted, MetadataSound: e.meta.Sound, PlaceFrom: placeFrom(c.Partition),
+		GroupDeleted: e.groupDeleted, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, PlaceFrom: placeFrom(c.Partition),
 		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(data, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {

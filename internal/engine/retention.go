@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"math"
+	"sync/atomic"
 
 	"galgo"
 	"galgo/internal/metadata"
@@ -11,14 +11,20 @@ import (
 	"galgo/internal/vsr"
 )
 
-// segmentsPerPass bounds the segments of a partition that retention removes at a time, so that a
-// much smaller limit does not remove a thousand files at once.
-const segmentsPerPass = 16
+// A partition may use an equal share of max_topic_size. Whole segments are dropped, so they have to be small
+// beside the share.
+const (
+	shareMin         = 64 << 10 // bytes
+	segmentsPerShare = 8
+)
 
-// retention is the part of the settings that decides how long messages are kept.
+// retention has the settings that decide how long messages are kept, and the clocks of the last pass.
 type retention struct {
-	hold  bool   // keep messages that a consumer with a stored offset has not read
-	batch uint64 // bytes by which a segment may exceed its configured size
+	enabled bool
+	hold    bool // keep messages that a consumer with a stored offset has not read
+
+	pass   atomic.Pointer[Pass] // nil before the first
+	passes atomic.Uint64
 }
 
 // Pass is what a pass of retention needs to know of clocks and of the other nodes.
@@ -35,39 +41,103 @@ type Pass struct {
 // Retain applies the retention of their topics to the partitions that this node leads. The primary
 // decides which segments go, and that decision is committed in the log.
 func (e *Engine) Retain(p Pass) {
-	rule := func(id vsr.GroupID) partition.Retention {
-		r := e.retentionOf(id)
-		r.Now, r.Uptime, r.Seal = p.Now, p.Uptime(), p.Seal
-		if r.Hold && r.Expiry|r.Bytes != 0 {
-			r.Unread = e.View().FirstUnread(uint64(id), p.Now)
-		}
-		return r
-	}
+	e.retention.pass.Store(&p)
+	e.retention.passes.Add(1)
+	rule := func(id vsr.GroupID) partition.Retention { return e.retentionOf(id, &p, true) }
 	for i, d := range e.data {
 		e.dataLoops[i].Post(func() { d.Retain(rule) })
 	}
 }
 
-// retentionOf is the retention of a partition by the present options of its topic.
-func (e *Engine) retentionOf(id vsr.GroupID) partition.Retention {
+// limits implements shard.Limits.
+type limits struct{ *Engine }
+
+func (l limits) Revision() uint64 { return 1 + l.commit.Load() + l.retention.passes.Load() }
+
+func (l limits) Rule(id vsr.GroupID, consumers bool) partition.Retention {
+	return l.retentionOf(id, l.retention.pass.Load(), consumers)
+}
+
+// retentionOf is the retention of a partition by the present options of its topic. The pass may be nil.
+func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass, consumers bool) (r partition.Retention) {
 	view := e.View()
 	p, ok := view.PartitionOf(uint64(id))
 	if !ok || !e.meta.Sound() { // nothing is deleted by options that may be wrong
-		return partition.Retention{}
+		return r
 	}
-	t, ok := view.TopicOf(p)
-	if !ok {
-		return partition.Retention{}
+	if t, ok := view.TopicOf(p); ok && e.retention.enabled {
+		r = topicRetention(t, e.retention.hold)
 	}
-	r := partition.Retention{Hold: e.retention.hold, Max: segmentsPerPass}
-	if expiry := t.Options.MessageExpiry; expiry != math.MaxUint64 {
-		r.Expiry = expiry // 0 means never, too
+	r.Raise = view.Level() >= schema.Level3
+	r.Seal = r.Raise
+	if pass != nil {
+		r.Now, r.Uptime, r.Seal = pass.Now, pass.Uptime(), r.Seal || pass.Seal
 	}
-	if size := t.Options.MaxTopicSize; size != 0 && size != math.MaxUint64 {
-		// At least one full segment, including the bytes by which it may exceed its size.
-		r.Bytes = max(size/uint64(t.Partitions), t.Options.SegmentSize+e.retention.batch)
+	if consumers && (r.HoldExpiry || r.HoldBytes) {
+		r.Unread = view.FirstUnread(uint64(id), r.Now)
 	}
 	return r
+}
+
+// topicRetention returns the limits of each partition of a topic. A limit that was set through Kafka's protocol
+// means what it means in Kafka: the size is the least that stays, and consumers hold nothing.
+func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
+	o := &t.Options
+	kafkaExpiry, kafkaSize := o.KafkaRetention(t.Partitions)
+	holds := func(setByKafka bool) bool {
+		if asked := o.Kafka.Get(schema.KafkaKeepUnread); asked != "" {
+			return asked == "true"
+		}
+		return hold && !setByKafka
+	}
+	if o.MessageExpiry != galgo.Never && o.MessageExpiry != 0 {
+		r.Expiry, r.HoldExpiry = o.MessageExpiry, holds(o.MessageExpiry == kafkaExpiry)
+	}
+	r.RollBytes = o.Kafka.Scaled(schema.KafkaSegmentBytes, 1)
+	switch o.MaxTopicSize {
+	case galgo.Never, 0:
+	case kafkaSize:
+		r.Keep, r.HoldBytes = o.Kafka.Scaled(schema.KafkaRetentionBytes, 1), holds(true)
+		r.Bytes = max(r.Keep, 1)
+	default:
+		r.Bytes, r.HoldBytes = max(o.MaxTopicSize/uint64(t.Partitions), shareMin), holds(false)
+		// A segment that is larger than planned must not take most of the share with it.
+		r.Keep = r.Bytes / 4 * 3
+		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerShare)
+	}
+	if r.RollBytes >= o.SegmentSize {
+		r.RollBytes = 0
+	}
+	if age := o.Kafka.Scaled(schema.KafkaSegmentMs, 1000); age != galgo.Never && r.Expiry|r.Bytes != 0 {
+		r.RollAge = age
+	}
+	return r
+}
+
+// Consumers implements broker.Backend.
+func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
+	e.read(group, func(d *shard.Data) {
+		r := limits{e}.Rule(vsr.GroupID(group), true)
+		done(d.Consumers(vsr.GroupID(group), r, committedConsumers(e.View(), group, r.Now)))
+	}, func() { done(nil, false) })
+}
+
+// committedConsumers lists the groups whose offsets in a partition the metadata has.
+func committedConsumers(view *metadata.View, group, now uint64) (consumers []partition.Consumer) {
+	p, ok := view.PartitionOf(group)
+	if !ok {
+		return nil
+	}
+	t, _ := view.TopicOf(p)
+	for g := range view.ConsumerGroups(t) {
+		if !g.KeepsOffsets() {
+			continue
+		}
+		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 {
+			consumers = append(consumers, partition.Consumer{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: uint64(o.Next - 1), Abandoned: g.Abandoned(now)})
+		}
+	}
+	return consumers
 }
 
 // resolveSegments turns a number of segments to delete into a range of offsets, and passes the

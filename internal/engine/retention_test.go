@@ -36,7 +36,7 @@ func TestRetention(t *testing.T) {
 			g.unfenced(g.group("s", "r", 0), 0, 0)
 			g.commitAsKafka("g", 2)
 		}, 11 * time.Hour, 2},
-		"too large":    {size(1 << 20), nil, 0, 2},
+		"too large":    {size(2 << 20), nil, 0, 2},
 		"large enough": {size(400 << 20), nil, 0, 0},
 		"expiry updated": {expiry(10 * hour), func(g *grouped) {
 			options, _ := codec.NewOptions(expiry(100 * hour))
@@ -46,7 +46,6 @@ func TestRetention(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := healthy()
 			g := openGrouped(t, d, 1)
-			g.engine.retention.batch = 1 << 20
 			options, err := codec.NewOptions(append([]galgo.Header{{Key: galgo.StringValue(galgo.OptionSegmentSize), Value: galgo.Uint64Value(1 << 20)}}, tt.options...))
 			if err != nil {
 				t.Fatal(err)

@@ -60,14 +60,14 @@ func TestStatesDiffer(t *testing.T) {
 		"purges":         func(m *Machine) { m.generation = 3 },
 		"messages":       func(m *Machine) { m.next = 6 },
 		"segments":       func(m *Machine) { m.segments = []*segment{{}} },
-		"stored offsets": func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1}) },
+		"stored offsets": func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1}, 0) },
 		"producers":      func(m *Machine) { m.producers.record(1, galgo.ClientID{1}, 1, 1) },
 	} {
 		if d := state(same).Difference(state(change)); !strings.Contains(d, want) {
 			t.Errorf("got %q, want %q", d, want)
 		}
 	}
-	if err := state(func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1, Offset: 5}) }).Check(); err == nil {
+	if err := state(func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1, Offset: 5}, 0) }).Check(); err == nil {
 		t.Error("an offset beyond the last message is sound")
 	}
 }

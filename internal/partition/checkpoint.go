@@ -27,7 +27,8 @@ type Checkpoint struct {
 	consumers []storedOffset
 	producers []producerState
 	tenures   []tenure
-	hidden    uint64 // messages from Low on that are trimmed
+	hidden    uint64        // messages from Low on that are trimmed
+	retired   *retiredState // nil before OpRaise
 }
 
 // segmentState is a segment in a checkpoint.
@@ -42,7 +43,7 @@ type segmentState struct {
 //
 //	off  size  field
 //	  0     4  magic        "GPCK"
-//	  4     4  version      1; 2 if messages are hidden
+//	  4     4  version      1; 2 if messages are hidden; 3 after OpRaise
 //	  8     8  length       of the whole, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -67,12 +68,16 @@ type segmentState struct {
 //	           tenures, ascending, 12 bytes each:
 //	             key of a consumer group u32, generation since when its member has
 //	             the partition u64
-//	           version 2 only: hidden u64, messages from low on that are trimmed
+//	           versions 2 and 3: hidden u64, messages from low on that are trimmed
+//	           version 3: for each consumer, when its offset was stored, µs, u64;
+//	             then the retired producers, first the clients and then the guests:
+//	             count u32, and each as a producer with its time of retirement, µs, u64
 //	end-8   8  checksum     XXH3-64 of all before
 const (
 	checkpointMagic   = 0x4b435047 // "GPCK"
 	checkpointVersion = 1
 	checkpointTrimmed = 2
+	checkpointRaised  = 3
 	checkpointHeader  = 88
 	checkpointTrailer = 8
 	segmentStateSize  = 48
@@ -92,6 +97,7 @@ func (m *Machine) state() *Checkpoint {
 		producers: m.producers.export(),
 		tenures:   slices.Clone(m.tenures.sorted),
 		hidden:    m.first() - m.low,
+		retired:   m.producers.retired.export(),
 	}
 	for i, s := range m.segments {
 		c.segments[i] = segmentState{
@@ -109,8 +115,11 @@ func (c *Checkpoint) Size() int {
 	for i := range c.producers {
 		n += producerStateSize + len(c.producers[i].ring)*sentSize
 	}
-	if c.hidden > 0 {
+	switch c.version() {
+	case checkpointTrimmed:
 		n += trimSize
+	case checkpointRaised:
+		n += c.raisedSize()
 	}
 	return n
 }
@@ -143,8 +152,11 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	for _, t := range c.tenures {
 		b = le.AppendUint64(le.AppendUint32(b, t.key), t.since)
 	}
-	if c.hidden > 0 {
+	switch c.version() {
+	case checkpointTrimmed:
 		b = le.AppendUint64(b, c.hidden)
+	case checkpointRaised:
+		b = c.appendRaised(b)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -198,8 +210,11 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	c.consumers = d.consumers(consumers)
 	c.producers = d.producers(producers)
 	c.tenures = d.tenures(tenures)
-	if le.Uint32(b[4:]) == checkpointTrimmed {
+	switch le.Uint32(b[4:]) {
+	case checkpointTrimmed:
 		c.hidden = d.hidden()
+	case checkpointRaised:
+		d.raised(c)
 	}
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: sections do not fill it, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
@@ -219,8 +234,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got != checkpointVersion && got != checkpointTrimmed {
-		return fmt.Errorf("%w: version %d, this program knows up to %d", ErrCheckpoint, got, checkpointTrimmed)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointRaised {
+		return fmt.Errorf("%w: version %d, this program knows up to %d", ErrCheckpoint, got, checkpointRaised)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: %d bytes, want %d", ErrCheckpoint, len(b), got)
@@ -286,7 +301,7 @@ func (d *decoder) consumers(n uint32) []storedOffset {
 	out := make([]storedOffset, n)
 	for i := range out {
 		b := d.take(consumerStateSize)
-		out[i] = storedOffset{galgo.ConsumerKind(b[0]), le.Uint32(b[4:]), le.Uint64(b[8:])}
+		out[i] = storedOffset{kind: galgo.ConsumerKind(b[0]), key: le.Uint32(b[4:]), offset: le.Uint64(b[8:])}
 		if checkKind(out[i].kind) != nil || b[1] != 0 || b[2] != 0 || b[3] != 0 {
 			d.bad = true
 		}
@@ -380,8 +395,16 @@ func (c *Checkpoint) validateTables() error {
 		}
 	}
 	clients := make(map[galgo.ClientID]struct{}, len(c.producers))
-	for i, p := range c.producers {
-		if p.lastOp > c.Op || i > 0 && p.lastOp <= c.producers[i-1].lastOp {
+	if err := c.validateProducers(c.producers, clients); err != nil {
+		return err
+	}
+	return c.validateRetired(clients)
+}
+
+// validateProducers checks one table of producers, and adds its clients to those that were seen.
+func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.ClientID]struct{}) error {
+	for i, p := range table {
+		if p.lastOp > c.Op || i > 0 && p.lastOp <= table[i-1].lastOp {
 			return fmt.Errorf("producer %v: last op %d is out of order", p.client, p.lastOp)
 		}
 		if _, twice := clients[p.client]; twice {

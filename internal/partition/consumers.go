@@ -13,6 +13,7 @@ type storedOffset struct {
 	kind   galgo.ConsumerKind
 	key    uint32
 	offset uint64
+	stored uint64 // µs, when it was last stored; 0 before OpRaise
 }
 
 // consumers holds the stored offsets, sorted by kind and key, so that checkpoints of
@@ -41,19 +42,20 @@ func (c *consumers) get(kind galgo.ConsumerKind, key uint32) (uint64, bool) {
 	return c.sorted[i].offset, true
 }
 
-// store sets an offset, and reports false when there is no room for a new one.
-func (c *consumers) store(s StoreOffset) bool {
+// store sets an offset, and reports false when there is no room for a new one. now is in µs.
+func (c *consumers) store(s StoreOffset, now uint64) bool {
 	i, ok := c.find(s.Kind, s.Key)
 	if ok {
 		if !s.Monotone || s.Offset > c.sorted[i].offset {
 			c.sorted[i].offset = s.Offset
 		}
+		c.sorted[i].stored = now
 		return true
 	}
 	if len(c.sorted) >= c.limit {
 		return false
 	}
-	c.sorted = slices.Insert(c.sorted, i, storedOffset{s.Kind, s.Key, s.Offset})
+	c.sorted = slices.Insert(c.sorted, i, storedOffset{s.Kind, s.Key, s.Offset, now})
 	return true
 }
 

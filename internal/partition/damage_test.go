@@ -349,7 +349,7 @@ func TestRefusals(t *testing.T) {
 			s.cfg.ProducerRing = 2
 		}},
 		{"fewer consumers allowed", nil, "must not shrink", func(r *rig, d *memdisk.Disk, s *spoiled) {
-			s.c.consumers = append(s.c.consumers, storedOffset{2, 9, 1})
+			s.c.consumers = append(s.c.consumers, storedOffset{2, 9, 1, 0})
 			s.cfg.Consumers = 1
 		}},
 	}

@@ -19,6 +19,8 @@
 //	consumers.go   stored offsets
 //	tenures.go     which member of a consumer group may store them
 //	producers.go   which numbered sends are recognised when they are repeated
+//	retired.go     the same for producers that others have pushed out of that table
+//	raise.go       the operation from which on a partition has the rules of level 3
 //	sequences.go   numbered sends that must come in order
 //	trim.go        deletes the messages below an offset
 //	retention.go   which segments may be dropped

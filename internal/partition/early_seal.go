@@ -3,17 +3,41 @@ package partition
 import "slices"
 
 // Retention drops only sealed segments, and a quiet partition may never fill one. So the primary
-// seals the open segment early, with OpSeal, when its oldest message has expired.
+// seals the open segment early, with OpSeal: when its oldest message has expired, when all its messages are
+// trimmed, and when the limits of the topic ask for smaller segments than it was made with.
 
-// Sealable returns the base offset of the open segment if it is due to be sealed. That is so only
+// rollFraction keeps early seals from making very many segments: in a partition that consumers hold, or that has
+// no limit, a segment takes at least this fraction of the partition's bytes.
+const rollFraction = 1024
+
+// rollSegmentsMax does the same for seals by age: a partition with so many segments gets none.
+const rollSegmentsMax = 1 << 14
+
+// Sealable returns the base offset of the open segment if it is due to be sealed. By expiry that is so only
 // when all segments before it can go: short segments do not pile up behind a consumer that holds
 // them.
 func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	s := m.newest()
-	if !r.Seal || s == nil || s.sealed || !s.mayHaveExpired(r) {
+	switch {
+	case !r.Seal || s == nil || s.sealed:
+		return 0, false
+	case s.last < m.trimmed:
+		return s.base, true
+	case s.mayHaveExpired(Retention{Now: r.Now, Uptime: r.Uptime, Expiry: r.RollAge}) && len(m.segments) < rollSegmentsMax:
+		return s.base, true
+	case !s.mayHaveExpired(r):
 		return 0, false
 	}
-	return s.base, max(m.low, m.Disposable(r)) == s.base
+	below, _ := m.Disposable(r)
+	return s.base, max(m.low, below) == s.base
+}
+
+// Roll returns the base offset of the segment that would take the next batch, if that segment is to be sealed
+// first. It counts the batches in flight, so that segments keep their size however fast producers are. The caller
+// puts the seal into the log.
+func (m *Machine) Roll(r *Retention) (base uint64, due bool) {
+	open := m.frontier.open
+	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, m.bytes/rollFraction)
 }
 
 // applySeal ends the open segment: the next batch begins another.
@@ -46,12 +70,6 @@ func (j *WriteJob) addCuts(m *Machine) {
 			j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
 		}
 	}
-}
-
-// DroppedShort reports whether a segment that was sealed early is dropped, and waits for a checkpoint.
-// Its files stay until then, and a quiet partition writes too little to cause one.
-func (m *Machine) DroppedShort() bool {
-	return slices.ContainsFunc(m.trash, func(s *segment) bool { return s.removed > m.settled && s.sealed && m.short(s) })
 }
 
 func (m *Machine) short(s *segment) bool { return s.size < m.cfg.SegmentSize }

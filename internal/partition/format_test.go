@@ -21,7 +21,7 @@ func TestGoldenBytes(t *testing.T) {
 			{base: 10, size: 4100, last: 29, time: 1700000000000050, indexed: 3000, entries: 3, sealed: true},
 			{base: 30, size: 600, last: 39, time: 1700000000000123, indexed: 0, entries: 1},
 		},
-		consumers: []storedOffset{{galgo.ConsumerSingle, 5, 12}, {galgo.ConsumerGroup, 1, 39}},
+		consumers: []storedOffset{{galgo.ConsumerSingle, 5, 12, 0}, {galgo.ConsumerGroup, 1, 39, 0}},
 		producers: []producerState{
 			{client: galgo.ClientID{1, 2}, lastOp: 250, ring: []sent{{9, 30}}},
 			{client: galgo.ClientID{3}, lastOp: 299, floor: 4, anyForgotten: true, ring: []sent{{6, 31}, {5, 33}}},
@@ -84,9 +84,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 3
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 3") {
-		t.Fatalf("version 3: %v, want an error that says so", err)
+	future[4] = 4
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 4") {
+		t.Fatalf("version 4: %v, want an error that says so", err)
 	}
 }
 
@@ -192,6 +192,7 @@ func FuzzDecodeCheckpoint(f *testing.F) {
 	r, _ := fuzzRig(f)
 	good := r.m.state().Append(nil)
 	f.Add(good)
+	f.Add(raisedCheckpoint().Append(nil))
 	f.Add(good[:len(good)-1])
 	f.Add(newRig(f, smallConfig(newDisk())).m.state().Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -16,8 +16,23 @@ type frontier struct {
 	generation uint64                // of the last purge in the log
 	inFlight   map[numbered]struct{} // numbered sends in the log and not applied
 	stores     []uint64              // consumers' offsets in the log and not applied, in order
+	open       openSegment           // the segment that takes the next batch
+	raised     bool                  // OpRaise is applied or in the log
 
 	sequences map[galgo.ClientID]Sequence // the last of inFlight, of each sequenced producer
+}
+
+// openSegment is a segment that is not sealed. Without one the size is 0.
+type openSegment struct{ base, size uint64 }
+
+// add counts a batch. The batch that fills a segment seals it.
+func (s *openSegment) add(base, size, segmentSize uint64) {
+	if s.size == 0 {
+		s.base = base
+	}
+	if s.size += size; s.size >= segmentSize {
+		s.size = 0
+	}
 }
 
 // numbered identifies a numbered send.
@@ -27,7 +42,10 @@ type numbered struct {
 }
 
 func (f *frontier) reset(m *Machine) {
-	*f = frontier{next: m.next, time: m.time, generation: m.generation, inFlight: f.inFlight, stores: f.stores[:0]}
+	*f = frontier{next: m.next, time: m.time, generation: m.generation, inFlight: f.inFlight, stores: f.stores[:0], raised: m.raised()}
+	if s := m.newest(); s != nil && !s.sealed {
+		f.open = openSegment{s.base, s.size}
+	}
 	clear(f.inFlight)
 	if f.inFlight == nil {
 		f.inFlight = make(map[numbered]struct{})
@@ -70,6 +88,7 @@ func (m *Machine) Stamp(batch []byte, ts uint64) (base uint64) {
 	stampRecord(batch, uint64(m.cfg.Partition), base, ts)
 	m.frontier.next = base + uint64(r.count)
 	m.frontier.time = ts
+	m.frontier.open.add(base, r.length, m.cfg.SegmentSize)
 	return base
 }
 
@@ -88,9 +107,19 @@ func (m *Machine) NoteStore(offset uint64) { m.frontier.stores = append(m.fronti
 // after it start at offset 0.
 func (m *Machine) NotePurge(generation uint64) {
 	if generation > m.frontier.generation {
-		m.frontier.generation, m.frontier.next = generation, 0
+		m.frontier.generation, m.frontier.next, m.frontier.open = generation, 0, openSegment{}
 	}
 }
+
+// NoteSeal says that a seal of the segment at an offset was given a place in the log.
+func (m *Machine) NoteSeal(base uint64) {
+	if m.frontier.open.base == base {
+		m.frontier.open = openSegment{}
+	}
+}
+
+// NoteRaise says that OpRaise was given a place in the log.
+func (m *Machine) NoteRaise() { m.frontier.raised = true }
 
 // StampedGeneration returns the generation of the last purge that was applied or given
 // a place in the log.
@@ -108,6 +137,7 @@ func (m *Machine) Inherit(e Entry) {
 				m.cfg.Group, e.Op, r.base, r.time, m.frontier.next, m.frontier.time, err))
 		}
 		m.frontier.next, m.frontier.time = r.base+uint64(r.count), r.time
+		m.frontier.open.add(r.base, r.length, m.cfg.SegmentSize)
 		if e.Numbered {
 			m.NoteInFlight(e.Client, e.Request)
 		}
@@ -119,6 +149,12 @@ func (m *Machine) Inherit(e Entry) {
 		if generation, err := DecodePurge(e.Body); err == nil {
 			m.NotePurge(generation)
 		}
+	case OpSeal:
+		if base, err := DecodeSeal(e.Body); err == nil {
+			m.NoteSeal(base)
+		}
+	case OpRaise:
+		m.NoteRaise()
 	}
 }
 

@@ -134,6 +134,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyTrim(e)
 	case OpTruncate:
 		return m.applyTruncate(e)
+	case OpRaise:
+		return m.applyRaise(e)
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.cfg.Group, e.Op, e.Operation))
 }
@@ -157,6 +159,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	m.bytes += r.length
 	m.arrived += r.length
 	m.messages += uint64(r.count)
+	m.producers.retired.expire(r.time)
 	if e.Numbered {
 		m.producers.record(e.Op, e.Client, e.Request, r.base)
 	}
@@ -212,7 +215,7 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 		code = m.CheckStore(s.Kind, s.Key, s.Offset)
 	}
 	if code == galgo.CodeOK {
-		m.consumers.store(s)
+		m.consumers.store(s, m.storeTime(e))
 	}
 	return Result{Code: code}
 }
@@ -244,6 +247,9 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	generation := decoded(m, e, DecodePurge)
 	if generation <= m.generation {
 		return Result{}
+	}
+	if m.next > 0 {
+		m.stats.purged.Store(&PurgedLog{m.generation, m.next})
 	}
 	m.discard(m.segments)
 	m.segments = nil
@@ -295,6 +301,9 @@ func (m *Machine) Op() uint64 { return m.op }
 
 // NextOffset returns the offset that the next committed batch will start with.
 func (m *Machine) NextOffset() uint64 { return m.next }
+
+// Arrived returns Figures.Arrived.
+func (m *Machine) Arrived() uint64 { return m.arrived }
 
 // Generation returns the generation of the last purge that was applied.
 func (m *Machine) Generation() uint64 { return m.generation }

@@ -88,6 +88,7 @@ func (m *Machine) load(c *Checkpoint) error {
 		}
 	}
 	m.producers.load(c.producers)
+	m.producers.retired = c.retired.load()
 	m.frontier.reset(m)
 	m.publish()
 	return nil

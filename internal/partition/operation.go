@@ -20,6 +20,7 @@ const (
 	OpClaim        uint8 = 163 // body: Claim
 	OpSeal         uint8 = 164 // body: AppendSeal
 	OpTrim         uint8 = 165 // body: AppendTrim
+	OpRaise        uint8 = 166 // no body; see raise.go
 )
 
 // Lengths in bytes of the bodies below.

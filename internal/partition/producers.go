@@ -25,13 +25,15 @@ type producer struct {
 	anyForgotten bool
 	ring         []sent // oldest at start once it is full
 	start        int
+	retiredAt    uint64 // µs; see retiredProducers
 
 	newer, older *producer // by lastOp
 }
 
 // producers is the table of the numbered sends that are recognised when they are
 // repeated. Entries are linked in the order of lastOp. When the table is full, the
-// client with the lowest lastOp is dropped, which is the same one on every replica.
+// client with the lowest lastOp is dropped, which is the same one on every replica. After
+// OpRaise it goes to the retired producers.
 //
 // Guests have a quarter of the table at most: each of their sends is a client of its own, and would soon take the places
 // of clients that stay.
@@ -40,6 +42,7 @@ type producers struct {
 	newest, oldest *producer
 	limit, ring    int
 	guests         int
+	retired        *retiredProducers // nil before OpRaise
 }
 
 // GuestMark begins the client ids of guests, which send once and have no session.
@@ -72,8 +75,16 @@ func newProducers(limit, ring int) producers {
 	return producers{byClient: make(map[galgo.ClientID]*producer), limit: limit, ring: ring}
 }
 
+// find returns the entry of a client, retired or not; nil if there is none.
+func (t *producers) find(client galgo.ClientID) *producer {
+	if p := t.byClient[client]; p != nil || t.retired == nil {
+		return p
+	}
+	return t.retired.tableOf(client).byClient[client]
+}
+
 func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64) {
-	p := t.byClient[client]
+	p := t.find(client)
 	if p == nil {
 		return Fresh, 0
 	}
@@ -111,8 +122,8 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 	p := t.byClient[client]
 	if p == nil {
+		p = t.retired.take(client)
 		t.makeRoom(IsGuest(client))
-		p = &producer{client: client}
 		t.add(p)
 	} else {
 		t.unlink(p)
@@ -143,9 +154,14 @@ func (t *producers) makeRoom(forGuest bool) {
 	case len(t.byClient) < t.limit:
 		return
 	}
-	t.unlink(gone)
-	delete(t.byClient, gone.client)
-	if IsGuest(gone.client) {
+	t.remove(gone)
+	t.retired.put(gone)
+}
+
+func (t *producers) remove(p *producer) {
+	t.unlink(p)
+	delete(t.byClient, p.client)
+	if IsGuest(p.client) {
 		t.guests--
 	}
 }
@@ -173,14 +189,20 @@ func (t *producers) unlink(p *producer) {
 	}
 }
 
-func (t *producers) clear() { *t = newProducers(t.limit, t.ring) }
+func (t *producers) clear() {
+	raised := t.retired != nil
+	*t = newProducers(t.limit, t.ring)
+	if raised {
+		t.retired = newRetiredProducers()
+	}
+}
 
 // export copies the table, lowest lastOp first, each ring oldest first.
 func (t *producers) export() []producerState {
 	out := make([]producerState, 0, len(t.byClient))
 	for p := t.oldest; p != nil; p = p.newer {
 		ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
-		out = append(out, producerState{p.client, p.lastOp, p.floor, p.anyForgotten, ring})
+		out = append(out, producerState{p.client, p.lastOp, p.floor, p.anyForgotten, ring, p.retiredAt})
 	}
 	return out
 }
@@ -190,7 +212,7 @@ func (t *producers) load(states []producerState) {
 	for _, s := range states {
 		p := &producer{
 			client: s.client, lastOp: s.lastOp, floor: s.floor, anyForgotten: s.anyForgotten,
-			ring: slices.Clone(s.ring),
+			ring: slices.Clone(s.ring), retiredAt: s.retiredAt,
 		}
 		t.add(p)
 		t.link(p)
@@ -204,4 +226,5 @@ type producerState struct {
 	floor        uint64
 	anyForgotten bool
 	ring         []sent
+	retiredAt    uint64
 }

@@ -10,6 +10,9 @@ import (
 	"galgo/internal/disk"
 )
 
+// removedAtOnce bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.
+const removedAtOnce = 16
+
 // RemoveJob removes segment files that no durable checkpoint names any more.
 type RemoveJob struct {
 	cfg      *Config
@@ -36,7 +39,7 @@ func (m *Machine) NextRemove() *RemoveJob {
 		return nil
 	}
 	n := 0
-	for n < len(m.trash) && m.trash[n].removed <= m.settled {
+	for n < min(len(m.trash), removedAtOnce) && m.trash[n].removed <= m.settled {
 		n++
 	}
 	if n == 0 && len(m.reuse.dropped) == 0 {
@@ -53,6 +56,11 @@ func (m *Machine) NextRemove() *RemoveJob {
 // Trash returns how many segments were purged or truncated and still have their files.
 // A checkpoint frees their space.
 func (m *Machine) Trash() int { return len(m.trash) }
+
+// AwaitsCheckpoint reports whether segments are dropped whose files stay until the next checkpoint.
+func (m *Machine) AwaitsCheckpoint() bool {
+	return len(m.trash) > 0 && m.trash[len(m.trash)-1].removed > m.settled
+}
 
 // Remove ends the machine of a deleted group and returns the job that removes
 // its files; nil if a job is in flight, then call it again. Plans made before

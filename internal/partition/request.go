@@ -50,6 +50,10 @@ type OffsetRequest struct {
 	User     uint32
 	Born     uint64 // of the user, see metadata.Actor
 	Gate     Gate   // see SendRequest
+	// Generation, if HasGeneration, is that of the last purge before the message at Offset. After a later purge
+	// the store is refused with CodeInvalidOffset: the offset would pass over messages that nobody has read.
+	Generation    uint64
+	HasGeneration bool
 }
 
 // OffsetReply answers reads and writes of consumer offsets.

@@ -10,12 +10,12 @@ import (
 // the times 100, 200 and so on. The last one still takes batches. stored are the offsets of
 // consumers.
 func fiveSegments(stored ...uint64) *Machine {
-	m := &Machine{consumers: consumers{limit: ConsumersMax}}
+	m := &Machine{consumers: consumers{limit: ConsumersMax}, bytes: 500}
 	for i := range uint64(5) {
 		m.segments = append(m.segments, &segment{base: 10 * i, last: 10*i + 9, size: 100, time: 100 * (i + 1), sealed: i < 4})
 	}
 	for i, offset := range stored {
-		m.consumers.store(StoreOffset{Kind: galgo.ConsumerKind(1 + i%2), Key: uint32(i), Offset: offset})
+		m.consumers.store(StoreOffset{Kind: galgo.ConsumerKind(1 + i%2), Key: uint32(i), Offset: offset}, 0)
 	}
 	return m
 }
@@ -31,17 +31,20 @@ func TestDisposable(t *testing.T) {
 		"one just old enough":              {nil, Retention{Now: 200, Expiry: 100}, 10},
 		"all but the open one":             {nil, Retention{Now: 1 << 40, Expiry: 1}, 40},
 		"longer than there is time":        {nil, Retention{Now: 50, Expiry: 100}, 0},
-		"as large as may be":               {nil, Retention{Bytes: 400}, 0},
-		"a byte too large":                 {nil, Retention{Bytes: 399}, 10},
+		"as large as may be":               {nil, Retention{Bytes: 500}, 0},
+		"a byte too large":                 {nil, Retention{Bytes: 499}, 10},
 		"far too large":                    {nil, Retention{Bytes: 1}, 40},
-		"the farther of age and size":      {nil, Retention{Now: 300, Expiry: 100, Bytes: 399}, 20},
-		"a few at a time":                  {nil, Retention{Bytes: 1, Max: 2}, 20},
-		"up to a consumer":                 {[]uint64{25, 30}, Retention{Bytes: 1, Hold: true}, 20},
-		"up to the end of a segment":       {[]uint64{29}, Retention{Bytes: 1, Hold: true}, 30},
+		"the farther of age and size":      {nil, Retention{Now: 300, Expiry: 100, Bytes: 499}, 20},
+		"just enough is left":              {nil, Retention{Bytes: 1, Keep: 300}, 20},
+		"too little would be left":         {nil, Retention{Bytes: 1, Keep: 301}, 10},
+		"only the age is held":             {[]uint64{5}, Retention{Now: 1 << 40, Expiry: 1, HoldExpiry: true, Bytes: 300}, 20},
+		"up to an offset stored elsewhere": {nil, Retention{Bytes: 1, HoldBytes: true, Unread: 20}, 20},
+		"up to a consumer":                 {[]uint64{25, 30}, Retention{Bytes: 1, HoldBytes: true}, 20},
+		"up to the end of a segment":       {[]uint64{29}, Retention{Bytes: 1, HoldBytes: true}, 30},
 		"consumers do not hold":            {[]uint64{0}, Retention{Bytes: 1}, 40},
-		"a consumer that has read nothing": {[]uint64{0, 35}, Retention{Bytes: 1, Hold: true}, 0},
+		"a consumer that has read nothing": {[]uint64{0, 35}, Retention{Bytes: 1, HoldBytes: true}, 0},
 	} {
-		if got := fiveSegments(tt.stored...).Disposable(tt.rule); got != tt.below {
+		if got, _ := fiveSegments(tt.stored...).Disposable(tt.rule); got != tt.below {
 			t.Errorf("%s: below %d, want %d", name, got, tt.below)
 		}
 	}
@@ -56,7 +59,7 @@ func TestDisposable(t *testing.T) {
 	// Even times that go back, which no log has, leave no gap between segments.
 	m := fiveSegments()
 	m.segments[1].time = 1000
-	if got := m.Disposable(Retention{Now: 900, Expiry: 1}); got != 10 {
+	if got, _ := m.Disposable(Retention{Now: 900, Expiry: 1}); got != 10 {
 		t.Errorf("below %d, want 10: what follows a segment that is too young stays", got)
 	}
 }
@@ -75,28 +78,28 @@ func TestBounded(t *testing.T) {
 // A consumer's offset holds its segment, also if the store is in the log and not applied.
 func TestDroppable(t *testing.T) {
 	m := fiveSegments(35)
-	if got := m.Droppable(30, true); got != 30 {
+	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d, want 30", got)
 	}
 	m.NoteStore(39)
 	m.NoteStore(12)
 	m.NoteStore(39)
-	if held, free := m.Droppable(30, true), m.Droppable(30, false); held != 10 || free != 30 {
+	if held, free := m.Droppable(30, 0, 0), m.Droppable(30, 30, 0); held != 10 || free != 30 {
 		t.Errorf("below %d with a store of 12 under way, want 10; %d where nothing holds, want 30", held, free)
 	}
 	for range 2 {
 		m.frontier.applied(m, &Entry{Operation: OpStoreOffset})
 	}
-	if got := m.Droppable(30, true); got != 30 {
+	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d when it is applied, want 30", got)
 	}
 	m.NoteStore(0)
 	m.Abandon()
-	if got := m.Droppable(30, true); got != 30 {
+	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d when it is abandoned, want 30", got)
 	}
 	m.Inherit(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}.Append(nil)})
-	if got := m.Droppable(30, true); got != 0 {
+	if got := m.Droppable(30, 0, 0); got != 0 {
 		t.Errorf("below %d with one of another primary under way, want 0", got)
 	}
 }

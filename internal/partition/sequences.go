@@ -72,7 +72,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 	if last, inFlight := m.frontier.sequences[client]; inFlight {
 		return s.behind(last), 0
 	}
-	if p := m.producers.byClient[client]; p != nil {
+	if p := m.producers.find(client); p != nil {
 		return s.behind(Sequence(p.last().number)), 0
 	}
 	if follows {

@@ -10,6 +10,8 @@ type Stats struct {
 	resident, unwritten, trash atomic.Uint64
 	arrived                    atomic.Uint64
 	applied                    atomic.Uint64 // op
+	generation, offsets, held  atomic.Uint64
+	purged                     atomic.Pointer[PurgedLog]
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// the figures are behind. The engine sets it.
@@ -17,6 +19,9 @@ type Stats struct {
 	// Waking has the figures count as behind too: the node stood still, and may have missed ops.
 	Waking atomic.Bool
 }
+
+// PurgedLog is where the messages of a partition ended when they were purged.
+type PurgedLog struct{ Generation, End uint64 }
 
 // Figures is a copy of Stats.
 type Figures struct {
@@ -31,6 +36,11 @@ type Figures struct {
 	Arrived       uint64 // bytes of all records that came since the node started; never less than before
 	Applied       uint64 // last op; the other figures are as new or newer
 	Behind        bool   // see Stats.Expected
+
+	Generation uint64     // of the last purge
+	Offsets    uint64     // that are stored, of consumers and groups
+	Held       uint64     // see Machine.MeasureHeld
+	Purged     *PurgedLog // by the last purge that deleted anything since the machine was opened; nil if none has
 }
 
 // Stats returns the machine's figures. The pointer stays valid when the machine ends.
@@ -45,6 +55,7 @@ func (s *Stats) Figures() Figures {
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
 		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Trash: s.trash.Load(),
 		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
+		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
 }
 
@@ -60,5 +71,7 @@ func (m *Machine) publish() {
 	s.unwritten.Store(m.tail.unwrittenBytes)
 	s.trash.Store(uint64(len(m.trash)))
 	s.arrived.Store(m.arrived)
+	s.generation.Store(m.generation)
+	s.offsets.Store(uint64(len(m.consumers.sorted)))
 	s.applied.Store(m.op) // last: a reader that sees this op sees the figures after it
 }

@@ -44,16 +44,17 @@ func (m *Machine) first() uint64 { return max(m.low, m.trimmed) }
 
 // version is the lowest that can hold the checkpoint, so that earlier releases read all that they can.
 func (c *Checkpoint) version() uint32 {
-	if c.hidden > 0 {
+	switch {
+	case c.retired != nil:
+		return checkpointRaised
+	case c.hidden > 0:
 		return checkpointTrimmed
 	}
 	return checkpointVersion
 }
 
-func (d *decoder) hidden() (n uint64) {
-	if d.fits(1, trimSize) {
-		n = binary.LittleEndian.Uint64(d.take(trimSize))
-	}
+func (d *decoder) hidden() uint64 {
+	n := d.uint64()
 	d.bad = d.bad || n == 0
 	return n
 }

@@ -68,6 +68,10 @@ type DataConfig struct {
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool
 	// MetadataSound reports whether deletions may follow from the metadata here; nil: always.
 	MetadataSound func() bool
+	// Limits is nil if retention is applied only by Retain.
+	Limits Limits
+	// Producers is partition.Config.Producers.
+	Producers int
 	// Moved tells that Stats returns another object for a group from now on.
 	Moved   func(vsr.GroupID)
 	Observe func(*vsr.Prepare) // see MetadataConfig
@@ -146,9 +150,11 @@ type dataGroup struct {
 	purged  uint64   // generation of the last purge that was queued or taken over
 	waiting []waitingCall
 	deletions
-	transfer checkpointTransfer
-	install  groupInstall
-	mending  groupMending
+	limits           groupLimits
+	refusedProducers int
+	transfer         checkpointTransfer
+	install          groupInstall
+	mending          groupMending
 }
 
 func (d *Data) activate(g *dataGroup) {
@@ -195,6 +201,7 @@ func (d *Data) turnGroup(g *dataGroup) {
 		}
 		g.answerWaiting(false)
 	}
+	d.enforceLimits(g)
 	d.restoreWhenIdle(g)
 	g.answerWaiting(false)
 	g.runReaders()
@@ -218,7 +225,11 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	}
 	result := g.machine.Apply(entry)
 	d.noteWritten(g, p)
-	d.noteDropped(g, p)
+	switch p.Operation {
+	case partition.OpPurge, partition.OpTruncate, partition.OpTrim:
+		g.limits.recheckAt = 0
+		d.noteDropped(g)
+	}
 	return result
 }
 
@@ -289,7 +300,7 @@ func (g *dataGroup) hasWork() bool {
 
 // Ticking reports whether the driver needs ticks: an idle one need not be woken.
 func (d *Data) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || len(d.paused) > 0 || len(d.placers) > 0 || len(d.placing) > 0
+	return d.cfg.Replicas > 1 || d.writer.ticking() || d.ckpt.pause > 0 || d.ckpt.dueIn > 0 || len(d.paused) > 0 || len(d.placers) > 0 || len(d.placing) > 0
 }
 
 // Close syncs the placed batches, marks the end of the log and closes it. No job may be running.

@@ -35,6 +35,7 @@ type dataCheckpoint struct {
 	bytes   int64  // of log since then
 	running bool
 	wanted  bool         // one is due although the log has not grown
+	dueIn   int          // ticks until one is wanted; 0: none is planned
 	began   int64        // bytes when the running one began
 	todo    []*dataGroup // whose segments are still to be synced
 	syncing int
@@ -43,6 +44,15 @@ type dataCheckpoint struct {
 	done    []func(error)
 
 	backoff
+}
+
+// tick passes time. The wait for a planned checkpoint does not count while another one runs.
+func (k *dataCheckpoint) tick() {
+	k.backoff.tick()
+	if k.dueIn > 0 && !k.running {
+		k.dueIn--
+		k.wanted = k.wanted || k.dueIn == 0
+	}
 }
 
 // groupCheckpoint is what a table says of a group.
@@ -73,7 +83,7 @@ func (d *Data) Checkpoint(done func(error)) {
 	if k.running {
 		return
 	}
-	k.running, k.err, k.began, k.wanted = true, nil, k.bytes, false
+	k.running, k.err, k.began, k.wanted, k.dueIn = true, nil, k.bytes, false, 0
 	for _, g := range d.sorted {
 		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // a rest writes without an op
 			if d.mayCheckpoint(g) {
@@ -229,6 +239,9 @@ func (d *Data) checkpointDone(err error) {
 		wedged := k.failed(err)
 		if rare(k.failures) {
 			d.cfg.Note("checkpoint failed; the log grows until one succeeds", "shard", d.cfg.Shard, "attempt", k.failures, "err", err)
+		}
+		for _, g := range d.sorted {
+			d.noteDropped(g)
 		}
 		if wedged {
 			d.cfg.Fail(fmt.Errorf("%w: %w", ErrCheckpointWedged, err))

@@ -54,21 +54,23 @@ func (d *Data) truncate(g *dataGroup) {
 		return
 	}
 	g.takeOver()
-	d.queueTruncation(g, generation, below, true)
+	d.queueTruncation(g, generation, below, 0, 0)
 }
 
-// queueTruncation queues the removal of the segments below an offset. With hold, segments
-// stay to which a consumer has gone back before the truncation gets its place in the log.
-func (d *Data) queueTruncation(g *dataGroup, generation, below uint64, hold bool) {
+// queueTruncation queues the removal of the segments below an offset. From forced on, segments
+// stay to which a consumer has gone back before the truncation gets its place in the log: see
+// partition.Machine.Droppable.
+func (d *Data) queueTruncation(g *dataGroup, generation, below, forced, now uint64) {
 	g.truncated = below
 	over := func() { g.truncated = 0 }
 	g.queue = append(g.queue, dataCall{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			left := uint64(0)
 			if g.machine.StampedGeneration() == generation {
-				left = g.machine.Droppable(below, hold)
+				left = g.machine.Droppable(below, forced, now)
 			}
 			if left == 0 {
+				g.limits.recheckAt = g.machine.Arrived() + 1 // or this turn would queue it again
 				over()
 				return vsr.Request{}, false
 			}

@@ -41,6 +41,10 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 			if req.Numbered && d.recognised(g, req, done) {
 				return vsr.Request{}, false
 			}
+			if req.Numbered && !d.admitsProducer(g, req.Client, ts) {
+				refuse(galgo.CodeTransientNotAccepted)
+				return vsr.Request{}, false
+			}
 			if req.Gate != nil && !req.Gate.Admit() {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
@@ -52,6 +56,18 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 		},
 		refuse: refuse,
 	})
+}
+
+// admitsProducer reports whether the partition has room to remember the sends of a client.
+func (d *Data) admitsProducer(g *dataGroup, client galgo.ClientID, now uint64) bool {
+	admits := g.machine.AdmitsProducer(client, now)
+	if !admits {
+		if g.refusedProducers++; rare(g.refusedProducers) {
+			d.cfg.Note("new producers wait: a partition has had too many in the last two minutes; use one producer for many sends",
+				"group", g.spec.ID, "limit", partition.RetiredMax, "refusals", g.refusedProducers)
+		}
+	}
+	return admits
 }
 
 // stamp gives a batch its offsets, and makes the op that stores it.
@@ -87,7 +103,12 @@ type Allowed func() galgo.Code
 
 // StoreOffset writes a consumer's offset through the group's log.
 func (d *Data) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	check := func(g *dataGroup) galgo.Code { return g.machine.CheckStore(req.Kind, req.Key, req.Offset) }
+	check := func(g *dataGroup) galgo.Code {
+		if req.HasGeneration && req.Generation < g.machine.StampedGeneration() {
+			return galgo.CodeInvalidOffset
+		}
+		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
+	}
 	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
 }
@@ -197,6 +218,9 @@ func (d *Data) propose(g *dataGroup) {
 	for len(g.queue) > 0 && g.group.core().Room() > 0 && !d.blocked(g) {
 		if now == 0 {
 			now = d.cfg.Clock.Now() // once a turn: a clock read costs as much as a small message
+		}
+		if d.proposeFirst(g, now) {
+			continue
 		}
 		call := g.queue[0]
 		g.queue[0] = dataCall{}

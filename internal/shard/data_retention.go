@@ -6,19 +6,80 @@ import (
 	"galgo/internal/vsr"
 )
 
+// Limits tells a shard the retention of its partitions between the passes, so that size limits hold however fast
+// producers are. Its methods run on the loop.
+type Limits interface {
+	// Revision changes whenever the result of Rule may have changed.
+	Revision() uint64
+	// Rule returns the retention of a partition. Without consumers it leaves out Unread, which takes longer to find.
+	Rule(id vsr.GroupID, consumers bool) partition.Retention
+}
+
+// heldRecheckBytes is how much a partition takes in before it looks again whether its consumers still hold it above
+// its size limit.
+const heldRecheckBytes = 64 << 10
+
+// dropCheckpointTicks is how long the files of dropped segments wait for a checkpoint that comes anyway, two seconds.
+// The wait also keeps a shard that drops segments all the time from taking one checkpoint after the other.
+const dropCheckpointTicks = 200
+
+// groupLimits is what a group remembers of Limits.
+type groupLimits struct {
+	rule      partition.Retention
+	revision  uint64 // of the rule; 0: there is none yet
+	recheckAt uint64 // see heldRecheckBytes; compared with Machine.Arrived
+	sealing   bool   // sealEarly has queued a seal that is not applied yet
+}
+
 // Retain is one pass of retention. All partitions note how far they have come. Those that this
 // node leads apply their rule, except where a truncation is still under way.
 func (d *Data) Retain(rule func(vsr.GroupID) partition.Retention) {
 	for _, id := range d.Groups() {
 		g, r := d.groups[id], rule(id)
 		g.machine.Observe(r.Uptime)
-		if !d.ckpt.running && g.machine.DroppedShort() {
-			d.ckpt.wanted = true // the one that noteDropped asked for has failed
-		}
+		g.machine.MeasureHeld(r)
+		d.noteDropped(g) // an earlier checkpoint may have left this group out
 		if d.mayRetain(g) {
 			d.dispose(g, r)
 			d.sealEarly(g, r)
+			d.raiseForConsumers(g, r)
 		}
+	}
+}
+
+// Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It reports false if the group is not
+// here or may not be read now.
+func (d *Data) Consumers(id vsr.GroupID, r partition.Retention, others []partition.Consumer) ([]partition.Consumer, bool) {
+	g := d.groups[id]
+	if g == nil || !g.readable() {
+		return nil, false
+	}
+	g.machine.MeasureHeld(r)
+	return g.machine.Consumers(r, others), true
+}
+
+// limitsOf returns the rule of a group, without its consumers.
+func (d *Data) limitsOf(g *dataGroup) *partition.Retention {
+	if l := d.cfg.Limits; l != nil && g.limits.revision != l.Revision() {
+		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID, false)
+	}
+	return &g.limits.rule
+}
+
+// enforceLimits drops, without waiting for a pass, what is beyond the size limit or trimmed.
+func (d *Data) enforceLimits(g *dataGroup) {
+	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(d.limitsOf(g)) || d.cfg.Limits == nil {
+		return
+	}
+	r := d.cfg.Limits.Rule(g.spec.ID, true)
+	g.machine.MeasureHeld(r)
+	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
+	if d.mayRetain(g) {
+		d.dispose(g, r)
+		d.sealEarly(g, r)
+	}
+	if g.truncated == 0 && !g.limits.sealing {
+		g.limits.recheckAt = g.machine.Arrived() + heldRecheckBytes
 	}
 }
 
@@ -28,9 +89,9 @@ func (d *Data) mayRetain(g *dataGroup) bool {
 
 // dispose queues the removal of the sealed segments that the rule lets go.
 func (d *Data) dispose(g *dataGroup, r partition.Retention) {
-	if below := g.machine.Disposable(r); below > 0 {
+	if below, forced := g.machine.Disposable(r); below > 0 {
 		g.takeOver()
-		d.queueTruncation(g, g.machine.Generation(), below, r.Hold)
+		d.queueTruncation(g, g.machine.Generation(), below, forced, r.Now)
 		d.activate(g)
 	}
 }
@@ -39,27 +100,67 @@ func (d *Data) dispose(g *dataGroup, r partition.Retention) {
 // harm behind a send or a purge. Whether the segment can go is decided when the seal is applied.
 func (d *Data) sealEarly(g *dataGroup, r partition.Retention) {
 	base, due := g.machine.Sealable(r)
-	if !due {
+	if !due || g.limits.sealing {
 		return
 	}
 	g.takeOver()
-	d.enqueue(g, dataCall{
-		admit: func(ts uint64) (vsr.Request, bool) {
-			return vsr.Request{Operation: partition.OpSeal, Timestamp: ts, Body: partition.AppendSeal(nil, base)}, true
-		},
+	g.limits.sealing = true
+	g.queue = append(g.queue, dataCall{
+		admit: func(ts uint64) (vsr.Request, bool) { return g.seal(base, ts), true },
 		done: func(*vsr.Prepare, partition.Result) {
+			g.limits.sealing = false
 			if d.mayRetain(g) {
 				d.dispose(g, r)
 			}
 		},
-		refuse: func(galgo.Code) {}, // the next pass tries again
+		refuse: func(galgo.Code) { g.limits.sealing = false }, // the next pass tries again
 	})
+	d.activate(g)
 }
 
-// noteDropped makes a checkpoint due if the op that was just applied has dropped a segment that was
-// sealed early.
-func (d *Data) noteDropped(g *dataGroup, p *vsr.Prepare) {
-	if p.Operation == partition.OpTruncate && g.machine.DroppedShort() {
-		d.ckpt.wanted = true
+func (g *dataGroup) seal(base, ts uint64) vsr.Request {
+	g.machine.NoteSeal(base)
+	return vsr.Request{Operation: partition.OpSeal, Timestamp: ts, Body: partition.AppendSeal(nil, base)}
+}
+
+func (g *dataGroup) raise(ts uint64) vsr.Request {
+	g.machine.NoteRaise()
+	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
+}
+
+// raiseForConsumers queues partition.OpRaise where offsets of single consumers can hold messages, so that they expire.
+func (d *Data) raiseForConsumers(g *dataGroup, r partition.Retention) {
+	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
+		return
+	}
+	g.takeOver()
+	if g.machine.ConsumersNeedRaise() {
+		d.enqueue(g, dataCall{
+			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
+			refuse: func(galgo.Code) {}, // the next pass tries again
+		})
+	}
+}
+
+// proposeFirst puts an op into the log that has to go before the next request, and reports whether there was one.
+func (d *Data) proposeFirst(g *dataGroup, now uint64) bool {
+	r := d.limitsOf(g)
+	var req vsr.Request
+	switch base, roll := g.machine.Roll(r); {
+	case roll:
+		req = g.seal(base, g.group.core().NextTimestamp(now))
+	case r.Raise && g.machine.ProducersNeedRaise():
+		req = g.raise(g.group.core().NextTimestamp(now))
+	default:
+		return false
+	}
+	d.mustPropose(g, req, nil, func(galgo.Code) {})
+	return true
+}
+
+// noteDropped has a checkpoint follow soon if the files of dropped segments wait for one.
+func (d *Data) noteDropped(g *dataGroup) {
+	if d.ckpt.dueIn == 0 && g.machine.AwaitsCheckpoint() {
+		d.ckpt.dueIn = dropCheckpointTicks
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo"
 	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -61,7 +62,10 @@ func TestManySealsKeepTheBoundOfOpenFiles(t *testing.T) {
 	}
 	retainAt(d, 0)
 	retainAt(d, 10)
-	drive(d, &exec.now)
+	for range dropCheckpointTicks + 1 {
+		drive(d, &exec.now)
+		d.Tick()
+	}
 	if left := slices.ContainsFunc(disk.Names(), isSegment); left || peak > 2*(most+1) {
 		t.Errorf("%d files were in use, the bound is %d groups; segments are left: %t", peak, most, left)
 	}
@@ -77,5 +81,34 @@ func TestExpiredFilesGoAfterAFailedCheckpoint(t *testing.T) {
 	}
 	if names := p.disk.Names(); p.disk.Fired() != 1 || slices.ContainsFunc(names, isSegment) {
 		t.Errorf("files after %d failures: %v", p.disk.Fired(), names)
+	}
+}
+
+func TestDropsShareACheckpoint(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	before := p.ckpt.number
+	for generation := range uint64(dropCheckpointTicks) {
+		p.store(1, 10)
+		p.Purge(1, generation+1, func() {})
+		p.drive()
+		p.ticks(1)
+	}
+	if taken, left := p.ckpt.number-before, slices.ContainsFunc(p.disk.Names(), isSegment); taken != 1 || left {
+		t.Errorf("%d checkpoints, want 1; files are left: %t", taken, left)
+	}
+}
+
+func TestStoreFromBeforeAPurgeIsRefused(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	p.Purge(1, 1, func() {})
+	p.store(1, 10)
+	p.drive()
+	for generation, want := range []galgo.Code{galgo.CodeInvalidOffset, galgo.CodeOK} {
+		got := galgo.CodeError
+		req := partition.OffsetRequest{Group: 1, Kind: galgo.ConsumerSingle, Generation: uint64(generation), HasGeneration: true}
+		p.StoreOffset(req, nil, func(r partition.OffsetReply) { got = r.Code })
+		if p.drive(); got != want {
+			t.Errorf("generation %d: %v, want %v", generation, got, want)
+		}
 	}
 }

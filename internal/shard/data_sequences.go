@@ -19,6 +19,8 @@ func (d *Data) sendSequenced(g *dataGroup, req partition.SendRequest, done func(
 			switch {
 			case verdict == partition.Stored:
 				d.recognised(g, req, done)
+			case !d.admitsProducer(g, req.Client, ts):
+				refuse(galgo.CodeTransientNotAccepted)
 			case req.Gate != nil && !req.Gate.Admit():
 				refuse(galgo.CodeTransientNotAccepted)
 			case verdict == partition.Fresh:

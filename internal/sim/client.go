@@ -8,6 +8,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // workPlan is what clients do, and how.
@@ -25,6 +26,8 @@ type workPlan struct {
 	forwarded  bool   // the primary takes their changes for those of another node
 	raiseAt    int    // step from which the level of the cluster is raised
 	expiry     uint64 // µs, of all topics; 0: never
+	maxSize    uint64 // of all topics; 0: none
+	producers  int    // that a partition keeps before it retires one; 0: more than there are
 	streams    int
 	topics     int
 	partitions int
@@ -146,6 +149,9 @@ func (c *client) keepActing() {
 
 // act begins a random kind of work.
 func (c *client) act() {
+	if c.w.plan.work.producers > 0 && c.w.model.metadata.View().Level() < schema.Level3 {
+		return // below that level a full table of producers forgets them
+	}
 	total := 0
 	for _, weight := range c.w.plan.work.weights {
 		total += weight

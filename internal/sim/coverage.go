@@ -50,6 +50,7 @@ type Coverage struct {
 	GroupsChecked, HandOvers, SegmentsDeleted            int
 	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; exact deletions
 	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied
+	Oversized, Raises                                    int // truncations by size; partitions that took the rules of level 3
 	Changes, ChangesAcked, Recreated, Purges, Bundles    int
 	AnsweredFromTable, Evictions, Fenced, Logins         int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost int

@@ -26,6 +26,8 @@ type model struct {
 	results  []metadataResult // by op - 1
 	users    userLedger
 	kafka    kafkaLedger
+
+	partitionsMax uint32 // that any topic has had
 }
 
 // groupModel is the log of one group, and what follows from it.
@@ -70,7 +72,8 @@ type storedSend struct {
 	op         vsr.Op
 	generation uint64
 	base       uint64
-	taken      int64 // see takenAt
+	taken      int64  // see takenAt
+	size       uint64 // bytes
 	send       *sendRecord
 }
 
@@ -178,6 +181,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		}
 	case partition.OpTrim:
 		err = m.learnTrim(g, p)
+	case partition.OpRaise:
+		m.learnRaise(g, p.Op)
 	case partition.OpSeal:
 		m.w.cover.Seals++
 		_, err = partition.DecodeSeal(p.Body)
@@ -205,6 +210,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 		switch change.Kind {
 		case metadata.GroupCreated:
 			m.groupMade(change.Group)
+			m.partitionsMax = max(m.partitionsMax, change.Partition+1)
 		case metadata.GroupTruncated:
 			m.group(vsr.GroupID(change.Group)).ask(change.Below)
 		}
@@ -252,7 +258,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 		m.w.fail("offsets", "op %d of group %d is stamped %d, the batch before %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
-	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), send: s})
+	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), size: uint64(len(p.Body)), send: s})
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"galgo/internal/engine"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -28,12 +29,20 @@ func (m *model) takenAt(p *vsr.Prepare) int64 {
 	return int64(p.Timestamp) - epoch
 }
 
-// checkExpired fails if a truncation that no client has asked for drops a message before its time.
+// checkExpired fails if a truncation that no client has asked for drops a message before its time, unless the
+// partition stays large enough without it.
 func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	for below := range g.asked { // order-free: any of them will do
 		if upTo < below {
 			return
 		}
+	}
+	if upTo < g.lowAt(op) { // it was trimmed
+		return
+	}
+	if m.keepsItsShare(g, op, upTo) {
+		m.w.cover.Oversized++
+		return
 	}
 	if upTo+1 == g.next {
 		m.w.cover.AllExpired++
@@ -41,9 +50,30 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	expiry := int64(m.w.plan.work.expiry)
 	sends, _ := g.at(op)
 	for _, s := range sends {
-		if age := m.w.now - s.taken; s.base <= upTo && (expiry == 0 || age < expiry) {
+		if age := m.w.now - s.taken; s.base <= upTo && s.base+uint64(s.send.count) > g.lowAt(op) && (expiry == 0 || age < expiry) {
 			m.w.fail("expiry", "op %d of group %d drops offset %d after %d µs, the expiry is %d", op, g.id, s.base, age, expiry)
 			return
 		}
+	}
+}
+
+// keepsItsShare reports whether a truncation leaves three quarters of the smallest share of max_topic_size that a
+// partition can have had.
+func (m *model) keepsItsShare(g *groupModel, op vsr.Op, upTo uint64) bool {
+	sends, _ := g.at(op)
+	left := uint64(0)
+	for _, s := range sends {
+		if s.base > upTo {
+			left += s.size
+		}
+	}
+	return m.w.plan.work.maxSize > 0 && left >= m.w.plan.work.maxSize/uint64(m.partitionsMax)/4*3
+}
+
+// learnRaise fails if a partition takes the rules of a level that the cluster does not have.
+func (m *model) learnRaise(g *groupModel, op vsr.Op) {
+	m.w.cover.Raises++
+	if level := m.metadata.View().Level(); level < schema.Level3 {
+		m.w.fail("level", "op %d raises group %d, and the cluster is at level %d", op, g.id, level)
 	}
 }

@@ -128,6 +128,7 @@ func (c *client) drawGroup(in changeInput, stream, topic galgo.Identifier) (chan
 func (c *client) topicOptions() codec.Options {
 	headers := []galgo.Header{
 		{Key: galgo.StringValue(galgo.OptionMessageExpiry), Value: galgo.Uint64Value(c.w.plan.work.expiry)},
+		{Key: galgo.StringValue(galgo.OptionMaxTopicSize), Value: galgo.Uint64Value(c.w.plan.work.maxSize)},
 		{Key: galgo.StringValue(galgo.OptionSegmentSize), Value: galgo.Uint64Value(galgo.SegmentSizeMin)},
 		{Key: galgo.StringValue(galgo.OptionMessagesRequiredToSave), Value: galgo.Uint32Value(c.w.plan.work.saved)},
 	}

@@ -223,6 +223,7 @@ func (c *client) writeOffset(remove bool) {
 	value := uint64(c.rng.IntN(int(m.next) + 2))
 	c.begun()
 	req := partition.OffsetRequest{Group: g.Group, Kind: k.kind, Key: k.key, Offset: value, Monotone: oneIn(c.rng, 3), Client: c.id}
+	req.Generation, req.HasGeneration = m.generation(), true
 	try(c, "offset", func(e *engine.Engine, done func(partition.OffsetReply)) {
 		if remove {
 			e.DeleteOffset(req, done)
@@ -253,6 +254,9 @@ func (c *client) writeOffset(remove bool) {
 func (g *groupModel) offsetAnswered(w *world, k consumerKey, req partition.OffsetRequest, remove bool, r partition.OffsetReply) {
 	if g.forgot {
 		return
+	}
+	if !remove && req.HasGeneration && g.generationAt(vsr.Op(r.Op)) > req.Generation {
+		w.fail("offsets", "op %d of group %d stores an offset from before the last purge", r.Op, g.id)
 	}
 	o := g.offsetAt(k, vsr.Op(r.Op))
 	if remove && o.set || !remove && !o.set || !remove && !req.Monotone && (o.value != req.Offset || uint64(o.op) != r.Op) {

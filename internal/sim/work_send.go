@@ -194,6 +194,11 @@ func (s *sendRecord) ended(r partition.SendReply, f fate) {
 	case galgo.CodeTransientNotCommitted:
 		w.cover.NotCommitted++
 		s.retryLater()
+	case galgo.CodeRequestAlreadyApplied: // the outcome stays unknown
+		if w.plan.work.producers == 0 {
+			w.fail("sends", "send %d to group %d, number %d, is called too old", s.serial, s.group, s.number)
+		}
+		s.finish()
 	case galgo.CodeResourceNotFound:
 		if w.model.lives(s.group) {
 			w.fail("sends", "send %d: group %d is not found, but the metadata has it", s.serial, s.group)

@@ -1,0 +1,67 @@
+package schema
+
+import (
+	"maps"
+	"math"
+	"strconv"
+
+	"galgo"
+)
+
+// The Kafka configs that decide what a topic keeps. KafkaKeepUnread is galgo's own.
+const (
+	KafkaRetentionMs    = "retention.ms"
+	KafkaRetentionBytes = "retention.bytes"
+	KafkaSegmentBytes   = "segment.bytes"
+	KafkaSegmentMs      = "segment.ms"
+	KafkaKeepUnread     = "keep.unread"
+)
+
+// Scaled returns the number of a config times a factor. What is absent, negative or too large is galgo.Never.
+func (k KafkaConfigs) Scaled(name string, by uint64) uint64 {
+	text := k.Get(name)
+	if text == "" {
+		return galgo.Never
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 || uint64(n) > math.MaxInt64/by {
+		return galgo.Never
+	}
+	return uint64(n) * by
+}
+
+// KafkaRetention returns the MessageExpiry and the MaxTopicSize that the Kafka configs of a topic stand for. Where an
+// option has another value, a client of another protocol has set it since, and the config does not count.
+func (o *TopicOptions) KafkaRetention(partitions uint32) (expiry, size uint64) {
+	if o.Kafka.KeepsAll() {
+		return galgo.Never, galgo.Never
+	}
+	return max(o.Kafka.Scaled(KafkaRetentionMs, 1000), 1), max(o.Kafka.Scaled(KafkaRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)
+}
+
+// Resized returns the options of a topic whose number of partitions changes. retention.bytes holds for each
+// partition, so the size that it stands for changes too.
+func (o TopicOptions) Resized(from, to uint32) TopicOptions {
+	_, before := o.KafkaRetention(from)
+	_, after := o.KafkaRetention(to)
+	if o.MaxTopicSize == before && before != after {
+		o.MaxTopicSize = after
+		i, _ := optionIndex(galgo.OptionMaxTopicSize)
+		o.send(i, galgo.Uint64Value(after))
+	}
+	return o
+}
+
+// Overriding returns options that Update has made of old ones, without the Kafka configs that the update has replaced.
+// They would count again if the numbers happened to agree later.
+func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
+	configs := maps.Collect(o.Kafka.All)
+	if o.MessageExpiry != old.MessageExpiry {
+		delete(configs, KafkaRetentionMs)
+	}
+	if o.MaxTopicSize != old.MaxTopicSize {
+		delete(configs, KafkaRetentionBytes)
+	}
+	o.Kafka = NewKafkaConfigs(configs)
+	return o
+}
