@@ -69,7 +69,8 @@ func (a *readAhead) follow(b *Broker, request *PollRequest, m *Messages) {
 
 // takeAhead takes a place, and charge bytes of the budget. It returns nil if either is short.
 func (b *Broker) takeAhead(charge int64) *partition.Ahead {
-	if b.budget.used.Load()+charge > b.budget.limit/aheadShare || !b.aheads.TryAcquire(1) {
+	budget := b.budget.Usage()
+	if budget.Used+charge > budget.Limit/aheadShare || !b.aheads.TryAcquire(1) {
 		return nil
 	}
 	if !b.budget.TryAcquire(charge) {

@@ -12,9 +12,9 @@ type Broker struct {
 	options  Options
 	backend  *keptOffsets
 	registry *registry
-	budget   *allowance // bytes of requests, polled messages and long answers
-	aheads   *allowance // connections for which messages are read ahead
-	places   *allowance // connections
+	budget   *MemoryPool // bytes of requests, polled messages and long answers
+	aheads   *allowance  // connections for which messages are read ahead
+	places   *allowance  // connections
 	turns    *turns
 	throttle *throttle
 	detacher *detacher
@@ -36,7 +36,6 @@ func New(options Options, backend Backend) *Broker {
 		options:  options,
 		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
-		budget:   newAllowance(options.ByteBudget),
 		aheads:   newAllowance(aheadPlaces()),
 		places:   newAllowance(int64(options.Connections)),
 		turns:    newTurns(),
@@ -44,6 +43,7 @@ func New(options Options, backend Backend) *Broker {
 		events:   newEvents(options.Logger),
 		limits:   newLimits(options.Logger),
 	}
+	b.budget = b.limits.NewMemoryPool("memory_budget", options.ByteBudget)
 	b.limits.Watch(b.sampleLimits)
 	b.detacher = newDetacher(backend, b.events)
 	return b

@@ -53,8 +53,9 @@ type Conn struct {
 	once   bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
-	begun time.Time // when the request came that is being served
-	ahead readAhead
+	begun     time.Time // when the request came that is being served
+	ahead     readAhead
+	responses *MemoryPool // nil unless a Reader holds the memory of the responses
 }
 
 // NewID gives a connection its number. Connections are numbered as they arrive, before their transport is open.

@@ -209,3 +209,8 @@ func logoutRequest(s *Session, r Repeat) metadata.Request {
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User,
 	}
 }
+
+// awaitPasswordTurn waits until the throttle lets this client try a password of the named user. See throttle.enter.
+func (c *Conn) awaitPasswordTurn(ctx context.Context, _ string) (leave func(refused bool), ok bool) {
+	return c.broker.throttle.enter(ctx, c.source)
+}

@@ -80,6 +80,7 @@ func (rs *Readers) Open(ctx context.Context, c *Conn, s *Session, reading Readin
 	if !c.Refresh(ctx) { // the client may know more than this node does
 		return nil, galgo.CodeTransientNotAccepted
 	}
+	c.responses = rs.share
 	r, view := &Reader{reading: reading, all: rs, conn: c, session: s}, rs.broker.backend.View()
 	t, code := r.topic(view)
 	if code != galgo.CodeOK {

@@ -69,8 +69,9 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	defer cancel()
 	code := galgo.CodeTransientNotAccepted
 	run := func() {
-		o, ok := round{Reader: r, ctx: ctx, count: count, room: max(r.reading.Bytes, r.longest, windowMin)}, false
-		if r.charge, ok = r.all.acquire(ctx, int64(o.room)*roundCopies); ok {
+		o, ok := round{Reader: r, ctx: ctx, count: count}, false
+		o.room, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
+		if ok {
 			r.longest = 0
 			code = o.run(visit)
 		}

@@ -18,9 +18,8 @@ const (
 
 // Readers bounds what the Readers of a node take together.
 type Readers struct {
-	broker   *Broker
-	share    *semaphore.Weighted
-	shareMax int64
+	broker *Broker
+	share  *MemoryPool
 
 	turn   *semaphore.Weighted // one search works at a time
 	rested time.Time           // when the next one may; belongs to the holder of the turn
@@ -28,21 +27,23 @@ type Readers struct {
 
 // NewReaders is called once for a node.
 func (b *Broker) NewReaders() *Readers {
-	share := b.options.ByteBudget / readersShare
-	return &Readers{broker: b, share: semaphore.NewWeighted(share), shareMax: share, turn: semaphore.NewWeighted(1)}
+	share := b.limits.NewMemoryPool("http_reader_memory", b.options.ByteBudget/readersShare)
+	return &Readers{broker: b, share: share, turn: semaphore.NewWeighted(1)}
 }
 
-// acquire takes n bytes, at most the whole share.
-func (rs *Readers) acquire(ctx context.Context, n int64) (charge int64, ok bool) {
-	n = min(n, rs.shareMax)
-	if rs.share.Acquire(ctx, n) != nil {
-		return 0, false
+// acquire takes the memory for a round that visits wanted bytes. When memory is short the round has less room, but no
+// less than least.
+func (rs *Readers) acquire(ctx context.Context, least, wanted int) (room int, charge int64, ok bool) {
+	least = min(max(least, responseMin/roundCopies), wanted)
+	most := min(int64(wanted)*roundCopies, rs.share.size)
+	leastCharge := min(int64(least)*roundCopies, most)
+	shared, err := rs.share.acquire(ctx, leastCharge, most)
+	if err != nil {
+		return 0, 0, false
 	}
-	if rs.broker.budget.Acquire(ctx, n) != nil {
-		rs.share.Release(n)
-		return 0, false
-	}
-	return n, true
+	charge, err = rs.broker.budget.acquire(ctx, leastCharge, shared)
+	rs.share.Release(shared - charge)
+	return max(least, int(charge/roundCopies)), charge, err == nil
 }
 
 func (rs *Readers) release(charge int64) {
@@ -52,8 +53,13 @@ func (rs *Readers) release(charge int64) {
 
 // paced runs a round of a search in its turn, unless ctx ends first.
 func (rs *Readers) paced(ctx context.Context, round func()) {
-	if rs.turn.Acquire(ctx, 1) != nil {
-		return
+	if !rs.turn.TryAcquire(1) {
+		done := rs.broker.limits.Wait("http_search")
+		err := rs.turn.Acquire(ctx, 1)
+		done()
+		if err != nil {
+			return
+		}
 	}
 	defer rs.turn.Release(1)
 	if !sleep(ctx, time.Until(rs.rested)) {

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
@@ -14,7 +13,7 @@ type Usage struct {
 }
 
 // Usage tells of the places for connections, and of the bytes of the budget.
-func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.budget.usage() }
+func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.budget.Usage() }
 
 // sampleLimits returns the limits that the broker itself knows.
 func (b *Broker) sampleLimits() []Limit {
@@ -27,14 +26,13 @@ type allowance struct {
 	free  *semaphore.Weighted
 	limit int64
 	used  atomic.Int64
-	waits atomic.Uint64
 }
 
 func newAllowance(limit int64) *allowance {
 	return &allowance{free: semaphore.NewWeighted(limit), limit: limit}
 }
 
-func (a *allowance) usage() Usage { return Usage{a.used.Load(), a.limit, a.waits.Load()} }
+func (a *allowance) usage() Usage { return Usage{Used: a.used.Load(), Limit: a.limit} }
 
 func (a *allowance) TryAcquire(n int64) bool {
 	ok := a.free.TryAcquire(n)
@@ -42,18 +40,6 @@ func (a *allowance) TryAcquire(n int64) bool {
 		a.used.Add(n)
 	}
 	return ok
-}
-
-func (a *allowance) Acquire(ctx context.Context, n int64) error {
-	if err := ctx.Err(); err != nil || a.TryAcquire(n) {
-		return err
-	}
-	a.waits.Add(1)
-	err := a.free.Acquire(ctx, n)
-	if err == nil {
-		a.used.Add(n)
-	}
-	return err
 }
 
 func (a *allowance) Release(n int64) {

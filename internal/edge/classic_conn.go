@@ -130,7 +130,7 @@ func (c *classicConn) readBody(r *classicRequest, kept int) error {
 	if cap(c.body) > arenaKept {
 		c.body = nil
 	}
-	if err := c.fill(r.body, r.BodySize); err != nil {
+	if err := c.fillCharged(r.body, r.BodySize, r.charge); err != nil {
 		return err
 	}
 	return c.discard(int64(r.BodySize - kept))
@@ -180,7 +180,13 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	case r.answer == nil:
 		r.answer = classic.AppendReply(c.answer[:0], r.generation, nil)
 	}
+	copied := int64(0)
+	if r.release != nil {
+		copied = int64(len(r.answer)) // What the answer was made of is held until the client has read it.
+	}
+	c.out.transfer.Add(copied)
 	c.write(r.answer)
+	c.out.transfer.Add(-copied)
 	if c.answer = r.answer; cap(c.answer) > arenaKept {
 		c.answer = nil
 	}

@@ -171,5 +171,5 @@ func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
 func (c *conn) readBody(r *request, size int) error {
 	r.whole = true
 	r.body = make([]byte, size)
-	return c.fill(r.body, size)
+	return c.fillCharged(r.body, size, r.charge)
 }

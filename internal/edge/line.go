@@ -25,7 +25,8 @@ type line struct {
 	socket transport.Conn
 	in     *bufio.Reader
 	out    *outbox
-	freed  chan struct{} // holds a token when queues got shorter
+	body   *broker.Transfer // the body that is being read
+	freed  chan struct{}    // holds a token when queues got shorter
 	end    context.CancelFunc
 	began  time.Time
 	// answerMax is how many bytes of an answer a client reads, header included, unless its user has set more.
@@ -51,6 +52,8 @@ func newLine(s *Server, id uint32, socket transport.Conn, fail context.CancelFun
 	}
 	l.out = newOutbox(socket, s.options.WriteTimeout, fail, l.taken)
 	l.Conn = s.broker.Connect(id, broker.Transport(socket.Transport()), socket.RemoteAddr(), l)
+	l.body = s.broker.Memory().NewTransfer(l.Address, fail)
+	l.out.transfer = l.NewResponseTransfer(fail)
 	l.in = bufio.NewReaderSize(l.Reader(socket), readBufferSize)
 	return l
 }
@@ -167,6 +170,18 @@ func (l *line) fill(b []byte, size int) error {
 		_, err := io.ReadFull(l.in, b)
 		return err
 	})
+}
+
+// fillCharged is fill for a body that holds charge bytes of the byte budget.
+func (l *line) fillCharged(b []byte, size int, charge int64) error {
+	if charge == 0 || l.in.Buffered() >= len(b) {
+		return l.fill(b, size)
+	}
+	// The body counts as stalled during the flush too, which waits for a client that does not read.
+	l.body.Begin(charge, 0)
+	l.out.flush()
+	l.body.End(charge)
+	return l.within(size, func() error { return l.body.ReadFull(l.in, b, charge) })
 }
 
 // discard reads past a body.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"galgo/internal/broker"
 	"galgo/internal/transport"
 )
 
@@ -19,10 +20,11 @@ const arenaKept = 64 << 10
 // Goroutines of the node push and wake the connection's writer. The reader pushes and flushes its own answers,
 // which saves waking the writer.
 type outbox struct {
-	conn    transport.Conn
-	timeout time.Duration
-	fail    context.CancelFunc // ends the connection
-	changed func()             // called when queued bytes have left
+	conn     transport.Conn
+	timeout  time.Duration
+	fail     context.CancelFunc // ends the connection
+	transfer *broker.Transfer   // what is being written
+	changed  func()             // called when queued bytes have left
 
 	wake chan struct{} // holds a token when there is something for the writer
 
@@ -161,6 +163,11 @@ func (o *outbox) write(b *bundle) error {
 	}
 	if err := o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes)))); err != nil {
 		return err
+	}
+	if b.bytes > readBufferSize {
+		// A write shows no progress, so the client is judged by the time that all of it takes.
+		o.transfer.Begin(int64(b.bytes), b.bytes/8)
+		defer o.transfer.End(int64(b.bytes))
 	}
 	// The write consumes the slice header it is given, so the vector keeps its own.
 	o.buffers = o.vector

@@ -135,10 +135,12 @@ func (r *edgeRig) opened() []*conn {
 
 // take takes bytes of the budget, and reports whether they were free.
 func (r *edgeRig) take(n int64) bool {
-	ended, end := context.WithCancel(context.Background())
-	end()
-	_, ok := r.broker.Connect(1<<31, broker.TransportTCP, nil, noLink{}).Acquire(ended, n)
-	return ok
+	budget := r.broker.Memory().Usage()
+	if budget.Used+n > budget.Limit {
+		return false
+	}
+	r.broker.Memory().Adjust(n)
+	return true
 }
 
 func (r *edgeRig) give(n int64) {

@@ -60,10 +60,12 @@ func (r *Request) ReadBody() ([]byte, error) {
 	buffer := bodyBuffers.Get().(*bytes.Buffer)
 	r.body.buffer = buffer
 	buffer.Grow(int(r.ContentLength) + bytes.MinRead)
-	_, err := buffer.ReadFrom(http.MaxBytesReader(r.w, r.Body, limit))
+	stalled, err := r.receive(buffer, http.MaxBytesReader(r.w, r.Body, limit))
 	switch _, long := errors.AsType[*http.MaxBytesError](err); {
 	case long:
 		return nil, tooLarge(limit)
+	case stalled:
+		return nil, Refuse(http.StatusRequestTimeout, "the body stalled while other clients waited for system.memory_budget").Advise("send it again, or in smaller parts")
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, Refuse(http.StatusRequestTimeout, "the body did not arrive within %v", StallTime).Advise("send it again, or in smaller parts")
 	case err != nil:

@@ -27,7 +27,9 @@ func serve(t *testing.T, h Health) (address string) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- Serve(ctx, l, h, http.NotFoundHandler(), new(OriginGuard), slog.New(slog.DiscardHandler)) }()
+	go func() {
+		ended <- Serve(ctx, l, h, http.NotFoundHandler(), new(OriginGuard), slog.New(slog.DiscardHandler))
+	}()
 	t.Cleanup(func() {
 		stop()
 		if err := <-ended; err != nil {

@@ -39,6 +39,8 @@ type connection struct {
 
 	lanes   lanes // of the reader
 	fetches fetchSession
+	starved *partitionName // see fetching.noteStarved
+	stalls  stalls
 }
 
 // Serve serves a connection until it or the context ends, and closes it.
@@ -53,6 +55,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	c.login.overdue = time.AfterFunc(loginTime, cancel)
 	defer c.login.overdue.Stop()
 	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
+	c.stalls = newStalls(c)
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	var answering sync.WaitGroup
@@ -100,7 +103,7 @@ func (c *connection) admit(r *request) {
 
 func (c *connection) answerAll() {
 	for r := range c.queue {
-		answer := r.finish()
+		answer := c.finish(r)
 		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: r.conn.Begun(), Code: r.outcome})
 		if r.last != nil {
 			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.last))
@@ -117,6 +120,16 @@ func (c *connection) answerAll() {
 		}
 		r.cleanUp()
 	}
+}
+
+// finish returns the response. A request that is served alone waits for as long as its client asks, as a fetch or a
+// join does, so its memory counts as held by the client meanwhile.
+func (c *connection) finish(r *request) kmsg.Response {
+	if r.api.start == nil && r.charged {
+		c.stalls.begin(0)
+		defer c.stalls.end(0)
+	}
+	return r.finish()
 }
 
 // report writes why the connection ends.

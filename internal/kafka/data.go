@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
@@ -36,16 +35,10 @@ type dataState struct {
 	windows    [1024]chan struct{}
 	remembered atomic.Int64 // partitions in fetch sessions
 	times      timeIndex
-	// share is the part of the broker's budget that fetches may hold, so that consumers who do not take their answers
-	// stop no producer.
-	share    *semaphore.Weighted
-	shareMax int64
 }
 
 func newDataState(cfg *config.Config) *dataState {
 	s := &dataState{decoders: make(chan *records.Decoder, min(runtime.GOMAXPROCS(0), decodersMax))}
-	s.shareMax = int64(cfg.System.MemoryBudget / 4)
-	s.share = semaphore.NewWeighted(s.shareMax)
 	for range cap(s.decoders) {
 		s.decoders <- new(records.Decoder)
 	}

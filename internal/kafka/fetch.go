@@ -50,6 +50,7 @@ type fetching struct {
 	*request
 	parts []fetched
 	limit int
+	first int // the index of the partition that is read first
 	harvest
 }
 
@@ -80,6 +81,7 @@ func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	}
 	f := &fetching{request: r, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
 	r.afterwards(f.release)
+	r.encoded = f.keepFrame
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
 	for f.look(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.look(all, last) {
@@ -92,28 +94,33 @@ func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		}
 	}
 	answer.SessionID = session.end(f.parts)
+	f.noteStarved(answer.SessionID != 0)
 	return answer
 }
 
 // look reads the partitions whose figures show news. The last look reads all: only that shows a replica that is cut off.
 func (f *fetching) look(all []*wanted, last bool) {
-	expected := 0
+	expected, first, messageSize := 0, 0, int64(0)
 	for i, w := range all {
 		p := fetched{wanted: w}
 		if p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll); p.code == 0 {
 			figures := &p.log.Figures
 			p.has = offsets{int64(figures.FirstOffset), int64(figures.FirstOffset + figures.Messages)}
 			if p.hasNews() {
-				expected += w.bytes
+				expected, messageSize = expected+w.bytes, max(messageSize, broker.MeanSize(figures))
 			}
+		}
+		if f.link.starved != nil && *f.link.starved == w.partitionName {
+			first = i
 		}
 		f.parts[i] = p
 	}
-	if f.room = min(expected, f.limit); f.room > 0 {
-		f.hold(int64(f.room) * fetchCopies)
+	f.first = first
+	if messageSize > 0 || expected > 0 {
+		f.hold(messageSize, int64(min(expected, f.limit)))
 	}
 	for i := range f.parts {
-		p := &f.parts[i]
+		p := &f.parts[(first+i)%len(f.parts)]
 		if p.code == 0 && (last || p.hasNews()) && f.ctx.Err() == nil {
 			p.code = f.read(p)
 		}
@@ -124,21 +131,41 @@ func (f *fetching) look(all []*wanted, last bool) {
 	f.keep(int64(f.plain) * (fetchCopies - 1))
 }
 
-// hold waits for memory. It gets none only if the connection ends.
-func (f *fetching) hold(bytes int64) {
-	data := f.server.data
-	if bytes = min(bytes, data.shareMax); data.share.Acquire(f.ctx, bytes) == nil {
-		f.charge, _ = f.conn.Acquire(f.ctx, bytes)
-		data.share.Release(bytes - f.charge)
+// hold waits for the memory of a response, which gets less room than expected when memory is short. It gets none only
+// if the connection ends.
+func (f *fetching) hold(messageSize, expected int64) {
+	charge, _, _ := f.conn.AcquireResponse(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
+	f.charge, f.room = charge, int(min(expected, charge/fetchCopies))
+}
+
+// keep corrects what the fetch holds of the budget to so many bytes.
+func (f *fetching) keep(bytes int64) {
+	f.server.broker.Memory().Adjust(bytes - f.charge)
+	f.charge = bytes
+}
+
+// keepFrame frees all but the frame of the response, which the client may leave unread for a long time.
+func (f *fetching) keepFrame(size int) {
+	f.recycleBuffer()
+	if f.charge > 0 {
+		f.keep(int64(size))
 	}
 }
 
-// keep gives back what is held beyond so many bytes.
-func (f *fetching) keep(bytes int64) {
-	spare := max(0, f.charge-bytes)
-	f.charge -= spare
-	f.conn.Release(spare)
-	f.server.data.share.Release(spare)
+// noteStarved has the next fetch begin at the first partition whose records did not fit. A session does that by the order
+// of its partitions, but some clients have none and always name theirs in the same order.
+func (f *fetching) noteStarved(inSession bool) {
+	f.link.starved = nil
+	if inSession {
+		return
+	}
+	for i := range f.parts {
+		p := &f.parts[(f.first+i)%len(f.parts)]
+		if p.code == 0 && p.to == p.from && p.offset < p.has.end {
+			f.link.starved = new(p.partitionName)
+			return
+		}
+	}
 }
 
 func (p *fetched) hasNews() bool { return p.offset != p.has.end || p.log.Figures.Behind }
@@ -208,12 +235,17 @@ func (f *fetching) await(bytes int, deadline time.Time) bool {
 }
 
 func (f *fetching) release() {
+	f.recycleBuffer()
+	f.keep(0)
+	f.harvest = harvest{}
+}
+
+func (f *fetching) recycleBuffer() {
 	if b := f.fetchBuffer; b != nil && cap(b.bytes) <= pooledMax {
 		b.bytes = b.bytes[:0]
 		fetchBuffers.Put(b)
 	}
-	f.keep(0)
-	f.harvest = harvest{}
+	f.fetchBuffer = nil
 }
 
 // tell adds a partition to the answer.

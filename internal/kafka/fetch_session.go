@@ -1,19 +1,27 @@
 package kafka
 
 import (
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
 )
 
 const (
 	// rememberedMax bounds the partitions in all fetch sessions of a node. Beyond it clients name theirs each time.
-	rememberedMax = 1 << 17
-	fetchIDsFrom  = 13
+	rememberedMax      = 1 << 17
+	limitFetchSessions = "kafka_fetch_session_partitions"
+	fetchIDsFrom       = 13
 )
+
+func (d *dataState) limits() []broker.Limit {
+	return []broker.Limit{{Name: limitFetchSessions, Used: uint64(d.remembered.Load()), Max: rememberedMax}}
+}
 
 // fetchSession remembers what a consumer fetches, so that requests and answers name only what has changed. A connection
 // has one at most, which ends with it: clients begin a new one after any failure.
@@ -43,7 +51,11 @@ func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*wanted, *kerr
 	s.update(q)
 	all := s.order
 	longName := slices.ContainsFunc(q.Topics, func(t kmsg.FetchRequestTopic) bool { return len(t.Topic) > math.MaxUint8 })
-	if q.SessionEpoch < 0 || longName || !s.count(data, len(all)) {
+	full := q.SessionEpoch >= 0 && !longName && !s.count(data, len(all))
+	if full {
+		r.server.broker.Limits().Refused(limitFetchSessions, slog.String("address", r.conn.Address))
+	}
+	if q.SessionEpoch < 0 || longName || full {
 		if s.close(data); q.SessionEpoch > 0 {
 			return nil, kerr.FetchSessionIDNotFound
 		}

@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/broker"
 	"galgo/internal/transport"
 )
 
@@ -35,13 +37,14 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
-	if err := c.takeRoom(r, size); err != nil {
+	held, err := c.takeRoom(r, size)
+	if err != nil {
 		return err
 	}
 	c.socket.SetReadDeadline(time.Now().Add(frameTime))
 	defer c.socket.SetReadDeadline(time.Time{})
 	frame := r.newFrame(size)
-	if _, err := io.ReadFull(c.in, frame); err != nil {
+	if err := c.fill(frame, held); err != nil {
 		return err
 	}
 	settle, err := c.takeGrowth(r, size)
@@ -54,6 +57,15 @@ func (c *connection) read(r *request) error {
 	}
 	settle(entries)
 	return nil
+}
+
+// fill reads a frame for which the request holds so many bytes of the server's room.
+func (c *connection) fill(frame []byte, held int64) error {
+	if held > 0 && c.in.Buffered() < len(frame) {
+		return c.stalls.reading.ReadFull(c.in, frame, held)
+	}
+	_, err := io.ReadFull(c.in, frame)
+	return err
 }
 
 // readStart finds the API and the length of a request, before any memory is spent on it.
@@ -107,21 +119,27 @@ func (c *connection) isFree(size int) bool {
 	return size <= smallFrame || c.login.session == nil && size <= strangerFrameMax
 }
 
-// takeRoom waits until there is room for the bytes of a request.
-func (c *connection) takeRoom(r *request, size int) error {
+// takeRoom waits until there is room for the bytes of a request, and returns what it holds of the server's room.
+func (c *connection) takeRoom(r *request, size int) (held int64, err error) {
 	if c.isFree(size) {
-		return nil
+		return 0, nil
 	}
 	s := c.server
 	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.shareMax)
 	if err := c.held.Acquire(r.ctx, own); err != nil {
-		return err
+		return 0, err
 	}
 	if err := s.room.Acquire(r.ctx, shared); err != nil {
-		return err
+		return 0, err
 	}
-	r.afterwards(func() { c.held.Release(own); s.room.Release(shared) })
-	return nil
+	r.charged = true
+	c.stalls.room.Add(shared)
+	r.afterwards(func() {
+		c.held.Release(own)
+		c.stalls.room.Add(-shared)
+		s.room.Release(shared)
+	})
+	return shared, nil
 }
 
 // takeGrowth waits until there is room for the most that a request can grow to. It comes after the last byte, so that a
@@ -135,12 +153,14 @@ func (c *connection) takeGrowth(r *request, size int) (settle func(entries int),
 	if err := s.growth.Acquire(r.ctx, taken); err != nil {
 		return nil, err
 	}
-	r.afterwards(func() { s.growth.Release(taken) })
-	return func(entries int) {
-		spare := max(0, taken-int64(size+entries*entrySize))
-		taken -= spare
-		s.growth.Release(spare)
-	}, nil
+	c.stalls.growth.Add(taken)
+	release := func(n int64) {
+		taken -= n
+		c.stalls.growth.Add(-n)
+		s.growth.Release(n)
+	}
+	r.afterwards(func() { release(taken) })
+	return func(entries int) { release(max(0, taken-int64(size+entries*entrySize))) }, nil
 }
 
 // decode reads header and body, and returns how many entries the lists of the body have.
@@ -180,12 +200,37 @@ func (c *connection) write(r *request, answer kmsg.Response) error {
 	if *buffer = r.encode((*buffer)[:0], answer); *buffer == nil {
 		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}
-	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
-	_, err := c.socket.Write(*buffer)
+	frame := *buffer
+	if len(frame) < cap(frame)/4 && cap(frame) > broker.WritePiece {
+		// A client that does not read must not keep a buffer that is much larger than what it is charged for.
+		frame = slices.Clone(frame)
+		recycleAnswerBuffer(buffer)
+	} else {
+		defer recycleAnswerBuffer(buffer)
+	}
+	if r.encoded != nil {
+		r.encoded(len(frame))
+	}
+	return c.writeFrame(frame)
+}
+
+func recycleAnswerBuffer(buffer *[]byte) {
 	if cap(*buffer) <= pooledMax {
 		answerBuffers.Put(buffer)
 	}
-	return err
+}
+
+func (c *connection) writeFrame(frame []byte) error {
+	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
+	c.stalls.begin(len(frame))
+	defer c.stalls.end(len(frame))
+	for piece := range slices.Chunk(frame, broker.WritePiece) {
+		if _, err := c.socket.Write(piece); err != nil {
+			return err
+		}
+		c.stalls.moved(len(piece))
+	}
+	return nil
 }
 
 // encode writes the frame of an answer into an empty buffer. It returns nil if a field is longer than the protocol allows.

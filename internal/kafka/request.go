@@ -29,8 +29,10 @@ type request struct {
 	body         kmsg.Request // its byte slices point into the frame: see newFrame
 	frame        *[]byte      // if it is of a pool
 	finish       func() kmsg.Response
+	encoded      func(size int) // if set, it is called when the response has been copied into a frame of this size
 	cleanups     []func()
 	last         error // why the connection ends after this request
+	charged      bool  // it holds memory of the server's pools
 	asked, fresh bool  // see refresh
 }
 

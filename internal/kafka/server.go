@@ -3,8 +3,6 @@ package kafka
 import (
 	"log/slog"
 
-	"golang.org/x/sync/semaphore"
-
 	"galgo/internal/broker"
 	"galgo/internal/config"
 )
@@ -20,7 +18,7 @@ type Server struct {
 
 	// room bounds the requests that are held, growth what they are decoded to. Both are apart from the broker's budget,
 	// for which handlers wait while they hold their request.
-	room, growth *semaphore.Weighted
+	room, growth *broker.MemoryPool
 	// shareMax is the half that one request may take. A join that waits for its group holds some, and the other members
 	// would wait behind a request for all.
 	shareMax int64
@@ -30,9 +28,12 @@ type Server struct {
 func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
-	s.room, s.growth, s.shareMax = semaphore.NewWeighted(most), semaphore.NewWeighted(most), most/2
+	s.room = b.Limits().NewMemoryPool("kafka_request_memory", most)
+	s.growth = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
+	s.shareMax = most / 2
 	s.add(frontAPIs())
 	s.data = newDataState(cfg)
+	b.Limits().Watch(s.data.limits)
 	s.add(dataAPIs())
 	s.add(groupAPIs())
 	return s

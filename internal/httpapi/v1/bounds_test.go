@@ -106,12 +106,8 @@ func (r *rig) addTopic(name string) {
 }
 
 func (r *rig) isFree(bytes int64) bool {
-	ctx, cancel := context.WithCancel(r.Context())
-	cancel()
-	c := r.server.Broker.Visit(0, "")
-	charge, ok := c.Acquire(ctx, bytes)
-	c.Release(charge)
-	return ok
+	budget := r.server.Broker.Memory().Usage()
+	return budget.Used+bytes <= budget.Limit
 }
 
 func (r *rig) open(line, body string) *http.Response {
