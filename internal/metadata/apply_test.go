@@ -549,19 +549,24 @@ func TestCorruptionPanicsWithTheOp(t *testing.T) {
 }
 
 func TestTopicIDsRunOut(t *testing.T) {
-	r := newRig(t)
+	t.Run("level 2", func(t *testing.T) { topicIDsRunOut(t, newRig(t), 4096) })
+	t.Run("level 3", func(t *testing.T) { topicIDsRunOut(t, newRig(t).raise(), 131_072) })
+}
+
+func topicIDsRunOut(t *testing.T, r *rig, most uint32) {
 	r.createStream("s")
 	r.createStream("next")
-	for n := range TopicsMax {
+	for n := range most {
 		r.createTopic(0, fmt.Sprint("t", n), 0)
 	}
 	r.wantCode(galgo.CodeTooManyTopics, schema.OperationCreateTopic, createTopicBody(id(0), "t", 1))
-	if got := r.topic(id(0), id(TopicsMax-1)).Name; got != fmt.Sprint("t", TopicsMax-1) {
+	if got := r.topic(id(0), id(most-1)).Name; got != fmt.Sprint("t", most-1) {
 		t.Errorf("the last topic is called %q", got)
 	}
 	if got := topicIDs(r.m.View(), 1); len(got) != 0 {
 		t.Errorf("the next stream has topics %v", got)
 	}
+	r.reopen()
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), id(77)))
 	r.createTopic(0, "t", 0)
 	if got := r.topic(id(0), name("t")).ID; got != 77 {

@@ -443,7 +443,7 @@ func TestMembersDoNotOutliveTheTopic(t *testing.T) {
 
 func TestMemberRefusals(t *testing.T) {
 	member := func(s *state, i int) *Member {
-		g, _ := s.groups.get(0)
+		g, _ := s.groups.get(topicKey(0).group(0))
 		return &g.Members[i]
 	}
 	for name, change := range map[string]func(*state){

@@ -242,7 +242,7 @@ func (s *state) evictDownTo(limit int) []galgo.ClientID {
 // victims returns the n entries that are evicted next, in that order.
 func (s *state) victims(n int) []*Client {
 	if n == 1 {
-		return []*Client{s.victim()}
+		return []*Client{s.fairVictim()}
 	}
 	table := make([]*Client, 0, s.clients.len())
 	s.clients.all(func(_ uint32, c *Client) bool { table = append(table, c); return true })
@@ -250,12 +250,26 @@ func (s *state) victims(n int) []*Client {
 	return table[:n]
 }
 
-// victim returns the first of victims without sorting the table: a full table evicts one entry for
-// each new session.
-func (s *state) victim() *Client {
+// fairVictim chooses the entry that makes room for a new session. From Level3 on, a session that has a
+// connection is taken from a user with the most sessions, so that such a user ends only its own.
+func (s *state) fairVictim() *Client {
+	if s.level < schema.Level3 || s.attached.len() < s.clients.len() {
+		return s.victim(func(*Client) bool { return true })
+	}
+	sessions, most := map[uint32]int{}, 0
+	s.clients.all(func(_ uint32, c *Client) bool {
+		sessions[c.User]++
+		most = max(most, sessions[c.User])
+		return true
+	})
+	return s.victim(func(c *Client) bool { return sessions[c.User] == most })
+}
+
+// victim returns the first eligible entry in the order of eviction, without sorting the table.
+func (s *state) victim(eligible func(*Client) bool) *Client {
 	var v *Client
 	s.clients.all(func(_ uint32, c *Client) bool {
-		if v == nil || evictionOrder(c, v) < 0 {
+		if (v == nil || evictionOrder(c, v) < 0) && eligible(c) {
 			v = c
 		}
 		return true

@@ -160,7 +160,7 @@ func (s *state) decodeStreams(r *reader) {
 		if !s.streamNames.insert(stream.Name, stream.ID) {
 			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
-		stream.Topics = r.count(TopicsMax, topicSizeMin)
+		stream.Topics = r.count(uint64(s.limits().topics), topicSizeMin)
 		s.decodeTopics(r, stream)
 		if r.err != nil {
 			return
@@ -173,7 +173,7 @@ func (s *state) decodeStreams(r *reader) {
 func (s *state) decodeTopics(r *reader, stream *Stream) {
 	var before uint32
 	for i := range stream.Topics {
-		t := r.topic(stream.ID)
+		t := r.topic(stream.ID, s.limits().topics)
 		r.ascending("topic", i, t.ID, before)
 		if !s.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
@@ -193,10 +193,10 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 	}
 }
 
-func (r *reader) topic(stream uint32) *Topic {
+func (r *reader) topic(stream, topicsMax uint32) *Topic {
 	t := &Topic{Stream: stream, ID: r.u32()}
-	if t.ID >= TopicsMax {
-		r.fail(ErrCorrupt, "topic id %d, at most %d", t.ID, TopicsMax-1)
+	if t.ID >= topicsMax {
+		r.fail(ErrCorrupt, "topic id %d, at most %d", t.ID, topicsMax-1)
 	}
 	t.Name = r.name(1, NameMax)
 	t.CreatedAt = r.u64()
@@ -230,7 +230,11 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 }
 
 func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
-	t.ConsumerGroups = r.count(ConsumerGroupsAtOnceMax, groupSizeMin)
+	most := uint64(ConsumerGroupsAtOnceMax)
+	if s.level >= schema.Level3 {
+		most += KafkaGroupsMax
+	}
+	t.ConsumerGroups = r.count(most, groupSizeMin)
 	var before uint32
 	for i := range t.ConsumerGroups {
 		g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: r.u32()}

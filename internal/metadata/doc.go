@@ -23,31 +23,6 @@
 // Values inside the maps (*Stream, *Topic, ...) are never changed once they are
 // in: an update puts a new value in place of the old one.
 //
-// # Files
-//
-// Start with [Machine.Apply] in machine.go; entities.go says what the state holds.
-//
-//	machine.go                     Apply: input, output, dispatch to the handlers
-//	admit.go                       turns a client's request into what enters the log, or refuses it
-//	streams.go topics.go           handlers of requests, by what they change
-//	partitions.go truncate.go
-//	users.go tokens.go
-//	groups.go members.go           consumer groups: made and deleted; joined and left;
-//	assign.go                      which member has which partition
-//	kafka_group*.go                groups of Kafka clients, and their offsets
-//	sessions.go clients.go         logins and logouts; the client table, which runs each request once
-//	departure.go                   sessions whose node is gone
-//	bundle.go                      several changes in one request
-//	permissions.go                 who may do what
-//	credentials.go newtopic.go     bodies that differ in the log from what the client sent
-//	memberbodies.go
-//	internalops.go                 operations that galgo proposes itself
-//	level.go                       the level and the id of the cluster
-//	state.go entities.go           the state: its maps, what is in them, finding things,
-//	lookup.go table.go cow.go      the size in a snapshot, maps with an O(1) copy
-//	limits.go                      every bound
-//	view.go replies.go             reading the state; what clients are told of it
-//	byname.go                      reading it in the order of names
-//	encode.go decode.go            snapshots
-//	memberstate.go reader.go
+// Start with [Machine.Apply] in machine.go; entities.go says what the state holds. An operation
+// keeps its effect for ever at the level at which it was written: see [schema.Level].
 package metadata

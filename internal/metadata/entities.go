@@ -22,7 +22,7 @@ type Topic struct {
 	CreatedAt  uint64 // µs since the Unix epoch
 	// Partitions is their number: their ids are 0 .. Partitions-1.
 	Partitions uint32
-	// ConsumerGroups is how many there are now, ConsumerGroupsAtOnceMax at most.
+	// ConsumerGroups is how many there are now.
 	ConsumerGroups uint32
 	// NextConsumerGroup is the id that the next consumer group gets. It only grows, up to
 	// ConsumerGroupsMax.

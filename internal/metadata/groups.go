@@ -5,9 +5,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers that make and delete consumer groups. Whoever may see a topic may do anything with its
-// consumer groups. The right is checked before the group is looked up: who may not see the topic does
-// not learn whether the group exists.
+// The handlers that make and delete consumer groups. group_owner.go has the rule of rights.
 
 func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) result {
 	s := &m.s
@@ -20,13 +18,31 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return rejected(galgo.CodeUnauthorized)
 	case s.groupNames.has(groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
-	case old.ConsumerGroups >= ConsumerGroupsAtOnceMax:
+	case s.limitedGroups(old) >= ConsumerGroupsAtOnceMax:
 		return rejected(fullCode(schema.OperationCreateConsumerGroup))
 	case old.NextConsumerGroup >= ConsumerGroupsMax:
 		return rejected(galgo.CodeError)
 	}
 	g := s.addConsumerGroup(old, req.Name)
 	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
+}
+
+// limitedGroups counts the consumer groups of a topic that ConsumerGroupsAtOnceMax bounds.
+func (s *state) limitedGroups(t *Topic) uint32 {
+	if s.level < schema.Level3 {
+		return t.ConsumerGroups
+	}
+	made, _ := s.madeByKafka.get(t.key())
+	return t.ConsumerGroups - made
+}
+
+func (s *state) countMadeByKafka(topic topicKey, delta int) {
+	before, _ := s.madeByKafka.get(topic)
+	if after := int(before) + delta; after > 0 {
+		s.madeByKafka.set(topic, uint32(after))
+	} else {
+		s.madeByKafka.delete(topic)
+	}
 }
 
 func (s *state) addConsumerGroup(old *Topic, name string) *ConsumerGroup {

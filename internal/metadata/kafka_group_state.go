@@ -19,6 +19,9 @@ const (
 	kafkaOffsetSizeMin = 4 + 8 + 4 + 2
 )
 
+// kafkaShareSizeLevel3 is how many bytes a share has more in version 3.
+const kafkaShareSizeLevel3 = 12 - 8 + 12
+
 // appendKafkaGroups appends each Kafka group, ascending by name:
 //
 //	size  field
@@ -27,8 +30,13 @@ const (
 //	   8    version  op of its last write
 //	   8    used     µs
 //	24+n    round    as appendKafkaRound says
+//	   8    creator  only in version 3: born of the user who is charged for it
+//	   8    charge   only in version 3: bytes
+//	   1    expiry   only in version 3: 0 never, 1 without offsets, 2 with offsets
 //	   4    shares   count; each, ascending:
-//	   8      key      stream<<44 | topic<<32 | consumer group
+//	   8      key      in version 2: stream<<44 | topic<<32 | consumer group
+//	  12      ids      in version 3: stream, topic, consumer group
+//	  12      owner    only in version 3: user, born
 //	   1      origin   0 borrowed, 1 adopted, 2 made
 //	   8      used     µs
 //	 4+n      members  as appendKafkaMembers says
@@ -37,48 +45,78 @@ func (s *state) appendKafkaGroups(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.kafkaGroups.len()))
 	s.kafkaGroups.all(func(name string, k *KafkaGroup) bool {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
-		b = appendList(appendKafkaRound(b, &k.KafkaRound), s.sharesOf(name), func(b []byte, g *ConsumerGroup) []byte {
-			b = append(le.AppendUint64(b, uint64(g.key())), uint8(g.Kafka.Origin))
-			b = le.AppendUint64(b, g.Kafka.Used)
-			return appendList(appendKafkaMembers(b, g.Kafka.Members), g.Kafka.Offsets, appendKafkaOffset)
-		})
+		b = appendKafkaRound(b, &k.KafkaRound)
+		if s.level >= schema.Level3 {
+			b = append(le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.charge), uint8(k.account.expiry))
+		}
+		b = appendList(b, s.sharesOf(name), s.appendShare)
 		return true
 	})
 	return b
 }
 
+func (s *state) appendShare(b []byte, g *ConsumerGroup) []byte {
+	if s.level < schema.Level3 {
+		b = le.AppendUint64(b, uint64(g.Stream)<<44|uint64(g.Topic)<<32|uint64(g.ID))
+	} else {
+		b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, g.Stream), g.Topic), g.ID)
+		b = le.AppendUint64(le.AppendUint32(b, g.Kafka.Owner.User), g.Kafka.Owner.Born)
+	}
+	b = le.AppendUint64(append(b, uint8(g.Kafka.Origin)), g.Kafka.Used)
+	return appendList(appendKafkaMembers(b, g.Kafka.Members), g.Kafka.Offsets, appendKafkaOffset)
+}
+
 func (s *state) decodeKafkaGroups(r *reader) {
-	n, before := r.count(KafkaGroupsMax, kafkaGroupSizeMin), ""
+	n, before := r.count(uint64(s.limits().kafkaGroups), kafkaGroupSizeMin), ""
 	if n == 0 && s.level < schema.Level3 {
 		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionKafka)
 	}
 	for range n {
-		k := &KafkaGroup{r.name(1, NameMax), r.u64(), r.u64(), r.kafkaRound()}
+		k := &KafkaGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), KafkaRound: r.kafkaRound()}
+		if s.level >= schema.Level3 {
+			k.account = r.kafkaAccount()
+		}
 		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
 			r.fail(ErrCorrupt, "Kafka group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
 			return
 		}
 		s.kafkaGroups.set(k.Name, k)
+		s.kafkaQuota.add(k)
 		s.decodeShares(r, k.Name)
 		before = k.Name
 	}
 }
 
+func (r *reader) kafkaAccount() kafkaAccount {
+	a := kafkaAccount{r.u64(), r.u64(), kafkaExpiry(r.u8())}
+	if a.charge < kafkaChargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
+		r.fail(ErrCorrupt, "Kafka group with a charge of %d and expiry %d", a.charge, a.expiry)
+	}
+	return a
+}
+
 func (s *state) decodeShares(r *reader, name string) {
 	var before groupKey
-	for i := range r.count(math.MaxUint32, kafkaShareSizeMin) {
-		key := groupKey(r.u64())
-		g, ok := s.groups.get(key)
-		if !ok || g.Name != name || i > 0 && key <= before {
-			r.fail(ErrCorrupt, "Kafka group %q names consumer group %#x, which is not its next", name, key)
+	for range r.count(math.MaxUint32, kafkaShareSizeMin) {
+		var stream, topic, id uint32
+		var owner Actor
+		if s.level < schema.Level3 {
+			key := r.u64()
+			stream, topic, id = uint32(key>>44), uint32(key>>32)%topicsMaxLevel2, uint32(key)
+		} else {
+			stream, topic, id, owner = r.u32(), r.u32(), r.u32(), Actor{r.u32(), r.u64()}
+		}
+		g, ok := s.groups.get(keyOfTopic(stream, topic).group(id))
+		if !ok || g.Topic != topic || g.Name != name || g.key() <= before {
+			r.fail(ErrCorrupt, "Kafka group %q names consumer group %d of topic %d of stream %d, which is not its next", name, id, topic, stream)
 			return
 		}
-		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions)}
+		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions), owner}
 		if k.Origin > KafkaMade || k.Origin == KafkaBorrowed && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}
 		s.putShare(g, k)
-		before = key
+		before = g.key()
 	}
 }
 

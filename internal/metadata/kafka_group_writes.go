@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 )
 
 // Codes with which a KafkaWrite is refused as a whole.
@@ -25,27 +26,35 @@ func (m *Machine) onKafkaWrite(in *Input) Output {
 	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c KafkaCommit) bool { return c.Text != "" }) {
 		bound += kafkaReserve
 	}
-	return m.runKafka(bound, func() result { return m.s.writeKafkaGroup(&w) })
+	s := &m.s
+	before, _ := s.kafkaGroups.get(w.Name)
+	withinQuota := func() bool {
+		after, _ := s.kafkaGroups.get(w.Name)
+		return s.kafkaQuota.admits(before, after)
+	}
+	return m.runKafka(bound, withinQuota, func() result { return s.writeKafkaGroup(&w, s.actorOf(in.User)) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
-	return m.runKafka(kafkaStateMax+kafkaReserve, func() result { return result{code: m.s.commitAsMember(&c)} })
+	withinQuota := func() bool { return true } // it adds one offset without a text
+	return m.runKafka(kafkaStateMax+kafkaReserve, withinQuota, func() result { return result{code: m.s.commitAsMember(&c)} })
 }
 
 // runKafka runs an operation, and undoes it if no room can be made for what it adds.
-func (m *Machine) runKafka(bound int, run func() result) Output {
+func (m *Machine) runKafka(bound int, withinQuota func() bool, run func() result) Output {
 	s, before := &m.s, m.s.copied()
 	res := run()
-	for s.kafkaGroups.len() > KafkaGroupsMax || s.size() > max(bound, before.size()) {
+	for s.kafkaGroups.len() > s.limits().kafkaGroups || s.size() > max(bound, before.size()) || !withinQuota() {
 		if !s.evictKafkaGroup() {
 			m.s, res = before, rejected(KafkaFull)
+			break
 		}
 	}
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
-func (s *state) writeKafkaGroup(w *KafkaWrite) result {
+func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
 	k := KafkaGroup{Name: w.Name}
 	old, exists := s.kafkaGroups.get(w.Name)
 	if exists {
@@ -61,24 +70,29 @@ func (s *state) writeKafkaGroup(w *KafkaWrite) result {
 		return result{}
 	case w.Round != nil && w.Round.Generation < k.Generation:
 		return rejected(KafkaOutdated)
-	case !exists:
+	case !exists && s.level < schema.Level3:
 		s.sweepKafkaGroups()
+	case !exists && w.Round != nil && w.Round.Members > 0:
+		k.account.creator = w.Round.By.Born
+	case !exists:
+		k.account.creator = by.Born
 	}
 	e := shareEdit{s, w.Name, map[groupKey]*KafkaShare{}}
 	if w.Round != nil {
 		k.KafkaRound = *w.Round
-		e.seat(w.Readers)
+		e.seat(w.Readers, w.Round.By)
 	}
 	var res result
 	for i := range w.Adoptions {
 		res.changes = e.adopt(&w.Adoptions[i], res.changes)
 	}
 	for _, c := range w.Commits {
-		res.payload = append(res.payload, uint8(e.commit(c)))
+		res.payload = append(res.payload, uint8(e.commit(c, by)))
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
-	s.kafkaGroups.set(k.Name, &k)
+	s.putKafkaGroup(&k)
+	s.sweepExpired()
 	return res
 }
 
@@ -104,14 +118,14 @@ func (e *shareEdit) of(g *ConsumerGroup) *KafkaShare {
 func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
 	t, _ := e.s.topics.get(keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.consumerGroup(t, galgo.NamedID(e.name))
-	if !ok && t.ConsumerGroups < ConsumerGroupsAtOnceMax && t.NextConsumerGroup < ConsumerGroupsMax {
+	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
 		g = e.s.addConsumerGroup(t, e.name)
 		e.of(g).Origin = KafkaMade
 	}
 	return g
 }
 
-func (e *shareEdit) seat(readers []KafkaReaders) {
+func (e *shareEdit) seat(readers []KafkaReaders, oldest Actor) {
 	for _, g := range e.s.sharesOf(e.name) {
 		if len(g.Kafka.Members) > 0 {
 			e.of(g).Members = nil
@@ -121,6 +135,7 @@ func (e *shareEdit) seat(readers []KafkaReaders) {
 		if p, ok := e.s.partitionOf(r.Topic); ok {
 			if g := e.groupIn(p); g != nil {
 				e.of(g).Members = r.Members
+				e.claim(g, oldest)
 			}
 		}
 	}
@@ -142,7 +157,7 @@ func (e *shareEdit) adopt(a *KafkaAdoption, changes []Change) []Change {
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
-func (e *shareEdit) commit(c KafkaCommit) KafkaOutcome {
+func (e *shareEdit) commit(c KafkaCommit, by Actor) KafkaOutcome {
 	p, ok := e.s.partitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
 		return KafkaGone
@@ -158,6 +173,7 @@ func (e *shareEdit) commit(c KafkaCommit) KafkaOutcome {
 		e.of(g).forget(p.ID)
 	default:
 		e.of(g).store(c.KafkaOffset)
+		e.claimByCommit(g, by)
 	}
 	return KafkaDone
 }
@@ -180,10 +196,10 @@ func (e *shareEdit) finish() {
 // endKafkaMembers empties a group, and fences its coordinator. The members join again, and ask where to go on.
 func (s *state) endKafkaMembers(name string) {
 	k, _ := s.kafkaGroups.get(name)
-	s.kafkaGroups.set(name, &KafkaGroup{name, s.applied, s.timestamp, KafkaRound{Generation: k.Generation}})
 	e := shareEdit{s, name, map[groupKey]*KafkaShare{}}
-	e.seat(nil)
+	e.seat(nil, Actor{})
 	e.finish()
+	s.putKafkaGroup(&KafkaGroup{name, s.applied, s.timestamp, KafkaRound{Generation: k.Generation}, k.account})
 }
 
 // commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
@@ -218,17 +234,21 @@ func (s *state) removeKafkaGroup(name string) {
 	for _, g := range s.sharesOf(name) {
 		s.dropConsumerGroup(g)
 	}
-	s.kafkaGroups.delete(name)
+	s.deleteKafkaGroup(name)
 }
 
 // removeIfBare removes a Kafka group that has nothing left but its generation.
 func (s *state) removeIfBare(name string) {
 	if k, ok := s.kafkaGroups.get(name); ok && s.isBare(k) {
-		s.kafkaGroups.delete(name)
+		s.deleteKafkaGroup(name)
 	}
 }
 
-func (s *state) isBare(k *KafkaGroup) bool { return k.Members == 0 && len(s.sharesOf(k.Name)) == 0 }
+func (s *state) isBare(k *KafkaGroup) bool {
+	bare := k.Members == 0
+	s.eachShare(k.Name, func(*ConsumerGroup) bool { bare = false; return false })
+	return bare
+}
 
 func (s *state) sweepKafkaGroups() {
 	var old []string
@@ -243,8 +263,12 @@ func (s *state) sweepKafkaGroups() {
 	}
 }
 
-// evictKafkaGroup removes the group that was unused for longest, of those that may go.
-func (s *state) evictKafkaGroup() (any bool) {
+// evictKafkaGroup removes the group that was unused for longest, of those that may go. It reports
+// whether another call is of any use.
+func (s *state) evictKafkaGroup() bool {
+	if s.level >= schema.Level3 {
+		return s.expire(expiresBare) || s.expire(expiresWithOffsets)
+	}
 	var oldest *KafkaGroup
 	s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool {
 		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {

@@ -9,8 +9,9 @@ import (
 
 // Limits of the groups of Kafka clients. Like those in limits.go they are part of the log's meaning.
 const (
-	// KafkaGroupsMax is how many there can be at a time.
-	KafkaGroupsMax = 10_000
+	// KafkaGroupsMax is how many there can be at a time. The quota refuses them earlier.
+	KafkaGroupsMax       = kafkaQuotaBytes / kafkaChargeMin
+	kafkaGroupsMaxLevel2 = 10_000
 	// KafkaMembersMax bounds the members of one.
 	KafkaMembersMax = 4096
 	// KafkaMemoMax bounds what a coordinator leaves for its successor, in bytes.
@@ -25,8 +26,8 @@ const (
 	// kafkaReserve is beyond that, for groups that exist: they must still end a rebalance.
 	kafkaReserve = StateMax / 8
 
-	// A group without members that nobody has used for so many µs goes when another one is made:
-	// at any time if it has no offsets, else only if its room is needed.
+	// A group without members that nobody has used for so many µs goes when another one is written:
+	// at any time if it has no offsets, else only if there are many or its room is needed.
 	kafkaBareKept    = 10 * 60 * 1e6
 	kafkaOffsetsKept = 7 * 24 * 60 * 60 * 1e6
 )
@@ -40,6 +41,8 @@ type KafkaGroup struct {
 	// Used is when it was last written, µs.
 	Used uint64
 	KafkaRound
+
+	account kafkaAccount
 }
 
 // KafkaRound is what a coordinator has last said of the members of a group.
@@ -69,6 +72,7 @@ type KafkaShare struct {
 	Used    uint64 // when it last had a commit or members, µs
 	Members []KafkaMember
 	Offsets []KafkaOffset // ascending by partition
+	Owner   Actor         // see MayUseGroup; zero below Level3, and unless the origin is KafkaMade
 }
 
 // KafkaMember is a Kafka client that reads a topic, as people are shown it.
@@ -143,7 +147,7 @@ func (k *KafkaShare) forget(partition uint32) {
 
 // copied returns a share whose offsets may be changed.
 func (k *KafkaShare) copied() *KafkaShare {
-	return &KafkaShare{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets)}
+	return &KafkaShare{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
 }
 
 // KafkaGroup finds a group by its name.
@@ -199,16 +203,16 @@ func shareKey(g *ConsumerGroup) string {
 }
 
 func (s *state) sharesOf(name string) (list []*ConsumerGroup) {
-	if !s.kafkaGroups.has(name) {
-		return nil
-	}
+	s.eachShare(name, func(g *ConsumerGroup) bool { list = append(list, g); return true })
+	return list
+}
+
+func (s *state) eachShare(name string, f func(*ConsumerGroup) bool) {
 	from := string(appendName(nil, name))
 	s.kafkaShares.between(from, from+"\x01", func(_ string, k groupKey) bool {
 		g, _ := s.groups.get(k)
-		list = append(list, g)
-		return true
+		return f(g)
 	})
-	return list
 }
 
 // putShare gives a consumer group another share, or none.
@@ -216,6 +220,9 @@ func (s *state) putShare(old *ConsumerGroup, k *KafkaShare) {
 	g := *old
 	g.Kafka = k
 	s.groups.set(g.key(), &g)
+	if g.madeByKafka() && !old.madeByKafka() {
+		s.countMadeByKafka(keyOfTopic(g.Stream, g.Topic), 1)
+	}
 	if k == nil {
 		s.kafkaShares.delete(shareKey(&g))
 	} else {
@@ -246,5 +253,5 @@ func (k *KafkaShare) within(partitions uint32) *KafkaShare {
 		return nil
 	}
 	n, _ := k.find(partitions)
-	return &KafkaShare{k.Origin, k.Used, k.Members, k.Offsets[:n]}
+	return &KafkaShare{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
 }

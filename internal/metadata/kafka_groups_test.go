@@ -133,7 +133,7 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 	for name, fill := range map[string]func(*state){
 		"bytes": func(s *state) { s.users.bytes += kafkaStateMax - s.size() },
 		"groups": func(s *state) {
-			for i := s.kafkaGroups.len(); i < KafkaGroupsMax; i++ {
+			for i := s.kafkaGroups.len(); i < kafkaGroupsMaxLevel2; i++ {
 				s.kafkaGroups.set(fmt.Sprint(i), &KafkaGroup{Name: fmt.Sprint(i), KafkaRound: KafkaRound{Members: 1}})
 			}
 		},

@@ -61,10 +61,13 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 	if o.Level <= s.level {
 		return Output{Body: schema.AppendResultError(nil, galgo.CodeInvalidCommand)}
 	}
-	if s.level < schema.Level3 {
-		s.id = o.ID
-	}
+	first := s.level < schema.Level3
 	s.level = o.Level
+	if first {
+		s.id = o.ID
+		s.removeDanglingPermissions()
+		s.upgradeKafkaGroups()
+	}
 	return Output{Body: schema.AppendResultOK(nil)}
 }
 
@@ -75,10 +78,10 @@ func (v *View) Level() schema.Level { return v.s.level }
 // ClusterID is zero below Level3.
 func (v *View) ClusterID() ClusterID { return v.s.id }
 
-// levelSize is how many bytes the level and the cluster id take in a snapshot.
+// levelSize is how many bytes version 3 of a snapshot has more than version 2.
 func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0
 	}
-	return 1 + len(s.id)
+	return 1 + len(s.id) + s.kafkaGroups.len()*kafkaAccountSize + s.kafkaShares.len()*kafkaShareSizeLevel3
 }

@@ -1,14 +1,18 @@
 package metadata
 
-import "galgo/internal/codec"
+import (
+	"galgo/internal/codec"
+	"galgo/internal/metadata/schema"
+)
 
 // Limits of the state. All replicas must apply a log with the same result, so a limit that Apply
 // tests must not change unless a new version of the log says so.
 const (
 	// StreamsMax is the number of stream ids: 0 .. StreamsMax-1.
 	StreamsMax = 1 << 20
-	// TopicsMax is the number of topic ids of one stream.
-	TopicsMax = 1 << 12
+	// TopicsMax is the number of topic ids of one stream. All Kafka names without a dot share a stream.
+	TopicsMax       = 1 << 17
+	topicsMaxLevel2 = 1 << 12
 	// PartitionsMax is the number of partition ids of one topic.
 	PartitionsMax = 1_000_000
 	// PartitionsPerRequestMax bounds one create or delete of partitions.
@@ -18,6 +22,7 @@ const (
 	ConsumerGroupsMax = 1 << 32
 	// ConsumerGroupsAtOnceMax is how many consumer groups one topic can have at a time. It bounds the
 	// work of one operation: when the number of partitions changes, every group is assigned anew.
+	// From Level3 on it leaves out the groups that Kafka clients have made, which have a quota.
 	ConsumerGroupsAtOnceMax = 1 << 14
 	// MembershipsMax is how many consumer groups one client can be a member of at a time. It bounds
 	// the work of one operation: when the session ends, each of these groups is assigned anew.
@@ -69,10 +74,23 @@ const (
 	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest
 )
 
-// Ids of a partition are packed into one key, 20 bits for the stream, 12 for the
+// levelLimits are the limits that depend on the level.
+type levelLimits struct {
+	topics      uint32 // of a stream
+	kafkaGroups int
+}
+
+func (s *state) limits() levelLimits {
+	if s.level < schema.Level3 {
+		return levelLimits{topicsMaxLevel2, kafkaGroupsMaxLevel2}
+	}
+	return levelLimits{TopicsMax, KafkaGroupsMax}
+}
+
+// Ids of a partition are packed into one key, 20 bits for the stream, 17 for the
 // topic and 20 for the partition.
 const (
-	topicBits     = 12
+	topicBits     = 17
 	partitionBits = 20
 )
 

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"galgo"
@@ -155,20 +154,20 @@ func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	return result{}
 }
 
-// groupFor finds the consumer group of a request, and checks that the user may see its topic.
+// groupFor finds the consumer group of a request, and checks that the user may use it. Who may not see
+// the topic does not learn whether the group exists.
 func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGroup, galgo.Code) {
 	t, code := s.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
 		return nil, nil, code
 	}
-	if !s.allows(c.user, RuleGetTopic, t.Stream, t.ID) {
-		return nil, nil, galgo.CodeUnauthorized
-	}
-	g, ok := s.consumerGroup(t, req.Group)
-	if !ok {
+	switch g, ok := s.consumerGroup(t, req.Group); {
+	case ok && s.mayUseGroup(c.user, g):
+		return t, g, galgo.CodeOK
+	case !ok && s.allows(c.user, RuleGetTopic, t.Stream, t.ID):
 		return nil, nil, galgo.CodeConsumerGroupIDNotFound
 	}
-	return t, g, galgo.CodeOK
+	return nil, nil, galgo.CodeUnauthorized
 }
 
 // leave takes members out of a group and assigns its partitions anew to the others.
@@ -245,7 +244,7 @@ func (s *state) putConsumerGroup(g *ConsumerGroup) {
 
 // membershipKey orders memberships by client, then group.
 func membershipKey(id galgo.ClientID, g groupKey) string {
-	return string(binary.BigEndian.AppendUint64(id[:], uint64(g)))
+	return string(id[:]) + string(g)
 }
 
 func (s *state) isMember(id galgo.ClientID, g *ConsumerGroup) bool {
@@ -260,7 +259,7 @@ func (s *state) membershipsOf(id galgo.ClientID) (n int) {
 
 func (s *state) groupsOf(id galgo.ClientID, f func(*ConsumerGroup) bool) {
 	from := string(id[:])
-	s.memberships.between(from, from+"\xff\xff\xff\xff\xff\xff\xff\xff\xff", func(_ string, k groupKey) bool {
+	s.memberships.between(from, from+afterGroupKeys, func(_ string, k groupKey) bool {
 		g, _ := s.groups.get(k)
 		return f(g)
 	})

@@ -40,7 +40,7 @@ func permits(p *galgo.Permissions, rule Rule, stream, topic uint32) bool {
 	if permitsGlobally(&p.Global, rule) {
 		return true
 	}
-	i, ok := slices.BinarySearchFunc(p.Streams, stream, func(s galgo.StreamPermissions, id uint32) int { return cmp.Compare(s.StreamID, id) })
+	i, ok := findStream(p, stream)
 	if !ok {
 		return false
 	}
@@ -48,8 +48,16 @@ func permits(p *galgo.Permissions, rule Rule, stream, topic uint32) bool {
 	if permitsInStream(s, rule) {
 		return true
 	}
-	i, ok = slices.BinarySearchFunc(s.Topics, topic, func(t galgo.TopicPermissions, id uint32) int { return cmp.Compare(t.TopicID, id) })
+	i, ok = findTopic(s, topic)
 	return ok && permitsInTopic(s.Topics[i], rule)
+}
+
+func findStream(p *galgo.Permissions, id uint32) (int, bool) {
+	return slices.BinarySearchFunc(p.Streams, id, func(s galgo.StreamPermissions, id uint32) int { return cmp.Compare(s.StreamID, id) })
+}
+
+func findTopic(s *galgo.StreamPermissions, id uint32) (int, bool) {
+	return slices.BinarySearchFunc(s.Topics, id, func(t galgo.TopicPermissions, id uint32) int { return cmp.Compare(t.TopicID, id) })
 }
 
 func permitsGlobally(g *galgo.GlobalPermissions, rule Rule) bool {
@@ -136,6 +144,11 @@ func (s *state) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	}
 	u, ok := s.users.get(user)
 	return ok && permits(u.Permissions, rule, stream, topic)
+}
+
+// AllowsInStream reports whether the user passes a rule on every topic of a stream, also on future ones.
+func (v *View) AllowsInStream(who Actor, rule Rule, stream uint32) bool {
+	return v.Allows(who, rule, stream, anyTopic)
 }
 
 // AllowsEverywhere reports whether the user passes a rule on every topic, also on future ones.

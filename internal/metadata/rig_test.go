@@ -149,7 +149,12 @@ func (r *rig) wantCodeAs(id galgo.ClientID, want galgo.Code, op schema.Operation
 }
 
 // stateBytes is the encoded state behind the two fields that every op moves.
-func stateBytes(m *Machine) []byte { return m.View().EncodeState()[17:] }
+func stateBytes(m *Machine) []byte {
+	if m.s.level >= schema.Level3 {
+		return m.View().EncodeState()[17+17:]
+	}
+	return m.View().EncodeState()[17:]
+}
 
 // restored is the machine after a snapshot and a restart. It fails the test unless
 // both halves encode again to the same bytes.

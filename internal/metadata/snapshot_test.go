@@ -243,7 +243,7 @@ func TestStateRefusals(t *testing.T) {
 	stream := func(s *state, id uint32) *Stream { e, _ := s.streams.get(id); return e }
 	topic := func(s *state, id uint32) *Topic { e, _ := s.topics.get(keyOfTopic(0, id)); return e }
 	partition := func(s *state) *Partition { e, _ := s.partitions.get(0); return e }
-	group := func(s *state) *ConsumerGroup { e, _ := s.groups.get(0); return e }
+	group := func(s *state) *ConsumerGroup { e, _ := s.groups.get(topicKey(0).group(0)); return e }
 	user := func(s *state, id uint32) *User { e, _ := s.users.get(id); return e }
 	token := func(s *state, name string) *Token { e, _ := s.tokens.get(keyOfToken(RootUser, name)); return e }
 	for _, tt := range []struct {
@@ -287,7 +287,7 @@ func TestStateRefusals(t *testing.T) {
 		{"stream name empty", func(s *state) { stream(s, 1).Name = "" }},
 		{"stream name not UTF-8", func(s *state) { stream(s, 1).Name = "\xff" }},
 		{"topics not sorted", func(s *state) { topic(s, 1).ID = 0 }},
-		{"topic id high", func(s *state) { topic(s, 1).ID = TopicsMax }},
+		{"topic id high", func(s *state) { topic(s, 1).ID = topicsMaxLevel2 }},
 		{"topic name taken", func(s *state) { topic(s, 1).Name = "t" }},
 		{"too few topics", func(s *state) { stream(s, 0).Topics = 1 }},
 		{"group zero", func(s *state) { partition(s).Group = 0 }},

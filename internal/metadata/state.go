@@ -50,6 +50,8 @@ type state struct {
 	memberships cow[string, groupKey]     // by membershipKey
 	revoking    cow[groupKey, struct{}]   // consumer groups with a revoked partition
 	kafkaShares cow[string, groupKey]     // by shareKey
+	madeByKafka cow[topicKey, uint32]     // how many consumer groups of a topic have the origin KafkaMade
+	kafkaQuota  kafkaQuota
 }
 
 // Settings are the settings that must be equal on all nodes, because the results of operations depend
@@ -62,12 +64,12 @@ type Settings struct {
 }
 
 type (
-	// topicKey is stream<<12 | topic: topics in the order (stream, id).
+	// topicKey is stream<<topicBits | topic: topics in the order (stream, id).
 	topicKey uint64
 	// partitionKey is topicKey<<20 | partition.
 	partitionKey uint64
-	// groupKey is topicKey<<32 | consumer group.
-	groupKey uint64
+	// groupKey is the topicKey and the consumer group, big endian. They do not fit into 64 bits.
+	groupKey string
 	// tokenKey is the user, big endian, and the name: tokens in the order (user, name).
 	tokenKey string
 )
@@ -90,7 +92,15 @@ func (k topicKey) partition(id uint32) partitionKey {
 // partitions is the range of the keys of a topic's partitions.
 func (k topicKey) partitions() (from, to partitionKey) { return k.partition(0), (k + 1).partition(0) }
 
-func (k topicKey) group(id uint32) groupKey { return groupKey(k)<<32 | groupKey(id) }
+func (k topicKey) group(id uint32) groupKey {
+	var b [8 + 4]byte
+	binary.BigEndian.PutUint64(b[:], uint64(k))
+	binary.BigEndian.PutUint32(b[8:], id)
+	return groupKey(b[:])
+}
+
+// afterGroupKeys is above every groupKey.
+const afterGroupKeys = "\xff"
 
 // groups is the range of the keys of a topic's consumer groups.
 func (k topicKey) groups() (from, to groupKey) { return k.group(0), (k + 1).group(0) }
@@ -143,6 +153,8 @@ func newState() state {
 		revoking:    newCow[groupKey, struct{}](),
 		kafkaGroups: newTable[string, *KafkaGroup](),
 		kafkaShares: newCow[string, groupKey](),
+		madeByKafka: newCow[topicKey, uint32](),
+		kafkaQuota:  newKafkaQuota(),
 	}
 }
 
@@ -168,6 +180,8 @@ func (s *state) copied() state {
 	c.revoking = s.revoking.copied()
 	c.kafkaGroups = s.kafkaGroups.copied()
 	c.kafkaShares = s.kafkaShares.copied()
+	c.madeByKafka = s.madeByKafka.copied()
+	c.kafkaQuota = s.kafkaQuota.copied()
 	return c
 }
 

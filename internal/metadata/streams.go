@@ -60,6 +60,7 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	}
 	s.streams.delete(stream.ID)
 	s.streamNames.delete(stream.Name)
+	s.removePermissionsOn(stream.ID, anyTopic)
 	s.revision++
 	return result{changes: changes}
 }
@@ -121,6 +122,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 	for _, g := range s.consumerGroupList(t) {
 		s.removeConsumerGroup(t, g)
+		s.reassessIfBare(g.Name)
 	}
 	for _, p := range s.partitionList(t) {
 		s.removePartition(p)
@@ -143,6 +145,9 @@ func (s *state) removeConsumerGroup(t *Topic, g *ConsumerGroup) {
 	s.groups.delete(g.key())
 	s.revoking.delete(g.key())
 	s.kafkaShares.delete(shareKey(g))
+	if g.madeByKafka() {
+		s.countMadeByKafka(t.key(), -1)
+	}
 	s.groupNames.delete(groupName(t.key(), g.Name))
 }
 

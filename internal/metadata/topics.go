@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"sort"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -18,7 +20,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 		return rejected(galgo.CodeUnauthorized)
 	case s.topicNames.has(topicName(owner.ID, req.Name)):
 		return rejected(galgo.CodeTopicNameAlreadyExists)
-	case owner.Topics >= TopicsMax:
+	case owner.Topics >= s.limits().topics:
 		return rejected(galgo.CodeTooManyTopics)
 	case req.Partitions > PartitionsPerRequestMax:
 		return rejected(galgo.CodeTooManyPartitions)
@@ -40,20 +42,10 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 // lowestFreeTopic returns the smallest id that no topic of the stream has. The stream must have room for
 // one more.
 func (s *state) lowestFreeTopic(stream *Stream) uint32 {
-	from, to := topicsOf(stream.ID)
-	last, _, _ := s.topics.before(to)
-	if stream.Topics == 0 || last.topic()+1 == stream.Topics {
-		return stream.Topics
-	}
-	free := uint32(0)
-	s.topics.between(from, to, func(k topicKey, _ *Topic) bool {
-		if k.topic() != free {
-			return false
-		}
-		free++
-		return true
-	})
-	return free
+	from, _ := topicsOf(stream.ID)
+	first := sort.Search(s.topics.len(), func(i int) bool { key, _, _ := s.topics.at(i); return key >= from })
+	// The i-th topic of the stream has the id i exactly as long as no id below it is free.
+	return uint32(sort.Search(int(stream.Topics), func(i int) bool { key, _, _ := s.topics.at(first + i); return key.topic() != uint32(i) }))
 }
 
 func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
@@ -94,6 +86,7 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	stream.Topics--
 	s.streams.set(stream.ID, &stream)
 	changes := s.removeTopic(t, nil)
+	s.removePermissionsOn(t.Stream, t.ID)
 	s.revision++
 	return result{changes: changes}
 }

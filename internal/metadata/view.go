@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"iter"
-	"math"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -156,7 +155,7 @@ func (v *View) IsRevoking() bool { return v.s.revoking.len() > 0 }
 // with the given one.
 func (v *View) Revoking(stream, topic, group uint32) iter.Seq[*ConsumerGroup] {
 	return func(yield func(*ConsumerGroup) bool) {
-		v.s.revoking.between(keyOfTopic(stream, topic).group(group), math.MaxUint64, func(k groupKey, _ struct{}) bool {
+		v.s.revoking.between(keyOfTopic(stream, topic).group(group), afterGroupKeys, func(k groupKey, _ struct{}) bool {
 			g, _ := v.s.groups.get(k)
 			return yield(g)
 		})

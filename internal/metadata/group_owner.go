@@ -1,0 +1,75 @@
+package metadata
+
+import "galgo/internal/metadata/schema"
+
+// The one rule of rights for consumer groups, in all protocols: a user may see, join, move and delete
+// a group if it may see the group's topic. Kafka's clients make a group by using it, and need only the
+// right to poll for that. So the user whose Kafka client made a group may use it too, as its owner.
+
+// MayUseGroup reports whether a user may see, join, move and delete a consumer group.
+func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
+	return v.s.exists(who) && v.s.mayUseGroup(who.User, g)
+}
+
+// MayUseGroupAsKafka is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
+// may poll can use the groups that Kafka's clients have made.
+func (v *View) MayUseGroupAsKafka(who Actor, g *ConsumerGroup) bool {
+	if v.s.level < schema.Level3 && g.madeByKafka() {
+		return v.Allows(who, RulePoll, g.Stream, g.Topic)
+	}
+	return v.MayUseGroup(who, g)
+}
+
+func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
+	if s.allows(user, RuleGetTopic, g.Stream, g.Topic) {
+		return true
+	}
+	if s.level < schema.Level3 || !g.madeByKafka() || !s.allows(user, RulePoll, g.Stream, g.Topic) {
+		return false
+	}
+	return g.Kafka.Owner.User == user || !s.hasOwner(g)
+}
+
+func (g *ConsumerGroup) madeByKafka() bool { return g.Kafka != nil && g.Kafka.Origin == KafkaMade }
+
+// hasOwner reports whether the owner of a group still keeps other users out. It does not once it was
+// deleted or has lost the right to poll, or the group is abandoned: a name is never taken for good.
+func (s *state) hasOwner(g *ConsumerGroup) bool {
+	u, ok := s.users.get(g.Kafka.Owner.User)
+	return ok && u.Born == g.Kafka.Owner.Born && s.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
+}
+
+// actorOf is the zero Actor if there is no such user.
+func (s *state) actorOf(user uint32) Actor {
+	if u, ok := s.users.get(user); ok {
+		return u.Actor()
+	}
+	return Actor{}
+}
+
+// claim makes a user the owner of a group that has none.
+func (e *shareEdit) claim(g *ConsumerGroup, by Actor) {
+	k := e.of(g)
+	if e.s.level >= schema.Level3 && k.Origin == KafkaMade && (k.Owner == Actor{} || g.Kafka != nil && !e.s.hasOwner(g)) {
+		k.Owner = by
+	}
+}
+
+// claimByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
+// become its owner, which would lock the group's own program out.
+func (e *shareEdit) claimByCommit(g *ConsumerGroup, by Actor) {
+	if g.Kafka == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
+		e.claim(g, by)
+	}
+}
+
+// recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
+func (s *state) recordOwners(k *KafkaGroup) {
+	for _, g := range s.sharesOf(k.Name) {
+		if g.madeByKafka() && len(g.Kafka.Members) > 0 {
+			share := *g.Kafka
+			share.Owner = k.By
+			s.putShare(g, &share)
+		}
+	}
+}

@@ -1,0 +1,235 @@
+package metadata
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+var pollsAll = galgo.GlobalPermissions{PollMessages: true}
+
+func (r *rig) poller(name string) Actor {
+	return r.createUser(name, &galgo.Permissions{Global: pollsAll}).Actor()
+}
+
+// writeAs runs a write of a user on the present version of the group.
+func (r *rig) writeAs(by Actor, w KafkaWrite) galgo.Code {
+	if k, ok := r.m.s.kafkaGroups.get(w.Name); ok {
+		w.After = k.Version
+	}
+	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationKafkaWrite, User: by.User, Body: w.Encode()}).Body)
+	return code
+}
+
+func (r *rig) mustWriteAs(by Actor, w KafkaWrite) {
+	r.t.Helper()
+	if code := r.writeAs(by, w); code != galgo.CodeOK {
+		r.t.Fatalf("write of group %s: %v", w.Name, code)
+	}
+}
+
+func (r *rig) limit(name string) Limit {
+	for _, l := range r.m.View().Limits() {
+		if l.Name == name {
+			return l
+		}
+	}
+	panic(name)
+}
+
+func joined(name string, by Actor) KafkaWrite {
+	return KafkaWrite{Name: name, Round: &KafkaRound{Members: 1, By: by}, Readers: []KafkaReaders{{1, []KafkaMember{{Client: "c"}}}}}
+}
+
+func TestForgottenKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
+	r := kafkaRig(t).raise()
+	careless, other := r.poller("careless"), r.poller("other")
+	made := 0
+	for r.writeAs(careless, KafkaWrite{Name: fmt.Sprint(made), Commits: commitAt(1)}) == galgo.CodeOK {
+		made++
+	}
+	if l := r.limit(LimitKafkaGroupBytes); made != 131_072 || l.Used != l.Max {
+		t.Fatalf("%d groups were made; %+v", made, l)
+	}
+	r.reopen()
+	r.mustWriteAs(other, joined("new", other))
+	r.mustWriteAs(careless, joined("7", careless))
+	r.createGroup(0, 0, "of another protocol")
+	if code := r.writeAs(careless, KafkaWrite{Name: "more"}); code != KafkaFull {
+		t.Errorf("beyond the quota: %v", code)
+	}
+	r.op += kafkaOffsetsKept / 1000
+	r.mustWriteAs(careless, KafkaWrite{Name: "a week later", Commits: commitAt(1)})
+	if groups := r.m.s.kafkaGroups; groups.has("0") || !groups.has("7") || !groups.has("100") {
+		t.Error("only the oldest groups without members are to go")
+	}
+}
+
+func TestLargeKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
+	r := kafkaRig(t).raise()
+	greedy, other := r.poller("greedy"), r.poller("other")
+	for i := range 100 {
+		r.mustWriteAs(greedy, KafkaWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
+	}
+	grown, large := 0, &KafkaRound{Memo: make([]byte, KafkaMemoMax)}
+	for r.writeAs(greedy, KafkaWrite{Name: fmt.Sprint(grown), Round: large}) == galgo.CodeOK {
+		grown++
+	}
+	if grown != 23 {
+		t.Errorf("%d groups have grown to 8 MiB, want three quarters of the quota", grown)
+	}
+	r.mustWriteAs(other, joined("new", other))
+}
+
+func TestKafkaGroupsExpireAtLevel3(t *testing.T) {
+	r := kafkaRig(t).raise()
+	r.createTopic(0, "deleted", 1)
+	r.write(galgo.CodeOK, KafkaWrite{Name: "offsets", Commits: commitAt(2)})
+	r.write(galgo.CodeOK, KafkaWrite{Name: "bare"})
+	r.write(galgo.CodeOK, KafkaWrite{Name: "lost its topic", Commits: []KafkaCommit{{Group: 3}}})
+	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
+	r.op += 2 * kafkaOffsetsKept / 1000
+	r.write(galgo.CodeOK, KafkaWrite{Name: "new"})
+	if groups := r.m.s.kafkaGroups; !groups.has("offsets") || groups.has("bare") || groups.has("lost its topic") {
+		t.Errorf("%q stay; while there are few groups, only those without offsets are to go", groups.m.Keys())
+	}
+}
+
+func (r *rig) mayUse(who Actor, group string) bool {
+	g, _ := r.m.View().ConsumerGroup(r.topic(id(0), id(0)), name(group))
+	return r.m.View().MayUseGroupAsKafka(who, g)
+}
+
+func TestOwnersOfKafkaGroups(t *testing.T) {
+	for name, test := range map[string]struct {
+		then   func(r *rig, ann, bob Actor)
+		bobMay bool
+	}{
+		"the owner keeps others out":      {func(*rig, Actor, Actor) {}, false},
+		"a reset by root changes nothing": {func(r *rig, _, _ Actor) { r.write(galgo.CodeOK, KafkaWrite{Name: "k", Commits: commitAt(0)}) }, false},
+		"the owner is deleted, and its id reused": {func(r *rig, ann, _ Actor) {
+			r.must(schema.OperationDeleteUser, deleteUserBody(id(ann.User)))
+			r.poller("next")
+		}, true},
+		"the owner may not poll any more": {func(r *rig, ann, _ Actor) {
+			r.must(schema.OperationUpdatePermissions, permissionsBody(id(ann.User), nil))
+		}, true},
+		"the group is abandoned": {func(r *rig, _, _ Actor) {
+			r.op += kafkaOffsetsKept / 1000
+			r.createStream("time passes")
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := kafkaRig(t).raise()
+			ann, bob, eve := r.poller("ann"), r.poller("bob"), r.poller("eve")
+			r.mustWriteAs(ann, KafkaWrite{Name: "k", Commits: commitAt(1)})
+			test.then(r, ann, bob)
+			r.reopen()
+			if r.mayUse(bob, "k") != test.bobMay || !test.bobMay && !r.mayUse(ann, "k") {
+				t.Fatalf("bob may use it: %v, ann: %v", r.mayUse(bob, "k"), r.mayUse(ann, "k"))
+			}
+			if test.bobMay {
+				r.mustWriteAs(bob, KafkaWrite{Name: "k", Commits: commitAt(2)})
+				if !r.mayUse(bob, "k") || r.mayUse(eve, "k") {
+					t.Error("bob has not become the owner")
+				}
+			}
+		})
+	}
+}
+
+func TestOwnersAtTheRaise(t *testing.T) {
+	r := kafkaRig(t)
+	ann, bob := r.poller("ann"), r.poller("bob")
+	r.mustWriteAs(ann, joined("running", ann))
+	r.mustWriteAs(ann, KafkaWrite{Name: "idle", Commits: commitAt(1)})
+	r.login(clientID(2), ann.User)
+	r.wantCodeAs(clientID(2), galgo.CodeUnauthorized, schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name("idle")))
+	if !r.mayUse(bob, "running") {
+		t.Error("level 2 has no owners")
+	}
+	r.raise().reopen()
+	r.write(galgo.CodeOK, KafkaWrite{Name: "idle", Commits: commitAt(0)}) // root resets it
+	if r.mayUse(bob, "running") || !r.mayUse(ann, "running") || !r.mayUse(ann, "idle") {
+		t.Error("ann must own the group that runs, and may use the other")
+	}
+	r.mustWriteAs(ann, joined("idle", ann))
+	if r.mayUse(bob, "idle") {
+		t.Error("ann has not become the owner by joining")
+	}
+}
+
+// A replica that restarts from snapshots has the indexes, and so makes the decisions, of one that never does.
+func TestKafkaQuotaFollowsFromSnapshots(t *testing.T) {
+	for seed := range uint64(20) {
+		steady, restarted := kafkaRig(t), kafkaRig(t)
+		for _, r := range []*rig{steady, restarted} {
+			rng := rand.New(rand.NewPCG(seed, 1))
+			users := []Actor{r.poller("ann"), r.poller("bob")}
+			for step := range 300 {
+				if step == int(seed)*5 {
+					r.raise()
+				}
+				r.randomGroupStep(rng, users[rng.IntN(2)])
+				if rng.IntN(10) == 0 && r == restarted {
+					r.reopen()
+				}
+			}
+		}
+		restarted.reopen()
+		a, b := &steady.m.s, &restarted.m.s
+		if !bytes.Equal(stateBytes(steady.m), stateBytes(restarted.m)) || indexes(a) != indexes(b) {
+			t.Fatalf("seed %d: the states differ; indexes:\n%s\n%s", seed, indexes(a), indexes(b))
+		}
+	}
+}
+
+func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
+	group := fmt.Sprint("g", rng.IntN(6))
+	first, _ := r.m.View().PartitionAt(0, 0, 0)
+	switch rng.IntN(10) {
+	case 0:
+		w := joined(group, by)
+		w.Readers[0].Topic = first.Group
+		r.writeAs(by, w)
+	case 1, 2:
+		r.writeAs(by, KafkaWrite{Name: group, Round: new(KafkaRound)})
+	case 3:
+		r.writeAs(by, KafkaWrite{Name: group, Delete: true})
+	case 4:
+		r.root(schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name(group)))
+	case 5:
+		r.op += uint64(rng.IntN(kafkaOffsetsKept / 1000))
+		r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))
+	case 6:
+		if rng.IntN(5) == 0 {
+			r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), id(0)))
+			r.createTopic(0, "t", 2)
+		}
+	default:
+		c := CommitIn(first, 1, NoEpoch, strings.Repeat("x", rng.IntN(KafkaTextMax)))
+		c.Forget = rng.IntN(4) == 0
+		r.writeAs(by, KafkaWrite{Name: group, Commits: []KafkaCommit{c}})
+	}
+}
+
+func indexes(s *state) string {
+	return fmt.Sprint(s.kafkaQuota.total, s.kafkaQuota.byUser.m.Values(), s.kafkaQuota.expiring.m.Keys(), s.madeByKafka.m.Values())
+}
+
+func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {
+	r := newRig(t).raise()
+	r.configure(4)
+	greedy := r.poller("greedy")
+	for n := range uint64(10) {
+		r.login(clientID(2+n), greedy.User)
+	}
+	if _, ok := r.m.View().Client(clientID(1)); !ok || r.limit(LimitSessions) != (Limit{LimitSessions, 4, 4}) {
+		t.Errorf("root has its session: %v; %+v", ok, r.limit(LimitSessions))
+	}
+}

@@ -1,0 +1,96 @@
+package metadata
+
+import (
+	"math"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// Permissions name streams and topics by id, and ids are reused. From Level3 on a deletion therefore
+// removes the permissions on what it deletes. Permissions on an id that is not in use can still be
+// granted, as Iggy's clients expect, and then hold for whatever gets the id.
+
+// anyTopic stands for the stream itself where a topic id is expected.
+const anyTopic = math.MaxUint32
+
+// removePermissionsOn removes the permissions of all users on a topic, or with anyTopic on a stream
+// and all its topics.
+func (s *state) removePermissionsOn(stream, topic uint32) {
+	if s.level < schema.Level3 {
+		return
+	}
+	s.editPermissions(func(p *galgo.Permissions) []galgo.StreamPermissions {
+		i, ok := findStream(p, stream)
+		if !ok {
+			return p.Streams
+		}
+		if topic == anyTopic {
+			return slices.Delete(slices.Clone(p.Streams), i, i+1)
+		}
+		j, ok := findTopic(&p.Streams[i], topic)
+		if !ok {
+			return p.Streams
+		}
+		streams := slices.Clone(p.Streams)
+		streams[i].Topics = slices.Delete(slices.Clone(streams[i].Topics), j, j+1)
+		return streams
+	})
+}
+
+// removeDanglingPermissions removes what deletions below Level3 have left behind. Those permissions
+// cannot be told from ones that were granted ahead, so both go.
+func (s *state) removeDanglingPermissions() { s.editPermissions(s.withoutDangling) }
+
+func (s *state) withoutDangling(p *galgo.Permissions) (streams []galgo.StreamPermissions) {
+	for _, in := range p.Streams {
+		if !s.streams.has(in.StreamID) {
+			continue
+		}
+		in.Topics = slices.DeleteFunc(slices.Clone(in.Topics), func(t galgo.TopicPermissions) bool {
+			_, exists := s.topicIn(in.StreamID, galgo.NumericID(t.TopicID))
+			return !exists
+		})
+		streams = append(streams, in)
+	}
+	return streams
+}
+
+// UsersWithDanglingPermissions names the users who have permissions on streams or topics that do not exist.
+func (v *View) UsersWithDanglingPermissions() (names []string) {
+	for u := range v.Users() {
+		if u.Permissions != nil && countEntries(v.s.withoutDangling(u.Permissions)) < countEntries(u.Permissions.Streams) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}
+
+// editPermissions replaces the permissions on streams of each user for whom remove returns fewer.
+// remove must not change its argument, which views share.
+func (s *state) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {
+	var changed []*User
+	s.users.all(func(_ uint32, old *User) bool {
+		if old.Permissions == nil {
+			return true
+		}
+		if streams := remove(old.Permissions); countEntries(streams) < countEntries(old.Permissions.Streams) {
+			u := *old
+			u.Permissions = &galgo.Permissions{Global: old.Permissions.Global, Streams: streams}
+			changed = append(changed, &u)
+		}
+		return true
+	})
+	for _, u := range changed {
+		s.users.set(u.ID, u)
+	}
+}
+
+func countEntries(streams []galgo.StreamPermissions) int {
+	n := len(streams)
+	for i := range streams {
+		n += len(streams[i].Topics)
+	}
+	return n
+}

@@ -1,0 +1,51 @@
+package metadata
+
+import "galgo/internal/metadata/schema"
+
+// The names of the limits of the metadata, as metrics and the log have them.
+const (
+	LimitStreams         = "streams"
+	LimitTopicsPerStream = "topics_per_stream"
+	LimitGroupsPerTopic  = "consumer_groups_per_topic"
+	LimitUsers           = "users"
+	LimitSessions        = "sessions"
+	LimitKafkaGroupBytes = "kafka_group_bytes_per_user"
+	LimitStateBytes      = "metadata_bytes"
+)
+
+// Limit is the usage of something that all clients share. Of a limit that applies to each stream, topic
+// or user it is the highest usage.
+type Limit struct {
+	Name      string
+	Used, Max uint64
+}
+
+// Limits returns the usage of the limits. It takes time in proportion to the number of topics.
+func (v *View) Limits() []Limit {
+	s := &v.s
+	var topics, groups uint32
+	s.streams.all(func(_ uint32, stream *Stream) bool { topics = max(topics, stream.Topics); return true })
+	s.topics.all(func(_ topicKey, t *Topic) bool {
+		if t.ConsumerGroups > groups {
+			groups = max(groups, s.limitedGroups(t))
+		}
+		return true
+	})
+	kafka := Limit{Name: LimitKafkaGroupBytes}
+	kafka.Used, kafka.Max = s.kafkaQuota.usage()
+	if s.level < schema.Level3 { // all users share a number of groups
+		kafka.Used, kafka.Max = uint64(s.kafkaGroups.len())*kafkaChargeMin, kafkaGroupsMaxLevel2*kafkaChargeMin
+	}
+	return []Limit{
+		{LimitStreams, uint64(s.streams.len()), StreamsMax},
+		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
+		{LimitGroupsPerTopic, uint64(groups), ConsumerGroupsAtOnceMax},
+		{LimitUsers, uint64(s.users.len()), UsersMax},
+		{LimitSessions, uint64(s.attached.len()), uint64(s.settings.ClientsMax)},
+		{LimitStateBytes, uint64(s.size()), StateMax},
+		kafka,
+	}
+}
+
+// TopicsMax is how many topics a stream may have at the present level.
+func (v *View) TopicsMax() uint32 { return v.s.limits().topics }
