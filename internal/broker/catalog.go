@@ -86,8 +86,11 @@ func (q *Query) May(rule metadata.Rule, e Entry) bool {
 }
 
 func (q *Query) sees(e Entry) bool {
-	if e.Topic == nil {
+	switch {
+	case e.Topic == nil:
 		return q.May(metadata.RuleGetStream, e)
+	case e.Group != nil:
+		return q.view.MayUseGroup(q.by.Actor, e.Group)
 	}
 	return q.May(metadata.RuleGetTopic, e)
 }

@@ -162,12 +162,14 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 
 // Group tells of a consumer group and its members.
 func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGroupDetails, galgo.Code) {
-	t, code := q.shownTopic(stream, topic)
-	if code != galgo.CodeOK {
-		return schema.ConsumerGroupDetails{}, code
+	t, err := q.view.Topic(stream, topic)
+	if err != nil {
+		return schema.ConsumerGroupDetails{}, codeOf(err, galgo.CodeTopicIDNotFound)
 	}
 	g, ok := q.view.ConsumerGroup(t, group)
 	switch {
+	case ok && !q.view.MayUseGroup(q.by.Actor, g), !ok && !q.allows(metadata.RuleGetTopic, t.Stream, t.ID):
+		return schema.ConsumerGroupDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound
 	case !q.reserve(groupSize + g.MemberCount()*memberSize + int(t.Partitions)*4):

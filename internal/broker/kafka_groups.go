@@ -18,29 +18,32 @@ func (c *Conn) Coordinating() (*metadata.View, bool) {
 	return view, roster.Nodes[roster.Self].Role == RoleLeader && c.broker.backend.Current()
 }
 
-// MayUseKafkaGroup reports whether a user may join and see a group: who may poll all topics that its
-// members read, or, while it has none, any of its topics. Members that read no topic, such as the
-// workers of Kafka Connect, admit their own user and those who may poll everything.
+// MayUseKafkaGroup reports whether a user may send requests to the coordinator of a group. While the group has
+// members, that takes the right to use it in all topics that they read. Members that read no topic, such as the
+// workers of Kafka Connect, admit their own user and those who may see every topic. An empty group is open to all
+// who may poll something: what it holds in a topic is protected there, by metadata.View.MayUseGroupAsKafka.
 func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	shares, read, any := view.KafkaShares(name), false, false
-	for _, g := range shares {
-		polls, members := view.Allows(who, metadata.RulePoll, g.Stream, g.Topic), len(g.KafkaMembers()) > 0
-		if members && !polls {
+	read := false
+	for _, g := range view.KafkaShares(name) {
+		if len(g.KafkaMembers()) == 0 {
+			continue
+		}
+		if !view.MayUseGroupAsKafka(who, g) {
 			return false
 		}
-		read, any = read || members, any || polls
+		read = true
 	}
 	if k, ok := view.KafkaGroup(name); ok && k.Members > 0 && !read && k.By != who {
-		return view.AllowsEverywhere(who, metadata.RulePoll)
+		return view.AllowsEverywhere(who, metadata.RuleGetTopic)
 	}
-	return any || len(shares) == 0 && view.AllowsSomewhere(who, metadata.RulePoll)
+	return read || view.AllowsSomewhere(who, metadata.RulePoll)
 }
 
-// MayChangeAsKafka reports whether a Kafka client may join a consumer group, commit in it and delete it.
-// One that Kafka clients have not made takes the right that other protocols ask for.
-func MayChangeAsKafka(view *metadata.View, who metadata.Actor, g *metadata.ConsumerGroup) bool {
-	return view.Allows(who, metadata.RulePoll, g.Stream, g.Topic) &&
-		(g.Kafka != nil && g.Kafka.Origin == metadata.KafkaMade || view.Allows(who, metadata.RuleGetTopic, g.Stream, g.Topic))
+// MaySeeKafkaGroup reports whether a group is listed and described to a user.
+func MaySeeKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
+	shares := view.KafkaShares(name)
+	usable := func(g *metadata.ConsumerGroup) bool { return view.MayUseGroupAsKafka(who, g) }
+	return MayUseKafkaGroup(view, who, name) && (len(shares) == 0 || slices.ContainsFunc(shares, usable))
 }
 
 // KafkaWritten is what a write of a Kafka group has done.

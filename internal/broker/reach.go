@@ -2,7 +2,9 @@ package broker
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"galgo"
 	"galgo/internal/metadata"
@@ -29,6 +31,20 @@ func (c *Conn) Reach(s *Session, stream, topic galgo.Identifier) (Entry, galgo.C
 	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
 }
 
+// WouldReach reports whether the session would have any right on a topic that is created at a path.
+func (c *Conn) WouldReach(s *Session, p Path) bool {
+	return c.WouldAllow(s, metadata.RulePoll, p) || c.WouldAllow(s, metadata.RuleSend, p)
+}
+
+// WouldAllow reports whether the session would pass a rule on a topic that is created at a path.
+func (c *Conn) WouldAllow(s *Session, rule metadata.Rule, p Path) bool {
+	view := c.broker.backend.View()
+	if stream, ok := view.Stream(galgo.NamedID(p.Stream)); ok {
+		return view.AllowsInStream(s.Actor, rule, stream.ID)
+	}
+	return view.AllowsEverywhere(s.Actor, rule)
+}
+
 // Reachable lists the topics that Reach finds, by path.
 func (c *Conn) Reachable(s *Session) (topics []Entry) {
 	view, all := c.broker.backend.View(), Listing{Of: LevelTopic}
@@ -41,18 +57,25 @@ func (c *Conn) Reachable(s *Session) (topics []Entry) {
 	return topics
 }
 
+// leadersAskedOneByOne is up to how many partitions Leaders asks for each. The status of all groups costs the
+// loops time in proportion to the partitions of the node, which a client of a few topics must not cause.
+const leadersAskedOneByOne = 1000
+
 // Leaders tells which replica leads each partition of each topic; -1 where this node knows of none.
 func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
-	if len(topics) == 0 {
-		return nil
-	}
+	partitions := 0
 	of := make(map[[2]uint32][]int32, len(topics))
 	for i, e := range topics {
 		leaders = append(leaders, slices.Repeat([]int32{-1}, int(e.Topic.Partitions)))
 		of[[2]uint32{e.Stream.ID, e.Topic.ID}] = leaders[i]
+		partitions += int(e.Topic.Partitions)
 	}
 	groups, _ := Ask(ctx, c, func(done func([]GroupStatus)) {
-		c.broker.backend.Groups(func(_ uint8, groups []GroupStatus) { done(groups) })
+		if partitions <= leadersAskedOneByOne {
+			c.askLeaders(topics, done)
+		} else {
+			c.broker.backend.Groups(func(_ uint8, groups []GroupStatus) { done(groups) })
+		}
 	}, nil)
 	for _, g := range groups {
 		if l := of[[2]uint32{g.Stream, g.Topic}]; g.Group != 0 && g.Led && int(g.Partition) < len(l) {
@@ -60,6 +83,30 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 		}
 	}
 	return leaders
+}
+
+// askLeaders calls done with the ids and the leader of each partition of the topics.
+func (c *Conn) askLeaders(topics []Entry, done func([]GroupStatus)) {
+	view := c.broker.backend.View()
+	var groups []GroupStatus
+	for _, e := range topics {
+		for p := range view.Partitions(e.Topic) {
+			groups = append(groups, GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
+		}
+	}
+	if len(groups) == 0 {
+		done(nil)
+		return
+	}
+	var answered atomic.Int64
+	for i := range groups {
+		c.broker.backend.Leader(groups[i].Group, func(replica uint8, known bool) {
+			groups[i].Leader, groups[i].Led = replica, known
+			if answered.Add(1) == int64(len(groups)) {
+				done(groups)
+			}
+		})
+	}
 }
 
 // CanCreate tells how the creation of a topic would end, with that of its stream if there is none. It spares the log the
@@ -74,6 +121,9 @@ func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
 		return hasStream, galgo.CodeUnauthorized
 	case e.Topic != nil:
 		return true, galgo.CodeTopicNameAlreadyExists
+	case hasStream && e.Stream.Topics >= view.TopicsMax():
+		c.broker.limits.Refused(metadata.LimitTopicsPerStream, slog.String("stream", p.Stream), slog.String("topic", p.Topic), slog.String("address", c.Address))
+		return true, galgo.CodeTooManyTopics
 	}
 	return hasStream, galgo.CodeOK
 }

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"log/slog"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -91,6 +93,10 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 	case code == galgo.CodeUnauthorized && !hasStream:
 		r.outcome = code
 		return deny(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create", plan.name, path.Stream)
+	case code == galgo.CodeTooManyTopics:
+		r.outcome = code
+		return deny(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",
+			plan.name, path.Stream, metadata.LimitTopicsPerStream)
 	case code != galgo.CodeOK:
 		return r.deniedBy(code, plan.name)
 	}
@@ -127,8 +133,13 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 		return r.topic(name, [16]byte{})
 	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
-	case kerr.TopicAuthorizationFailed.Code: // a consumer may start before somebody else makes its topic
-		return broker.Entry{}, kerr.UnknownTopicOrPartition.Code
+	case kerr.TopicAuthorizationFailed.Code:
+		if path, _ := pathOf(name); !r.conn.WouldAllow(r.session, metadata.RuleSend, path) {
+			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before somebody else makes its topic
+		}
+		r.conn.Fault("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",
+			slog.String("topic", name))
+		return broker.Entry{}, d.code
 	default:
 		return broker.Entry{}, d.code
 	}

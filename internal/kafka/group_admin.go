@@ -35,7 +35,7 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 		if summary.Assigns {
 			g.GroupType = "consumer"
 		}
-		if states(g.GroupState) && types(g.GroupType) && broker.MayUseKafkaGroup(s.view, r.session.Actor, name) {
+		if states(g.GroupState) && types(g.GroupType) && broker.MaySeeKafkaGroup(s.view, r.session.Actor, name) {
 			a.Groups = append(a.Groups, g)
 		}
 	}

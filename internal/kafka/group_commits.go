@@ -48,21 +48,28 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 
 // commit runs commits, unless the group refuses. It sets their codes; with an error they must not be read any more.
 func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
-	return r.tellGroup(group, func(h *groupHost) *kerr.Error {
+	barred := false
+	err := r.tellGroup(group, func(h *groupHost) *kerr.Error {
+		h.commitAs(r.session.Actor)
 		err := check(h)
 		for i := range list {
 			switch c := &list[i]; {
 			case err != nil, c.code != 0:
 			case r.isBarred(h, c.topic):
+				barred = true
 				c.code = kerr.GroupAuthorizationFailed.Code
 			case isOccupied(h.view, c.topic, h.name): // the log would refuse it too, but leave a group behind
 				c.code = commitErrors[metadata.KafkaOccupied].Code
 			default:
-				h.commits, h.outcomes, h.by = append(h.commits, c.KafkaCommit), append(h.outcomes, &c.code), r.session.Actor
+				h.commits, h.outcomes = append(h.commits, c.KafkaCommit), append(h.outcomes, &c.code)
 			}
 		}
 		return err
 	})
+	if err == nil && barred {
+		r.refuseGroup(group)
+	}
+	return err
 }
 
 func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {

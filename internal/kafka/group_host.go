@@ -171,6 +171,8 @@ func (h *groupHost) write(w metadata.KafkaWrite) ([]metadata.KafkaOutcome, galgo
 	return written.Outcomes, code
 }
 
+const kafkaGroupsFull = "the limit " + metadata.LimitKafkaGroupBytes + " is reached: delete the groups of this user that are not used any more"
+
 // endUnless ends the host after a write that has failed. Most answers about groups have no text, so the log has the reason.
 func (h *groupHost) endUnless(code galgo.Code) {
 	var why string
@@ -179,7 +181,8 @@ func (h *groupHost) endUnless(code galgo.Code) {
 	case galgo.CodeFeatureUnavailable:
 		h.err, why = kerr.CoordinatorNotAvailable, olderNodes(h.conn)
 	case metadata.KafkaFull:
-		h.err, why = kerr.PolicyViolation, "the metadata has no room for it: delete groups that are not used any more"
+		h.err = kerr.PolicyViolation
+		h.server.broker.Limits().Refused(metadata.LimitKafkaGroupBytes, slog.String("group", h.name), slog.String("advice", kafkaGroupsFull))
 	case galgo.CodeInvalidCommand:
 		h.err, why = kerr.GroupMaxSizeReached, "its members and assignments are too large: split it into several"
 	default:
@@ -190,25 +193,56 @@ func (h *groupHost) endUnless(code galgo.Code) {
 	}
 }
 
-// delete deletes the group, behind what the turn has done so far.
+// commitAs prepares for commits of a user. One write has the commits of one user, who owns the groups that they make.
+func (h *groupHost) commitAs(by metadata.Actor) {
+	if by != h.by && len(h.commits) > 0 {
+		h.flush()
+		h.view, _ = h.conn.Coordinating()
+	}
+	h.by = by
+}
+
+// delete deletes the group, behind what the turn has done so far. Offsets in topics where the group belongs to other
+// users stay, and the user no longer sees the group.
 func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
 	h.flush()
 	view, _ := h.conn.Coordinating()
+	all := view.KafkaShares(h.name)
+	own := slices.DeleteFunc(slices.Clone(all), func(g *metadata.ConsumerGroup) bool {
+		return !view.MayUseGroupAsKafka(by, g) && g.Kafka.Owner != by // an owner may clean up after its right is gone
+	})
 	switch {
 	case h.err != nil:
 		return h.err
-	case slices.ContainsFunc(view.KafkaShares(h.name), func(g *metadata.ConsumerGroup) bool { return !broker.MayChangeAsKafka(view, by, g) }):
+	case len(own) == 0 && len(all) > 0:
 		return kerr.GroupAuthorizationFailed
-	case len(h.group.Members) > 0:
+	case len(h.group.Members) > 0, slices.ContainsFunc(own, func(g *metadata.ConsumerGroup) bool { return g.MemberCount() > 0 }):
 		return kerr.NonEmptyGroup
 	case h.version == 0:
 		return kerr.GroupIDNotFound
 	}
-	_, code := h.write(metadata.KafkaWrite{Delete: true})
+	w := metadata.KafkaWrite{Delete: true}
+	if len(own) < len(all) {
+		w = metadata.KafkaWrite{Commits: forgetAll(view, own)}
+	}
+	h.by = by
+	_, code := h.write(w)
 	if code == metadata.KafkaInUse {
 		return kerr.NonEmptyGroup
 	}
 	h.endUnless(code)
 	h.restore()
 	return h.err
+}
+
+func forgetAll(view *metadata.View, groups []*metadata.ConsumerGroup) (commits []metadata.KafkaCommit) {
+	for _, g := range groups {
+		for _, o := range g.Kafka.Offsets {
+			p, _ := view.PartitionAt(g.Stream, g.Topic, o.Partition)
+			c := metadata.CommitIn(p, 0, metadata.NoEpoch, "")
+			c.Forget = true
+			commits = append(commits, c)
+		}
+	}
+	return commits
 }

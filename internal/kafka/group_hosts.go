@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -66,7 +67,7 @@ func (s *Server) hostOf(name string) *groupHost {
 	defer all.mu.Unlock()
 	h := all.byName[name]
 	if h == nil {
-		if all.ctx == nil || len(all.byName) >= 2*metadata.KafkaGroupsMax {
+		if all.ctx == nil || len(all.byName) >= metadata.KafkaGroupsMax {
 			return nil
 		}
 		h = &groupHost{ctx: all.ctx, server: s, name: name, calls: make(chan func()), ended: make(chan struct{})}
@@ -89,17 +90,32 @@ func (all *groupHosts) retire(h *groupHost) bool {
 	return true
 }
 
+// groupRight is a rule of rights for a Kafka group.
+type groupRight func(view *metadata.View, who metadata.Actor, name string) bool
+
+const groupOfAnotherUser = "the group has members or offsets of another user: choose another group.id, or give the user read_topic on the group's topics"
+
 // checkGroup checks the name of a group, and the user's right to it.
-func (r *request) checkGroup(view *metadata.View, name string) *kerr.Error {
+func (r *request) checkGroup(view *metadata.View, name string, may groupRight) *kerr.Error {
 	if galgo.ValidateName(name) != nil {
 		r.outcome = galgo.CodeInvalidIdentifier
 		return kerr.InvalidGroupID
 	}
-	if !broker.MayUseKafkaGroup(view, r.session.Actor, name) {
-		r.outcome = galgo.CodeUnauthorized
+	if !may(view, r.session.Actor, name) {
+		r.refuseGroup(name)
 		return kerr.GroupAuthorizationFailed
 	}
 	return nil
+}
+
+// refuseGroup logs the reason, for which most responses about groups have no text.
+func (r *request) refuseGroup(name string) {
+	r.outcome = galgo.CodeUnauthorized
+	reason := groupOfAnotherUser
+	if view, _ := r.conn.Coordinating(); !view.AllowsSomewhere(r.session.Actor, metadata.RulePoll) {
+		reason = "the user may poll no topic"
+	}
+	r.conn.Fault("Kafka client may not use a group", slog.String("group", name), slog.String("reason", reason))
 }
 
 // askGroup runs a request on the host of a group, and waits for its answer. That leaves when all is in the log that the
@@ -109,7 +125,7 @@ func askGroup[T any](r *request, name string, run func(h *groupHost, answer func
 	if !here {
 		return none, kerr.NotCoordinator
 	}
-	if err := r.checkGroup(view, name); err != nil {
+	if err := r.checkGroup(view, name, broker.MayUseKafkaGroup); err != nil {
 		return none, err
 	}
 	h := r.server.hostOf(name)

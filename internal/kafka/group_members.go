@@ -101,7 +101,7 @@ func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, w
 	for _, name := range topics {
 		switch t := r.polled(h.view, name, [16]byte{}); {
 		case t != nil && r.isBarred(h, t):
-			err, why = kerr.GroupAuthorizationFailed, "was not made by Kafka clients: give the user read_topic"
+			err, why = kerr.GroupAuthorizationFailed, "was made by another user or through another protocol: give the user read_topic"
 		case t != nil && isOccupied(h.view, t, h.name):
 			err, why = kerr.InconsistentGroupProtocol, "has members that are no Kafka clients: stop them first"
 		default:
@@ -154,9 +154,15 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 		answer(h.group.Beat(r.groupClient(), q))
 	})
 	if err != nil {
-		return coordinator.RefusedBeat(err, "")
+		return coordinator.RefusedBeat(err, refusalTexts[err])
 	}
 	return a
+}
+
+// refusalTexts explains the errors of a host, for the one response about groups that has a text.
+var refusalTexts = map[*kerr.Error]string{
+	kerr.PolicyViolation:          kafkaGroupsFull,
+	kerr.GroupAuthorizationFailed: groupOfAnotherUser,
 }
 
 func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeatRequest) (_ *kerr.Error, why string) {

@@ -56,8 +56,13 @@ func (s *groupSurvey) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	return a
 }
 
+// mayReadOffsets leaves the decision to each topic: in every protocol, who may poll it may read the offsets stored in it.
+func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
+	return view.AllowsSomewhere(who, metadata.RulePoll)
+}
+
 func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffsets, err *kerr.Error) {
-	if err = s.check(q.Group); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
+	if err = s.check(q.Group, mayReadOffsets); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
 		err = s.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.group.HasEpoch(*q.MemberID, q.MemberEpoch) })
 	}
 	if err != nil {

@@ -39,14 +39,14 @@ func (r *request) surveyGroups() *groupSurvey {
 	return &groupSurvey{request: r, view: view, here: here}
 }
 
-func (s *groupSurvey) check(name string) *kerr.Error {
+func (s *groupSurvey) check(name string, may groupRight) *kerr.Error {
 	switch {
 	case !s.refresh():
 		return kerr.NotCoordinator
 	case s.spent > surveyMax:
 		return kerr.InvalidRequest
 	}
-	return s.checkGroup(s.view, name)
+	return s.checkGroup(s.view, name, may)
 }
 
 func (s *groupSurvey) spend(bytes int) bool {
@@ -56,12 +56,12 @@ func (s *groupSurvey) spend(bytes int) bool {
 	return s.spent <= surveyMax
 }
 
-// own returns by name the consumer groups of the topics that the user may poll.
+// own returns by name galgo's own consumer groups that the user may see.
 func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
 		for g := range s.view.AllConsumerGroups() {
-			if g.Kafka == nil && s.mayPoll(s.view, s.view.TopicOfGroup(g)) {
+			if g.Kafka == nil && s.view.MayUseGroup(s.session.Actor, g) {
 				s.named[g.Name] = append(s.named[g.Name], g)
 			}
 		}
@@ -98,7 +98,7 @@ func (s *groupSurvey) summary(name string) coordinator.Summary {
 
 // group returns a group to look at, if it has the protocol "consumer" or the classic one, as asked.
 func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
-	if err := s.check(name); err != nil {
+	if err := s.check(name, broker.MaySeeKafkaGroup); err != nil {
 		return nil, err
 	}
 	summary, k := s.summary(name), storedGroup(s.view, name)
@@ -109,7 +109,9 @@ func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *ker
 	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.Memo)
 	if g.Summary = summary; k.Members == 0 {
 		for _, part := range s.parts(name) {
-			g.Members = append(g.Members, s.ownMembers(part)...)
+			if s.view.MayUseGroupAsKafka(s.session.Actor, part) {
+				g.Members = append(g.Members, s.ownMembers(part)...)
+			}
 		}
 	}
 	return g, nil

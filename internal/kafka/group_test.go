@@ -271,9 +271,9 @@ func TestGroupRights(t *testing.T) {
 	reader.leave(m)
 
 	c.code(reader.commit(outsider, 0, 1, ""), nil)
-	c.code(neighbour.join("consumer", time.Minute).ErrorCode, kerr.GroupAuthorizationFailed)
+	neighbour.leave(neighbour.join("consumer", time.Minute)) // the name is not taken
 	c.code(neighbour.delete("crew"), kerr.GroupAuthorizationFailed)
-	c.is([]any{neighbour.offsets(), neighbour.listed(), reader.offsets()}, "[[GROUP_AUTHORIZATION_FAILED] [] [0:1]]")
+	c.is([]any{neighbour.offsets(), neighbour.listed(), reader.offsets()}, "[[] [] [0:1]]")
 
 	// A commit in a topic that the reader may not poll does not lock it out, and is not shown to it.
 	c.makeTopic("other")
@@ -281,7 +281,8 @@ func TestGroupRights(t *testing.T) {
 		{Topic: "shop.other", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 5}}},
 	}})
 	c.is([]any{neighbour.offsets(), reader.offsets()}, "[[0:5] [0:1]]")
-	c.code(reader.delete("crew"), kerr.GroupAuthorizationFailed)
+	c.code(reader.delete("crew"), nil)
+	c.is([]any{reader.offsets(), reader.listed(), c.offsets()}, "[[] [] [0:5]]")
 	c.code(c.delete("crew"), nil)
 
 	// To poll is not enough for a group of galgo's own.

@@ -36,10 +36,10 @@ func isOccupied(view *metadata.View, t *metadata.Topic, group string) bool {
 	return ok && len(g.Members) > 0
 }
 
-// isBarred reports whether a topic has a consumer group of the name that the user may not change.
+// isBarred reports whether a topic has a consumer group of the name that the user may not use.
 func (r *request) isBarred(h *groupHost, t *metadata.Topic) bool {
 	g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
-	return ok && !broker.MayChangeAsKafka(h.view, r.session.Actor, g)
+	return ok && !h.view.MayUseGroupAsKafka(r.session.Actor, g)
 }
 
 // topicsOf is coordinator.Env.Topics.

@@ -32,7 +32,11 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 		return r.lookUpID(id)
 	}
 	if p, ok := pathOf(name); ok {
-		return r.conn.Reach(r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
+		e, code := r.conn.Reach(r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
+		if code == galgo.CodeTopicIDNotFound && !r.conn.WouldReach(r.session, p) {
+			code = galgo.CodeUnauthorized // as in Kafka, a user without rights does not learn which topics exist
+		}
+		return e, code
 	}
 	if id, ok := idIn(name); ok {
 		if e, code := r.lookUpID(id); code != galgo.CodeOK || topicName(e) == name {

@@ -80,6 +80,9 @@ func (n *Node) raiseLevel(ctx context.Context) {
 		n.log.Info("raised the level of the cluster: earlier releases no longer open its data", "from", before.Level(), "to", raise.Level,
 			"cluster_id", n.engine.View().ClusterID().String())
 	}
+	if users := before.UsersWithDanglingPermissions(); before.Level() < schema.Level3 && len(users) > 0 {
+		n.log.Warn("removed permissions on streams and topics that do not exist: grant them again if they were meant for future ones", "users", users)
+	}
 }
 
 // levels combines the level of the metadata with what the handshakes have said of the other nodes.

@@ -75,7 +75,7 @@ func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
-		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": q.May(metadata.RuleGetTopic, e)},
+		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // who sees a group may delete it
 	}
 }
 
