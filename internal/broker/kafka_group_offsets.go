@@ -87,6 +87,10 @@ func (k *keptOffsets) Claim(req partition.OffsetRequest, done func(partition.Off
 
 func (k *keptOffsets) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	if g, p := k.find(req.Group, req.Kind, req.Key); g != nil {
+		if req.HasGeneration && req.Generation < p.PurgeGeneration {
+			done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
+			return
+		}
 		k.enqueue(keptWrite{req, p.PurgeGeneration, int64(min(req.Offset, 1<<62)) + 1, done})
 		return
 	}

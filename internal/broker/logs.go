@@ -10,7 +10,9 @@ import (
 	"galgo/internal/partition"
 )
 
-// Log is a partition for a client that keeps its own offsets, and asks about many partitions at a time.
+// Log is a partition for a client that keeps its own offsets, and asks about many partitions at a time. Such a
+// client would not notice that offsets begin at 0 again. So all offsets of a Log, also those in its figures, count
+// from metadata.Partition.KafkaBase.
 type Log struct {
 	partition *metadata.Partition
 	// Figures are those of this node when the log was opened. They may be out of date; a read is not.
@@ -34,7 +36,32 @@ func (c *Conn) OpenLog(s *Session, t *metadata.Topic, id uint32, rule metadata.R
 		return Log{}, galgo.CodeUnauthorized
 	}
 	figures, _ := c.broker.backend.Stats(p.Group)
+	figures.FirstOffset += p.KafkaBase()
+	figures.CurrentOffset += p.KafkaBase()
+	figures.Behind = figures.Behind || figures.Generation != p.PurgeGeneration
 	return Log{p, figures}, galgo.CodeOK
+}
+
+// OffsetsRule is the rule by which a session may ask for the offsets of a topic.
+func (c *Conn) OffsetsRule(s *Session, t *metadata.Topic) metadata.Rule {
+	return c.broker.backend.View().OffsetsRule(s.Actor, t.Stream, t.ID)
+}
+
+// Base is the offset of the first message that the log has had since its last purge.
+func (l *Log) Base() uint64 { return l.partition.KafkaBase() }
+
+// Resume returns the offset at which a client goes on that asks for one. A client that had read all messages before a
+// purge has missed nothing, and goes on at the base. All other earlier offsets stay out of range.
+func (l *Log) Resume(offset int64) int64 {
+	purged := l.Figures.Purged
+	if purged == nil {
+		return offset
+	}
+	base, ok := l.partition.KafkaBaseBefore(purged.Generation)
+	if ok && offset == int64(base+purged.End) {
+		return int64(l.Base())
+	}
+	return offset
 }
 
 // Group tells the log from all others that ever were.
@@ -51,8 +78,20 @@ type Span struct{ Generation, First, End uint64 }
 // ReadLog reads at most count messages, and bytes unless the first is longer. use gets their chunks if there are any,
 // and must not keep them. The caller takes what it needs of the budget.
 func (c *Conn) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
-	e, code := c.fetch(ctx, l.partition, PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, use)
-	return Span{e.generation, e.first, e.end}, code
+	p, base := l.partition, l.Base()
+	if from.Kind == galgo.PollFromOffset {
+		from.Value -= min(from.Value, base)
+	}
+	e, code := c.fetch(ctx, p, PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, func(m *Messages) {
+		if m.plan.Generation == p.PurgeGeneration {
+			m.First, m.Last = m.First+base, m.Last+base
+			use(m)
+		}
+	})
+	if code == galgo.CodeOK && e.generation != p.PurgeGeneration { // purged since it was opened, so the base is another one
+		return Span{}, galgo.CodeTransientNotAccepted
+	}
+	return Span{e.generation, base + e.first, base + e.end}, code
 }
 
 // LeadsLog reports whether this node is the primary of the log, as far as it knows.
@@ -75,11 +114,15 @@ func (c *Conn) TrimLog(ctx context.Context, s *Session, l *Log, below uint64) ga
 	if !c.Cluster().Levels.Supports(schema.Level2) {
 		return galgo.CodeFeatureUnavailable
 	}
+	if below != partition.TrimAll {
+		below -= min(below, l.Base())
+	}
 	return c.writeLog(ctx, s, l, below, c.broker.backend.Trim)
 }
 
 func (c *Conn) writeLog(ctx context.Context, s *Session, l *Log, offset uint64, write func(partition.OffsetRequest, func(partition.OffsetReply))) galgo.Code {
 	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: s.Actor.User, Born: s.Actor.Born}
+	nameGeneration(&request, c.broker.backend.View(), l.partition.PurgeGeneration)
 	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { write(request, done) }, nil)
 	if !ok {
 		return galgo.CodeTransientNotCommitted

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -39,6 +40,14 @@ func (who *Caller) write(group uint64, kind galgo.ConsumerKind, key uint32) part
 	}
 }
 
+// nameGeneration has a write refused if the partition is purged after a generation. Nodes below level 3 could not
+// read such a request.
+func nameGeneration(r *partition.OffsetRequest, view *metadata.View, generation uint64) {
+	if view.Level() >= schema.Level3 {
+		r.Generation, r.HasGeneration = generation, true
+	}
+}
+
 // OffsetTarget is a consumer's offset in a partition, which may be written.
 type OffsetTarget struct {
 	Place
@@ -70,6 +79,8 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 	}
 	request := who.write(found.Group, consumer.Kind, key)
 	request.Member = who.Member
+	figures, _ := c.broker.backend.Stats(found.Group) // the partition may have heard of a purge before the metadata here
+	nameGeneration(&request, view, max(found.PurgeGeneration, figures.Generation))
 	if group != nil {
 		if who.isFormer(view) {
 			return OffsetTarget{}, galgo.CodeResourceNotFound

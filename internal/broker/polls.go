@@ -180,7 +180,7 @@ func (c *Conn) serveMessages(ctx context.Context, who *Caller, p *Poll, request 
 	c.ahead.follow(c.broker, request, m)
 	code := galgo.CodeOK
 	if p.Commit {
-		code = c.autoCommit(ctx, who, request, m.Last)
+		code = c.autoCommit(ctx, who, request, m)
 	}
 	if code == galgo.CodeOK || code == galgo.CodeTooManyConsumerOffsets {
 		c.broker.counters.served(&m.Reply)
@@ -317,7 +317,7 @@ func estimate(request *PollRequest, f *partition.Figures) int64 {
 
 // autoCommit stores the offset of the last message before the client gets it. If that fails the messages are served all
 // the same, and will be served again. They are not served if another member has the partition by now.
-func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *PollRequest, last uint64) galgo.Code {
+func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *PollRequest, m *Messages) galgo.Code {
 	isMember := poll.Kind == galgo.ConsumerGroup
 	if isMember && (c.Session() != who.Own || who.isFormer(c.broker.backend.View())) {
 		// The client may be a member again, over another connection.
@@ -325,7 +325,8 @@ func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *PollRequest, l
 	}
 	q := newCall[partition.OffsetReply](nil)
 	request := who.write(poll.Group, poll.Kind, poll.Key)
-	request.Offset, request.Monotone = last, true
+	request.Offset, request.Monotone = m.Last, true
+	nameGeneration(&request, c.broker.backend.View(), m.plan.Generation)
 	request.Member, request.Tenure = poll.Member, poll.Tenure
 	c.broker.backend.StoreOffset(request, q.done)
 	reply, ok := await(ctx, c, q)

@@ -18,6 +18,9 @@ const (
 	segmentsPerShare = 8
 )
 
+// kafkaSegmentAge is the default of segment.ms, in µs.
+const kafkaSegmentAge = 7 * 24 * 60 * 60 * 1e6
+
 // retention has the settings that decide how long messages are kept, and the clocks of the last pass.
 type retention struct {
 	enabled bool
@@ -108,8 +111,12 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	if r.RollBytes >= o.SegmentSize {
 		r.RollBytes = 0
 	}
-	if age := o.Kafka.Scaled(schema.KafkaSegmentMs, 1000); age != galgo.Never && r.Expiry|r.Bytes != 0 {
+	switch age := o.Kafka.Scaled(schema.KafkaSegmentMs, 1000); {
+	case r.Expiry|r.Bytes == 0:
+	case age != galgo.Never:
 		r.RollAge = age
+	case r.Expiry == kafkaExpiry && o.Kafka.Get(schema.KafkaSegmentMs) == "":
+		r.RollAge = kafkaSegmentAge
 	}
 	return r
 }

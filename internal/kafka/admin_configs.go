@@ -35,7 +35,7 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 				configs[i].ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: c.Name, Value: c.Value, Source: c.Source}}
 			}
 			if q.IncludeDocumentation && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
-				configs[i].Documentation = new(cmp.Or(topicConfigs[c.Name].effect, "kept for clients, without effect"))
+				configs[i].Documentation = new(cmp.Or(schema.KafkaEffect(c.Name), "kept for clients, without effect"))
 			}
 		}
 		answer.Resources = append(answer.Resources, kmsg.DescribeConfigsResponseResource{
@@ -72,10 +72,13 @@ func (s *Server) usualConfigs(o *schema.TopicOptions) map[string]string {
 }
 
 func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []describedConfig {
-	set, usual := configsOf(o, partitions), s.usualConfigs(o)
+	set, usual := shownConfigs(o, partitions), s.usualConfigs(o)
 	all := make([]describedConfig, 0, len(topicConfigs))
 	for _, name := range slices.Sorted(maps.Keys(topicConfigs)) {
 		value, isSet := set[name]
+		if !isSet && name == schema.KafkaKeepUnread { // Kafka would refuse a copy of the configs with this name
+			continue
+		}
 		source := kmsg.ConfigSourceDynamicTopicConfig
 		if !isSet {
 			value, source = cmp.Or(usual[name], topicConfigs[name].usual), kmsg.ConfigSourceDefaultConfig
@@ -168,17 +171,21 @@ func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest)
 func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) denial {
 	c, known := topicConfigs[edit.Name]
 	switch {
+	case edit.Op == kmsg.IncrementalAlterConfigOpDelete: // of any name: MirrorMaker deletes those of a newer Kafka too
+		delete(configs, edit.Name)
+		return denial{}
 	case !known:
 		return unknownConfig(edit.Name)
 	case edit.Op == kmsg.IncrementalAlterConfigOpSet:
 		return setConfig(configs, edit.Name, edit.Value)
-	case edit.Op == kmsg.IncrementalAlterConfigOpDelete:
-		delete(configs, edit.Name)
-		return denial{}
 	case c.kind != kmsg.ConfigTypeList || len(textOf(edit.Value)) > configValueMax:
 		return deny(kerr.InvalidConfig, "%s: only lists can be appended to and subtracted from, by at most %d bytes", edit.Name, configValueMax)
 	}
-	items, given := itemsOf(cmp.Or(configs[edit.Name], c.usual)), itemsOf(textOf(edit.Value))
+	list, isSet := configs[edit.Name]
+	if !isSet {
+		list = c.usual
+	}
+	items, given := itemsOf(list), itemsOf(textOf(edit.Value))
 	switch edit.Op {
 	case kmsg.IncrementalAlterConfigOpAppend:
 		items = append(items, given...)
@@ -187,7 +194,7 @@ func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsReq
 	default:
 		return deny(kerr.InvalidRequest, "%s: there is no operation %d", edit.Name, edit.Op)
 	}
-	return setConfig(configs, edit.Name, new(strings.Trim(strings.Join(items, ","), ",")))
+	return setConfig(configs, edit.Name, new(strings.Join(items, ",")))
 }
 
 // editConfigs changes those of a topic. edit runs again if somebody else has changed the topic meanwhile.
@@ -200,8 +207,18 @@ func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validat
 		if d.denied() {
 			return d
 		}
-		configs := configsOf(&e.Topic.Options, e.Topic.Partitions)
+		o := &e.Topic.Options
+		was, shown := configsOf(o, e.Topic.Partitions), shownConfigs(o, e.Topic.Partitions)
+		configs := maps.Clone(shown)
 		if d := edit(configs); d.denied() {
+			return d
+		}
+		for name, value := range configs {
+			if isSetElsewhere(was, name) && value == shown[name] {
+				configs[name] = setElsewhere
+			}
+		}
+		if d := r.server.checkPromises(configs, o); d.denied() {
 			return d
 		}
 		return r.alter(e, configs, 0, validateOnly)

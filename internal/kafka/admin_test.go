@@ -34,7 +34,7 @@ func TestCreateTopics(t *testing.T) {
 		{"a", 0, 1, "", kerr.InvalidPartitions},
 		{"a", 1, 4, "", kerr.InvalidReplicationFactor},
 		{"a", 1, 1, "colour=red", kerr.InvalidConfig},
-		{"a", 1, 1, "cleanup.policy=", kerr.InvalidConfig},
+		{"a", 1, 1, "cleanup.policy=shred", kerr.InvalidConfig},
 		{"a", 1, 1, "retention.ms=-2", kerr.InvalidConfig},
 		{"a", 1, 1, "message.format.version=1\nretention.ms=1", kerr.InvalidConfig},
 	} {

@@ -77,6 +77,9 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 			return plan, d
 		}
 	}
+	if d := r.server.checkPromises(configs, new(schema.DefaultTopicOptions())); d.denied() {
+		return plan, d
+	}
 	plan = topicPlan{name: t.Topic, partitions: uint32(partitions)}
 	plan.options, d = withConfigs(firstOptions(configs), configs, plan.partitions)
 	return plan, d

@@ -34,13 +34,11 @@ func TestDecodingIsBounded(t *testing.T) {
 	}
 }
 
-func TestAllConfigsFitATopic(t *testing.T) {
-	size := 0
-	for name := range topicConfigs {
-		size += len(name+"=\n") + configValueMax
-	}
-	if size > schema.KafkaConfigsMax {
-		t.Fatalf("%d bytes", size)
+func TestConfigsThatDoNotFitATopicAreRefused(t *testing.T) {
+	long := string(slices.Repeat([]byte{'1'}, configValueMax))
+	configs := map[string]string{"leader.replication.throttled.replicas": long, "follower.replication.throttled.replicas": long}
+	if o, d := withConfigs(schema.DefaultTopicOptions(), configs, 1); !d.denied() {
+		t.Fatalf("%d bytes are taken, a snapshot holds %d", len(o.Kafka), schema.KafkaConfigsMax)
 	}
 }
 

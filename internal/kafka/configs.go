@@ -12,45 +12,45 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 )
 
 // The configs that stand for options of a topic.
 const (
-	retentionMs    = "retention.ms"
-	retentionBytes = "retention.bytes"
-	segmentBytes   = "segment.bytes"
+	retentionMs    = schema.KafkaRetentionMs
+	retentionBytes = schema.KafkaRetentionBytes
+	segmentBytes   = schema.KafkaSegmentBytes
 )
 
 const (
 	longest        = "9223372036854775807"
-	configValueMax = 200 // so that all configs fit into schema.KafkaConfigsMax
+	configValueMax = schema.KafkaConfigsMax / 2
 )
 
-// topicConfig is one of Kafka's configs of a topic.
+// topicConfig is one of Kafka's configs of a topic. schema.KafkaEffect says what it does.
 type topicConfig struct {
-	kind   kmsg.ConfigType
-	usual  string // see also Server.usualConfigs
-	least  int64  // of a number
-	oneOf  string // words; empty: any
-	effect string // empty: it is only kept
+	kind  kmsg.ConfigType
+	usual string // see also Server.usualConfigs
+	least int64  // of a number
+	oneOf string // words; empty: any
 }
 
 var topicConfigs = map[string]topicConfig{
-	"cleanup.policy": {kind: kmsg.ConfigTypeList, usual: "delete", oneOf: "compact delete",
-		effect: "compact alone keeps every message, whatever retention says; nothing is compacted"},
-	"compression.type": {kind: kmsg.ConfigTypeString, usual: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd",
-		effect: "how fetched batches are compressed"},
-	"max.message.bytes":      {kind: kmsg.ConfigTypeInt, effect: "the largest batch of a Kafka producer"},
-	"message.timestamp.type": {kind: kmsg.ConfigTypeString, usual: "CreateTime", oneOf: "CreateTime LogAppendTime", effect: "which time consumers get"},
-	retentionBytes:           {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1, effect: "the share of each partition in max_topic_size"},
-	retentionMs:              {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1, effect: "message_expiry"},
-	segmentBytes:             {kind: kmsg.ConfigTypeInt, least: 1, effect: "segment_size, when the topic is created"},
+	"cleanup.policy":         {kind: kmsg.ConfigTypeList, usual: "delete", oneOf: "compact delete"},
+	"compression.type":       {kind: kmsg.ConfigTypeString, usual: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd"},
+	"max.message.bytes":      {kind: kmsg.ConfigTypeInt},
+	"message.timestamp.type": {kind: kmsg.ConfigTypeString, usual: "CreateTime", oneOf: "CreateTime LogAppendTime"},
+	retentionBytes:           {kind: kmsg.ConfigTypeLong, usual: "-1", least: math.MinInt64},
+	retentionMs:              {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1},
+	segmentBytes:             {kind: kmsg.ConfigTypeInt, least: 1},
+	schema.KafkaKeepUnread:   {kind: kmsg.ConfigTypeBoolean, oneOf: "true false"},
 
 	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, usual: "-1", least: -1},
 	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, usual: "9"},
 	"compression.zstd.level":                  {kind: kmsg.ConfigTypeInt, usual: "3", least: -131072},
 	"delete.retention.ms":                     {kind: kmsg.ConfigTypeLong, usual: "86400000"},
+	"errors.deadletterqueue.group.enable":     {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
 	"file.delete.delay.ms":                    {kind: kmsg.ConfigTypeLong, usual: "60000"},
 	"flush.messages":                          {kind: kmsg.ConfigTypeLong, usual: longest},
 	"flush.ms":                                {kind: kmsg.ConfigTypeLong, usual: longest},
@@ -60,6 +60,7 @@ var topicConfigs = map[string]topicConfig{
 	"local.retention.bytes":                   {kind: kmsg.ConfigTypeLong, usual: "-2", least: -2},
 	"local.retention.ms":                      {kind: kmsg.ConfigTypeLong, usual: "-2", least: -2},
 	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, usual: longest},
+	"max.decompressed.message.bytes":          {kind: kmsg.ConfigTypeInt, usual: "2147483639"},
 	"message.downconversion.enable":           {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
 	"message.format.version":                  {kind: kmsg.ConfigTypeString, usual: "3.0-IV1"},
 	"message.timestamp.after.max.ms":          {kind: kmsg.ConfigTypeLong, usual: longest},
@@ -69,6 +70,10 @@ var topicConfigs = map[string]topicConfig{
 	"min.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, usual: "0"},
 	"min.insync.replicas":                     {kind: kmsg.ConfigTypeInt, least: 1},
 	"preallocate":                             {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
+	"remote.copy.lag.bytes":                   {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1},
+	"remote.copy.lag.ms":                      {kind: kmsg.ConfigTypeLong, usual: "0", least: -1},
+	"remote.log.copy.disable":                 {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
+	"remote.log.delete.on.disable":            {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
 	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "false"},
 	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, usual: "10485760"},
 	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, usual: "0"},
@@ -105,10 +110,10 @@ func setConfig(configs map[string]string, name string, value *string) denial {
 	return denial{}
 }
 
-// itemsOf has each item of a list once. The empty list has one empty item.
+// itemsOf has each item of a list once.
 func itemsOf(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); !slices.Contains(items, item) {
+		if item = strings.TrimSpace(item); item != "" && !slices.Contains(items, item) {
 			items = append(items, item)
 		}
 	}
@@ -131,35 +136,63 @@ func (c *topicConfig) accepts(item string) (ok bool, want string) {
 	return c.oneOf == "" || slices.Contains(strings.Fields(c.oneOf), item), "one of: " + c.oneOf
 }
 
-// scaled multiplies a number. What is absent, negative or too large is no limit.
-func scaled(number string, by uint64) uint64 {
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || uint64(n) > math.MaxInt64/by {
-		return galgo.Never
+// checkPromises refuses the values that promise what this server does not keep for a topic with the options. Values
+// that the topic has already are not checked, so that they do not stand in the way of other changes.
+func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions) denial {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		n, err := strconv.ParseInt(configs[name], 10, 64)
+		if err != nil || configs[name] == o.Kafka.Get(name) {
+			continue
+		}
+		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas()/2+1); {
+		case name == "max.message.bytes" && n > frame:
+			return deny(kerr.InvalidConfig, "%s=%d is above what the server takes in a request: want at most %d, or raise message_bus.max_message_size", name, n, frame)
+		case name == "min.insync.replicas" && n > majority:
+			return deny(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d nodes have it, so want at most %d", name, n, majority, s.replicas(), majority)
+		case (name == "flush.messages" || name == "flush.ms") && n < math.MaxInt64 && !s.syncs(o):
+			return deny(kerr.InvalidConfig, "%s=%d: the topic does not wait for syncs; create it with durability=persisted, or change partition.durability", name, n)
+		}
 	}
-	return uint64(n) * by
+	return denial{}
 }
 
-// retentionOf is the message_expiry and the max_topic_size that the configs of a topic stand for.
-func retentionOf(o *schema.TopicOptions, partitions uint32) (expiry, size uint64) {
-	if o.Kafka.KeepsAll() {
-		return galgo.Never, galgo.Never
+// syncs reports whether the batches of a topic are synced before they are acknowledged. In a cluster all are.
+func (s *Server) syncs(o *schema.TopicOptions) bool {
+	if s.replicas() > 1 || o.Durability() == schema.DurabilityFsync {
+		return true
 	}
-	return max(scaled(o.Kafka.Get(retentionMs), 1000), 1), max(scaled(o.Kafka.Get(retentionBytes), uint64(max(partitions, 1))), o.SegmentSize)
+	return o.Durability() == schema.DurabilityDefault && s.cfg.Partition.Durability != config.DurabilityMemory
 }
 
 // firstOptions are those of a new topic that cannot change later.
 func firstOptions(configs map[string]string) schema.TopicOptions {
 	o := schema.DefaultTopicOptions()
-	size := min(max(scaled(configs[segmentBytes], 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
+	size := min(max(schema.NewKafkaConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
 	return o
 }
 
+// setElsewhere is the value of retention.ms or retention.bytes where another protocol has set the limit. Such a limit
+// has another meaning than the config, so it must not become one unless a client asks for that.
+const setElsewhere = "set elsewhere"
+
 // withConfigs replaces all configs in the options of a topic, and the retention with them.
 func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, denial) {
-	o.Kafka = schema.NewKafkaConfigs(configs)
-	expiry, size := retentionOf(&o, partitions)
+	stored, deletedNothing := maps.Clone(configs), o.Kafka.DeletesNothing()
+	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
+	o.Kafka = schema.NewKafkaConfigs(stored)
+	if len(o.Kafka) > schema.KafkaConfigsMax {
+		return o, deny(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Kafka), schema.KafkaConfigsMax)
+	}
+	expiry, size := o.KafkaRetention(partitions)
+	if deletedNothing || !o.Kafka.DeletesNothing() {
+		if isSetElsewhere(configs, retentionMs) {
+			expiry = o.MessageExpiry
+		}
+		if isSetElsewhere(configs, retentionBytes) {
+			size = o.MaxTopicSize
+		}
+	}
 	var update codec.Options
 	if expiry != o.MessageExpiry {
 		update = appendOption(update, galgo.OptionMessageExpiry, expiry)
@@ -178,14 +211,30 @@ func appendOption(b codec.Options, key string, value uint64) codec.Options {
 	return codec.AppendField(codec.AppendField(b, galgo.StringValue(key)), galgo.Uint64Value(value))
 }
 
-// configsOf is what is set for a topic. Where another protocol has changed the retention, it tells the one that holds.
+func isSetElsewhere(configs map[string]string, name string) bool {
+	return (name == retentionMs || name == retentionBytes) && configs[name] == setElsewhere
+}
+
+// configsOf is what is set for a topic, as withConfigs takes it.
 func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
 	configs := maps.Collect(o.Kafka.All)
-	expiry, size := retentionOf(o, partitions)
+	expiry, size := o.KafkaRetention(partitions)
 	if expiry != o.MessageExpiry {
-		configs[retentionMs] = unscaled(o.MessageExpiry, 1000)
+		configs[retentionMs] = setElsewhere
 	}
 	if size != o.MaxTopicSize {
+		configs[retentionBytes] = setElsewhere
+	}
+	return configs
+}
+
+// shownConfigs is what clients read back. A limit that another protocol has set shows as the nearest config.
+func shownConfigs(o *schema.TopicOptions, partitions uint32) map[string]string {
+	configs := configsOf(o, partitions)
+	if isSetElsewhere(configs, retentionMs) {
+		configs[retentionMs] = unscaled(o.MessageExpiry, 1000)
+	}
+	if isSetElsewhere(configs, retentionBytes) {
 		configs[retentionBytes] = unscaled(o.MaxTopicSize, uint64(max(partitions, 1)))
 	}
 	return configs

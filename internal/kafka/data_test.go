@@ -239,7 +239,7 @@ func TestRecordsTakeRights(t *testing.T) {
 		may  galgo.GlobalPermissions
 		want string
 	}{
-		"sender": {galgo.GlobalPermissions{SendMessages: true}, "0 29 29 29"},
+		"sender": {galgo.GlobalPermissions{SendMessages: true}, "0 29 0 29"},
 		"reader": {galgo.GlobalPermissions{PollMessages: true}, "29 0 0 29"},
 	} {
 		if _, err := n.Client().CreateUser(t.Context(), client.UserSpec{Name: name, Password: "secret", Permissions: &galgo.Permissions{Global: test.may}}); err != nil {

@@ -42,7 +42,7 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 	case len(text) > metadata.KafkaTextMax:
 		return commit{code: kerr.OffsetMetadataTooLarge.Code}
 	default:
-		return commit{KafkaCommit: metadata.CommitIn(p, q.Offset, q.LeaderEpoch, text), topic: t}
+		return commit{KafkaCommit: metadata.CommitIn(p, p.FromKafkaOffset(q.Offset), q.LeaderEpoch, text), topic: t}
 	}
 }
 

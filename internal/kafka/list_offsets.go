@@ -6,7 +6,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/metadata"
 )
 
 // What ListOffsets asks for in place of a time.
@@ -45,7 +44,7 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
 		return nowhere, kerr.UnsupportedVersion.Code
 	}
-	l, told := r.openLog(n, metadata.RulePoll)
+	l, told := r.describeLog(n)
 	if told != 0 {
 		return nowhere, told
 	}
@@ -63,6 +62,15 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 		return spot{int64(span.First), -1}, 0
 	}
 	return r.searchTime(&l, span, time)
+}
+
+// describeLog is openLog for a request about offsets alone. As in Kafka, any right on the topic allows that.
+func (r *request) describeLog(n partitionName) (partitionLog, int16) {
+	e, told := r.topic(n.topic, n.id)
+	if told != 0 {
+		return partitionLog{}, told
+	}
+	return r.openLog(n, r.conn.OffsetsRule(r.session, e.Topic))
 }
 
 // span waits for a partition that was just made, or has an election: tools do not ask again.

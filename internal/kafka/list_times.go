@@ -1,52 +1,78 @@
 package kafka
 
 import (
+	"maps"
 	"math"
+	"sort"
 	"sync"
 	"time"
 
 	"galgo"
+	"galgo/internal/batch"
 	"galgo/internal/broker"
 	"galgo/internal/kafka/records"
 )
 
 // Kafka searches by the times that producers gave, which come in any order. Segments have an index of the server's
-// times only. So a search begins a stretch before what was stored at the time in question, and reads from there.
+// times only. So the first search in a partition reads it from the start, and notes the newest time of each block.
+// Later searches skip the blocks that are too old, and so does one that ran out of time and comes again.
 const (
-	// lookBack is that stretch in bytes. It finds the records of a producer whose clock is ahead.
-	lookBack      = 64 << 20
-	searchRead    = 1 << 20
-	blockMessages = 4096
-	blocksMax     = 1 << 17
+	searchRead = 1 << 20 // bytes
+	blockBytes = 8 << 20
+	blocksMax  = 1 << 18 // of all partitions together
 )
 
-// block is messages between two multiples of blockMessages, which never change.
+// block is the records from an offset to before another, which never change.
 type block struct {
-	group, generation, from, to uint64
-	appendTime                  bool
+	from, to uint64
+	newest   spot
 }
 
-// timeIndex has the newest record of blocks that were read. Later searches skip them, and so does one that ran out of
-// time and comes again.
+// indexedLog names the records of a partition since its last purge, with one kind of time.
+type indexedLog struct {
+	group, generation uint64
+	appendTime        bool
+}
+
+// timeIndex has the blocks that were read, without a gap in each log.
 type timeIndex struct {
-	mu     sync.Mutex
-	newest map[block]spot
+	mu    sync.Mutex
+	logs  map[indexedLog][]block
+	count int
 }
 
-func (x *timeIndex) get(b block) (spot, bool) {
+// blocks returns those of a log that end after its first offset, and forgets the others.
+func (x *timeIndex) blocks(l indexedLog, first uint64) []block {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	s, ok := x.newest[b]
-	return s, ok
-}
-
-func (x *timeIndex) put(b block, newest spot) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.newest == nil || len(x.newest) >= blocksMax {
-		x.newest = map[block]spot{}
+	all := x.logs[l]
+	deleted := sort.Search(len(all), func(i int) bool { return all[i].to > first })
+	switch x.count -= deleted; {
+	case deleted == len(all):
+		delete(x.logs, l)
+	case deleted > 0:
+		x.logs[l] = all[deleted:]
 	}
-	x.newest[b] = newest
+	return all[deleted:]
+}
+
+// add appends a block, unless another search has been there first. A full index forgets all other logs.
+func (x *timeIndex) add(l indexedLog, b block) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	all := x.logs[l]
+	if len(all) > 0 && all[len(all)-1].to != b.from || len(all) == blocksMax {
+		return
+	}
+	if x.count >= blocksMax {
+		maps.DeleteFunc(x.logs, func(other indexedLog, _ []block) bool { return other != l })
+		x.count = len(all)
+	}
+	if x.logs == nil {
+		x.logs = map[indexedLog][]block{}
+	}
+	x.logs[l] = append(all, b)
+	x.count++
 }
 
 type timeSearch struct {
@@ -62,12 +88,11 @@ func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spo
 	charge, _ := r.conn.Acquire(r.ctx, searchRead) // it fails only with the connection
 	defer r.conn.Release(charge)
 	s := timeSearch{request: r, log: l, time: time, found: nowhere, newest: nowhere}
-	from, code := s.start(span)
-	for from < span.End && code == galgo.CodeOK && s.found == nowhere {
-		to := min(from-from%blockMessages+blockMessages, span.End)
-		code, from = s.pass(block{l.Group(), span.Generation, from, to, l.style().AppendTime}), to
+	search := s.scan
+	if l.style().AppendTime && time >= 0 {
+		search = s.useIndex
 	}
-	switch {
+	switch code := search(span); {
 	case code != galgo.CodeOK:
 		return nowhere, r.readCode(code)
 	case time == listNewest:
@@ -76,58 +101,81 @@ func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spo
 	return s.found, 0
 }
 
-func (s *timeSearch) start(span broker.Span) (uint64, galgo.Code) {
-	stored, µs := span.End, uint64(min(max(s.time, 0), math.MaxInt64/1000))*1000
-	at := galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: µs}
-	_, code := s.conn.ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *broker.Messages) { stored = m.First })
-	if f := &s.log.Figures; !s.log.style().AppendTime {
-		stored -= min(stored, uint64(lookBack*float64(f.Messages+1)/float64(f.SizeBytes+1)))
-		stored -= stored % blockMessages
-	}
-	return max(stored, span.First), code
+// useIndex searches the index of the server's times.
+func (s *timeSearch) useIndex(broker.Span) galgo.Code {
+	at := galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: uint64(min(s.time, math.MaxInt64/1000)) * 1000}
+	_, code := s.conn.ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *broker.Messages) {
+		s.found = spot{int64(m.First), int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)}
+	})
+	return code
 }
 
 func (s *timeSearch) wants(at spot) bool { return s.time >= 0 && at.time >= s.time }
 
-func (s *timeSearch) pass(b block) (code galgo.Code) {
-	index := &s.server.data.times
-	newest, known := index.get(b)
-	if !known || s.wants(newest) {
-		if newest, code = s.read(b); code == galgo.CodeOK && s.found == nowhere {
-			index.put(b, newest)
+// scan goes through the blocks that are known, and then through the rest of the log.
+func (s *timeSearch) scan(span broker.Span) (code galgo.Code) {
+	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime}
+	next := span.First
+	for _, b := range index.blocks(log, span.First) {
+		if b.from > next { // another search has indexed a later state of the log
+			break
 		}
+		newestDeleted := s.time == listNewest && b.newest.offset < int64(next)
+		if s.wants(b.newest) || newestDeleted {
+			b, _, code = s.read(next, b.to, math.MaxInt)
+		}
+		if code != galgo.CodeOK || s.found != nowhere {
+			return code
+		}
+		next = s.pass(b)
 	}
-	if newest.time > s.newest.time {
-		s.newest = newest
+	for next < span.End {
+		b, full, code := s.read(next, span.End, blockBytes)
+		if code != galgo.CodeOK || s.found != nowhere {
+			return code
+		}
+		if full {
+			index.add(log, b)
+		}
+		next = s.pass(b)
 	}
-	return code
+	return galgo.CodeOK
 }
 
-// read reads a block until the record is found.
-func (s *timeSearch) read(b block) (newest spot, _ galgo.Code) {
-	newest = nowhere
+// pass notes the newest record of a block, and returns the offset after the block.
+func (s *timeSearch) pass(b block) uint64 {
+	if b.newest.time > s.newest.time {
+		s.newest = b.newest
+	}
+	return b.to
+}
+
+// read reads from an offset on: until the record is found, or up to the end, or until the block is full with so many
+// bytes. It passes over what retention deletes meanwhile.
+func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
+	b = block{from, from, nowhere}
 	visit := func(offset, time int64) {
 		at := spot{offset, time}
 		if s.found == nowhere && s.wants(at) {
 			s.found = at
 		}
-		if time > newest.time {
-			newest = at
+		if time > b.newest.time {
+			b.newest = at
 		}
 	}
-	for next := b.from; next < b.to && s.found == nowhere; {
-		from := next
-		span, code := s.conn.ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(from), uint32(b.to-from), searchRead, func(m *broker.Messages) {
+	for b.to < end && bytes > 0 && s.found == nowhere {
+		at := b.to
+		span, code := s.conn.ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(at), uint32(min(end-at, math.MaxUint32)), searchRead, func(m *broker.Messages) {
 			s.encoder.Times(m.Chunks, s.log.style(), visit)
-			next = m.Last + 1
+			b.to, bytes = m.Last+1, bytes-m.Bytes
 		})
 		if code != galgo.CodeOK {
-			return nowhere, code
+			return b, false, code
 		}
-		deleted := span.Generation != b.generation || span.First > from || next == from
-		if deleted || s.ctx.Err() != nil || time.Since(s.conn.Begun()) > s.server.broker.ReplyTimeout() {
-			return nowhere, galgo.CodeTransientNotAccepted
+		b.to = max(b.to, span.First)
+		if b.to == at || s.ctx.Err() != nil || time.Since(s.conn.Begun()) > s.server.broker.ReplyTimeout() {
+			return b, false, galgo.CodeTransientNotAccepted
 		}
 	}
-	return newest, galgo.CodeOK
+	return b, bytes <= 0, galgo.CodeOK
 }

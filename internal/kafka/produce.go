@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -96,6 +97,7 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 	if err == nil {
 		err = d.checkSize(&p, len(raw))
 	}
+	p.Bounds = d.log.bounds(time.Now().UnixMilli())
 	var charge int64
 	if err == nil {
 		b.Records, charge, err = r.convert(ctx, p)
@@ -115,6 +117,29 @@ func (d *delivery) checkSize(p *records.Produced, size int) error {
 		return fmt.Errorf("%w: it has %d records, want at most %d", records.ErrTooLarge, p.Count, partition.SequenceCountMax)
 	}
 	return nil
+}
+
+// bounds are what the configs of the topic ask of records that come at a time, in ms.
+func (l *partitionLog) bounds(now int64) (b records.Bounds) {
+	configs := l.topic.Options.Kafka
+	if size := configs.Scaled("max.decompressed.message.bytes", 1); size != galgo.Never {
+		b.Size = max(int(size), 1)
+	}
+	span := func(name string) uint64 {
+		if ms := configs.Scaled(name, 1); ms != galgo.Never {
+			return ms
+		}
+		return configs.Scaled("message.timestamp.difference.max.ms", 1)
+	}
+	b.Earliest, b.Latest = math.MinInt64, math.MaxInt64
+	if before := span("message.timestamp.before.max.ms"); before < math.MaxInt64 {
+		b.Earliest = now - int64(before)
+	}
+	if after := span("message.timestamp.after.max.ms"); after < uint64(math.MaxInt64-now) {
+		b.Latest = now + int64(after)
+	}
+	b.Timed = !l.style().AppendTime
+	return b
 }
 
 var errNoRoom = errors.New("the node had no room for the batch in time; it is not stored")
@@ -150,6 +175,8 @@ func errorOfRecords(err error) *kerr.Error {
 		return kerr.MessageTooLarge
 	case errors.Is(err, records.ErrInvalid):
 		return kerr.InvalidRecord
+	case errors.Is(err, records.ErrTime):
+		return kerr.InvalidTimestamp
 	}
 	return kerr.RequestTimedOut
 }
@@ -188,9 +215,10 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	}
 	switch reply := d.await(ctx); reply.Code {
 	case galgo.CodeOK:
-		d.answer.BaseOffset, d.answer.LogStartOffset = int64(reply.Base), int64(d.log.Figures.FirstOffset)
+		base := d.log.Base() + reply.Base
+		d.answer.BaseOffset, d.answer.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
 		if d.log.style().AppendTime { // if it cannot be read now, the producer keeps its own
-			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(reply.Base), 1, 0, func(m *broker.Messages) {
+			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *broker.Messages) {
 				d.answer.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
 			})
 		}

@@ -178,6 +178,7 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 		if !s.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
+		t.OffsetEpoch = s.decodeEpoch(r)
 		t.Partitions = r.count(PartitionsMax, partitionSize)
 		s.decodePartitions(r, t)
 		t.NextConsumerGroup = r.u64()
@@ -213,6 +214,7 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 		p.PurgeGeneration = r.u64()
 		p.DeletedBelow = r.u64()
 		p.DeletedUntil = r.u64()
+		p.OffsetEpoch = s.decodeEpoch(r)
 		if p.Group < 1 || p.Group >= s.nextGroup {
 			r.fail(ErrCorrupt, "partition has group %d, want 1..%d", p.Group, s.nextGroup-1)
 		}

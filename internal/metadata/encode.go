@@ -139,6 +139,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	 1+n  name
 //	   8  created_at
 //	44+n  options         schema.TopicOptions.AppendState
+//	   4  offset_epoch    only in version 3
 //	   4  partitions      count; each, ids from 0 up:
 //	   8    group
 //	   8    created_at    µs
@@ -146,6 +147,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   8    purge_generation
 //	   8    deleted_below
 //	   8    deleted_until  µs
+//	   4    offset_epoch  only in version 3
 //	   8  next_consumer_group
 //	   4  groups          count; each, ascending by id:
 //	   4    id
@@ -156,7 +158,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
-	b = t.Options.AppendState(b)
+	b = s.appendEpoch(t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
 	s.partitionsOf(t, func(p *Partition) bool {
 		b = le.AppendUint64(b, p.Group)
@@ -165,6 +167,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 		b = le.AppendUint64(b, p.PurgeGeneration)
 		b = le.AppendUint64(b, p.DeletedBelow)
 		b = le.AppendUint64(b, p.DeletedUntil)
+		b = s.appendEpoch(b, p.OffsetEpoch)
 		return true
 	})
 	b = le.AppendUint64(b, t.NextConsumerGroup)

@@ -27,6 +27,8 @@ type Topic struct {
 	// NextConsumerGroup is the id that the next consumer group gets. It only grows, up to
 	// ConsumerGroupsMax.
 	NextConsumerGroup uint64
+	// OffsetEpoch is that of the partitions that are added next: above that of each one that was removed.
+	OffsetEpoch uint32
 	// Options has the values that hold, and which of them clients have set.
 	Options schema.TopicOptions
 }
@@ -44,6 +46,8 @@ type Partition struct {
 	CreatedRevision uint64
 	// PurgeGeneration counts its purges.
 	PurgeGeneration uint64
+	// OffsetEpoch grows whenever the offsets of the partition with this id begin at 0 again: see KafkaBase.
+	OffsetEpoch uint32
 	// DeletedBelow and DeletedUntil say which segments clients have deleted since the last purge:
 	// those that end below this offset and whose last batch is no younger than this time, in µs.
 	// Both are 0 if none were deleted. The offset alone does not do: a topic that is not synced may

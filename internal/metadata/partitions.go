@@ -24,6 +24,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result 
 	t := *old
 	s.revision++
 	changes := s.addPartitions(&t, req.Count, c.timestamp)
+	s.resize(&t, old.Partitions)
 	s.topics.set(t.key(), &t)
 	s.reassign(&t)
 	return result{changes: changes}
@@ -45,6 +46,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 	}
 	t := *old
 	changes := s.dropPartitions(&t, req.Count)
+	s.resize(&t, old.Partitions)
 	s.topics.set(t.key(), &t)
 	s.revision++
 	s.reassign(&t)
@@ -58,7 +60,7 @@ func (s *state) addPartitions(t *Topic, count uint32, timestamp uint64) []Change
 	for range count {
 		p := &Partition{
 			Stream: t.Stream, Topic: t.ID, ID: t.Partitions,
-			Group: s.nextGroup, CreatedAt: timestamp, CreatedRevision: s.revision,
+			Group: s.nextGroup, CreatedAt: timestamp, CreatedRevision: s.revision, OffsetEpoch: t.OffsetEpoch,
 		}
 		s.nextGroup++
 		t.Partitions++
@@ -80,6 +82,13 @@ func (s *state) dropPartitions(t *Topic, count uint32) []Change {
 		changes = append(changes, p.change(GroupRemoved))
 	}
 	return changes
+}
+
+// resize keeps the retention.bytes of a topic in force whose number of partitions has changed. The caller stores t.
+func (s *state) resize(t *Topic, from uint32) {
+	if s.level >= schema.Level3 {
+		t.Options = t.Options.Resized(from, t.Partitions)
+	}
 }
 
 // reassign assigns the partitions of a topic anew in all its consumer groups, after their number has

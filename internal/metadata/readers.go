@@ -8,3 +8,14 @@ func (g *ConsumerGroup) Abandoned(now uint64) bool { return g.Kafka != nil && g.
 func (g *ConsumerGroup) ChoosesStart() bool {
 	return g.Kafka != nil && len(g.Members) == 0 && (g.Kafka.Origin == KafkaMade || len(g.Kafka.Members) > 0)
 }
+
+// OffsetsRule returns the rule by which somebody may ask where the partitions of a topic begin and end. Whoever may
+// poll the topic, send to it or read of it may.
+func (v *View) OffsetsRule(who Actor, stream, topic uint32) Rule {
+	for _, rule := range [...]Rule{RuleSend, RuleGetTopic} {
+		if v.Allows(who, rule, stream, topic) {
+			return rule
+		}
+	}
+	return RulePoll
+}

@@ -64,6 +64,9 @@ func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
 	if err != nil {
 		return rejected(codeOf(err))
 	}
+	if s.level >= schema.Level3 {
+		options = options.Overriding(&old.Options)
+	}
 	t := *old
 	t.Name, t.Options = req.Name, options
 	s.topicNames.delete(topicName(old.Stream, old.Name))

@@ -51,7 +51,7 @@ type OffsetRequest struct {
 	Born     uint64 // of the user, see metadata.Actor
 	Gate     Gate   // see SendRequest
 	// Generation, if HasGeneration, is that of the last purge before the message at Offset. After a later purge
-	// the store is refused with CodeInvalidOffset: the offset would pass over messages that nobody has read.
+	// a store or trim is refused with CodeInvalidOffset: it would pass over messages that nobody has read.
 	Generation    uint64
 	HasGeneration bool
 }

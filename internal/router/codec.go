@@ -193,7 +193,8 @@ func decodeSendReply(b []byte) (r partition.SendReply, err error) {
 }
 
 // appendOffset: 8 group, 1 kind, 4 key, 8 offset, 1 flags, 16 client, 8 request, 4 user,
-// 8 born, 16 member, 8 op up to which the forwarding node had the metadata, 8 tenure.
+// 8 born, 16 member, 8 op up to which the forwarding node had the metadata, 8 tenure. From level 3 on
+// 8 more may follow: the generation.
 func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))
@@ -213,11 +214,15 @@ func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	b = le.AppendUint64(b, r.Born)
 	b = append(b, r.Member[:]...)
 	b = le.AppendUint64(b, seen)
-	return le.AppendUint64(b, r.Tenure)
+	b = le.AppendUint64(b, r.Tenure)
+	if r.HasGeneration {
+		b = le.AppendUint64(b, r.Generation)
+	}
+	return b
 }
 
 func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) {
-	if len(b) != offsetSize || b[21]&^(flagNoAck|flagMonotone) != 0 {
+	if len(b) != offsetSize && len(b) != offsetSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
 		return r, 0, errMalformed
 	}
 	le := binary.LittleEndian
@@ -227,6 +232,9 @@ func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) 
 	}
 	copy(r.Client[:], b[22:])
 	copy(r.Member[:], b[58:])
+	if len(b) > offsetSize {
+		r.Generation, r.HasGeneration = le.Uint64(b[offsetSize:]), true
+	}
 	return r, le.Uint64(b[74:]), nil
 }
 

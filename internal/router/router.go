@@ -313,6 +313,9 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, question []byte, a
 		here = r.Local.Claim
 	case subjectConfirm:
 		here = r.Local.Confirm
+		if p, ok := r.View().PartitionOf(req.Group); ok {
+			rule = r.View().OffsetsRule(metadata.Actor{User: req.User, Born: req.Born}, p.Stream, p.Topic)
+		}
 	case subjectTrim:
 		here, rule = r.Local.Trim, metadata.RuleManageTopic
 	}

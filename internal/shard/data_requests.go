@@ -104,13 +104,18 @@ type Allowed func() galgo.Code
 // StoreOffset writes a consumer's offset through the group's log.
 func (d *Data) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code {
-		if req.HasGeneration && req.Generation < g.machine.StampedGeneration() {
+		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
 		}
 		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
 	}
 	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
+}
+
+// purgedSince reports whether the offset of a request is that of a message which a purge in the log deletes.
+func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
+	return req.HasGeneration && req.Generation < g.machine.StampedGeneration()
 }
 
 // DeleteOffset removes a consumer's offset through the group's log.

@@ -7,7 +7,13 @@ import (
 
 // Trim deletes the messages below req.Offset through the group's log.
 func (d *Data) Trim(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	d.writeOffset(req, allowed, partition.OpTrim, partition.AppendTrim(nil, req.Offset), noCheck, done)
+	check := func(g *dataGroup) galgo.Code {
+		if g.purgedSince(&req) {
+			return galgo.CodeInvalidOffset
+		}
+		return galgo.CodeOK
+	}
+	d.writeOffset(req, allowed, partition.OpTrim, partition.AppendTrim(nil, req.Offset), check, done)
 }
 
 // Confirm commits an empty op. Who has applied it has all that any replica had shown before.

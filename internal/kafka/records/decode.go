@@ -77,7 +77,7 @@ func (d *Decoder) measureRecord(r *produced, index int32) error {
 		d.oldest, d.newest = min(d.oldest, r.time), max(d.newest, r.time)
 	}
 	d.size += batch.FrameHeaderSize + len(r.value) + size
-	return nil
+	return d.from.Bounds.check(r, index, d.from.Codec)
 }
 
 // Build returns what was measured, in memory of its own. The ids of the messages are made of seed and their number.
@@ -115,6 +115,7 @@ func (d *Decoder) Reset() {
 
 // produced is a record whose headers are still to be read. Their cursor is bad if anything in the record is.
 type produced struct {
+	size       int
 	time       int64
 	key, value []byte
 	headers    cursor
@@ -151,7 +152,7 @@ func (c *cursor) record(baseTime int64, index int32) produced {
 		return produced{headers: cursor{bad: true}}
 	}
 	in := cursor{rest: body[1:]} // the attributes of a record are not in use
-	r := produced{time: baseTime + in.number()}
+	r := produced{size: len(body), time: baseTime + in.number()}
 	if in.number() != int64(index) {
 		in.bad = true
 	}

@@ -13,7 +13,8 @@ import (
 // Style is how a topic shows its messages.
 type Style struct {
 	Codec      Codec
-	AppendTime bool // records have the server's time, not the producer's
+	AppendTime bool  // records have the server's time, not the producer's
+	Base       int64 // is added to all offsets
 }
 
 // joinBelow is the size up to which stored batches are joined before they are compressed.
@@ -80,7 +81,7 @@ func (e *Encoder) Times(chunks [][]byte, s Style, visit func(offset, time int64)
 // read fills e.record.
 func (e *Encoder) read(header batch.Batch, f batch.Frame, s Style) (offset, time int64) {
 	e.record.Read(f.UserHeaders())
-	offset = int64(header.BaseOffset()) + int64(f.OffsetDelta())
+	offset = s.Base + int64(header.BaseOffset()) + int64(f.OffsetDelta())
 	µs := header.OriginTimestamp() + uint64(f.TimestampDelta())
 	switch {
 	case e.record.Timed && !s.AppendTime:

@@ -19,6 +19,7 @@ var (
 	ErrCorrupt  = errors.New("the batch was damaged on its way")
 	ErrInvalid  = errors.New("the batch is not valid")
 	ErrTooLarge = errors.New("the batch is too large")
+	ErrTime     = errors.New("the batch has a time that the topic does not take")
 )
 
 func invalid(format string, args ...any) error {
@@ -62,9 +63,33 @@ type Produced struct {
 	Sequence int32
 	Count    int32
 	Codec    Codec
+	Bounds   Bounds // set by the caller, for Decoder.Measure
 
 	baseTime int64
 	records  []byte
+}
+
+// Bounds are what a topic asks of each record. The zero value asks nothing.
+type Bounds struct {
+	Timed            bool
+	Earliest, Latest int64 // ms, if Timed
+	Size             int   // of a record in a compressed batch; 0: any
+}
+
+// noTime is the time of a record whose producer has given none.
+const noTime = -1
+
+func (b *Bounds) check(r *produced, index int32, codec Codec) error {
+	switch {
+	case b.Size > 0 && codec != None && r.size > b.Size:
+		return invalid("record %d has %d bytes, and max.decompressed.message.bytes of the topic is %d", index, r.size, b.Size)
+	case !b.Timed || r.time == noTime:
+	case r.time < b.Earliest:
+		return fmt.Errorf("%w: record %d has %d ms, and message.timestamp.before.max.ms allows none before %d", ErrTime, index, r.time, b.Earliest)
+	case r.time > b.Latest:
+		return fmt.Errorf("%w: record %d has %d ms, and message.timestamp.after.max.ms allows none after %d", ErrTime, index, r.time, b.Latest)
+	}
+	return nil
 }
 
 // Parse checks header and checksum of exactly one batch. With an error it returns as much as it could read.

@@ -30,10 +30,21 @@ func (k KafkaConfigs) Scaled(name string, by uint64) uint64 {
 	return uint64(n) * by
 }
 
+// DeletesNothing reports whether the cleanup policy turns retention.ms and retention.bytes off: it is compact
+// alone, or empty.
+func (k KafkaConfigs) DeletesNothing() bool {
+	for name, value := range k.All {
+		if name == "cleanup.policy" {
+			return value == "compact" || value == ""
+		}
+	}
+	return false
+}
+
 // KafkaRetention returns the MessageExpiry and the MaxTopicSize that the Kafka configs of a topic stand for. Where an
 // option has another value, a client of another protocol has set it since, and the config does not count.
 func (o *TopicOptions) KafkaRetention(partitions uint32) (expiry, size uint64) {
-	if o.Kafka.KeepsAll() {
+	if o.Kafka.DeletesNothing() {
 		return galgo.Never, galgo.Never
 	}
 	return max(o.Kafka.Scaled(KafkaRetentionMs, 1000), 1), max(o.Kafka.Scaled(KafkaRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)

@@ -1,0 +1,78 @@
+package metadata
+
+import (
+	"math"
+
+	"galgo/internal/metadata/schema"
+)
+
+// The offsets of a partition begin at 0 again after a purge, and when the partition is removed and added. Kafka's
+// clients do not expect that, and many keep nothing but an offset. So from level 3 on each new beginning has the next
+// offset epoch, and Kafka's clients see the offsets of each epoch in a range of its own, above all earlier ones.
+const (
+	// epochOffsets is the distance between the ranges. It is decimal, so that people can read galgo's offset in Kafka's.
+	epochOffsets = 1_000_000_000_000
+	// epochsMax keeps Kafka's offsets below 2⁶³. The epoch after it has the first range again.
+	epochsMax = 9_000_000
+)
+
+func baseOfEpoch(epoch uint32) uint64 { return uint64(epoch%epochsMax) * epochOffsets }
+
+// KafkaBase is what Kafka's clients see in place of offset 0.
+func (p *Partition) KafkaBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
+
+// KafkaBaseBefore is KafkaBase as it was in an earlier generation. It reports false if the base has not moved since.
+func (p *Partition) KafkaBaseBefore(generation uint64) (uint64, bool) {
+	if generation >= p.PurgeGeneration || p.PurgeGeneration-generation > uint64(p.OffsetEpoch) {
+		return 0, false
+	}
+	return baseOfEpoch(p.OffsetEpoch - uint32(p.PurgeGeneration-generation)), true
+}
+
+// KafkaOffset is a commit as Kafka's clients see it. They may commit negative numbers, which are no offsets.
+func (p *Partition) KafkaOffset(next int64) int64 {
+	if next < 0 {
+		return next
+	}
+	base := int64(p.KafkaBase())
+	return min(next, math.MaxInt64-base) + base
+}
+
+// FromKafkaOffset is the reverse of KafkaOffset. A commit of an earlier epoch has read nothing of this one.
+func (p *Partition) FromKafkaOffset(next int64) int64 {
+	if next < 0 {
+		return next
+	}
+	return max(next-int64(p.KafkaBase()), 0)
+}
+
+// epochAfter is the offset epoch of the log that takes the place of a partition's.
+func (s *state) epochAfter(p *Partition) uint32 {
+	if s.level < schema.Level3 {
+		return 0
+	}
+	return p.OffsetEpoch + 1
+}
+
+// appendEpoch appends an offset epoch to a snapshot of a version that has them.
+func (s *state) appendEpoch(b []byte, epoch uint32) []byte {
+	if s.level < schema.Level3 {
+		return b
+	}
+	return le.AppendUint32(b, epoch)
+}
+
+func (s *state) decodeEpoch(r *reader) uint32 {
+	if s.level < schema.Level3 {
+		return 0
+	}
+	return r.u32()
+}
+
+// epochsSize is how many bytes the offset epochs take in a snapshot.
+func (s *state) epochsSize() int {
+	if s.level < schema.Level3 {
+		return 0
+	}
+	return 4 * (s.topics.len() + s.partitions.len())
+}
