@@ -75,17 +75,12 @@ func (m *Messages) release() {
 	messagesPool.Put(m)
 }
 
-// correctCharge corrects the charge once the size is known. If the estimate was too low, the rest is taken only if it
-// is free. The poll must not wait for it, since it holds memory that others wait for.
+// correctCharge corrects the charge once the size is known. If the estimate was too low, the poll must not wait for
+// the rest, since it holds memory that others wait for.
 func (m *Messages) correctCharge() {
 	size := int64(m.Bytes) * m.copies
-	switch {
-	case size < m.charge:
-		m.broker.budget.Release(m.charge - size)
-		m.charge = size
-	case size > m.charge && m.broker.budget.TryAcquire(size-m.charge):
-		m.charge = size
-	}
+	m.broker.budget.Adjust(size - m.charge)
+	m.charge = size
 }
 
 // polledFrom is what a poll reads, and under which number the consumer's offset is kept.
@@ -138,10 +133,11 @@ func (c *Conn) pollOnce(ctx context.Context, who *Caller, p *Poll, deadline time
 	if p.Copied {
 		copies = 2
 	}
-	charge, ok := c.Acquire(ctx, estimate(&request, &figures)*copies)
+	charge, room, ok := c.AcquireResponse(ctx, MeanSize(&figures)*copies, estimate(&request, &figures)*copies)
 	if !ok {
 		return arrival{}, nil, galgo.CodeTransientNotAccepted
 	}
+	request.Bytes = int(min(int64(request.Bytes), room/copies))
 	m := newMessages(c.broker, charge)
 	m.copies = copies
 	request.Plan = &m.plan
