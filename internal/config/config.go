@@ -118,6 +118,7 @@ type Runtime struct {
 type Logging struct {
 	Path                  string // below System.Path
 	Level                 string // off, error, warn, info, debug or trace
+	Audit                 bool   // record changes and seeks, whatever Level is
 	FileEnabled           bool
 	MaxFileSize           ByteSize // a file is rotated beyond this; 0: never
 	MaxTotalSize          ByteSize // the oldest rotated files are removed beyond this; 0: never

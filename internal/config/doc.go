@@ -26,10 +26,11 @@
 //
 //   - what there is to set: config.go (the fields), keys.go (the table), keys_active.go,
 //     keys_cluster.go, keys_tokens.go, keys_inactive.go, roster.go (the nodes of a cluster),
-//     removed.go;
+//     removed.go, aliases.go (the names of later releases of Apache Iggy);
 //   - loading: load.go, then the layers file.go, env.go and flags.go; lines.go finds the line of
 //     a key in a file;
-//   - checking: validate.go, problem.go, nearest.go ("did you mean");
+//   - checking: validate.go, problem.go, nearest.go ("did you mean"), critical.go (variables that
+//     are never passed over), paths.go (paths as people type them);
 //   - values as text: value.go, size.go, duration.go;
 //   - what is written: display.go, text.go, current.go;
 //   - addresses.go: what a server binds, and what clients are told; hostname.go: nodes by name.

@@ -54,9 +54,16 @@ func (l *loader) readEnvironment(in LoadInput) map[string]string {
 	}
 	process := processVariables(in.Env)
 	collect(process)
-	if path := either(env, envEnvPath); path != "" {
-		collect(l.readEnvFile(path, in.OtherEnv))
+	var ofFile []variable
+	if path := l.resolveNamed(envEnvPath, either(env, envEnvPath)); path != "" {
+		ofFile = l.readEnvFile(path, in.OtherEnv)
+		collect(ofFile)
 		collect(process)
+	}
+	for _, v := range slices.Concat(process, ofFile) {
+		if _, _, ok := splitPrefix(v.name); !ok {
+			l.checkPrefix(v)
+		}
 	}
 	return env
 }
@@ -161,7 +168,11 @@ func (l *loader) applyVariable(name, suffix, text string) {
 		return // used already
 	}
 	if k := byEnv[suffix]; k != nil {
-		l.setKeyText(k, text, source)
+		l.setNamedText(k.name, text, source)
+		return
+	}
+	if alias := aliasByEnv[suffix]; alias != "" {
+		l.setNamedText(alias, text, source)
 		return
 	}
 	if path, ok := rosterPath(suffix); ok {
@@ -175,16 +186,21 @@ func (l *loader) applyVariable(name, suffix, text string) {
 		l.fail(ErrMoved, key, "", name, successor)
 		return
 	}
-	l.unknownVariable(name)
+	l.unknownVariable(name, text)
 }
 
 // unknownVariable reports a variable that is no key. With galgo's prefix it is misspelt, and an
-// error. With Apache Iggy's prefix it may belong to another program, and is a warning.
-func (l *loader) unknownVariable(name string) {
-	prefix, _, _ := splitPrefix(name)
+// error. With Apache Iggy's prefix it may belong to another program, and is a warning unless it is critical.
+func (l *loader) unknownVariable(name, text string) {
+	prefix, suffix, _ := splitPrefix(name)
 	want := hint(name, knownVariables(prefix))
 	if prefix == ownPrefix {
 		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], want)
+		return
+	}
+	if isCritical(suffix) && !asksForNothing(text) {
+		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], strings.TrimSpace(
+			"it may ask for encryption, TLS, authentication or a directory, so correct it or unset it; "+want))
 		return
 	}
 	where := l.variables[name]
@@ -196,8 +212,8 @@ func (l *loader) unknownVariable(name string) {
 
 func knownVariables(prefix string) []string {
 	names := []string{prefix + envConfigPath, prefix + envEnvPath}
-	for i := range keys {
-		names = append(names, prefix+envSuffix(keys[i].name))
+	for _, name := range knownKeys() {
+		names = append(names, prefix+envSuffix(name))
 	}
 	return names
 }

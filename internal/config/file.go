@@ -24,7 +24,7 @@ const fileMax = 1 << 20
 func (l *loader) choosePath(in LoadInput, env map[string]string) string {
 	for _, path := range []string{in.File, in.Flags[flagConfig], either(env, envConfigPath)} {
 		if path != "" {
-			return path
+			return l.resolveNamed("configuration file", path)
 		}
 	}
 	if _, err := os.Stat(DefaultPath); errors.Is(err, fs.ErrNotExist) {
@@ -110,13 +110,13 @@ func joinKey(prefix, name string) string {
 
 func (f *file) visit(name string, value any) {
 	sub, isTable := value.(map[string]any)
-	switch k := byName[name]; {
+	switch {
 	case name == rosterKey:
 		f.roster(value)
 	case name == issuersKey:
 		f.issuers(value)
-	case k != nil:
-		f.setValue(k, value)
+	case lookup(name) != nil:
+		f.setValue(name, value)
 	case isTable && sections[name]:
 		f.walk(name, sub)
 	case isTable && len(sub) > 0 && !isRemovedSection(name):
@@ -133,12 +133,12 @@ func isRemovedSection(name string) bool {
 	return ok
 }
 
-func (f *file) setValue(k *key, value any) {
-	source := f.source(k.name)
+func (f *file) setValue(name string, value any) {
+	k, source := lookup(name), f.source(name)
 	if text, ok := value.(string); ok && k.simplify != nil {
 		value = f.simplified(k, text, source)
 	}
-	f.setKey(k, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
+	f.setNamed(name, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
 }
 
 // roster stores the entries of the roster from the file.

@@ -89,8 +89,8 @@ func (l *loader) setSwitch(p *bool, name, text string) {
 
 // setByName stores a text under a dotted key.
 func (l *loader) setByName(name, text string, source Source) {
-	if k := byName[name]; k != nil {
-		l.setKeyText(k, text, source)
+	if lookup(name) != nil {
+		l.setNamedText(name, text, source)
 		return
 	}
 	if path, ok := strings.CutPrefix(name, rosterKey+"."); ok {
@@ -114,5 +114,5 @@ func knownKeys() []string {
 	for i := range keys {
 		names = append(names, keys[i].name)
 	}
-	return append(names, rosterKey)
+	return append(slices.AppendSeq(names, maps.Keys(aliases)), rosterKey)
 }

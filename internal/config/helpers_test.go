@@ -72,6 +72,7 @@ func wantText(t *testing.T, err error, parts ...string) {
 
 // others has a valid value other than the default for each active key.
 var others = map[string]string{
+	"system.logging.audit":                      "false",
 	"cluster.level_max":                         "2",
 	"cluster.rebalance.enabled":                 "false",
 	"cluster.rebalance.moves_per_minute":        "3",

@@ -14,17 +14,21 @@ const issuersKey = "http.jwt.trusted_issuers"
 
 const issuersMax = 16
 
-// TrustedIssuer is an identity provider. Whoever has one of its tokens for Audience acts as the user UserID.
+// TrustedIssuer is an identity provider. Whoever has one of its tokens for Audience acts as the user
+// with Username, or else as the one with UserID.
 type TrustedIssuer struct {
 	Issuer, Audience string
 	JWKSURL          string // of its public keys
 	UserID           int
+	Username         string
 }
 
-var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id"}
+var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id", "username"}
 
 // values are in the order of issuerFields.
-func (t *TrustedIssuer) values() []any { return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID} }
+func (t *TrustedIssuer) values() []any {
+	return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID, &t.Username}
+}
 
 func issuerKey(index any, field string) string {
 	return fmt.Sprintf("%s.%v.%s", issuersKey, index, field)
@@ -95,8 +99,11 @@ func (v *validation) issuers(j *JWT) {
 		if !isProtectedURL(t.JWKSURL) {
 			v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address")
 		}
-		if t.UserID == 0 {
-			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root")
+		switch {
+		case t.UserID == 0 && t.Username == "":
+			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username")
+		case t.UserID != 0 && t.Username != "":
+			v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want it or username, not both")
 		}
 	}
 }

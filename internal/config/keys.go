@@ -75,6 +75,9 @@ var sections = func() map[string]bool {
 	for i := range keys {
 		add(section(keys[i].name))
 	}
+	for name := range aliases {
+		add(section(name))
+	}
 	return m
 }()
 
@@ -198,5 +201,6 @@ func orList(words []string) string {
 func noBool(*Config) any     { return new(bool) }
 func noInt(*Config) any      { return new(int) }
 func noString(*Config) any   { return new(string) }
+func noList(*Config) any     { return new([]string) }
 func noSize(*Config) any     { return new(ByteSize) }
 func noDuration(*Config) any { return new(time.Duration) }

@@ -125,6 +125,8 @@ var systemKeys = []key{
 		help: "directory of the log files, below system.path"},
 	{name: "system.logging.level", def: "info", oneOf: levels, simplify: simpleLevel, at: func(c *Config) any { return &c.System.Logging.Level },
 		help: "least severe level that is logged"},
+	{name: "system.logging.audit", def: "true", at: func(c *Config) any { return &c.System.Logging.Audit },
+		help: "log who changes streams, topics, users, rights and offsets, at every system.logging.level"},
 	{name: "system.logging.file_enabled", def: "true", at: func(c *Config) any { return &c.System.Logging.FileEnabled },
 		help: "log to files too, not only to standard error"},
 	{name: "system.logging.max_file_size", def: "500 MB", at: func(c *Config) any { return &c.System.Logging.MaxFileSize },
@@ -198,6 +200,9 @@ func simpleLevel(text string) (level, dropped string) {
 			level = strings.ToLower(part)
 		}
 	}
+	if level == "none" {
+		level = "off"
+	}
 	return level, strings.Join(rest, ",")
 }
 
@@ -247,9 +252,6 @@ func validPort(text string) bool {
 func checkPath(text string) error {
 	if text == "" || strings.ContainsRune(text, 0) {
 		return errors.New("want a path")
-	}
-	if text[0] == '"' || text[0] == '\'' {
-		return errors.New("want a path without a quote before it")
 	}
 	return nil
 }

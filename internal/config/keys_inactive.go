@@ -12,6 +12,11 @@ const (
 	partOwnBuffers = "buffers that galgo does not have: frames go through the connection's own"
 	partOwnBus     = "a message bus that galgo does not use"
 	partOwnRepair  = "repair and links between nodes, whose bounds galgo has fixed"
+	partPlacement  = "a choice of the nodes for a partition; in galgo every node has every partition"
+	partCallout    = "authentication by a call to another service; see http.jwt.trusted_issuers"
+	partOwnPolls   = "limits of waiting polls that galgo sets itself; see system.memory_budget"
+	partOwnLog     = "a log for each partition, which galgo does not have; see wal.limit"
+	partChanges    = "a log of changes for clients; galgo has an audit log"
 )
 
 var inactiveKeys = []key{
@@ -57,4 +62,38 @@ var inactiveKeys = []key{
 	{name: "message_bus.reconnect_period", def: "5s", at: noDuration, class: ignored, part: partOwnRepair},
 	{name: "message_bus.close_peer_timeout", def: "2s", at: noDuration, class: ignored, part: partOwnRepair},
 	{name: "message_bus.close_grace", def: "2s", at: noDuration, class: ignored, part: partOwnRepair},
+
+	// Keys that Apache Iggy has added in its releases 0.9 and 0.10.
+	{name: "encryption.retired_kek_fingerprints", def: "[]", at: noList, class: defaultOnly, part: "keys for single streams; galgo encrypts all data under one key"},
+	{name: "external_auth.enabled", def: "false", at: noBool, class: defaultOnly, part: partCallout},
+	{name: "external_auth.url", def: "", at: noString, class: ignored, part: partCallout, secret: true},
+	{name: "external_auth.timeout", def: "5s", at: noDuration, class: ignored, part: partCallout},
+	{name: "external_auth.max_concurrent_callouts", def: "64", at: noInt, class: ignored, part: partCallout},
+	{name: "logging.sysinfo_print_interval", def: "10s", at: noDuration, class: ignored, part: "a log line about the load of the machine; see the metrics"},
+	{name: "cluster.default_replication_factor", def: "all", at: noString, class: ignored, part: partPlacement},
+	{name: "cluster.repair_gap_debounce_interval", def: "1s", at: noDuration, class: ignored, part: partOwnRepair},
+	{name: "cluster.coordinator.replica_connections_per_peer", def: "1", at: noInt, class: ignored, part: partOwnRepair},
+	{name: "sharding.deferred_poll_max_wait", def: "30s", at: noDuration, class: ignored, part: partOwnPolls},
+	{name: "sharding.deferred_poll_max_pending", def: "1024", at: noInt, class: ignored, part: partOwnPolls},
+	{name: "sharding.deferred_poll_max_pending_per_session", def: "64", at: noInt, class: ignored, part: partOwnPolls},
+	{name: "sharding.deferred_poll_max_read_bytes", def: "16 MiB", at: noSize, class: ignored, part: partOwnPolls},
+	{name: "sharding.deferred_poll_max_inflight_bytes", def: "64 MiB", at: noSize, class: ignored, part: partOwnPolls},
+	{name: "sharding.poll_completion_capacity", def: "1024", at: noInt, class: ignored, part: partOwnShards},
+	{name: "sharding.partition_io_capacity", def: "16", at: noInt, class: ignored, part: partOwnShards},
+	{name: "sharding.partition_io_bytes_max", def: "", at: noString, class: ignored, part: partOwnShards},
+	{name: "metadata.partitions_max", def: "0", at: noInt, class: defaultOnly, part: "a limit on the partitions of all topics together"},
+	{name: "metadata.change_log_resource_capacity", def: "65536", at: noInt, class: ignored, part: partChanges},
+	{name: "metadata.change_log_activity_capacity", def: "16384", at: noInt, class: ignored, part: partChanges},
+	{name: "partition.wal_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnLog},
+	{name: "partition.wal_group_commit_delay_micros", def: "0", at: noInt, class: ignored, part: partOwnLog},
+	{name: "partition.repair_memory_bytes_max", def: "1 GiB", at: noSize, class: ignored, part: partOwnRepair},
+	{name: "partition.dedup_clients_max", def: "4096", at: noInt, class: defaultOnly, part: "the table of a partition's producers, whose size galgo has fixed"},
+	{name: "partition.consumer_offsets_max", def: "4096", at: noInt, class: defaultOnly, part: "the table of a partition's offsets, whose size galgo has fixed"},
+	{name: "partition.offset_reservation_lease", def: "65536", at: noInt, class: ignored, part: "skipping offsets after a crash, which galgo does not do"},
+	{name: "message_bus.client_queue_capacity", def: "256", at: noInt, class: ignored, part: partOwnBus + "; see limits.requests_per_connection"},
+	{name: "message_bus.client_request_queue_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnBus + "; see limits.bytes_per_connection"},
+	{name: "message_bus.client_write_stall_timeout", def: "30s", at: noDuration, class: ignored, part: partOwnBus},
+	{name: "message_bus.replica_read_buffer_size", def: "32 KiB", at: noSize, class: ignored, part: partOwnRepair},
+	{name: "consumer_group.heartbeat_interval", def: "5s", at: noDuration, class: ignored, part: "heartbeats of group members; see heartbeat.interval"},
+	{name: "consumer_group.session_timeout", def: "30s", at: noDuration, class: ignored, part: "heartbeats of group members; see heartbeat.interval"},
 }

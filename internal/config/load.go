@@ -74,7 +74,7 @@ func Load(in LoadInput) (Config, Sources, error) {
 
 // applyLayers reads all layers, the strongest last. It does not validate the result.
 func applyLayers(in LoadInput) *loader {
-	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}}
+	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env}
 	l.sources.of = map[string]Source{}
 	env := l.readEnvironment(in)
 	l.applyFile(l.choosePath(in, env))
@@ -92,6 +92,20 @@ type loader struct {
 	given    map[*key]given // the values of defaultOnly and ignored keys
 	// variables has the file:line of each variable, empty for those of the process.
 	variables map[string]string
+	assigned  map[string]assignment // by the name or alias that was used
+	environ   []string
+	// formerDataPath is the data directory of releases that did not know IGGY_PATH; empty unless that is set.
+	formerDataPath string
+}
+
+// getenv returns a variable of the process, whichever program it is for.
+func (l *loader) getenv(name string) (value string) {
+	for _, line := range l.environ {
+		if text, ok := strings.CutPrefix(line, name+"="); ok {
+			value = text
+		}
+	}
+	return value
 }
 
 // given is the value of a key without a field.
@@ -115,6 +129,14 @@ func (l *loader) setKeyText(k *key, text string, source Source) {
 		text = l.simplified(k, text, source)
 	}
 	l.setKey(k, text, source, func(p any) error { return setText(p, text) })
+}
+
+// setNamedText is setKeyText for a text that was given under the name or the alias of a key.
+func (l *loader) setNamedText(name, text string, source Source) {
+	if k := lookup(name); k.simplify != nil {
+		text = l.simplified(k, text, source)
+	}
+	l.setNamed(name, text, source, func(p any) error { return setText(p, text) })
 }
 
 // simplified returns the part of a value that galgo understands, and warns of the rest.
@@ -146,6 +168,8 @@ func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) 
 
 // finish validates the configuration that the layers have made.
 func (l *loader) finish() {
+	l.checkAliases()
+	l.resolvePaths()
 	l.checkGiven()
 	for _, p := range l.cfg.problems() {
 		p.Where = l.whereOf(p.Key)
@@ -153,6 +177,9 @@ func (l *loader) finish() {
 	}
 	l.checkReplica()
 	l.checkReach()
+	if e := l.cfg.System.Encryption; !e.Enabled && e.Key+e.KeyFile != "" {
+		l.warn("a key for encryption is set, but the data are not encrypted: system.encryption.enabled is false")
+	}
 	slices.SortStableFunc(l.problems, func(a, b *Problem) int {
 		return strings.Compare(a.Where, b.Where)
 	})

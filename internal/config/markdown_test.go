@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 )
@@ -50,6 +52,14 @@ galgo: config: --set: unknown key tcp.adress: did you mean tcp.address?
 
 Unknown keys, flags and ^GALGO_^ variables are mistakes, and so are malformed values. An unknown ^IGGY_^ variable only
 causes a warning, as it may belong to another program, and so does any other name in the file of ^GALGO_ENV_PATH^.
+But a variable that seems to ask for encryption, TLS, authentication or a directory, such as ^IGGY_ENCRYPTON_ENABLED^ or
+^IGGY_DATA_DIR^, is a mistake: the server obeys it or does not start.
+
+## Paths
+
+In every path of a setting or flag, ^~^, ^~user^, ^$NAME^ and ^${NAME}^ are replaced as a shell does it, and blanks at both ends are
+taken off. A variable that is not set, a quote before the path and a comment behind it are mistakes. Relative paths begin at the
+working directory. Data that an earlier release put into a directory named ^~^ are still used, with a warning.
 
 ## What a running server uses
 
@@ -134,6 +144,7 @@ func markdown() string {
 		}
 	}
 	b.WriteString(markdownRoster())
+	b.WriteString(markdownAliases())
 	b.WriteString(markdownInactive())
 	b.WriteString(markdownRemoved())
 	return strings.ReplaceAll(b.String(), "^", "`")
@@ -197,6 +208,16 @@ func markdownRoster() string {
 	}
 	for _, f := range advertisedFields {
 		fmt.Fprintf(&b, "| `%s[].%s` | %s |\n", advertisedName, f.name, f.help)
+	}
+	return b.String()
+}
+
+func markdownAliases() string {
+	var b strings.Builder
+	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nThese work in files, variables (^IGGY_PATH^) and flags. Different values under both names of a key are a mistake.\n" +
+		"A stronger layer may override the other name, but for the data directory and encryption only its default.\n\n| Name | Key |\n| --- | --- |\n")
+	for _, name := range slices.Sorted(maps.Keys(aliases)) {
+		fmt.Fprintf(&b, "| ^%s^ | ^%s^ |\n", name, aliases[name].name)
 	}
 	return b.String()
 }

@@ -12,6 +12,7 @@ var removedKeys = []struct{ name, successor string }{
 	{"system.partition.size_of_messages_required_to_save", "give the topic option size_of_messages_required_to_save when creating a topic"},
 	{"system.segment.size", "give the topic option segment_size when creating a topic"},
 	{"system.segment.preallocate", "give the topic option preallocate_segments when creating a topic"},
+	{"partition.consumer_offset_enforce_fsync", "offsets are as durable as the messages of their topic"},
 	{"system.message_deduplication.", "it has no successor"},
 	{"extra.", "it has no successor"},
 }

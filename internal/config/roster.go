@@ -82,6 +82,10 @@ const advertisedName = "advertised_addresses"
 // setNode stores a value of the roster. path is what follows cluster.nodes, such as 0.ports.tcp.
 func (l *loader) setNode(path, shown string, source Source, assign func(p any) error) {
 	name := rosterKey + "." + path
+	if _, field, _ := strings.Cut(path, "."); field == "rack" {
+		l.warn(source.Where, ": ", name, " has no effect: it belongs to ", partPlacement)
+		return
+	}
 	p, err := l.cfg.Cluster.place(path)
 	if err != nil {
 		l.fail(ErrUnknown, "key "+name, "", source.Where, err.Error())

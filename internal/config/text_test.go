@@ -98,7 +98,7 @@ func TestCurrentReads(t *testing.T) {
 		for range rapid.IntRange(0, 3).Draw(r, "networks") {
 			c.Cluster.Nodes[0].AdvertisedAddresses = append(c.Cluster.Nodes[0].AdvertisedAddresses, AdvertisedAddress{"10.0.0.0/8", "host"})
 		}
-		c.System.Path = "a" + text.Draw(r, "path")
+		c.System.Path = "a" + strings.NewReplacer("$", "", "#", "").Replace(text.Draw(r, "path")) + "z" // loading expands variables, and trims
 		c.WAL.Limit = ByteSize(rapid.Uint64Range(uint64(128*MiB), uint64(GiB)).Draw(r, "limit"))
 		c.HTTP.Enabled = rapid.Bool().Draw(r, "http")
 		if err := c.Validate(); err != nil {

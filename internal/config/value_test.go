@@ -137,7 +137,7 @@ func FuzzFile(f *testing.F) {
 	f.Add("a.b = [1,\n2]\n[[cluster.nodes]]\nname = '''\n[x]\n'''\nports = {tcp = 1}\n[cluster.nodes.ports]\nquic = 2\n")
 	f.Add("[a.'b.c']\n\"d\\\"\" = \"#\" # x\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		l := &loader{cfg: Default(), given: map[*key]given{}}
+		l := &loader{cfg: Default(), given: map[*key]given{}, assigned: map[string]assignment{}}
 		l.sources.of = map[string]Source{}
 		l.applyTOML("f", text)
 		l.finish()

@@ -1,0 +1,102 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+)
+
+// aliases has the names that Apache Iggy's server gives to keys since its release 0.9, which dropped the table system.
+var aliases = func() map[string]*key {
+	m := map[string]*key{
+		"path":                        byName[dataPathKey],
+		"node.advertised_address":     byName["tcp.advertised_address"],
+		"partition.validate_checksum": byName["system.partition.validate_checksum"],
+		"partition.path":              byName["system.partition.path"],
+		"message_bus.connections_max": byName["limits.connections"],
+		previousKeysAlias:             byName["system.encryption.older_keys"],
+	}
+	for i := range keys {
+		switch section(keys[i].name) {
+		case "system.runtime", "system.logging", "system.encryption", "system.memory_pool", "system.sharding":
+			m[strings.TrimPrefix(keys[i].name, "system.")] = &keys[i]
+		}
+	}
+	return m
+}()
+
+// previousKeysAlias is a list, while its key is a text with commas.
+const previousKeysAlias = "encryption.previous_keys"
+
+// aliasByEnv finds an alias by the part of a variable after its prefix.
+var aliasByEnv = func() map[string]string {
+	m := make(map[string]string, len(aliases))
+	for name := range aliases {
+		m[envSuffix(name)] = name
+	}
+	return m
+}()
+
+// lookup finds a key by its name or its alias; nil if there is none.
+func lookup(name string) *key {
+	if k := byName[name]; k != nil {
+		return k
+	}
+	return aliases[name]
+}
+
+// assignment is the value that a key was last given under one of its names.
+type assignment struct {
+	value  string
+	source Source
+}
+
+// setNamed stores a value that was given under the name or the alias of a key.
+func (l *loader) setNamed(name, shown string, source Source, assign func(p any) error) {
+	k, problems := lookup(name), len(l.problems)
+	if name == previousKeysAlias {
+		assign = joinedList(assign)
+	}
+	if k.name == dataPathKey && name != k.name && strings.HasPrefix(source.Where, referencePrefix) {
+		l.formerDataPath = l.cfg.System.Path
+	}
+	var scratch Config
+	value := k.at(&scratch)
+	l.setKey(k, shown, source, assign)
+	if len(l.problems) == problems && assign(value) == nil {
+		l.assigned[name] = assignment{valueText(value), source}
+	}
+}
+
+// joinedList reads a list, and stores it as a text with commas.
+func joinedList(assign func(p any) error) func(p any) error {
+	return func(p any) error {
+		var list []string
+		if err := assign(&list); err != nil {
+			return err
+		}
+		return setText(p, strings.Join(list, ","))
+	}
+}
+
+// checkAliases refuses a key that has different values under two of its names. A stronger layer wins as usual,
+// unless that could lose data or its protection; then only a default gives way.
+func (l *loader) checkAliases() {
+	for name, first := range l.assigned {
+		for otherName, second := range l.assigned {
+			k := lookup(name)
+			if k != lookup(otherName) || name >= otherName || first.value == second.value {
+				continue
+			}
+			weaker := first
+			if second.source.Layer < first.source.Layer {
+				weaker = second
+			}
+			if first.source.Layer != second.source.Layer && (!isCritical(envSuffix(k.name)) || weaker.value == k.canonical()) {
+				continue
+			}
+			l.fail(ErrInvalid, name, k.mask(first.value), first.source.Where,
+				fmt.Sprintf("%s: %s = %s is another name of the same setting; give only one of them",
+					second.source.Where, otherName, quoteTOML(k.mask(second.value))))
+		}
+	}
+}

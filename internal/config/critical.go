@@ -1,0 +1,59 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// A variable that is no setting may belong to another program, and is passed over. That is not safe if it was meant to
+// ask for encryption, TLS, authentication or a data directory: such critical variables stop the start.
+
+// criticalWords make a variable critical wherever they stand in its name.
+var criticalWords = []string{"ENCRYPT", "ENCRYPTED", "ENCRYPTION", "TLS", "SSL", "CERT", "CERTIFICATE", "AUTH", "AUTHENTICATION", "JWT", "ROOT", "SECRET"}
+
+// placeWords make a variable critical if its name has no other words, as in DATA_DIR.
+var placeWords = []string{"SYSTEM", "LOCAL", "STORAGE", "DATA", "PATH", "DIR", "DATADIR", "DIRECTORY", "CONFIG", "ENV", "FILE"}
+
+// isCritical judges a variable by the part after its prefix.
+func isCritical(suffix string) bool {
+	words := strings.FieldsFunc(strings.ToUpper(suffix), func(r rune) bool { return r == '_' || r == '.' || r == '-' })
+	onlyPlaces := len(words) > 0
+	for _, word := range words {
+		resembles := func(known string) bool { return isMisspelling(word, known) }
+		if slices.ContainsFunc(criticalWords, resembles) {
+			return true
+		}
+		onlyPlaces = onlyPlaces && slices.ContainsFunc(placeWords, resembles)
+	}
+	return onlyPlaces || slices.Contains([]string{"PATH", "SYSTEMPATH"}, strings.Join(words, ""))
+}
+
+// isMisspelling reports whether word is known, has two neighbouring letters of it swapped, or differs by a typing
+// error. Words of three letters get no typing errors, as too many other words are that near to them.
+func isMisspelling(word, known string) bool {
+	for i := 1; i < len(word); i++ {
+		if word[:i-1]+word[i:i+1]+word[i-1:i]+word[i+1:] == known {
+			return true
+		}
+	}
+	return distance(word, known) <= min(len(known)/4, 2)
+}
+
+// asksForNothing reports whether a value switches something off.
+func asksForNothing(text string) bool {
+	return isWord(strings.TrimSpace(text), "false", "0", "off", "no")
+}
+
+// checkPrefix refuses a critical setting whose prefix is misspelt or in lower case.
+func (l *loader) checkPrefix(v variable) {
+	prefix, suffix, _ := strings.Cut(strings.ToUpper(v.name), "_")
+	known := byEnv[suffix] != nil || aliasByEnv[suffix] != "" || suffix == envConfigPath || suffix == envEnvPath
+	if !known || v.text == "" || !isCritical(suffix) || asksForNothing(v.text) {
+		return
+	}
+	for _, meant := range []string{ownPrefix, referencePrefix} {
+		if isMisspelling(prefix, strings.TrimSuffix(meant, "_")) {
+			l.fail(ErrUnknown, "variable "+printable(v.name), "", v.where, "did you mean "+meant+suffix+"?")
+		}
+	}
+}
