@@ -13,10 +13,14 @@ import (
 type Change struct {
 	Operation schema.Operation
 	Body      []byte // as schema has it; belongs to the node from now on
+
+	fields schema.Body // of Body, if they are known
 }
 
 // ChangeOf makes a change from its fields.
-func ChangeOf(op schema.Operation, fields schema.Body) Change { return Change{op, fields.Append(nil)} }
+func ChangeOf(op schema.Operation, fields schema.Body) Change {
+	return Change{op, fields.Append(nil), fields}
+}
 
 // Repeat tells a request that comes again from a new one. Each request of a session has a higher number than the
 // one before; one with a number that was used gets the answer of then. The sum is of the request's bytes, and 0
@@ -33,17 +37,23 @@ type Repeat struct {
 
 // Change runs a change for a session, at most once, and waits for it.
 func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Answer {
+	if notify := c.broker.events.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
+		(*notify)()
+	}
+	audited := c.auditChange(s, r, &change)
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,
-	}, nil)
-	switch {
-	case !ok:
-		return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
-	case reply.Outcome == metadata.OutcomeReply:
+	}, audited.finish)
+	if !ok {
+		reply = metadata.Answer{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
+	}
+	audited.finish(reply)
+	switch reply.Outcome {
+	case metadata.OutcomeReply:
 		c.leftGroup(s, &change)
 		reply.Body = tellNewTopics(&reply)
-	case reply.Outcome == metadata.OutcomeEvict:
+	case metadata.OutcomeEvict:
 		// The session is gone at the node too: there is nothing to detach.
 		c.broker.registry.unbind(c, s)
 	}

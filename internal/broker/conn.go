@@ -53,9 +53,11 @@ type Conn struct {
 	once   bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
-	begun     time.Time // when the request came that is being served
-	ahead     readAhead
-	responses *MemoryPool // nil unless a Reader holds the memory of the responses
+	begun        time.Time // when the request came that is being served
+	ahead        readAhead
+	responses    *MemoryPool // nil unless a Reader holds the memory of the responses
+	seeks        seekDetector
+	seekExpected bool
 }
 
 // NewID gives a connection its number. Connections are numbered as they arrive, before their transport is open.

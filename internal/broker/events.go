@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,7 +15,10 @@ const eventsPerSecond = 10
 // events writes what happens to clients to the log. It never writes what a client sent in a body: names typed in the
 // wrong field may be passwords.
 type events struct {
-	log *slog.Logger
+	log   *slog.Logger
+	audit *auditLog
+
+	beforeUserDeletion atomic.Pointer[func()]
 
 	mu         sync.Mutex
 	second     int64
@@ -22,7 +26,7 @@ type events struct {
 	suppressed int
 }
 
-func newEvents(log *slog.Logger) *events { return &events{log: log} }
+func newEvents(log *slog.Logger) *events { return &events{log: log, audit: newAuditLog(log)} }
 
 // allowed reports whether another record about a peer's fault may be written, and how many were left out before it.
 func (e *events) allowed() (ok bool, suppressed int) {
@@ -65,13 +69,14 @@ func (e *events) fault(message string, attrs ...slog.Attr) {
 }
 
 func (e *events) login(c *Conn, s *Session, software, version string) {
-	e.log.LogAttrs(context.Background(), slog.LevelInfo, "client signed in", append(c.attrs(),
+	c.seeks.commandLine.Store(software == commandLineSoftware)
+	e.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed in", append(c.attrs(),
 		slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()),
 		slog.Uint64("session", s.Epoch), slog.String("sdk", software), slog.String("sdk_version", version))...)
 }
 
 func (e *events) logout(c *Conn, s *Session) {
-	e.log.LogAttrs(context.Background(), slog.LevelInfo, "client signed out", append(c.attrs(),
+	e.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed out", append(c.attrs(),
 		slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))...)
 }
 

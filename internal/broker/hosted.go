@@ -16,7 +16,7 @@ func (c *Conn) Host(who *Identity, name string) *Session {
 	s := Guest(who, "")
 	c.guest.Store(s)
 	c.Spoke()
-	c.broker.events.log.LogAttrs(context.Background(), slog.LevelInfo, "client signed in", append(c.attrs(),
+	c.broker.events.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed in", append(c.attrs(),
 		slog.Uint64("user", uint64(s.Actor.User)), slog.String("name", fmt.Sprintf("%.100s", name)))...)
 	return s
 }

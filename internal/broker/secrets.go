@@ -109,7 +109,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user ga
 // hashed.
 func (c *Conn) rehash(ctx context.Context, u *metadata.User, current, next string) (refusal galgo.Code, hash string, err error) {
 	c.link.Flush()
-	leave, ok := c.broker.throttle.enter(ctx, c.source)
+	leave, ok := c.awaitPasswordTurn(ctx, u.Name)
 	if !ok {
 		return 0, "", auth.ErrBusy
 	}

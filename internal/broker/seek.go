@@ -22,6 +22,7 @@ type Move struct {
 // PlanSeek says how to move a group that the query has found in these partitions. PollLast is the end.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy) ([]Move, galgo.Code) {
 	if !q.May(metadata.RulePoll, e) {
+		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
 	var moves []Move
@@ -47,6 +48,7 @@ func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy)
 // guest is one for a moment. CodeConsumerGroupPartitionNotOwned says that the group has others, who would go on from where they are.
 // CodeInvalidOffset says that a partition was purged since the plan, or that it or the group was made anew.
 func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (made int, code galgo.Code) {
+	defer func() { c.auditSeek(who.Actor, e, moves, made, code) }()
 	if e.Group.MemberCount() > 0 {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned
 	}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"galgo"
@@ -14,12 +15,13 @@ import (
 // another node.
 
 // Ticket stands for a login of a guest. The protocol signs it and gives it to the client. It ends as a session does: when
-// the user is deleted, made inactive or given another password.
+// the user is deleted, made inactive or given another password. It also ends with the access token that it came from.
 type Ticket struct {
 	ID      string // unique; the protocol chooses it
 	Actor   metadata.Actor
 	Op      uint64 // of the metadata at the login
 	TokenOp uint64 // that made the access token of the login; 0 for a password
+	Digest  string // of the signed ticket, as the client presents it; see Keep
 }
 
 // Ticket makes a ticket. It reports false if the credentials have been replaced since they were checked.
@@ -40,14 +42,19 @@ func (c *Conn) Redeem(ctx context.Context, t *Ticket) (Identity, galgo.Code) {
 	view := c.broker.backend.View()
 	u, known := view.User(galgo.NumericID(t.Actor.User))
 	_, revoked := view.Client(t.revocation())
-	if !known || revoked || u.Actor() != t.Actor || !u.Active || u.SessionsFrom > t.Op {
+	if !known || revoked || u.Actor() != t.Actor || !u.Active || u.SessionsFrom > t.Op && !c.IsKept(ctx, t) {
 		return Identity{}, galgo.CodeUnauthenticated
 	}
-	return Identity{t.Actor, metadata.PasswordOf(u)}, galgo.CodeOK
+	if t.TokenOp == 0 {
+		return Identity{t.Actor, metadata.PasswordOf(u)}, galgo.CodeOK
+	}
+	if !c.Renewable(t) {
+		return Identity{}, galgo.CodeUnauthenticated
+	}
+	return Identity{t.Actor, metadata.Credential{Kind: metadata.CredentialToken, Op: t.TokenOp}}, galgo.CodeOK
 }
 
-// Renewable reports whether a ticket may be exchanged for a new one: not after its access token has gone, or whoever stole
-// that token could stay for ever.
+// Renewable reports whether the access token that a ticket came from, if any, still exists and has not expired.
 func (c *Conn) Renewable(t *Ticket) bool {
 	view := c.broker.backend.View()
 	u, known := view.User(galgo.NumericID(t.Actor.User))
@@ -62,9 +69,45 @@ func (c *Conn) Renewable(t *Ticket) bool {
 	return false
 }
 
+// Keep lets a ticket outlive the change of its user's password that it has made itself, at op. An entry of the
+// client table tells all nodes. If the table drops that entry, the ticket ends.
+func (c *Conn) Keep(ctx context.Context, t *Ticket, op uint64) galgo.Code {
+	if !c.Refresh(ctx) {
+		return galgo.CodeTransientNotAccepted
+	}
+	u, known := c.broker.backend.View().User(galgo.NumericID(t.Actor.User))
+	if !known || u.Actor() != t.Actor || u.SessionsFrom != op {
+		return galgo.CodeOK // it was another user's password, or the logins have ended again
+	}
+	return c.mark(ctx, &Identity{t.Actor, metadata.PasswordOf(u)}, t.exemption(op))
+}
+
+// IsKept reports whether Keep has exempted the ticket from the last end of its user's logins.
+func (c *Conn) IsKept(ctx context.Context, t *Ticket) bool {
+	kept := func() bool {
+		view := c.broker.backend.View()
+		u, known := view.User(galgo.NumericID(t.Actor.User))
+		if !known || u.SessionsFrom <= t.Op {
+			return false
+		}
+		_, marked := view.Client(t.exemption(u.SessionsFrom))
+		return marked
+	}
+	return kept() || c.Refresh(ctx) && kept()
+}
+
+func (t *Ticket) exemption(op uint64) galgo.ClientID {
+	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, fmt.Sprintf("kept at %d: %s", op, t.Digest))
+}
+
 // Revoke ends a ticket on all nodes, for as long as the client table keeps the entry that says so.
 func (c *Conn) Revoke(ctx context.Context, who *Identity, t *Ticket) galgo.Code {
-	in, no := c.openSession(ctx, t.revocation(), who, schema.OperationDetach)
+	return c.mark(ctx, who, t.revocation())
+}
+
+// mark leaves an entry in the client table.
+func (c *Conn) mark(ctx context.Context, who *Identity, id galgo.ClientID) galgo.Code {
+	in, no := c.openSession(ctx, id, who, schema.OperationDetach)
 	if !no.Refused() {
 		c.broker.detacher.add(farewell{in.Session.Client, in.Session.Epoch, who.Actor.User, schema.OperationDetach})
 	}
@@ -115,3 +158,15 @@ func (c *Conn) UserSecret(user uint32) string {
 func (c *Conn) Allows(s *Session, rule metadata.Rule, stream, topic uint32) bool {
 	return c.broker.backend.View().Allows(s.Actor, rule, stream, topic)
 }
+
+// ActorOf returns who has a user id now, active or not.
+func (b *Broker) ActorOf(user uint32) (metadata.Actor, bool) {
+	u, known := b.backend.View().User(galgo.NumericID(user))
+	if !known {
+		return metadata.Actor{}, false
+	}
+	return u.Actor(), true
+}
+
+// BeforeUserDeletion has f called before a client of this node deletes a user. It replaces an earlier f.
+func (b *Broker) BeforeUserDeletion(f func()) { b.events.beforeUserDeletion.Store(&f) }

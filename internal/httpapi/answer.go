@@ -41,7 +41,7 @@ func (r *Request) Write(b []byte) (written int, err error) {
 	for written < len(b) && err == nil {
 		r.writeUntil(time.Now().Add(StallTime))
 		var n int
-		n, err = r.w.Write(b[written:min(len(b), written+writePiece)])
+		n, err = r.transmit(b[written:min(len(b), written+writePiece)], len(b))
 		written += n
 	}
 	return written, err

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
@@ -74,7 +75,7 @@ func (r *Request) Reauthenticate() error {
 }
 
 func loginEnded() *Error {
-	return Coded(galgo.CodeUnauthenticated, "the login has ended: it was signed out, or its user was deleted, made inactive or given another password")
+	return Coded(galgo.CodeUnauthenticated, "the login has ended: it was signed out, its access token is gone, or its user was deleted, made inactive or given another password")
 }
 
 func (r *Request) checkBearer() (broker.Identity, error) {
@@ -162,13 +163,32 @@ func (r *Request) Renew(token string) (Login, error) {
 	if err := r.catchUp(); err != nil {
 		return Login{}, err
 	}
+	checkedAt := r.Server.Broker.AppliedOp()
 	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
-	if r.token == nil || !r.Conn.Renewable(&r.token.ticket) {
-		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer, or of a login with an access token that is gone")
+	if r.token == nil {
+		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer")
 	}
-	return r.sign(&r.token.ticket)
+	ticket := r.token.ticket
+	ticket.Op = max(ticket.Op, checkedAt) // the login may have changed the password since it began
+	return r.sign(&ticket)
+}
+
+// ChangePassword replaces the password of a user. That ends the user's logins, but for the one that asks.
+func (r *Request) ChangePassword(user galgo.Identifier, current, next string) error {
+	var op uint64
+	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Answer {
+		answer := r.Conn.ChangePassword(r.Context(), s, once, user, current, next)
+		op = answer.Op
+		return answer
+	})
+	if err == nil && r.token != nil {
+		// The password has changed whether this succeeds or not. If it does not, the client signs in again.
+		r.Conn.Begin()
+		r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Keep(r.Context(), &r.token.ticket, op) })
+	}
+	return err
 }
 
 // SignOut ends the login whose token the request has. Other credentials stay valid.

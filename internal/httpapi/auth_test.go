@@ -96,7 +96,7 @@ func TestAnAccessTokenExpiresOnAQuietServer(t *testing.T) {
 		r.with("raw").want(401, me, "")
 		r.want(401, "POST /login/token/raw", "")
 		r.want(401, "POST /renew/"+login.token, "")
-		login.want(200, me, "")
+		login.want(401, me, "")
 	})
 }
 

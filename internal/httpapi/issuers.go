@@ -124,9 +124,23 @@ func fetchKeys(ctx context.Context, address string) (*keySet, error) {
 }
 
 func (i *issuer) identity(r *Request) (broker.Identity, error) {
+	if i.Username != "" {
+		who, ok := r.Conn.VouchedByName(i.Username)
+		if !ok || who.Actor.User == rootID {
+			return broker.Identity{}, invalidToken(fmt.Sprintf("stands for user %q, who does not exist, is inactive or is root", i.Username)).
+				Advise("correct username in http.jwt.trusted_issuers")
+		}
+		return who, nil
+	}
 	who, ok := r.Conn.Vouched(uint32(i.UserID))
 	if !ok {
 		return who, invalidToken(fmt.Sprintf("stands for user %d, who does not exist or is inactive", i.UserID)).Advise("correct user_id in http.jwt.trusted_issuers")
 	}
+	if !r.Server.issuerUsers.isFirst(i.Issuer, who.Actor) {
+		return broker.Identity{}, invalidToken(fmt.Sprintf("stands for user %d, who was deleted; another user has that id now", i.UserID)).
+			Advise("replace user_id by username in http.jwt.trusted_issuers")
+	}
 	return who, nil
 }
+
+const rootID = 0

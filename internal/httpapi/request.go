@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"net/http"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -98,4 +99,10 @@ func (r *Request) Unburden() {
 func (r *Request) release() {
 	r.Unburden()
 	r.body.recycle()
+}
+
+// PolledRecently reports whether the user has read messages over HTTP at this node in the last ten minutes.
+func (r *Request) PolledRecently() bool {
+	last, ok := r.Server.lastPolls.Load(r.Who.Actor.User)
+	return ok && time.Since(last.(time.Time)) < 10*time.Minute
 }

@@ -151,5 +151,8 @@ func (r *Request) run(route *Route) (err error) {
 			return err
 		}
 	}
+	if route.Kind == broker.KindPoll {
+		r.Server.lastPolls.Store(r.Who.Actor.User, time.Now())
+	}
 	return route.Serve(r)
 }

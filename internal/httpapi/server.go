@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,15 +40,17 @@ type Server struct {
 	Config *config.Config // not to be changed
 	Log    *slog.Logger
 
-	mux      http.ServeMux
-	patterns []string
-	tokens   *tokens
-	issuers  []*issuer
-	attempts attempts
-	senders  senders
-	guard    *OriginGuard
-	loopback bool // only this machine can connect
-	open     atomic.Int64
+	mux         http.ServeMux
+	patterns    []string
+	tokens      *tokens
+	issuers     []*issuer
+	issuerUsers issuerUsers
+	attempts    attempts
+	lastPolls   sync.Map // time.Time by user id
+	senders     senders
+	guard       *OriginGuard
+	loopback    bool // only this machine can connect
+	open        atomic.Int64
 
 	stopping context.Context
 	stop     context.CancelFunc
@@ -60,6 +63,7 @@ func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
 	s.serving = semaphore.NewWeighted(math.MaxInt64)
 	s.guard, s.loopback = NewOriginGuard(c), config.IsLoopbackHost(hostName(c.HTTP.Address))
 	s.stopping, s.stop = context.WithCancel(context.Background())
+	s.issuerUsers.log = log
 	s.mux.HandleFunc(anyPath, s.noRoute)
 	return s
 }
@@ -80,6 +84,7 @@ func (s *Server) ServesConsole() bool {
 // listener. secure is nil for plain HTTP.
 func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) error {
 	defer s.Broker.Serve()()
+	defer s.watchIssuerUsers(ctx)()
 	requests, abort := context.WithCancel(context.WithoutCancel(ctx))
 	server := &http.Server{
 		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: requestHeaderMax, ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,

@@ -97,6 +97,7 @@ type claims struct {
 		Born    uint64 `json:"born"`
 		Op      uint64 `json:"op"`
 		TokenOp uint64 `json:"token_op,omitempty"`
+		Nonce   string `json:"nonce,omitempty"` // makes each token of a login differ from the others
 		Client
 	} `json:"galgo"`
 
@@ -113,6 +114,7 @@ func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
 		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(life)),
 	}}
 	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = ticket.Actor.Born, ticket.Op, ticket.TokenOp, r.Client
+	c.Login.Nonce = rand.Text()[:12]
 	keys := r.keysOf(ticket.Actor.User)
 	if len(keys) == 0 {
 		return Login{}, loginEnded()
@@ -189,6 +191,10 @@ func (r *Request) signedClaims(text string) (*claims, error) {
 func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	t := r.Server.tokens
 	user, err := strconv.ParseUint(c.Subject, 10, 32)
+	digest := sha512.Sum512_256([]byte(c.text))
+	c.ticket = broker.Ticket{
+		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
+	}
 	switch {
 	case err != nil || c.ID == "":
 		return invalidToken("is not of a login")
@@ -197,9 +203,11 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 		return invalidToken("has another issuer or audience than http.jwt accepts")
 	case len(t.keys) == 0 && r.Server.Broker.AppliedOp() < c.Login.Op && !r.Conn.Refresh(r.Context()):
 		return busy() // this node may not know the key yet
-	case !slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
+	case slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
+	case len(t.keys) == 0 && r.Conn.IsKept(r.Context(), &c.ticket):
+		// The key has changed with the password. The digest shows that this very token was verified before.
+	default:
 		return invalidToken("was not signed by this server; without http.jwt.encoding_secret a restart of a single node ends its tokens")
 	}
-	c.ticket = broker.Ticket{ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp}
 	return nil
 }

@@ -2,9 +2,11 @@ package kafka
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -100,7 +102,15 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
 	if code == 0 && !r.conn.Allows(r.session, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
 		code = r.code(galgo.CodeUnauthorized)
 	}
+	if code == kerr.TopicAuthorizationFailed.Code {
+		r.audit(galgo.CodeUnauthorized, name)
+	}
 	return e, denialOf(code, name)
+}
+
+// audit records a change of a topic that does not pass the broker's Change, under the name of the request.
+func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
+	r.conn.Audit(r.who.Actor, kmsg.NameForKey(r.api.key), code, append(about, slog.String("topic", fmt.Sprintf("%.249s", topic)))...)
 }
 
 // upgraded refuses what a node of an earlier release would stop at.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,9 @@ import (
 
 // httpRetry is the pause between attempts to bind an address for HTTP that was taken.
 const httpRetry = time.Second
+
+// issuerUsersName is the file in system.runtime.path that says which users the trusted issuers stand for.
+const issuerUsersName = "issuer_users.json"
 
 // httpListener is the node's listener for HTTP.
 type httpListener struct {
@@ -38,6 +42,12 @@ func (n *Node) listenHTTP() error {
 		return err
 	}
 	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.log), secure: secure}
+	if n.owned != nil {
+		err = h.server.KeepIssuerUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName))
+		if err != nil {
+			return err
+		}
+	}
 	if err := n.addRoutes(h.server); err != nil {
 		return err
 	}

@@ -36,30 +36,30 @@ func New(c config.Logging, dataDir string, stderr io.Writer, clock func() time.T
 	if clock == nil {
 		clock = time.Now
 	}
-	options := slog.HandlerOptions{Level: c.SlogLevel(), ReplaceAttr: replace}
+	options := slog.HandlerOptions{Level: config.LevelTrace, ReplaceAttr: replace}
 	console := newQueue(stderr, func(lines int) []byte {
 		return missingRecord(clock(), lines, "lines are missing here: standard error did not take them", func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, &options) })
 	})
 	text := slog.NewTextHandler(console, &options)
 	if !c.FileEnabled {
-		return &Logs{logger: slog.New(text), stderr: console}, nil
+		return &Logs{logger: withLevel(text, c), stderr: console}, nil
 	}
 	if err := check(c); err != nil {
 		return nil, err
 	}
 	f := newFile(c, filepath.Join(dataDir, c.Path, FileName), clock)
 	f.complain = func(err error) {
-		if ctx := context.Background(); text.Enabled(ctx, slog.LevelError) {
+		if c.SlogLevel() <= slog.LevelError {
 			record := slog.NewRecord(clock(), slog.LevelError, "log file: records may be here only until it works again", 0)
 			record.AddAttrs(slog.String("err", err.Error()))
-			text.Handle(ctx, record) // there is nowhere left to report an error
+			text.Handle(context.Background(), record) // there is nowhere left to report an error
 		}
 	}
 	lines := newQueue(f, func(lines int) []byte {
 		return missingRecord(clock(), lines, "records are missing here: the log file did not take them in time", jsonHandler)
 	})
 	json := slog.NewJSONHandler(lines, &options)
-	return &Logs{slog.New(slog.NewMultiHandler(json, text)), console, lines, f, c.RotationCheckInterval}, nil
+	return &Logs{withLevel(slog.NewMultiHandler(json, text), c), console, lines, f, c.RotationCheckInterval}, nil
 }
 
 func jsonHandler(w io.Writer) slog.Handler {

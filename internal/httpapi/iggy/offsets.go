@@ -75,7 +75,12 @@ func storeOffset(r *httpapi.Request) error {
 	p.body(&in)
 	consumer, _ := p.scalar("consumer_id", in.Consumer)
 	offset := required(p, "offset", in.Offset)
-	return writeOffset(p, p.cursor(in.Kind, consumer, in.PartitionID), func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+	c := p.cursor(in.Kind, consumer, in.PartitionID)
+	return writeOffset(p, c, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+		// A consumer's commit follows its poll, and goes forward. Anything else is recorded as a seek.
+		if before, _ := r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
+			r.Conn.ExpectSeek()
+		}
 		r.Conn.StoreOffset(to, offset, galgo.AckQuorum, done)
 	})
 }

@@ -106,9 +106,10 @@ func changePassword(r *httpapi.Request) error {
 	p.body(&in)
 	p.fail(schema.ValidatePassword(in.New))
 	id := p.user()
-	if _, err := p.changeBy(func(s *broker.Session, once broker.Repeat) metadata.Answer {
-		return r.Conn.ChangePassword(r.Context(), s, once, id, in.Current, in.New)
-	}); err != nil {
+	if p.err != nil {
+		return p.err
+	}
+	if err := r.ChangePassword(id, in.Current, in.New); err != nil {
 		return err
 	}
 	return r.NoContent()

@@ -1,0 +1,125 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+// issuerUsersInterval is how often a node looks for users whom an issuer names and who did not exist before.
+const issuerUsersInterval = time.Second
+
+// issuerUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
+// users are given out again, and the issuer's tokens must not act as the later user.
+type issuerUsers struct {
+	log *slog.Logger
+
+	mu    sync.Mutex
+	path  string // of the file; empty: they are kept in memory only
+	first []issuerUser
+}
+
+type issuerUser struct {
+	Issuer string `json:"issuer"`
+	UserID uint32 `json:"user_id"`
+	Born   uint64 `json:"created_at_op"`
+}
+
+// KeepIssuerUsers has the users of trusted issuers kept in a file, and reads it. Call it before Serve.
+func (s *Server) KeepIssuerUsers(path string) error {
+	u := &s.issuerUsers
+	u.path = path
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &u.first)
+	}
+	if err != nil {
+		return fmt.Errorf("users of trusted issuers: %s: %w; check each user_id in http.jwt.trusted_issuers, and remove the file", path, err)
+	}
+	return nil
+}
+
+// watchIssuerUsers notes the users when they appear, and not only when a token comes, until stop is called.
+func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
+	byID := slices.DeleteFunc(slices.Clone(s.issuers), func(i *issuer) bool { return i.Username != "" })
+	if len(byID) == 0 {
+		return func() {}
+	}
+	note := func() {
+		for _, i := range byID {
+			if actor, exists := s.Broker.ActorOf(uint32(i.UserID)); exists {
+				s.issuerUsers.isFirst(i.Issuer, actor)
+			}
+		}
+	}
+	note()
+	s.Broker.BeforeUserDeletion(note)
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(issuerUsersInterval):
+				note()
+			}
+		}
+	})
+	return func() { cancel(); watching.Wait() }
+}
+
+// isFirst reports whether no other user was seen under the id before, and remembers this one if so.
+func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, first := range u.first {
+		if first.Issuer == issuer && first.UserID == actor.User {
+			return first.Born == actor.Born
+		}
+	}
+	u.first = append(u.first, issuerUser{issuer, actor.User, actor.Born})
+	if err := u.write(); err != nil {
+		u.log.Warn("the user of a trusted issuer cannot be recorded; replace user_id by username in http.jwt.trusted_issuers", "issuer", issuer, "err", err)
+	}
+	return true
+}
+
+// write replaces the file, so that a crash leaves the old one or the new one.
+func (u *issuerUsers) write() error {
+	if u.path == "" {
+		return nil
+	}
+	dir := filepath.Dir(u.path)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(u.path+".partial", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(f).Encode(u.first), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), u.path); err != nil {
+		return err
+	}
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

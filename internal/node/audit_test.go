@@ -1,0 +1,175 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/config"
+	"galgo/internal/node"
+	"galgo/internal/telemetry"
+)
+
+// auditedNode is a node that logs at the level error. Kafka's clients act as the user ann, who has no rights.
+type auditedNode struct {
+	*testing.T
+	bound     config.Bound
+	root, ann *client.Client
+
+	mu  sync.Mutex
+	log bytes.Buffer
+}
+
+func (n *auditedNode) Write(line []byte) (int, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.log.Write(line)
+}
+
+func (n *auditedNode) logged() string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return regexp.MustCompile(` address=127\.0\.0\.1:\d+`).ReplaceAllString(n.log.String(), " address=local")
+}
+
+func startAudited(t *testing.T) *auditedNode {
+	n := &auditedNode{T: t}
+	c := config.Default()
+	c.TakeFreePorts()
+	c.System.Path, c.System.Logging.Level, c.System.Logging.FileEnabled = t.TempDir(), "error", false
+	c.WAL.FileSize, c.WAL.Limit, c.Kafka.AnonymousUser = 4<<20, 32<<20, "ann"
+	logs, err := telemetry.New(c.System.Logging, c.System.Path, n, nil)
+	n.must(err)
+	ctx, stop := context.WithCancel(context.Background())
+	ready := make(chan config.Bound)
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer close(ready)
+		if err := node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), Ready: func(n *node.Node) { ready <- n.Bound() }}); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(func() { stop(); running.Wait() })
+	n.bound = <-ready
+	n.root = n.dial("iggy", "iggy")
+	_, err = n.root.CreateUser(ctx, client.UserSpec{Name: "ann", Password: "xyzzy"})
+	n.must(err)
+	n.ann = n.dial("ann", "xyzzy")
+	n.http("POST /streams", `{"name": "shop"}`)
+	n.http("POST /v1/streams/shop/topics", `{"name": "orders", "partition_count": 1}`)
+	n.http("POST /streams/shop/topics/orders/consumer-groups", `{"name": "billing"}`)
+	for range 3 {
+		_, err = n.root.SendMessages(ctx, shop, orders, galgo.Balanced(), []galgo.Message{{Payload: []byte("x")}})
+		n.must(err)
+	}
+	return n
+}
+
+var shop, orders = galgo.NamedID("shop"), galgo.NamedID("orders")
+
+func (n *auditedNode) must(err error) {
+	n.Helper()
+	if err != nil {
+		n.Fatal(err)
+	}
+}
+
+func (n *auditedNode) dial(user, password string) *client.Client {
+	c, err := client.Dial(n.Context(), n.bound.TCP, client.WithPassword(user, password))
+	n.must(err)
+	n.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (n *auditedNode) http(line, body string) {
+	n.Helper()
+	method, path, _ := strings.Cut(line, " ")
+	request, _ := http.NewRequest(method, "http://"+n.bound.HTTP+path, strings.NewReader(body))
+	request.SetBasicAuth("iggy", "iggy")
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	n.must(err)
+	response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		n.Fatalf("%s: %s", line, response.Status)
+	}
+}
+
+func (n *auditedNode) kafka(q kmsg.Request) {
+	c, err := kgo.NewClient(kgo.SeedBrokers(n.bound.Kafka))
+	n.must(err)
+	defer c.Close()
+	_, err = c.SeedBrokers()[0].Request(n.Context(), q)
+	n.must(err)
+}
+
+func (n *auditedNode) want(records ...string) {
+	n.Helper()
+	for _, record := range records {
+		if !strings.Contains(n.logged(), "log=audit action="+record) {
+			n.Errorf("no record %s in:\n%s", record, n.logged())
+		}
+	}
+}
+
+func TestAuditOfChanges(t *testing.T) {
+	n, ctx := startAudited(t), t.Context()
+	token, err := n.root.CreateToken(ctx, "job", 0)
+	n.must(err)
+	n.must(n.root.ChangePassword(ctx, galgo.NamedID("iggy"), "iggy", "iggy"))
+	n.kafka(&kmsg.DeleteTopicsRequest{TopicNames: []string{"shop.orders"}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("shop.orders")}}})
+	if n.ann.DeleteStream(ctx, shop) == nil {
+		t.Fatal("ann has deleted a stream")
+	}
+	n.must(n.root.UpdatePermissions(ctx, galgo.NumericID(1), &galgo.Permissions{Streams: []galgo.StreamPermissions{{ManageStream: true}}}))
+	n.kafka(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "shop.orders", Count: 3}}})
+	n.http("POST /v1/streams/shop/topics/orders/groups/billing/seek", `{"to": "end", "partitions": [0]}`)
+	n.must(n.ann.DeleteStream(ctx, galgo.NumericID(0)))
+	n.want(
+		`"create user" user=iggy address=local target_user=ann rights="" outcome=done`,
+		`"create stream" user=iggy address=local stream=shop outcome=done`,
+		`"create token" user=iggy address=local token_name=job outcome=done`,
+		`"change password" user=iggy address=local target_user=iggy outcome=done`,
+		`DeleteTopics user=ann address=local topic=shop.orders outcome=refused reason=Unauthorized`,
+		`"delete stream" user=ann address=local stream=shop outcome=refused reason=Unauthorized`,
+		`"update permissions" user=iggy address=local target_user=ann rights=shop:manage_stream outcome=done`,
+		`"alter topic" user=ann address=local stream=shop topic=orders partitions_added=2`,
+		`seek user=iggy address=local stream=shop topic=orders group=billing partition=0 from=0 to=3 outcome=done`,
+		`"delete stream" user=ann address=local stream=shop outcome=done`,
+	)
+	for _, absent := range []string{"xyzzy", token, "argon", "signed in", "join"} {
+		if strings.Contains(n.logged(), absent) {
+			t.Errorf("the log has %q:\n%s", absent, n.logged())
+		}
+	}
+}
+
+// The client bundles the changes that wait while one is in flight. Parts of one bundle have the same op.
+func TestAuditOfEachPartOfABundle(t *testing.T) {
+	n := startAudited(t)
+	for round, bundled := 0, false; !bundled && !t.Failed(); round++ {
+		var creating sync.WaitGroup
+		for i := range 20 {
+			creating.Go(func() { n.root.CreateStream(t.Context(), fmt.Sprint("s", round, "-", i/2)) })
+		}
+		creating.Wait()
+		for i := range 10 {
+			record := fmt.Sprint(`"create stream" user=iggy address=local stream=s`, round, "-", i)
+			n.want(record+" outcome=done", record+" outcome=refused reason=StreamNameAlreadyExists")
+		}
+		seen := map[string]bool{}
+		for _, op := range regexp.MustCompile(` op=\d+\n`).FindAllString(n.logged(), -1) {
+			bundled, seen[op] = bundled || seen[op], true
+		}
+	}
+}
