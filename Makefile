@@ -3,6 +3,7 @@
 FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= 8
+EARLIER ?= 752f789
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
@@ -117,6 +118,14 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 .PHONY: chaos
 chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, while much goes wrong; CHAOSSEED says what
 	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$$' -v -timeout 2h
+
+# It needs the history of the repository. Without it `go test ./test` runs the same steps between two levels of this release.
+.PHONY: upgrade
+upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, and the raise of the level
+	rm -rf bin/earlier && mkdir -p bin/earlier
+	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
+		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$' -v
 
 .PHONY: openapi
 openapi: build ## a client that is generated from the OpenAPI document, and schemathesis, against a real server

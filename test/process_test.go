@@ -31,7 +31,7 @@
 //	views_test.go         promises of view changes are on the disks
 //	pause_test.go         no answer from the past after a pause
 //	routing_test.go       consumers that commit over a second connection
-//	upgrade_test.go       data directories of earlier releases
+//	upgrade*_test.go      data directories of earlier releases, and a rolling upgrade
 //	secrets_test.go       no password or token is stored or logged
 //	transports_test.go    every transport of a process, and its certificates
 //	stop_test.go          an orderly stop, a locked directory, a port in use
@@ -47,6 +47,7 @@ package test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,6 +94,7 @@ type server struct {
 	dir     string
 	address string
 	env     []string
+	binary  string    // of the next start; "": this release
 	args    []string  // of the next start, after "server"
 	host    *host     // nil: this machine
 	device  *device   // nil: the process writes to ordinary files
@@ -163,7 +165,7 @@ func (s *server) program() string {
 	if s.device != nil {
 		return os.Args[0]
 	}
-	return binary
+	return cmp.Or(s.binary, binary)
 }
 
 // await waits until the server answers.

@@ -1,0 +1,308 @@
+//go:build linux
+
+package test
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/metadata/schema"
+)
+
+// earlierRelease is the binary of the release before this one, which `make upgrade` builds; "" if there is none.
+var earlierRelease = os.Getenv("TEST_EARLIER_RELEASE")
+
+// release is a cluster, or a single server, with Kafka's protocol and small files.
+type release struct {
+	fleet
+	t     *testing.T
+	kafka []string
+}
+
+func newRelease(t *testing.T, size int) *release {
+	r := &release{t: t, fleet: fleet{newServer(t, "GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy")}}
+	if size > 1 {
+		r.fleet = newFleet(t, size)
+	}
+	env := []string{"GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB"}
+	for i := range size {
+		r.kafka = append(r.kafka, freeAddress(t))
+		if _, port, _ := strings.Cut(r.kafka[i], ":"); size > 1 {
+			env = append(env, fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_KAFKA=%s", i, port))
+		}
+	}
+	for i, s := range r.fleet {
+		s.env = append(append(s.env, env...), "IGGY_KAFKA_ADDRESS="+r.kafka[i])
+	}
+	return r
+}
+
+func (r *release) check(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *release) kafkaAs(user, password string, options ...kgo.Opt) *kgo.Client {
+	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(r.kafka...), kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))...)
+	r.check(err)
+	r.t.Cleanup(c.Close)
+	return c
+}
+
+var placedPayload = strings.Repeat("p", 300_000)
+
+// fill stores one of each thing that level 2 has added, in a stream of this name.
+func (r *release) fill(name string) {
+	ctx, c, producer := r.t.Context(), r.dial(0), r.kafkaAs("iggy", "iggy")
+	admin, stream := kadm.NewClient(producer), galgo.NamedID(name)
+	_, err := admin.CreateTopic(ctx, 1, -1, map[string]*string{"retention.bytes": new("1073741824"), "cleanup.policy": new("delete")}, name+".records")
+	r.check(err)
+	for _, value := range []string{"trimmed", "one", "two"} {
+		r.check(producer.ProduceSync(ctx, &kgo.Record{Topic: name + ".records", Key: []byte("key"), Value: []byte(value)}).FirstErr())
+	}
+	trimmed, err := admin.DeleteRecords(ctx, offsetIn(name+".records", 1))
+	r.check(cmp.Or(err, trimmed.Error()))
+
+	_, err = c.CreateTopic(ctx, stream, client.TopicSpec{Name: "bulk", Partitions: 1})
+	r.check(err)
+	send := func(payload string) {
+		_, err := c.SendMessages(ctx, stream, galgo.NamedID("bulk"), galgo.ToPartition(0), []galgo.Message{{Payload: []byte(payload)}})
+		r.check(err)
+	}
+	send("purged")
+	r.check(c.PurgeTopic(ctx, stream, galgo.NamedID("bulk")))
+	send(placedPayload)
+	send("small")
+
+	// The user keeps a right on the id of a deleted topic.
+	deleted, err := c.CreateTopic(ctx, stream, client.TopicSpec{Name: "deleted", Partitions: 1})
+	r.check(err)
+	made, err := c.Stream(ctx, stream)
+	r.check(err)
+	rights := []galgo.TopicPermissions{{TopicID: 0, PollMessages: true}, {TopicID: deleted.ID, PollMessages: true}}
+	_, err = c.CreateUser(ctx, client.UserSpec{Name: name, Password: "secret", Permissions: &galgo.Permissions{Streams: []galgo.StreamPermissions{{StreamID: made.ID, Topics: rights}}}})
+	r.check(err)
+	r.check(c.DeleteTopic(ctx, stream, galgo.NamedID("deleted")))
+	r.check(kadm.NewClient(r.kafkaAs(name, "secret")).CommitAllOffsets(ctx, name, offsetIn(name+".records", 2)))
+	r.createInABundle(c, name+"-bundled")
+}
+
+func offsetIn(topic string, at int64) kadm.Offsets {
+	return kadm.Offsets{topic: {0: {Topic: topic, At: at, LeaderEpoch: -1}}}
+}
+
+// createInABundle creates a stream with four topics, again and again until some of them were made by one op.
+func (r *release) createInABundle(c *client.Client, name string) {
+	for {
+		_, err := c.CreateStream(r.t.Context(), name)
+		r.check(err)
+		var times [4]uint64
+		var all sync.WaitGroup
+		for i := range times {
+			all.Go(func() {
+				topic, err := c.CreateTopic(r.t.Context(), galgo.NamedID(name), client.TopicSpec{Name: fmt.Sprint("t", i), Partitions: 1})
+				if err != nil {
+					r.t.Error(err)
+				}
+				times[i] = topic.CreatedAt
+			})
+		}
+		all.Wait()
+		slices.Sort(times[:])
+		if len(slices.Compact(times[:])) < len(times) {
+			return
+		}
+		r.check(c.DeleteStream(r.t.Context(), galgo.NamedID(name)))
+	}
+}
+
+// wantFilled checks what fill has stored.
+func (r *release) wantFilled(name string) {
+	r.t.Helper()
+	ctx, c, topic := r.t.Context(), r.dial(0), name+".records"
+	reader := r.kafkaAs(name, "secret", kgo.ConsumeTopics(topic))
+	var got []string
+	for len(got) < 2 {
+		fetched := reader.PollFetches(ctx)
+		r.check(fetched.Err())
+		for _, record := range fetched.Records() {
+			got = append(got, fmt.Sprintf("%d %s=%s", record.Offset, record.Key, record.Value))
+		}
+	}
+	commits, err := kadm.NewClient(reader).FetchOffsets(ctx, name)
+	r.check(err)
+	r.check(kadm.NewClient(reader).CommitAllOffsets(ctx, name, offsetIn(topic, 2)))
+	reader.Close()
+	configs, err := kadm.NewClient(r.kafkaAs("iggy", "iggy")).DescribeTopicConfigs(ctx, topic)
+	r.check(err)
+	kept := configs[0].Configs[slices.IndexFunc(configs[0].Configs, func(c kadm.Config) bool { return c.Key == "retention.bytes" })]
+	bundled, err := c.Topics(ctx, galgo.NamedID(name+"-bundled"))
+	r.check(err)
+	got = append(got, fmt.Sprintf("commit %d, retention.bytes %s, %d topics", commits[topic][0].At, kept.MaybeValue(), len(bundled)))
+	bulk, err := c.Poll(ctx, client.PollRequest{
+		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: galgo.NamedID(name), Topic: galgo.NamedID("bulk"), Strategy: galgo.FromFirst(), Count: 10,
+	})
+	r.check(err)
+	for m := range bulk.Messages() {
+		got = append(got, fmt.Sprintf("%d %s", m.Offset, m.Payload))
+	}
+	want := []string{"1 key=one", "2 key=two", "commit 2, retention.bytes 1073741824, 4 topics", "0 " + placedPayload, "1 small"}
+	if !slices.Equal(got, want) {
+		r.t.Errorf("stream %s has %.50q, want %.50q", name, got, want)
+	}
+}
+
+// awaitHighestLevel waits until every node has it, and checks that the raise has removed the right on the deleted topic.
+func (r *release) awaitHighestLevel(user string) {
+	for i, s := range r.fleet {
+		c := s.dial()
+		until(r.t, fmt.Sprintf("node %d has the highest level", i), func() bool { l, _ := c.Level(r.t.Context()); return l.Level == int(schema.LevelMax) })
+		if u, err := c.User(r.t.Context(), galgo.NamedID(user)); err != nil || len(u.Permissions.Streams[0].Topics) != 1 {
+			r.t.Errorf("node %d: user %s has %+v, %v; want a right on one topic", i, user, u.Permissions, err)
+		}
+	}
+}
+
+var directoriesOfLevel2 = map[string]int{"single": 1, "cluster": 3}
+
+// The directories in testdata/level-2 are of commit 752f789, written by TestWriteDataOfTheEarlierRelease.
+func TestDataOfLevel2(t *testing.T) {
+	for name, size := range directoriesOfLevel2 {
+		t.Run(name, func(t *testing.T) {
+			r, root := newRelease(t, size), unpack(t, "testdata/level-2/"+name+".tar.gz")
+			for i, s := range r.fleet {
+				s.dir = filepath.Join(root, fmt.Sprint("n", i))
+			}
+			for range 2 { // the second start replays the raise
+				r.start()
+				r.awaitHighestLevel("saved")
+				r.wantFilled("saved")
+				r.wantFilled("logged")
+				r.killAndVerify(t)
+			}
+		})
+	}
+}
+
+// TestWriteDataOfTheEarlierRelease writes the archives into the directory TEST_WRITE_DATA. The stream "saved" is in
+// the checkpoints, and "logged" in the logs of the killed nodes.
+func TestWriteDataOfTheEarlierRelease(t *testing.T) {
+	target := os.Getenv("TEST_WRITE_DATA")
+	if target == "" || earlierRelease == "" {
+		t.Skip("needs TEST_WRITE_DATA and TEST_EARLIER_RELEASE")
+	}
+	for name, size := range directoriesOfLevel2 {
+		r, root := newRelease(t, size), t.TempDir()
+		for i, s := range r.fleet {
+			s.dir, s.binary = filepath.Join(root, fmt.Sprint("n", i)), earlierRelease
+		}
+		r.start()
+		r.fill("saved")
+		for _, s := range r.fleet {
+			s.stop()
+		}
+		r.start()
+		r.fill("logged")
+		for _, s := range r.fleet {
+			s.kill()
+		}
+		pack := exec.Command("tar", "-czf", filepath.Join(target, name+".tar.gz"), "--owner=0", "--group=0", "--exclude=runtime", "-C", root, ".")
+		if out, err := pack.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+}
+
+// A cluster under load is upgraded node by node with its level held, downgraded, upgraded again, and raised. Without
+// the earlier release this one stands in for it, held at level 2.
+func TestRollingUpgrade(t *testing.T) {
+	const held = "GALGO_CLUSTER_LEVEL_MAX=2"
+	r := newRelease(t, 3)
+	base := make([][]string, len(r.fleet))
+	use := func(i int, program string, env ...string) {
+		r.fleet[i].binary, r.fleet[i].env = program, slices.Concat(base[i], env)
+	}
+	earlier := func(i int) {
+		if use(i, earlierRelease); earlierRelease == "" {
+			use(i, "", held)
+		}
+	}
+	for i, s := range r.fleet {
+		base[i] = s.env
+		earlier(i)
+	}
+	r.start()
+	r.fill("before")
+	createTopic(t, r.dial(0), 2)
+	load := r.producers(t)
+	roll := func(change func(int), after func(int)) {
+		for i, s := range r.fleet {
+			load.awaitMore(100)
+			if i == 1 { // the way back does not depend on an orderly stop
+				s.kill()
+			} else if status := s.stop(); status != 0 {
+				t.Fatalf("node %d ends with status %d\n%s", i, status, s.output)
+			}
+			change(i)
+			s.start()
+			until(t, "the cluster is well", func() bool { _, status := r.status(); return status == 0 })
+			after(i)
+		}
+	}
+	wantStatus := func(text string) {
+		if out, _ := r.status(); !strings.Contains(out, text) {
+			t.Errorf("galgo cluster status lacks %q:\n%s", text, out)
+		}
+	}
+
+	roll(func(i int) { use(i, "", held) }, func(i int) { r.fill(fmt.Sprint("mixed", i)) })
+	wantStatus("level 2 of 3\nn0 keeps the level from being raised: its cluster.level_max is 2")
+	roll(earlier, func(i int) { r.wantFilled(fmt.Sprint("mixed", i)) })
+	roll(func(i int) { use(i, "") }, func(i int) {
+		if i < len(r.fleet)-1 {
+			wantStatus("level 2 of 3\n")
+			wantStatus("n2 keeps the level from being raised")
+		}
+	})
+	r.awaitHighestLevel("before")
+	wantStatus("level 3 of 3, cluster id ")
+	load.awaitMore(100)
+	load.end()
+	r.verify(load)
+	for _, name := range []string{"before", "mixed0", "mixed1", "mixed2"} {
+		r.wantFilled(name)
+	}
+
+	// After the raise the earlier release refuses the directory, and leaves it whole.
+	last := r.fleet[2]
+	last.stop()
+	earlier(2)
+	last.launch()
+	if err := <-last.exited; err == nil {
+		t.Errorf("the earlier release has run on a directory of level 3:\n%s", last.output)
+	}
+	use(2, "")
+	last.start()
+	r.verify(load)
+	r.killAndVerify(t)
+}
+
+// status runs galgo cluster status.
+func (r *release) status() (output string, status int) {
+	return run(r.t, os.Environ(), "--tcp-server-address", r.fleet[0].address, "--username", "iggy", "--password", "iggy", "cluster", "status")
+}
