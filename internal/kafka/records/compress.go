@@ -58,7 +58,7 @@ var (
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
 	zstdReaders = sync.Pool{New: func() any {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax), zstd.WithDecodeBuffersBelow(0))
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(zstdWindowMax), zstd.WithDecodeAllCapLimit(true))
 		return d
 	}}
 	writers = [...]sync.Pool{
@@ -105,7 +105,7 @@ func (c Codec) decompress(b, packed []byte, limit int) (_ []byte, err error) {
 	case LZ4:
 		b, err = inflate(&lz4Readers, func(r *lz4.Reader, in io.Reader) error { r.Reset(in); return nil }, b, packed, limit)
 	case Zstd:
-		b, err = inflate(&zstdReaders, (*zstd.Decoder).Reset, b, packed, limit)
+		b, err = unzstd(b, packed, limit)
 	}
 	if err != nil && !errors.Is(err, ErrTooLarge) {
 		err = invalid("its records do not open with %s: %v", codecNames[c], err)
@@ -128,6 +128,34 @@ func inflate[R io.Reader](pool *sync.Pool, reset func(R, io.Reader) error, b, pa
 	pool.Put(r)
 	return out.Bytes(), nil
 }
+
+// zstdSlack is room for the largest block of zstd, and for what the decoder writes beyond it.
+const zstdSlack = 256 << 10
+
+// unzstd decodes in one piece, so that the output serves as the window. A streaming decoder would allocate the window
+// that the header names, which is up to 128 MiB however few records follow. Streamed frames do not name their size, so
+// the buffer grows until the records fit.
+func unzstd(b, packed []byte, limit int) ([]byte, error) {
+	d := zstdReaders.Get().(*zstd.Decoder)
+	defer zstdReaders.Put(d)
+	for size := max(8*len(packed), zstdSlack); ; size = 4 * cap(b) {
+		b = slices.Grow(b[:0], min(size, limit)+zstdSlack)
+		out, err := d.DecodeAll(packed, b)
+		// The decoder has several errors for a block that does not fit.
+		full := errors.Is(err, zstd.ErrDecoderSizeExceeded) || err != nil && cap(b)-len(out) < zstdSlack
+		switch {
+		case len(out) > limit || full && cap(b) >= limit+zstdSlack:
+			return b, tooLarge(limit)
+		case err == nil:
+			return out, nil
+		case !full:
+			return b, err
+		}
+	}
+}
+
+// snappyRatioMax is above the best that snappy can do, which is 64 bytes from 3.
+const snappyRatioMax = 32
 
 // Java and Sarama frame snappy: this magic, two versions, then blocks behind their lengths. Others write one bare block.
 const (
@@ -157,6 +185,9 @@ func appendSnappyBlock(b, block []byte, limit int) ([]byte, error) {
 	}
 	if n > limit-len(b) {
 		return b, tooLarge(limit)
+	}
+	if n > snappyRatioMax*len(block) {
+		return b, s2.ErrCorrupt
 	}
 	b = slices.Grow(b, n)[:len(b)+n]
 	_, err = s2.Decode(b[len(b)-n:], block)

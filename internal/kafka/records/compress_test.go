@@ -1,0 +1,63 @@
+package records
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"runtime"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// streamedZstd is a frame that names a window of 128 MiB and no size, as Java's producer writes it at level 22.
+func streamedZstd(t *testing.T, plain []byte) []byte {
+	var out bytes.Buffer
+	w, err := zstd.NewWriter(&out, zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Write(plain)
+	w.Flush()
+	w.Close()
+	out.Bytes()[5] = (27 - 10) << 3 // the window descriptor
+	return out.Bytes()
+}
+
+func TestHeadersDoNotDecideWhatIsAllocated(t *testing.T) {
+	for _, tc := range []struct {
+		codec  Codec
+		packed []byte
+		want   error
+	}{
+		{Zstd, streamedZstd(t, []byte("ten small records")), nil},
+		{Snappy, append(binary.AppendUvarint(nil, 60<<20), 0, 'x'), ErrInvalid},
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := tc.codec.decompress(nil, tc.packed, 64<<20)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 4<<20 || !errors.Is(err, tc.want) {
+			t.Errorf("%s: %d bytes allocated %d MiB; %v", codecNames[tc.codec], len(tc.packed), allocated>>20, err)
+		}
+	}
+}
+
+func TestZstdOfEverySizeUpToTheLimit(t *testing.T) {
+	const limit = 3 << 20
+	var text []byte
+	for i := 0; len(text) <= limit; i++ {
+		text = fmt.Appendf(text, "%0200d", i)
+	}
+	for _, size := range []int{1, 400 << 10, 512 << 10, 600 << 10, 2 << 20, 2400 << 10, limit, limit + 1} {
+		plain := text[:size]
+		twoFrames := append(streamedZstd(t, plain[:size-size/2]), Zstd.compress(nil, plain[size-size/2:])...)
+		for _, packed := range [][]byte{streamedZstd(t, plain), Zstd.compress(nil, plain), twoFrames} {
+			got, err := Zstd.decompress(nil, packed, limit)
+			if size > limit && !errors.Is(err, ErrTooLarge) || size <= limit && (err != nil || !bytes.Equal(got, plain)) {
+				t.Errorf("%d bytes: got %d, %v", size, len(got), err)
+			}
+		}
+	}
+}
