@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 )
 
 // Defaults of HasherOptions.
@@ -26,6 +27,12 @@ type HasherOptions struct {
 	Random      io.Reader // source of salts; nil: crypto/rand
 }
 
+// Observer is told when a caller has to wait for its turn, and when one is refused with ErrBusy.
+type Observer interface {
+	Waiting() (done func())
+	Refused()
+}
+
 // Hasher computes and checks hashes in bounded number. The computation runs on
 // the goroutine of its caller; a Hasher starts none.
 type Hasher struct {
@@ -36,7 +43,12 @@ type Hasher struct {
 	decoy  string        // a hash of nothing anybody knows, at the cost of new hashes
 	proven *proven
 	verify func(hash string, password []byte) (bool, error) // Verify, but in tests
+
+	observer atomic.Pointer[Observer]
 }
+
+// Observe sets the observer.
+func (h *Hasher) Observe(o Observer) { h.observer.Store(&o) }
 
 // NewHasher returns a Hasher. The error says which option is out of range or
 // that the random source gave nothing.
@@ -133,10 +145,17 @@ func (h *Hasher) VerifyNothing(ctx context.Context, password []byte) error {
 
 // enter waits for a turn; leave gives it back.
 func (h *Hasher) enter(ctx context.Context) error {
+	observer := h.observer.Load()
 	select {
 	case h.places <- struct{}{}:
 	default:
+		if observer != nil {
+			(*observer).Refused()
+		}
 		return ErrBusy
+	}
+	if observer != nil && len(h.turns) == cap(h.turns) {
+		defer (*observer).Waiting()()
 	}
 	select {
 	case h.turns <- struct{}{}:

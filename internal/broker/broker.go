@@ -17,6 +17,7 @@ type Broker struct {
 	places   *allowance  // connections
 	turns    *turns
 	throttle *throttle
+	wrong    *wrongPasswords
 	detacher *detacher
 	events   *events
 	limits   *Limits
@@ -39,12 +40,14 @@ func New(options Options, backend Backend) *Broker {
 		aheads:   newAllowance(aheadPlaces()),
 		places:   newAllowance(int64(options.Connections)),
 		turns:    newTurns(),
-		throttle: newThrottle(options.LoginsUnslowed),
+		wrong:    newWrongPasswords(),
 		events:   newEvents(options.Logger),
 		limits:   newLimits(options.Logger),
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", options.ByteBudget)
+	b.throttle = newThrottle(options.LoginsUnslowed, b.limits)
 	b.limits.Watch(b.sampleLimits)
+	options.Hasher.Observe(hasherObserver{b.limits})
 	b.detacher = newDetacher(backend, b.events)
 	return b
 }

@@ -54,33 +54,57 @@ func (c *Conn) Authenticate(ctx context.Context, by Credentials) (Identity, Refu
 		// Nobody guesses a token, and it costs no hash: nothing has to be slowed.
 		return c.checkToken(*by.Token)
 	}
-	leave, ok := c.broker.throttle.enter(ctx, c.source)
+	view, wrong := c.broker.backend.View(), c.broker.wrong
+	mac := wrong.mac(view, by.Password)
+	no, delay := wrong.repeat(mac)
+	if no.Refused() {
+		if !c.broker.throttle.pause(ctx, delay) {
+			return Identity{}, busy
+		}
+		return c.orToken(by, no)
+	}
+	leave, ok := c.awaitPasswordTurn(ctx, by.Password.Name)
 	if !ok {
 		return Identity{}, busy
 	}
-	who, no := c.checkPassword(ctx, by.Password)
-	if by.Token != nil && no.End != 0 {
-		who, no = c.checkToken(*by.Token)
+	view = c.broker.backend.View() // The user may have been changed during the wait.
+	who, no, checked := c.checkPassword(ctx, view, by.Password)
+	if no.End == 0 {
+		if !no.Refused() {
+			c.broker.throttle.trust(newLogin(c.source, by.Password.Name))
+		}
+		leave(false)
+		return who, no
 	}
-	leave(no.End != 0)
-	return who, no
+	who, final := c.orToken(by, no)
+	leave(final.End != 0 && (!checked || wrong.add(wrong.mac(view, by.Password), no)))
+	return who, final
+}
+
+// orToken tries the token, if there is one, after the password was refused.
+func (c *Conn) orToken(by Credentials, password Refusal) (Identity, Refusal) {
+	if by.Token == nil {
+		return Identity{}, password
+	}
+	return c.checkToken(*by.Token)
 }
 
 // checkPassword looks a user up and checks the password. It costs one hash whatever is wrong, so that the time
-// does not tell which users exist. Names and passwords of a length that no user can have cost none.
-func (c *Conn) checkPassword(ctx context.Context, login *NameAndPassword) (Identity, Refusal) {
+// does not tell which users exist. Names and passwords of a length that no user can have cost none. checked is
+// false if the refusal says nothing about the password.
+func (c *Conn) checkPassword(ctx context.Context, view *metadata.View, login *NameAndPassword) (_ Identity, _ Refusal, checked bool) {
 	refused := Refusal{End: schema.EndInvalidCredentials}
 	if schema.ValidateUsername(login.Name) != nil || schema.ValidatePassword(login.Password) != nil {
-		return Identity{}, refused
+		return Identity{}, refused, true
 	}
 	hasher := c.broker.options.Hasher
 	password := []byte(login.Password)
-	u, known := c.broker.backend.View().User(galgo.NamedID(login.Name))
+	u, known := view.User(galgo.NamedID(login.Name))
 	if !known {
 		if hasher.VerifyNothing(ctx, password) != nil {
-			return Identity{}, busy
+			return Identity{}, busy, false
 		}
-		return Identity{}, refused
+		return Identity{}, refused, true
 	}
 	verify := hasher.Verify
 	if !u.Active {
@@ -90,16 +114,16 @@ func (c *Conn) checkPassword(ctx context.Context, login *NameAndPassword) (Ident
 	switch {
 	case errors.Is(err, auth.ErrFormat):
 		c.broker.events.badHash(u.ID, err)
-		return Identity{}, refused
+		return Identity{}, refused, false
 	case err != nil:
-		return Identity{}, busy
+		return Identity{}, busy, false
 	case !right:
-		return Identity{}, refused
+		return Identity{}, refused, true
 	case !u.Active:
 		refused.Cause = galgo.CodeUserInactive
-		return Identity{}, refused
+		return Identity{}, refused, true
 	}
-	return Identity{u.Actor(), metadata.PasswordOf(u)}, Refusal{}
+	return Identity{u.Actor(), metadata.PasswordOf(u)}, Refusal{}, true
 }
 
 // checkToken looks a token up. It takes the time of the last operation for now: whether the token has expired is
@@ -211,6 +235,14 @@ func logoutRequest(s *Session, r Repeat) metadata.Request {
 }
 
 // awaitPasswordTurn waits until the throttle lets this client try a password of the named user. See throttle.enter.
-func (c *Conn) awaitPasswordTurn(ctx context.Context, _ string) (leave func(refused bool), ok bool) {
-	return c.broker.throttle.enter(ctx, c.source)
+func (c *Conn) awaitPasswordTurn(ctx context.Context, name string) (leave func(refused bool), ok bool) {
+	return c.broker.throttle.enter(ctx, newLogin(c.source, name))
 }
+
+const limitPasswordHashes = "password_hashes"
+
+// hasherObserver reports the queue of the hasher.
+type hasherObserver struct{ limits *Limits }
+
+func (o hasherObserver) Waiting() (done func()) { return o.limits.Wait(limitPasswordHashes) }
+func (o hasherObserver) Refused()               { o.limits.Refused(limitPasswordHashes) }

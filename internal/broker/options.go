@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"galgo/internal/auth"
 	"galgo/internal/metadata"
 )
 
@@ -36,6 +37,7 @@ type Passwords interface {
 	Verify(ctx context.Context, hash string, password []byte) (bool, error)
 	VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error)
 	VerifyNothing(ctx context.Context, password []byte) error
+	Observe(auth.Observer)
 }
 
 // Options bound and describe a broker. Hasher is required, all else has a default.

@@ -7,15 +7,15 @@ import (
 )
 
 func TestSourcesAreNotSlowed(t *testing.T) {
-	th := newThrottle(true)
+	th := newThrottle(true, nil)
 	for range 3 * throttleRefusals {
-		leave, ok := th.enter(t.Context(), sourceOf("192.0.2.1:1"))
+		leave, ok := th.enter(t.Context(), newLogin(sourceOf("192.0.2.1:1"), "ann"))
 		if !ok {
 			t.Fatal("waits, although it is switched off")
 		}
 		leave(true)
 	}
-	if len(th.sources) != 0 {
+	if len(th.scopes) != 0 {
 		t.Error("remembers what it does not need")
 	}
 }
@@ -37,35 +37,32 @@ func TestSourceOf(t *testing.T) {
 
 // Many sources take bounded memory, and one that goes on is not forgotten for others.
 func TestThrottleIsBounded(t *testing.T) {
-	th, now := newThrottle(false), time.Unix(1_000_000, 0)
-	worst := sourceOf("192.0.2.1:1")
-	refuse := func(s source) {
-		a := th.arrive(s, now)
-		th.refuse(a, now)
-		th.depart(s, a)
-	}
-	busy := sourceOf("192.0.2.2:1")
+	th, now := newThrottle(false, nil), time.Unix(1_000_000, 0)
+	worst := scope{login: newLogin(sourceOf("192.0.2.1:1"), "ann")}
+	busy := scope{login: newLogin(sourceOf("192.0.2.2:1"), "ann")}
 	th.arrive(busy, now)
-	for n := range 3 * throttleSources {
+	for n := range throttleScopes {
 		now = now.Add(time.Millisecond)
-		refuse(sourceOf(fmt.Sprintf("10.%d.%d.%d:1", n>>16&255, n>>8&255, n&255)))
+		th.refuse(newLogin(sourceOf(fmt.Sprintf("10.%d.%d.%d:1", n>>16&255, n>>8&255, n&255)), "ann"), now)
 		if n%100 == 0 {
 			for range throttleRefusals {
-				refuse(worst)
+				th.refuse(worst.login, now)
 			}
 		}
-		if len(th.sources) > throttleSources {
-			t.Fatalf("%d sources", len(th.sources))
+		if len(th.scopes) > throttleScopes {
+			t.Fatalf("%d scopes", len(th.scopes))
 		}
 	}
-	if a := th.sources[worst]; a.gap() == 0 {
+	if gapAfter(th.scopes[worst].refusals()) == 0 {
 		t.Error("the source that goes on is forgotten")
 	}
-	if th.sources[busy] == nil {
+	if th.scopes[busy] == nil {
 		t.Error("a source with an attempt under way is forgotten")
 	}
 	hence := now.Add(time.Hour)
-	if _, ok := th.reserve(th.sources[worst], hence, hence); !ok || th.sources[worst].refused != 0 {
-		t.Error("an hour does not forgive")
+	for _, s := range append(worst.sharedScopes(false), worst) {
+		if a := th.scopes[s]; !th.reserve(&turn{attempts: a}, hence, hence) || a.refusals() != 0 {
+			t.Errorf("an hour does not forgive %v", s)
+		}
 	}
 }

@@ -30,7 +30,7 @@ func TestGuessesAreBounded(t *testing.T) {
 			if n%2 == 0 {
 				name = strings.Repeat("x", 50)
 			}
-			p.ask(registerHeader(p.client), loginBody(name, strings.Repeat("y", 100)))
+			p.ask(registerHeader(p.client), loginBody(name, fmt.Sprintf("%0100d", n)))
 		}
 		for n := range sources { // what is remembered of each is there from now on
 			guess(n)

@@ -346,7 +346,7 @@ func TestRefusedSourcesAreSlowed(t *testing.T) {
 		var took []time.Duration
 		for n := range 14 {
 			p := r.connectFrom(fmt.Sprintf("192.0.2.1:%d", 1000+n))
-			took = append(took, try(p, "wrong"))
+			took = append(took, try(p, fmt.Sprint("wrong", n)))
 			p.conn.Close()
 		}
 		ms := time.Millisecond
@@ -366,7 +366,7 @@ func TestRefusedSourcesAreSlowed(t *testing.T) {
 		for n := range 20 {
 			p := r.connectFrom(fmt.Sprintf("192.0.2.1:%d", 2000+n))
 			go func() {
-				f := p.ask(registerHeader(p.client), loginBody("iggy", "wrong"))
+				f := p.ask(registerHeader(p.client), loginBody("iggy", fmt.Sprint("guess", n)))
 				code := galgo.CodeOK
 				if wire.FrameCommandOf(f) == wire.FrameReply {
 					_, code = p.parsed(f)
@@ -380,8 +380,8 @@ func TestRefusedSourcesAreSlowed(t *testing.T) {
 				refused++
 			}
 		}
-		if refused != 15 {
-			t.Errorf("%d of 20 were asked to come again, want 15: 10 s hold five gaps", refused)
+		if refused != 14 {
+			t.Errorf("%d of 20 were asked to come again, want 14: one is served at once, and 10 s hold five gaps", refused)
 		}
 		time.Sleep(3 * time.Minute) // virtual
 		if took := try(r.connectFrom("192.0.2.1:8"), "iggy"); took != 0 {
@@ -415,7 +415,7 @@ func TestCrowdsOfASourceAreFewAtATime(t *testing.T) {
 		}
 		start = time.Now()
 		for n := range 40 {
-			go try(fmt.Sprintf("192.0.2.1:%d", 2000+n), "wrong")
+			go try(fmt.Sprintf("192.0.2.1:%d", 2000+n), fmt.Sprint("wrong", n))
 		}
 		hashed := hasher.verified.Load()
 		for range 40 {
@@ -437,7 +437,7 @@ func TestTokensAreNotSlowed(t *testing.T) {
 		token := root.createToken("ci", 0)
 		for n := range throttleRefusals {
 			p := r.connectFrom(fmt.Sprintf("192.0.2.1:%d", 1000+n))
-			p.ask(registerHeader(p.client), loginBody("iggy", "wrong"))
+			p.ask(registerHeader(p.client), loginBody("iggy", fmt.Sprint("wrong", n)))
 		}
 		start := time.Now()
 		r.connectFrom("192.0.2.1:1").loginBy(token)
@@ -468,6 +468,7 @@ func TestRefusedChangesOfAPasswordAreSlowed(t *testing.T) {
 		if d := change("iggy"); d != throttleGapMin {
 			t.Errorf("a change behind %d refusals took %v, want %v", throttleFree, d, throttleGapMin)
 		}
+		change("wrong")
 		start := time.Now()
 		other := r.connectFrom("192.0.2.1:2")
 		other.login("iggy", "iggy")
