@@ -74,7 +74,7 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 func (l *partitionLog) setting(name string) string { return l.topic.Options.Kafka.Get(name) }
 
 func (l *partitionLog) style() records.Style {
-	return records.Style{Codec: records.CodecNamed(l.setting("compression.type")), AppendTime: l.setting("message.timestamp.type") == "LogAppendTime"}
+	return records.Style{Codec: records.CodecNamed(l.setting("compression.type")), AppendTime: l.setting("message.timestamp.type") == "LogAppendTime", Base: int64(l.Base())}
 }
 
 // batchMax is max.message.bytes, if the topic has one.
@@ -94,7 +94,7 @@ func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.
 		topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			a := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: leaderEpoch, EndOffset: -1}
-			l, code := r.openLog(partitionName{topic: t.Topic, index: p.Partition}, metadata.RulePoll)
+			l, code := r.describeLog(partitionName{topic: t.Topic, index: p.Partition})
 			if a.ErrorCode = code; code == 0 && p.LeaderEpoch >= 0 {
 				span, code := r.confirmedSpan(&l)
 				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.End), code

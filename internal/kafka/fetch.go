@@ -104,6 +104,7 @@ func (f *fetching) look(all []*wanted, last bool) {
 	for i, w := range all {
 		p := fetched{wanted: w}
 		if p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll); p.code == 0 {
+			w.offset = p.log.Resume(w.offset)
 			figures := &p.log.Figures
 			p.has = offsets{int64(figures.FirstOffset), int64(figures.FirstOffset + figures.Messages)}
 			if p.hasNews() {

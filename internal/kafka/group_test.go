@@ -173,7 +173,7 @@ func TestGroupCommitsComeBackAsTheyWere(t *testing.T) {
 
 	c.code(c.forget(0), nil)
 	c.ok(c.own.PurgeTopic(t.Context(), crewStreamID, crewTopicID))
-	c.is(c.offsets(), "[1:0]")
+	c.is(c.offsets(), fmt.Sprintf("[1:%d]", epochOffset))
 	c.ok(c.own.DeleteTopic(t.Context(), crewStreamID, crewTopicID))
 	c.makeTopic("orders")
 	c.is(c.offsets(), "[]")
@@ -300,7 +300,7 @@ func TestGroupMembersEndWithAPurge(t *testing.T) {
 	c.code(c.commit(m, 0, 9, ""), nil)
 	c.ok(c.own.PurgeTopic(t.Context(), crewStreamID, crewTopicID))
 	c.until("the member is unknown", func() bool { return c.commit(m, 0, 10, "") == kerr.UnknownMemberID.Code })
-	c.is([]any{c.offsets(), c.join("consumer", time.Minute).Generation}, "[[0:0] 2]")
+	c.is([]any{c.offsets(), c.join("consumer", time.Minute).Generation}, fmt.Sprintf("[[0:%d] 2]", epochOffset))
 }
 
 // coordinator returns the id of the node that has the group, or -1.

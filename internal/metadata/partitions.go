@@ -79,6 +79,7 @@ func (s *state) dropPartitions(t *Topic, count uint32) []Change {
 		t.Partitions--
 		p, _ := s.partitions.get(t.key().partition(t.Partitions))
 		s.removePartition(p)
+		t.OffsetEpoch = max(t.OffsetEpoch, s.epochAfter(p))
 		changes = append(changes, p.change(GroupRemoved))
 	}
 	return changes

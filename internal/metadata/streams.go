@@ -109,6 +109,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 	for _, old := range s.partitionList(t) {
 		p := *old
 		p.PurgeGeneration++
+		p.OffsetEpoch = s.epochAfter(old)
 		p.DeletedBelow, p.DeletedUntil = 0, 0
 		s.partitions.set(p.key(), &p)
 		changes = append(changes, p.change(GroupPurged))
