@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"runtime"
 	"strconv"
 	"sync/atomic"
 
@@ -24,12 +23,9 @@ func dataAPIs() []api {
 	}
 }
 
-// decodersMax bounds the compressed batches that are open at a time. Each may take as much memory as a frame.
-const decodersMax = 4
-
 // dataState is what the APIs of this file share over all connections.
 type dataState struct {
-	decoders chan *records.Decoder
+	decoders decoders
 	// windows bound the batches in flight to a partition, by its group, to what its queue takes. Producers then wait,
 	// where a refusal would cost them a pause or, with acks 0, their records.
 	windows    [1024]chan struct{}
@@ -38,10 +34,7 @@ type dataState struct {
 }
 
 func newDataState(cfg *config.Config) *dataState {
-	s := &dataState{decoders: make(chan *records.Decoder, min(runtime.GOMAXPROCS(0), decodersMax))}
-	for range cap(s.decoders) {
-		s.decoders <- new(records.Decoder)
-	}
+	s := &dataState{decoders: newDecoders()}
 	for i := range s.windows {
 		s.windows[i] = make(chan struct{}, cfg.Partition.PrepareQueueDepth)
 	}

@@ -146,20 +146,12 @@ var errNoRoom = errors.New("the node had no room for the batch in time; it is no
 
 // convert makes the batch that is stored. It holds charge bytes of the broker's budget.
 func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
-	decoder := new(records.Decoder)
-	if p.Codec != records.None {
-		select {
-		case decoder = <-r.server.data.decoders:
-			defer func() { decoder.Reset(); r.server.data.decoders <- decoder }()
-		case <-ctx.Done():
-			return nil, 0, errNoRoom
-		}
-	}
 	// Clients of the binary protocol must be able to poll it.
-	size, err := decoder.Measure(p, int(r.server.cfg.MessageBus.MaxMessageSize)-wire.HeaderSize-wire.PollPrefixSize)
+	decoder, size, done, err := r.measure(ctx, p, int(r.server.cfg.MessageBus.MaxMessageSize)-wire.HeaderSize-wire.PollPrefixSize)
 	if err != nil {
 		return nil, 0, err
 	}
+	defer done()
 	charge, ok := r.conn.Acquire(ctx, int64(size))
 	if !ok {
 		return nil, 0, errNoRoom
@@ -185,6 +177,9 @@ func errorOfRecords(err error) *kerr.Error {
 func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, judged *atomic.Bool) {
 	conn, windows := r.conn, &r.server.data.windows
 	window := windows[d.log.Group()%uint64(len(windows))]
+	if len(window) == cap(window) {
+		defer r.server.broker.Limits().Wait("kafka_partition_queue")()
+	}
 	select {
 	case window <- struct{}{}:
 	case <-ctx.Done():
