@@ -51,7 +51,8 @@ func nameGeneration(r *partition.OffsetRequest, view *metadata.View, generation 
 // OffsetTarget is a consumer's offset in a partition, which may be written.
 type OffsetTarget struct {
 	Place
-	request partition.OffsetRequest
+	request  partition.OffsetRequest
+	consumer galgo.Consumer // for the audit record
 }
 
 // OffsetTarget finds the offset of a consumer in a partition, and checks the right to write it. What does not exist
@@ -75,6 +76,7 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 		return OffsetTarget{}, code
 	}
 	if !view.Allows(who.Own.Actor, metadata.RulePoll, t.Stream, t.ID) {
+		c.auditRefusedOffset(who, consumer, stream, topic, p)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
 	request := who.write(found.Group, consumer.Kind, key)
@@ -87,20 +89,20 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 		}
 		request.Tenure = who.As.tenures.Since(group, who.Member, found)
 	}
-	return OffsetTarget{Place{t.Stream, t.ID, found.ID, found.Group}, request}, galgo.CodeOK
+	return OffsetTarget{Place{t.Stream, t.ID, found.ID, found.Group}, request, consumer}, galgo.CodeOK
 }
 
 // StoreOffset writes an offset. Without quorum it is answered once the primary has it. done is called once, on a
 // goroutine of the node, and must not block.
 func (c *Conn) StoreOffset(to *OffsetTarget, offset uint64, ack galgo.Ack, done func(partition.OffsetReply)) {
 	to.request.Offset, to.request.NoAck = offset, ack == galgo.AckNone
-	c.broker.backend.StoreOffset(to.request, done)
+	c.broker.backend.StoreOffset(to.request, c.auditStore(to, to.consumer, done))
 }
 
 // DeleteOffset forgets an offset; otherwise it is as StoreOffset.
 func (c *Conn) DeleteOffset(to *OffsetTarget, ack galgo.Ack, done func(partition.OffsetReply)) {
 	to.request.NoAck = ack == galgo.AckNone
-	c.broker.backend.DeleteOffset(to.request, done)
+	c.broker.backend.DeleteOffset(to.request, c.auditOffset("delete offset", to, to.consumer, done))
 }
 
 // offsetKey is the number under which a consumer's offsets are kept, and the group if it is one. The code tells of a

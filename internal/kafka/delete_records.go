@@ -26,14 +26,22 @@ func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
 
 func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 	l, told := r.openLog(n, metadata.RuleManageTopic)
+	audit := func(code galgo.Code) {
+		r.audit(code, n.topic, slog.Int("partition", int(n.index)), slog.Int64("offset", below))
+	}
+	if told == kerr.TopicAuthorizationFailed.Code {
+		audit(galgo.CodeUnauthorized)
+	}
 	if told != 0 {
 		return -1, told
 	}
 	if l.topic.Options.Kafka.KeepsAll() {
+		audit(galgo.CodeInvalidCommand)
 		return -1, kerr.PolicyViolation.Code
 	}
 	// Without its sign -1 is partition.TrimAll, and other negative offsets are beyond the end.
 	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
+	audit(code)
 	if code == galgo.CodeFeatureUnavailable { // the answer has no room for a text
 		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
 		r.outcome = code
