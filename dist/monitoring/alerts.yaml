@@ -3,12 +3,16 @@ groups:
   - name: galgo
     rules:
       - alert: GalgoDown
-        expr: up == 0 and on (job, instance) last_over_time(galgo_build_info[1d])
+        # A pod that is gone has no series "up", and its successor has another address. It keeps its name.
+        expr: >-
+          (up == 0 and on (job, instance) last_over_time(galgo_build_info[15d]))
+          or on (job, namespace, pod)
+          (group by (job, namespace, pod) (last_over_time(galgo_build_info[15d])) unless on (job, namespace, pod) galgo_build_info)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: 'Prometheus cannot scrape the node'
-          description: 'Check that the process runs, and read the end of its log.'
+          description: 'Check that the process or pod runs, and read the end of its log. If it was removed on purpose, silence this for 15 days.'
       - alert: GalgoNotServing
         expr: galgo_phase{phase="serving"} == 0
         for: 10m

@@ -200,3 +200,16 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="GalgoLimitNearlyReached",instance="bad"}', value: 1}]
+  # The pod "gone" has left the discovery, "mute" is back at another address and never answers, and "moved" answers there.
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_build_info{job="pods",pod="gone",instance="a"}', values: '1 stale'}
+      - {series: 'galgo_build_info{job="pods",pod="mute",instance="b"}', values: '1 stale'}
+      - {series: 'up{job="pods",pod="mute",instance="c"}', values: '_ 0x1600'}
+      - {series: 'galgo_build_info{job="pods",pod="moved",instance="d"}', values: '1 stale'}
+      - {series: 'galgo_build_info{job="pods",pod="moved",instance="e"}', values: '_ 1x1600'}
+      - {series: 'up{job="pods",pod="no-galgo",instance="f"}', values: '0x1600'}
+    promql_expr_test:
+      - expr: count by (alertname, pod) (ALERTS{alertstate="firing"})
+        eval_time: 26h
+        exp_samples: [{labels: '{alertname="GalgoDown",pod="gone"}', value: 1}, {labels: '{alertname="GalgoDown",pod="mute"}', value: 1}]

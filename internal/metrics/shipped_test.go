@@ -101,7 +101,7 @@ func TestShippedQueriesNameWhatExists(t *testing.T) {
 		}
 	}
 	for _, r := range append(alerts(t), panels(t)...) {
-		labels := []string{"job", "instance"}
+		labels := []string{"job", "instance", "namespace", "pod"}
 		for _, name := range metricName.FindAllString(r.Expr, -1) {
 			labels = append(labels, known[name]...)
 		}
