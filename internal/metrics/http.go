@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -39,6 +40,7 @@ func (m *Metrics) Route(path string) httpapi.Route {
 			return err
 		}
 		if !places.TryAcquire(1) {
+			r.Server.Broker.Limits().Refused("scrapes", slog.String("address", r.RemoteAddr))
 			return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
 		}
 		defer places.Release(1)

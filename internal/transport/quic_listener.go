@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,8 @@ import (
 const (
 	// handshakesMax bounds the QUIC connections that Accept has not returned yet.
 	handshakesMax = 1024
+	// handshakesOfAnAddress is how many of them one address may have, so that it cannot keep all others out.
+	handshakesOfAnAddress = handshakesMax / 2
 	// handshakesTrusted: when there are this many, new peers have to prove their address, which
 	// takes them another round trip.
 	handshakesTrusted = 64
@@ -66,7 +69,8 @@ type quicListener struct {
 	transport *quic.Transport
 	listener  *quic.Listener
 	socket    net.PacketConn
-	pending   atomic.Int64 // connections that Accept has not returned
+	pending   atomic.Int64  // connections that Accept has not returned
+	byAddress addressCounts // those of them whose peers have proved their address
 	accepting context.Context
 	stop      context.CancelFunc
 }
@@ -88,24 +92,58 @@ func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Liste
 }
 
 // pendingHandshake is counted in quicListener.pending until it is accepted or ends.
-type pendingHandshake struct{ once sync.Once }
+type pendingHandshake struct {
+	once    sync.Once
+	address netip.Addr // the zero address if it is not proved, since anybody could name that of another
+}
+
+// addressCounts counts handshakes by address.
+type addressCounts struct {
+	mu     sync.Mutex
+	counts map[netip.Addr]int
+}
+
+// add returns the new count.
+func (c *addressCounts) add(address netip.Addr, n int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.counts == nil {
+		c.counts = map[netip.Addr]int{}
+	}
+	count := c.counts[address] + n
+	c.counts[address] = count
+	if count == 0 {
+		delete(c.counts, address)
+	}
+	return count
+}
 
 type pendingKey struct{}
 
 var errHandshakes = errors.New("transport: too many QUIC handshakes at a time")
 
 // admit counts a new connection, or refuses it if there are too many.
-func (l *quicListener) admit(ctx context.Context, _ *quic.ClientInfo) (context.Context, error) {
-	if l.pending.Add(1) > handshakesMax {
-		l.pending.Add(-1)
+func (l *quicListener) admit(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
+	a := new(pendingHandshake)
+	if client != nil && client.AddrVerified {
+		from, _ := netip.ParseAddrPort(client.RemoteAddr.String())
+		a.address = from.Addr()
+	}
+	all, own := l.pending.Add(1), l.byAddress.add(a.address, 1)
+	if all > handshakesMax || a.address.IsValid() && own > handshakesOfAnAddress {
+		l.countOut(a)
 		return nil, errHandshakes
 	}
-	a := new(pendingHandshake)
 	context.AfterFunc(ctx, func() { l.countOut(a) })
 	return context.WithValue(ctx, pendingKey{}, a), nil
 }
 
-func (l *quicListener) countOut(a *pendingHandshake) { a.once.Do(func() { l.pending.Add(-1) }) }
+func (l *quicListener) countOut(a *pendingHandshake) {
+	a.once.Do(func() {
+		l.pending.Add(-1)
+		l.byAddress.add(a.address, -1)
+	})
+}
 
 func (l *quicListener) Accept() (Incoming, error) {
 	conn, err := l.listener.Accept(l.accepting)
