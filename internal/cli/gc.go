@@ -14,6 +14,9 @@ import (
 	"galgo/internal/node"
 )
 
+// allowedMemory returns how many bytes of memory the process may use, 0 if that is not known.
+func allowedMemory(root fs.FS) int64 { return node.AllowedMemory(root) }
+
 // garbagePercent is the GOGC of a server: how much garbage there may be before it is collected, in
 // percent of the memory in use. Most garbage is received batches of about 1 MB. While little memory is
 // in use, collecting and clearing them costs more than it saves; once much is in use, the memory limit

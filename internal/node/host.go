@@ -39,8 +39,7 @@ func (h *host) stats() broker.Stats {
 	s.RunTime = uint64(up.Microseconds())
 	process(&s)
 	s.CPUUsage, s.TotalCPUUsage = h.cpu.usage()
-	memory, _ := os.ReadFile("/proc/meminfo")
-	s.TotalMemory, s.AvailableMemory = field(memory, "MemTotal:")*1024, field(memory, "MemAvailable:")*1024
+	s.TotalMemory, s.AvailableMemory = scarcestMemory(os.DirFS("/"))
 	if h.data != nil {
 		if free, total, err := h.data.Free(); err == nil {
 			s.FreeDiskSpace, s.TotalDiskSpace = free, total

@@ -1,4 +1,4 @@
-package cli
+package node
 
 import (
 	"io/fs"
@@ -8,29 +8,37 @@ import (
 	"strings"
 )
 
-// allowedMemory returns how many bytes of memory the process may use: the least of what its control
+// AllowedMemory returns how many bytes of memory the process may use: the least of what its control
 // groups, the groups above them and the machine allow. It is 0 if the system does not tell. root is the
 // root of the file system.
-func allowedMemory(root fs.FS) int64 {
+func AllowedMemory(root fs.FS) int64 {
 	least := machineMemory(root)
-	mounts := lines(root, "proc/self/mountinfo")
-	for _, line := range lines(root, "proc/self/cgroup") {
-		// hierarchy:controllers:path; version 2 has hierarchy 0 and no controllers
-		parts := strings.SplitN(line, ":", 3)
-		if len(parts) != 3 {
-			continue
-		}
-		switch {
-		case parts[0] == "0" && parts[1] == "":
-			least = min(least, groupMemory(root, mounts, "cgroup2", parts[2], "memory.max", "memory.high"))
-		case hasWord(parts[1], "memory"):
-			least = min(least, groupMemory(root, mounts, "cgroup", parts[2], "memory.limit_in_bytes"))
-		}
+	for _, g := range memoryGroups(root) {
+		least = min(least, g.limit(root))
 	}
 	if least == math.MaxInt64 {
 		return 0
 	}
 	return least
+}
+
+// scarcestMemory returns the size and the available bytes of the machine or control group that has the fewest left.
+// Both are 0 if the system does not tell.
+func scarcestMemory(root fs.FS) (total, available uint64) {
+	meminfo, _ := fs.ReadFile(root, "proc/meminfo")
+	total, available = field(meminfo, "MemTotal:")<<10, field(meminfo, "MemAvailable:")<<10
+	machine := machineMemory(root)
+	for _, g := range memoryGroups(root) {
+		limit := g.limit(root)
+		if limit >= machine {
+			continue
+		}
+		left := uint64(limit) - min(uint64(limit), g.used(root))
+		if left < available || total == 0 {
+			total, available = uint64(limit), left
+		}
+	}
+	return total, available
 }
 
 func machineMemory(root fs.FS) int64 {
@@ -44,12 +52,68 @@ func machineMemory(root fs.FS) int64 {
 	return math.MaxInt64
 }
 
-// groupMemory returns the least number in the named files of a control group and of those above it, as
-// far as they are mounted.
-func groupMemory(root fs.FS, mounts []string, kind, group string, names ...string) int64 {
+// cgroupVersion has the names that a version of control groups uses.
+type cgroupVersion struct {
+	filesystem string
+	limits     []string
+	usage      string
+	statPrefix string // of the figures in memory.stat that include the groups below
+}
+
+var (
+	cgroupV1 = cgroupVersion{"cgroup", []string{"memory.limit_in_bytes"}, "memory.usage_in_bytes", "total_"}
+	cgroupV2 = cgroupVersion{"cgroup2", []string{"memory.max", "memory.high"}, "memory.current", ""}
+)
+
+// memoryGroup is the directory of a control group.
+type memoryGroup struct {
+	*cgroupVersion
+	dir string
+}
+
+func (g memoryGroup) read(root fs.FS, name string) []byte {
+	text, _ := fs.ReadFile(root, strings.TrimPrefix(path.Join(g.dir, name), "/"))
+	return text
+}
+
+// limit is math.MaxInt64 if the files are absent or say "max".
+func (g memoryGroup) limit(root fs.FS) int64 {
 	least := int64(math.MaxInt64)
+	for _, name := range g.limits {
+		n := field(g.read(root, name), "")
+		if n > 0 && n < uint64(least) {
+			least = int64(n)
+		}
+	}
+	return least
+}
+
+// used leaves out the page cache, which the kernel reclaims before it kills a process.
+func (g memoryGroup) used(root fs.FS) uint64 {
+	usage, stat := field(g.read(root, g.usage), ""), g.read(root, "memory.stat")
+	return usage - min(usage, field(stat, g.statPrefix+"active_file ")+field(stat, g.statPrefix+"inactive_file "))
+}
+
+// memoryGroups returns the control groups of the process and those above them, as far as they are mounted.
+func memoryGroups(root fs.FS) (all []memoryGroup) {
+	mounts := lines(root, "proc/self/mountinfo")
+	for _, line := range lines(root, "proc/self/cgroup") {
+		// hierarchy:controllers:path; version 2 has hierarchy 0 and no controllers
+		parts := strings.SplitN(line, ":", 3)
+		switch {
+		case len(parts) != 3:
+		case parts[0] == "0" && parts[1] == "":
+			all = cgroupV2.appendGroups(all, mounts, parts[2])
+		case hasWord(parts[1], "memory"):
+			all = cgroupV1.appendGroups(all, mounts, parts[2])
+		}
+	}
+	return all
+}
+
+func (v *cgroupVersion) appendGroups(all []memoryGroup, mounts []string, group string) []memoryGroup {
 	for _, line := range mounts {
-		top, point, ok := groupMount(line, kind)
+		top, point, ok := groupMount(line, v.filesystem)
 		if !ok {
 			continue
 		}
@@ -58,15 +122,13 @@ func groupMemory(root fs.FS, mounts []string, kind, group string, names ...strin
 			below = "" // a container may see its own group only, at the mount
 		}
 		for at := path.Join("/", below); ; at = path.Dir(at) {
-			for _, name := range names {
-				least = min(least, limitIn(root, path.Join(point, at, name)))
-			}
+			all = append(all, memoryGroup{v, path.Join(point, at)})
 			if at == "/" {
 				break
 			}
 		}
 	}
-	return least
+	return all
 }
 
 // groupMount reads a line of mountinfo: 36 35 98:0 /top /point options - cgroup source rw,memory. It
@@ -78,16 +140,6 @@ func groupMount(line, kind string) (top, point string, ok bool) {
 		return "", "", false
 	}
 	return m[3], m[4], true
-}
-
-// limitIn reads a limit. A file that is absent or says "max" limits nothing.
-func limitIn(root fs.FS, name string) int64 {
-	if all := lines(root, strings.TrimPrefix(name, "/")); len(all) > 0 {
-		if n, err := strconv.ParseInt(strings.TrimSpace(all[0]), 10, 64); err == nil && n > 0 {
-			return n
-		}
-	}
-	return math.MaxInt64
 }
 
 func lines(root fs.FS, name string) []string {
