@@ -28,6 +28,7 @@
 //	queue.go         the writes of a client to a group, and their attempts
 //	remote_order.go  the order of writes that other nodes forward
 //	fresh.go         waits until this node has the metadata that the leader has
+//	revocations.go   waits until the other nodes have a change that takes access away
 //	codec.go         the bytes of questions and answers between nodes
 package router
 
@@ -109,7 +110,7 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Answer)) {
 			return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
 		},
 		beforeReply: r.awaitMetadata,
-		done:        done,
+		done:        r.awaitRevocation(req.Operation, done),
 	}
 	fwd.start()
 }
@@ -243,6 +244,9 @@ func (r *Router) Asked(from, subject uint8, question []byte, answer func([]byte)
 			})
 			return
 		}
+	case subjectApplied:
+		r.answerApplied(question, answer)
+		return
 	case subjectFresh:
 		if len(question) == 0 {
 			r.freshHere(func(v freshness) {
