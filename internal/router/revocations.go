@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/peer"
@@ -19,11 +20,11 @@ const subjectApplied uint8 = 32
 // revocationWait bounds how long a node that is connected and does not answer delays a response.
 const revocationWait = time.Second
 
-// revokes reports whether an operation can take access away from a client.
+// revokes reports whether an operation can take access away from a client. A bundle has none of them.
 func revokes(op schema.Operation) bool {
 	switch op {
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword,
-		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationBundle:
+		schema.OperationUpdatePermissions, schema.OperationDeleteToken:
 		return true
 	}
 	return false
@@ -36,7 +37,8 @@ func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Answer)
 		return done
 	}
 	return func(v metadata.Answer) {
-		if v.Outcome != metadata.OutcomeReply || v.Op == 0 {
+		code, _, _ := schema.SplitResult(v.Body)
+		if v.Outcome != metadata.OutcomeReply || v.Op == 0 || code != galgo.CodeOK {
 			done(v)
 			return
 		}
