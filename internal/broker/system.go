@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"net/netip"
 
 	"galgo"
@@ -111,7 +112,10 @@ func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []
 }
 
 // StepDown has this node give up what it leads.
-func (c *Conn) StepDown(ctx context.Context, s *Session, which StepDown) ([]SteppedDown, galgo.Code) {
+func (c *Conn) StepDown(ctx context.Context, s *Session, which StepDown) (_ []SteppedDown, code galgo.Code) {
+	defer func() {
+		c.Audit(s.Actor, "step down", code, slog.Bool("all", which.All), slog.Uint64("consensus_group", which.Group))
+	}()
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}

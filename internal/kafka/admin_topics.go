@@ -36,6 +36,9 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		if !d.denied() {
 			d = r.persist(func() denial { return r.createTopic(plan, q.ValidateOnly) })
 		}
+		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // it was refused before it became a change
+			r.audit(galgo.CodeUnauthorized, asked.Topic)
+		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, d.code, d.text; !d.denied() {
 			r.tellCreated(&t, plan)

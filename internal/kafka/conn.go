@@ -41,6 +41,8 @@ type connection struct {
 	fetches fetchSession
 	starved *partitionName // see fetching.noteStarved
 	stalls  stalls
+
+	committedIn string // the group of the last commit from outside a group; see isSeek
 }
 
 // Serve serves a connection until it or the context ends, and closes it.

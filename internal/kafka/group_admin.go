@@ -136,6 +136,7 @@ func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 		if err == kerr.GroupIDNotFound && len(s.own()[name]) > 0 { // they share nothing but a name, and are deleted one by one
 			err = kerr.GroupAuthorizationFailed
 		}
+		r.auditGroup(name, coordinator.Code(err))
 		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: coordinator.Code(err)})
 	}
 	return a

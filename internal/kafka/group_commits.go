@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -81,7 +82,11 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 			list = append(list, commitIn(view, t, code, p))
 		}
 	}
+	seek := q.MemberID == "" && r.isSeek(view, q.Group, list)
 	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.group.MayCommit(q) })
+	if seek {
+		r.auditOffsets(q.Group, list, err, r.committed(q))
+	}
 	a := new(kmsg.OffsetCommitResponse)
 	for _, asked := range q.Topics {
 		t := kmsg.OffsetCommitResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID}
@@ -100,15 +105,18 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
 	view, _ := r.conn.Coordinating()
 	var list []commit
+	var offsets []string
 	for _, asked := range q.Topics {
 		t, code := r.offsetTopic(view, asked.Topic, [16]byte{})
 		for _, p := range asked.Partitions {
 			c := commitIn(view, t, code, kmsg.OffsetCommitRequestTopicPartition{Partition: p.Partition})
 			c.Forget = true
-			list = append(list, c)
+			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", asked.Topic, p.Partition))
 		}
 	}
-	if err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.mayForget(list) }); err != nil {
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.mayForget(list) })
+	r.auditOffsets(q.Group, list, err, offsets)
+	if err != nil {
 		return &kmsg.OffsetDeleteResponse{ErrorCode: err.Code}
 	}
 	a := new(kmsg.OffsetDeleteResponse)

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"galgo"
 	"galgo/client"
@@ -171,5 +173,42 @@ func TestAuditOfEachPartOfABundle(t *testing.T) {
 		for _, op := range regexp.MustCompile(` op=\d+\n`).FindAllString(n.logged(), -1) {
 			bundled, seen[op] = bundled || seen[op], true
 		}
+	}
+}
+
+func TestAuditOfKafkaGroups(t *testing.T) {
+	n := startAudited(t)
+	commit := func(offset int64) kmsg.Request {
+		return &kmsg.OffsetCommitRequest{Group: "app", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: "shop.orders", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}},
+		}}
+	}
+	c, err := kgo.NewClient(kgo.SeedBrokers(n.bound.Kafka), kgo.MaxVersions(kversion.V3_5_0()))
+	n.must(err)
+	defer c.Close()
+	ask := func(requests ...kmsg.Request) {
+		for _, q := range requests {
+			_, err := c.Request(n.Context(), q)
+			n.must(err)
+		}
+	}
+	deleteGroup := &kmsg.DeleteGroupsRequest{Groups: []string{"app"}}
+	ask(deleteGroup)
+	n.must(n.root.UpdatePermissions(n.Context(), galgo.NamedID("ann"), &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}))
+	ask(commit(1), commit(2), commit(3), commit(0), deleteGroup)
+	var got []string
+	for line := range strings.Lines(n.logged()) {
+		if _, record, ok := strings.Cut(line, "action="); ok && strings.Contains(record, "group=app") {
+			got = append(got, strings.TrimSpace(record))
+		}
+	}
+	want := []string{ // A consumer's progress is no seek.
+		`DeleteGroups user=ann address=local group=app outcome=refused reason=Unauthorized`,
+		`OffsetCommit user=ann address=local group=app offsets="shop.orders/0=1" partitions=1 outcome=done`,
+		`OffsetCommit user=ann address=local group=app offsets="shop.orders/0=0" partitions=1 outcome=done`,
+		`DeleteGroups user=ann address=local group=app outcome=done`,
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
