@@ -125,7 +125,7 @@ var codeTable = []codeInfo{
 	{CodeTopicNameNotFound, "TopicNameNotFound", "topic name not found"},
 	{CodeTopicNameAlreadyExists, "TopicNameAlreadyExists", "topic name already taken in the stream"},
 	{CodeInvalidTopicName, "InvalidTopicName", "topic name invalid"},
-	{CodeTooManyPartitions, "TooManyPartitions", "partition count of the request is 0 or above 1000"},
+	{CodeTooManyPartitions, "TooManyPartitions", "partition count of the request is 0 or above 1000, or the cluster has reached metadata.partitions_max"},
 	{CodeInvalidTopicID, "InvalidTopicId", "topic id invalid"},
 	{CodeCannotReadTopics, "CannotReadTopics", "topics could not be read"},
 	{CodeInvalidReplicationFactor, "InvalidReplicationFactor", "replication factor invalid"},

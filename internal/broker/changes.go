@@ -49,6 +49,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) 
 		reply = metadata.Answer{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
 	}
 	audited.finish(reply)
+	c.reportLimits(&reply)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
 		c.leftGroup(s, &change)

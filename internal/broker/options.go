@@ -55,6 +55,8 @@ type Options struct {
 
 	// Connections that may be open at a time, over all protocols. 0: 4096.
 	Connections int
+	// PartitionsMax is the limit on all partitions together, which the node enforces. 0: none.
+	PartitionsMax int
 	// ByteBudget bounds the bytes of requests, polled messages and long answers that are held over all
 	// connections. At least AnswerMax. 0: 512 MiB.
 	ByteBudget int64

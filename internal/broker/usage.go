@@ -18,7 +18,7 @@ func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.bud
 // sampleLimits returns the limits that the broker itself knows.
 func (b *Broker) sampleLimits() []Limit {
 	places := b.places.usage()
-	return []Limit{{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)}}
+	return append(b.metadataLimits(), Limit{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)})
 }
 
 // allowance is a weighted semaphore that can tell its usage.

@@ -64,6 +64,7 @@ func fitMemory(c *config.Config, s *config.Sources, allowed int64) {
 	}
 	room := max(0, heapShare(allowed)-node.TailsBytes)
 	c.FitBudget(s, config.ByteSize(room/2), config.ByteSize(room), config.ByteSize(allowed))
+	c.FitPartitions(s, config.ByteSize(allowed))
 }
 
 // memoryWatch follows the memory that the process may use: the limit of a container can be changed while

@@ -2,6 +2,18 @@ package config
 
 import "fmt"
 
+// memoryPerPartition is twice what an idle partition with its topic takes, so that the rest of the node has room.
+const memoryPerPartition = 24 << 10
+
+// FitPartitions derives metadata.partitions_max from the memory of the process, unless it was set. A node with more
+// partitions than fit into its memory cannot even start again.
+func (c *Config) FitPartitions(s *Sources, memory ByteSize) {
+	if c.Metadata.PartitionsMax == 0 {
+		c.Metadata.PartitionsMax = int(memory / memoryPerPartition)
+		s.of["metadata.partitions_max"] = Source{LayerDefault, fmt.Sprintf("default for %v of memory", memory)}
+	}
+}
+
 // FitBudget has system.memory_budget fit into the memory of the process. Unless it was set, it is at most
 // share, but no less than other settings need. More than room is a warning: requests alone could then take
 // all memory that is left.

@@ -163,6 +163,7 @@ type Metadata struct {
 	CheckpointMargin  int      // a checkpoint is due this many operations before the slots run out
 	CheckpointBytes   ByteSize // a checkpoint is due after this many bytes of operations, too
 	ClientsTableMax   int      // sessions remembered
+	PartitionsMax     int      // of all topics together; 0: no limit
 }
 
 // Partition has the settings of each partition.

@@ -154,6 +154,8 @@ var storageKeys = []key{
 		help: "bytes of metadata operations after which a checkpoint is made, too"},
 	{name: "metadata.clients_table_max", def: "8192", min: "2", max: "65536", at: func(c *Config) any { return &c.Metadata.ClientsTableMax },
 		help: "client sessions that are remembered, connected or not"},
+	{name: "metadata.partitions_max", def: "0", min: "0", max: "1000000000", at: func(c *Config) any { return &c.Metadata.PartitionsMax },
+		help: "partitions of all topics together, beyond which none are added; 0: one for each 24 KiB of the memory that the process may use"},
 	{name: "partition.prepare_queue_depth", def: "32", min: "1", max: "127", at: func(c *Config) any { return &c.Partition.PrepareQueueDepth },
 		help: "operations in flight in one partition"},
 	{name: "partition.durability", def: DurabilityFsync, oneOf: []string{DurabilityFsync, DurabilityMemory}, at: func(c *Config) any { return &c.Partition.Durability },

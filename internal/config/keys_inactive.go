@@ -81,7 +81,6 @@ var inactiveKeys = []key{
 	{name: "sharding.poll_completion_capacity", def: "1024", at: noInt, class: ignored, part: partOwnShards},
 	{name: "sharding.partition_io_capacity", def: "16", at: noInt, class: ignored, part: partOwnShards},
 	{name: "sharding.partition_io_bytes_max", def: "", at: noString, class: ignored, part: partOwnShards},
-	{name: "metadata.partitions_max", def: "0", at: noInt, class: defaultOnly, part: "a limit on the partitions of all topics together"},
 	{name: "metadata.change_log_resource_capacity", def: "65536", at: noInt, class: ignored, part: partChanges},
 	{name: "metadata.change_log_activity_capacity", def: "16384", at: noInt, class: ignored, part: partChanges},
 	{name: "partition.wal_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnLog},

@@ -158,8 +158,8 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(), Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
-		CheckpointBytes: int64(c.Metadata.CheckpointBytes),
-		Publish:         e.publish, Changed: e.applyChanges, Busy: e.busy, HandOvers: e.mayHandOver, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
+		Publish: e.publish, Changed: e.applyChanges, Busy: e.busy, HandOvers: e.mayHandOver, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())

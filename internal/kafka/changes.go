@@ -51,6 +51,9 @@ func denialOf(code int16, name string) denial {
 // deniedBy is the denial for a code of the broker.
 func (r *request) deniedBy(code galgo.Code, name string) denial {
 	told := r.code(code)
+	if code == galgo.CodeTooManyPartitions { // the number of one request was checked before
+		return deny(kerr.PolicyViolation, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
+	}
 	if told == kerr.UnknownServerError.Code {
 		return deny(kerr.PolicyViolation, "topic %.249q: %v", name, code)
 	}

@@ -30,7 +30,6 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeTransientNotCommitted:  kerr.RequestTimedOut,
 	galgo.CodeInvalidOffset:          kerr.OffsetOutOfRange,
 	galgo.CodeTopicNameAlreadyExists: kerr.TopicAlreadyExists,
-	galgo.CodeTooManyPartitions:      kerr.InvalidPartitions,
 	galgo.CodeInvalidOptionValue:     kerr.InvalidConfig,
 	galgo.CodeInvalidTopicSize:       kerr.InvalidConfig,
 }

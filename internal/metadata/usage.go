@@ -47,5 +47,8 @@ func (v *View) Limits() []Limit {
 	}
 }
 
+// IsFull reports whether the state is so near StateMax that a request may find no room.
+func (v *View) IsFull() bool { return v.s.size() >= StateMax-growthMax }
+
 // TopicsMax is how many topics a stream may have at the present level.
 func (v *View) TopicsMax() uint32 { return v.s.limits().topics }

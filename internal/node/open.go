@@ -117,6 +117,7 @@ func (n *Node) makeBroker() error {
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: n, Tracer: n.tracer,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), AnswerMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		LoginsUnslowed: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
+		PartitionsMax: n.cfg.Metadata.PartitionsMax,
 	}, n.backend)
 	n.edge = edge.New(edge.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,

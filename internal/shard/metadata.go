@@ -21,6 +21,8 @@ type MetadataConfig struct {
 	Cluster  [16]byte
 	Replication
 	Pipeline int // ops that wait for their quorum
+	// PartitionsMax bounds the partitions of all topics together; 0: no limit. Ops in the pipeline may exceed it.
+	PartitionsMax int
 
 	WALFileSize int64
 	WALSpare    int

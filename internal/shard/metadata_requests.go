@@ -175,6 +175,10 @@ func (m *Metadata) propose() {
 			m.finish(call, m.refusal(call.req, reply))
 			continue
 		}
+		if !m.admitPartitions(&call.req) {
+			m.finish(call, m.refusal(call.req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: call.req.Operation, Code: galgo.CodeTooManyPartitions}))
+			continue
+		}
 		err := m.group.propose(vsr.Request{
 			Client: call.req.Client, RequestSum: call.req.RequestSum, Session: call.req.Session, Request: call.req.Request,
 			User: call.req.User, Operation: uint8(call.req.Operation), Body: call.req.Body,
@@ -188,6 +192,15 @@ func (m *Metadata) propose() {
 			m.finish(call, metadata.Answer{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
 		}
 	}
+}
+
+// admitPartitions comes after the client table, so that a request that has run gets its first answer again.
+func (m *Metadata) admitPartitions(req *metadata.Request) (ok bool) {
+	if m.cfg.PartitionsMax == 0 {
+		return true
+	}
+	req.Body, ok = m.machine.View().AdmitPartitions(req.Operation, req.Body, m.cfg.PartitionsMax)
+	return ok
 }
 
 func (m *Metadata) recheck(req metadata.Request) (metadata.Answer, bool) {

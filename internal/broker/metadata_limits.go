@@ -1,0 +1,66 @@
+package broker
+
+import (
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// metadataLimits returns the usage of the limits of the metadata.
+func (b *Broker) metadataLimits() (limits []Limit) {
+	view := b.backend.View()
+	for _, l := range view.Limits() {
+		limits = append(limits, Limit{Name: l.Name, Used: l.Used, Max: l.Max})
+	}
+	if most := b.options.PartitionsMax; most > 0 {
+		limits = append(limits, Limit{Name: metadata.LimitPartitions, Used: uint64(view.Counts().Partitions), Max: uint64(most)})
+	}
+	return limits
+}
+
+// reportLimits counts and logs the changes in an answer that a limit has refused.
+func (c *Conn) reportLimits(answer *metadata.Answer) {
+	results := schema.Bundle{{Operation: answer.Operation, Code: answer.Code}}
+	if answer.Outcome == metadata.OutcomeReply {
+		code, payload, _ := schema.SplitResult(answer.Body)
+		results[0].Code = code
+		if answer.Operation == schema.OperationBundle && code == galgo.CodeOK {
+			results, _ = schema.DecodeBundle(payload)
+		}
+	}
+	for _, r := range results {
+		if name := c.broker.limitOf(r.Operation, r.Code); name != "" {
+			c.broker.limits.Refused(name, slog.String("change", r.Operation.String()), slog.String("address", c.Address))
+		}
+	}
+}
+
+// limitOf names the limit that has refused a change with a code; "" if the code has another cause.
+func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
+	if code == galgo.CodeOK {
+		return ""
+	}
+	view := b.backend.View()
+	var name string
+	switch {
+	case code == galgo.CodeTooManyStreams:
+		name = metadata.LimitStreams
+	case code == galgo.CodeTooManyTopics:
+		name = metadata.LimitTopicsPerStream
+	case code == galgo.CodeUsersLimitReached:
+		name = metadata.LimitUsers
+	case code == galgo.CodeInvalidOptionValue && op == schema.OperationCreateConsumerGroup:
+		name = metadata.LimitGroupsPerTopic
+	case code == galgo.CodeTooManyPartitions && b.options.PartitionsMax > 0 &&
+		int(view.Counts().Partitions)+metadata.PartitionsPerRequestMax > b.options.PartitionsMax:
+		return metadata.LimitPartitions
+	default:
+		return ""
+	}
+	if view.IsFull() { // a state without room refuses with the same codes
+		return metadata.LimitStateBytes
+	}
+	return name
+}
