@@ -14,7 +14,7 @@ type Broker struct {
 	registry *registry
 	budget   *MemoryPool // bytes of requests, polled messages and long answers
 	aheads   *allowance  // connections for which messages are read ahead
-	places   *allowance  // connections
+	slots    *slots
 	turns    *turns
 	throttle *throttle
 	wrong    *wrongPasswords
@@ -38,13 +38,13 @@ func New(options Options, backend Backend) *Broker {
 		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
 		aheads:   newAllowance(aheadPlaces()),
-		places:   newAllowance(int64(options.Connections)),
 		turns:    newTurns(),
 		wrong:    newWrongPasswords(),
 		events:   newEvents(options.Logger),
 		limits:   newLimits(options.Logger),
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", options.ByteBudget)
+	b.slots = newSlots(options.Connections, b.limits)
 	b.throttle = newThrottle(options.LoginsUnslowed, b.limits)
 	b.limits.Watch(b.sampleLimits)
 	options.Hasher.Observe(hasherObserver{b.limits})
@@ -69,21 +69,6 @@ func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
 // Open is how many connections are open.
 func (b *Broker) Open() int { return b.registry.size() }
-
-// Enter takes a place for a connection, and reports whether there was one. A connection takes its place before
-// the handshake of its transport, and gives it back with Leave. If there is none, one connection that has not
-// sent a request for as long as patience is closed, which makes room for the next.
-func (b *Broker) Enter(patience time.Duration) bool {
-	if b.places.TryAcquire(1) {
-		return true
-	}
-	b.limits.Refused(LimitConnections)
-	b.registry.endSilent(patience)
-	return false
-}
-
-// Leave gives a place back.
-func (b *Broker) Leave() { b.places.Release(1) }
 
 // Connections is how many may be open at a time.
 func (b *Broker) Connections() int { return b.options.Connections }

@@ -167,6 +167,7 @@ func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *Identity,
 	if !c.broker.registry.bind(c, in.Session) {
 		return SignedIn{}, Refusal{End: schema.EndReplaced}
 	}
+	c.ClaimSlot(who)
 	c.broker.events.login(c, in.Session, software, version)
 	return in, Refusal{}
 }

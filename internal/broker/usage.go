@@ -13,11 +13,11 @@ type Usage struct {
 }
 
 // Usage tells of the places for connections, and of the bytes of the budget.
-func (b *Broker) Usage() (places, budget Usage) { return b.places.usage(), b.budget.Usage() }
+func (b *Broker) Usage() (places, budget Usage) { return b.slots.usage(), b.budget.Usage() }
 
-// sampleLimits returns the limits that the broker itself knows.
+// sampleLimits returns the limit of connections, and those of the metadata.
 func (b *Broker) sampleLimits() []Limit {
-	places := b.places.usage()
+	places := b.slots.usage()
 	return append(b.metadataLimits(), Limit{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)})
 }
 

@@ -56,8 +56,20 @@ func (s *Server) ServeWith(ctx context.Context, listener transport.Listener, spe
 
 	var connections sync.WaitGroup
 	err := s.accept(ctx, listener, func(peer transport.Incoming) {
+		ctx, end := context.WithCancel(ctx)
+		slot := s.broker.Admit(addressOf(peer), s.options.HandshakeTimeout, end)
+		if slot == nil {
+			end()
+			s.broker.Fault("connection refused: as many are open as may be", slog.String("address", addressOf(peer)), slog.Int("limit", s.broker.Connections()))
+			peer.Close()
+			return
+		}
 		id := s.broker.NewID() // here, so that ids follow the order of arrival
-		connections.Go(func() { s.serveConn(ctx, peer, id, speak) })
+		connections.Go(func() {
+			defer slot.Release()
+			defer end()
+			s.serveConn(ctx, peer, id, speak)
+		})
 	})
 	cancel()
 	listener.Stop()
@@ -74,7 +86,7 @@ func (s *Server) accept(ctx context.Context, listener transport.Listener, serve 
 		switch {
 		case err == nil:
 			pause = acceptRetryMin
-			s.admit(peer, serve)
+			serve(peer)
 		case ctx.Err() != nil:
 			return nil
 		case !passing(err):
@@ -111,18 +123,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// admit serves a peer if there is a place for it, else closes its connection.
-func (s *Server) admit(peer transport.Incoming, serve func(transport.Incoming)) {
-	if s.broker.Enter(s.options.HandshakeTimeout) {
-		serve(peer)
-		return
-	}
-	s.broker.Fault("connection refused: as many are open as may be", slog.String("address", addressOf(peer)), slog.Int("limit", s.broker.Connections()))
-	peer.Close()
-}
-
 func (s *Server) serveConn(ctx context.Context, peer transport.Incoming, id uint32, speak Protocol) {
-	defer s.broker.Leave()
 	socket, err := s.open(ctx, peer)
 	if err != nil {
 		if ctx.Err() == nil {

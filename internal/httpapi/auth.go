@@ -32,6 +32,7 @@ func (r *Request) authenticate() (err error) {
 		}
 		return e
 	}
+	r.Conn.ClaimSlot(&r.Who)
 	r.Session = broker.Guest(&r.Who, "")
 	return nil
 }

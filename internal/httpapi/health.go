@@ -49,7 +49,7 @@ func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, 
 	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()
 	places := semaphore.NewWeighted(connectionsMax)
-	err := server.Serve(&limited{l, func(net.Conn) bool { return places.TryAcquire(1) }, func() { places.Release(1) }})
+	err := server.Serve(limitTo(l, places))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}

@@ -1,16 +1,18 @@
 package httpapi
 
 import (
+	"log/slog"
 	"net"
 	"sync"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // limited is a listener with a limited number of open connections. Further connections are closed at once, so that they do
 // not wait in a queue.
 type limited struct {
 	net.Listener
-	enter func(net.Conn) bool
-	leave func()
+	enter func(net.Conn) (leave func()) // returns nil if there is no room
 }
 
 func (l *limited) Accept() (net.Conn, error) {
@@ -19,11 +21,37 @@ func (l *limited) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.enter(c) {
-			return &placed{Conn: c, leave: l.leave}, nil
+		leave := l.enter(c)
+		if leave != nil {
+			return &placed{Conn: c, leave: leave}, nil
 		}
 		c.Close()
 	}
+}
+
+// enter takes one of the slots that all protocols share.
+func (s *Server) enter(c net.Conn) (leave func()) {
+	address := c.RemoteAddr().String()
+	slot := s.Broker.Admit(address, s.Config.MessageBus.HandshakeGrace, func() { c.Close() })
+	if slot == nil {
+		s.Broker.Fault("connection refused: as many are open as may be", slog.String("address", address), slog.Int("limit", s.Broker.Connections()))
+		return nil
+	}
+	s.open.Add(1)
+	return func() {
+		s.open.Add(-1)
+		slot.Release()
+	}
+}
+
+// limitTo returns a listener with slots of its own.
+func limitTo(l net.Listener, slots *semaphore.Weighted) net.Listener {
+	return &limited{l, func(net.Conn) func() {
+		if !slots.TryAcquire(1) {
+			return nil
+		}
+		return func() { slots.Release(1) }
+	}}
 }
 
 // placed is a connection that frees its place when it is closed for the first time.

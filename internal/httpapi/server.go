@@ -95,7 +95,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	}
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	var err error
-	if counted := (&limited{l, s.enter, s.leave}); secure == nil {
+	if counted := (&limited{l, s.enter}); secure == nil {
 		err = server.Serve(counted)
 	} else {
 		err = server.ServeTLS(counted, "", "")
@@ -111,21 +111,6 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 		return nil
 	}
 	return err
-}
-
-// enter takes one of the places that all protocols share.
-func (s *Server) enter(c net.Conn) bool {
-	if !s.Broker.Enter(s.Config.MessageBus.HandshakeGrace) {
-		s.Broker.Fault("connection refused: as many are open as may be", slog.String("address", c.RemoteAddr().String()), slog.Int("limit", s.Broker.Connections()))
-		return false
-	}
-	s.open.Add(1)
-	return true
-}
-
-func (s *Server) leave() {
-	s.open.Add(-1)
-	s.Broker.Leave()
 }
 
 func (s *Server) withCORS() http.Handler {

@@ -36,6 +36,7 @@ type login struct {
 	step    step
 	overdue *time.Timer
 	ticket  broker.Ticket
+	expires bool            // the client was told when its login ends, and may sign in again before that (KIP-368)
 	session *broker.Session // nil until the user is known
 }
 
@@ -77,19 +78,26 @@ func closing(why error) func(*request) kmsg.Response {
 	}
 }
 
-// signIn reports false if the credentials have been replaced since they were checked.
+// signIn reports false if the credentials have been replaced since they were checked. A client that signs in again keeps
+// its session, since its producers go on.
 func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
-	if c.login.ticket, ok = r.conn.Ticket(who, ""); ok {
-		c.login.step, c.login.session = stepNone, c.conn.Host(who, r.clientID)
+	c.login.ticket, ok = r.conn.Ticket(who, "")
+	if !ok {
+		return false
+	}
+	c.login.step = stepNone
+	if c.login.session == nil {
+		c.login.session = c.conn.Host(who, r.clientID)
+		c.conn.ClaimSlot(who)
 		c.login.overdue.Stop()
 	}
-	return ok
+	return true
 }
 
 func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
 	answer := &kmsg.SASLHandshakeResponse{SupportedMechanisms: []string{mechanism}}
 	switch l := &r.link.login; {
-	case l.session != nil || l.step != stepNone:
+	case l.session != nil && (!l.expires || q.Version == 0) || l.step != stepNone:
 		answer.ErrorCode = kerr.IllegalSaslState.Code
 		r.hangUp(errors.New("a connection signs in once, before its other requests"))
 	case q.Mechanism != mechanism:
@@ -117,15 +125,25 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 		r.outcome = no.Code
 		r.hangUp(errors.New("the login cannot be checked now: there are too many, or this node hears no majority"))
 		return nil
+	case no.Cause == galgo.CodePersonalAccessTokenExpired:
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, "the access token has expired: give the client a new one")
+	case !no.Refused() && r.link.login.session != nil && r.link.login.session.Actor != who.Actor:
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, "a connection that signs in again must keep its user")
 	case no.Refused() || !r.link.signIn(r, &who):
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, `wrong user name or password; an access token goes with the user name "`+tokenName+`"`)
 	}
-	return kmsg.NewPtrSASLAuthenticateResponse()
+	answer := kmsg.NewPtrSASLAuthenticateResponse()
+	expiry, expires := r.conn.Expiry(&r.link.login.ticket)
+	if expires {
+		answer.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean for ever
+	}
+	r.link.login.expires = expires
+	return answer
 }
 
 func authenticate(r *request, name, secret string) (broker.Identity, broker.Refusal) {
 	if name == tokenName { // a user may have this name too
-		if who, no := r.conn.Bearer(r.ctx, secret); no.End == 0 {
+		if who, no := r.conn.Bearer(r.ctx, secret); no.End == 0 || no.Cause == galgo.CodePersonalAccessTokenExpired {
 			return who, no
 		}
 	}

@@ -3,9 +3,12 @@ package kafka_test
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"reflect"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -123,5 +126,40 @@ func TestOverTLS(t *testing.T) {
 	n := kafkatest.Start(t, func(c *config.Config) { c.Kafka.TLS.Enabled = true })
 	if err := n.Kafka(kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true})).Ping(t.Context()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func tokenOf(n *kafkatest.Node, name string, life time.Duration) string {
+	var made struct{ Token string }
+	n.Do("POST /personal-access-tokens", fmt.Sprintf(`{"name":%q,"expiry":%d}`, name, life.Microseconds())).Want(200).Into(&made)
+	return "\x00token\x00" + made.Token
+}
+
+func loginWithLifetime(c *kafkatest.Conn, token string) *kmsg.SASLAuthenticateResponse {
+	c.Ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+	return c.Ask(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte(token)}).(*kmsg.SASLAuthenticateResponse)
+}
+
+func TestClientIsToldWhenItsTokenExpires(t *testing.T) {
+	n := kafkatest.Start(t)
+	n.Do("POST /users", `{"username":"ann","password":"secret","status":"active"}`).Want(200)
+	c := n.Dial()
+	for _, life := range []time.Duration{time.Hour, 48 * time.Hour} {
+		got := loginWithLifetime(c, tokenOf(n, life.String(), life))
+		if told := time.Duration(got.SessionLifetimeMillis) * time.Millisecond; got.ErrorCode != 0 || told > life || told < life/2 {
+			t.Fatalf("a token for %v: %+v", life, got)
+		}
+	}
+	if n.Do("DELETE /personal-access-tokens/1h0m0s", "").Want(204); !isServed(c) {
+		t.Error("the connection has ended with its first token")
+	}
+	if got := loginWithLifetime(c, "\x00ann\x00secret"); got.ErrorCode == 0 || isServed(c) {
+		t.Errorf("the connection has changed its user: %+v", got)
+	}
+	if got := loginWithLifetime(n.Dial(), "\x00ann\x00secret"); got.ErrorCode != 0 || got.SessionLifetimeMillis != 0 {
+		t.Errorf("a password: %+v", got)
+	}
+	if got := loginWithLifetime(n.Dial(), tokenOf(n, "gone", time.Microsecond)); got.ErrorCode == 0 || !strings.Contains(*got.ErrorMessage, "expired") {
+		t.Errorf("an expired token: %+v", got)
 	}
 }
