@@ -13,6 +13,7 @@ import (
 	"galgo/internal/node"
 	"galgo/internal/telemetry"
 	"galgo/internal/tracing"
+	"galgo/internal/transport"
 )
 
 // ExitFailed is the exit status of a server that has stopped because it could otherwise lose data or
@@ -43,6 +44,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	}
 	tuneGC(c, allowed, in.Env)
 	tuneProcs(in.Env)
+	transport.AllowRawCalls()
 	if !given(in.Env, "GOMEMLIMIT") {
 		defer watchMemory(ctx, memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: logs.Logger()})()
 	}

@@ -32,10 +32,11 @@ type shortCall struct {
 	errno syscall.Errno
 }
 
-// Quick returns a connection that behaves as conn does. If conn is not over TCP, that is conn itself.
+// Quick returns a connection that behaves as conn does. If conn is not over TCP, or AllowRaw was not called, that is
+// conn itself.
 func Quick(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
+	if !ok || !rawAllowed.Load() {
 		return conn
 	}
 	raw, err := tcp.SyscallConn()

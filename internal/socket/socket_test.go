@@ -28,6 +28,7 @@ func socketPair(t *testing.T) (net.Conn, *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { near.Close(); far.Close() })
+	AllowRaw()
 	return Quick(near), far.(*net.TCPConn)
 }
 

@@ -22,7 +22,7 @@ func OverStream(conn net.Conn) Conn {
 	if c, ok := conn.(*tls.Conn); ok {
 		return newTLSStream(c)
 	}
-	return stream{socket.Quick(conn)}
+	return stream{conn}
 }
 
 func (s stream) WriteFrames(pieces *net.Buffers) error {
@@ -81,6 +81,10 @@ func (s tlsStream) WriteFrames(pieces *net.Buffers) error {
 	*pieces = nil
 	return s.out.Flush()
 }
+
+// AllowRawCalls makes the short reads and writes of accepted connections and of links between nodes cheaper, in the whole
+// process. Only the server's own program may call it: package socket says why.
+func AllowRawCalls() { socket.AllowRaw() }
 
 // streamListener accepts TCP connections. Its function open does what comes before the first frame.
 type streamListener struct {
