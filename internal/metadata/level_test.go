@@ -6,6 +6,7 @@ import (
 	"errors"
 	"testing"
 
+	"galgo"
 	"galgo/internal/metadata/schema"
 )
 
@@ -85,4 +86,18 @@ func FuzzRaiseLevel(f *testing.F) {
 			t.Errorf("%x encodes as %x", body, o.Encode())
 		}
 	})
+}
+
+func TestGoldenStateOfLevel3(t *testing.T) {
+	r := kafkaRig(t).raise()
+	r.write(galgo.CodeOK, goldenWrite)
+	r.mustWriteAs(r.poller("ann"), KafkaWrite{Name: "k", Commits: commitAt(1)})
+	r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))
+	want := golden(t, "state.v3.hex")
+	if got := r.m.View().EncodeState(); !bytes.Equal(got, want) {
+		t.Errorf("state encodes to\n%x, want\n%x", got, want)
+	}
+	if _, err := Decode(want, r.m.View().EncodeClients()); err != nil {
+		t.Error(err)
+	}
 }

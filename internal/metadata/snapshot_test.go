@@ -326,6 +326,7 @@ func TestHugeCountsAreRefused(t *testing.T) {
 
 func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v1.hex"))
+	f.Add(golden(f, "state.v3.hex"))
 	f.Add(New().View().EncodeState())
 	r := kafkaRig(f)
 	r.write(galgo.CodeOK, goldenWrite)

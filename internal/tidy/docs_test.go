@@ -156,6 +156,7 @@ var documented = []struct {
 	{formats, "internal operations", values(formats, "internal operations", "metadata.Operation")},
 	{formats, "metadata.Bootstrap", layout("metadata.Bootstrap")},
 	{formats, "metadata.Configure", layout("metadata.Configure")},
+	{formats, "router.SurveyResponse", layout("router.SurveyResponse")},
 	{formats, "metadata.RaiseLevel", layout("metadata.RaiseLevel")},
 	{formats, "metadata.Credential", layout("metadata.Credential")},
 	{formats, "metadata.NewUser", layout("metadata.NewUser")},
