@@ -88,6 +88,10 @@ staticcheck: ## staticcheck, at the version of tools/go.mod
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
 	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux "$$staticcheck" ./...
 
+.PHONY: api
+api: ## refuse changes of the exported API that break programs of a release
+	GO=$(GO) tools/api/check
+
 # vet compiles a package and its tests, so nothing is left that builds on Linux only.
 .PHONY: ports
 ports: ## vet galgo for the other systems of PORTS (darwin/arm64 windows/amd64)
