@@ -41,6 +41,7 @@ type Conn struct {
 	ID        uint32 // a number from 1, which lists of clients show
 	Transport Transport
 	Address   string // of the peer; empty: it has none
+	Kafka     bool   // it is a request of Kafka's protocol
 
 	broker *Broker
 	link   Link

@@ -21,9 +21,9 @@ func (c *Conn) Host(who *Identity, name string) *Session {
 	return s
 }
 
-// Request is Visit for a request of this connection, so that several can be under way, each with its own time.
+// Request is Visit for a request of a Kafka client's connection, so that several can be under way, each with its own time.
 func (c *Conn) Request() *Conn {
-	r := &Conn{ID: c.ID, Transport: c.Transport, Address: c.Address, broker: c.broker, link: noLink{}, source: c.source}
+	r := &Conn{ID: c.ID, Transport: c.Transport, Address: c.Address, Kafka: true, broker: c.broker, link: noLink{}, source: c.source}
 	r.Begin()
 	return r
 }

@@ -18,6 +18,7 @@ type Served struct {
 type ServedHTTP struct {
 	Method, Route string
 	Status        int // 0 if it is not known
+	TLS           bool
 	Header        map[string][]string
 }
 

@@ -154,7 +154,7 @@ func (d *OS) Free() (free, total uint64, err error) {
 	if err := retry(func() error { return unix.Statfs(d.dir, &st) }); err != nil {
 		return 0, 0, d.wrap("free space", ".", err)
 	}
-	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize), nil
+	return st.Bavail * blockSize(&st), st.Blocks * blockSize(&st), nil
 }
 
 // Create implements Disk. The zeros are written, not only reserved, so that a

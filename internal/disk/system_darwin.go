@@ -38,3 +38,6 @@ func bypassCache(fd uintptr, on bool) {
 		unix.FcntlInt(fd, unix.F_NOCACHE, 1)
 	}
 }
+
+// blockSize is the unit of the counts of blocks. Here the preferred size of a write is in Iosize.
+func blockSize(st *unix.Statfs_t) uint64 { return uint64(st.Bsize) }

@@ -27,3 +27,12 @@ func bypassCache(fd uintptr, on bool) {
 	}
 	unix.FcntlInt(fd, unix.F_SETFL, flags)
 }
+
+// blockSize is the unit of the counts of blocks. Bsize is the preferred size of a write, which is far larger on some
+// FUSE and virtiofs mounts.
+func blockSize(st *unix.Statfs_t) uint64 {
+	if st.Frsize > 0 {
+		return uint64(st.Frsize)
+	}
+	return uint64(st.Bsize)
+}

@@ -21,6 +21,9 @@ const clientTextMax = 40
 // authenticate finds out who asks: by the token of a login or of a trusted issuer, an access token, or name and password.
 func (r *Request) authenticate() (err error) {
 	r.checkedAt = r.Server.Broker.AppliedOp()
+	if err := r.takeTokenFromQuery(); err != nil {
+		return err
+	}
 	if name, password, ok := r.BasicAuth(); ok {
 		r.Who, err = r.checkPassword(&broker.NameAndPassword{Name: name, Password: password})
 	} else {
@@ -34,6 +37,27 @@ func (r *Request) authenticate() (err error) {
 	}
 	r.Conn.ClaimSlot(&r.Who)
 	r.Session = broker.Guest(&r.Who, "")
+	return nil
+}
+
+// takeTokenFromQuery serves a browser's EventSource, which cannot set headers (RFC 6750, section 2.3). Proxies log URLs,
+// so access tokens, which may never expire, are refused there.
+func (r *Request) takeTokenFromQuery() error {
+	if r.Method != http.MethodGet || r.Header.Get("Accept") != "text/event-stream" || r.Header.Get("Authorization") != "" {
+		return nil
+	}
+	query := r.URL.Query()
+	token := query.Get("access_token")
+	if token == "" {
+		return nil
+	}
+	if strings.Count(token, ".") != 2 {
+		return Coded(galgo.CodeInvalidAccessToken, "access_token in a URL must be the token of a login").
+			Advise("get one with POST /personal-access-tokens/login")
+	}
+	query.Del("access_token")
+	r.URL.RawQuery = query.Encode()
+	r.Header.Set("Authorization", "Bearer "+token)
 	return nil
 }
 

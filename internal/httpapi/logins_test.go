@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"testing"
 	"time"
 
@@ -115,4 +116,19 @@ func TestUserOfATrustedIssuer(t *testing.T) {
 	addUser(n, "ann")
 	n.With(token("ann")).Do("GET /v1/me", "").Want(http.StatusOK, "ann")
 	n.With(token("root")).Do("GET /v1/me", "").Want(http.StatusUnauthorized)
+}
+
+// A browser's EventSource cannot set headers.
+func TestEventSourceSignsInByItsURL(t *testing.T) {
+	n := apitest.Start(t)
+	const accept = "Accept: text/event-stream"
+	response := n.With("").Open("GET /v1/changes?access_token="+n.Token, "", accept)
+	response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Errorf("status %d, want 200", response.StatusCode)
+	}
+	var access struct{ Token string }
+	n.Do("POST /personal-access-tokens", `{"name": "job", "expiry": 0}`).Want(http.StatusOK).Into(&access)
+	n.With("").Do("GET /v1/changes?access_token="+url.QueryEscape(access.Token), "", accept).Want(http.StatusUnauthorized, "token of a login")
+	n.With("").Do("GET /streams?access_token="+n.Token, "").Want(http.StatusUnauthorized)
 }

@@ -128,7 +128,7 @@ func (r *Request) count(route *Route, begun time.Time, code galgo.Code) {
 	}
 	if r.Server.Broker.Traces() {
 		_, template, _ := strings.Cut(route.Pattern, " ")
-		served.HTTP = &broker.ServedHTTP{Method: r.Method, Route: template, Status: r.status, Header: r.Header}
+		served.HTTP = &broker.ServedHTTP{Method: r.Method, Route: template, Status: r.status, TLS: r.TLS != nil, Header: r.Header}
 	}
 	r.Conn.Served(served)
 }

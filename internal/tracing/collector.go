@@ -128,6 +128,14 @@ func (c *collector) post(ctx context.Context, body []byte) (retry bool, after ti
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		retry = true
 	}
-	seconds, _ := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16)
-	return retry, time.Duration(seconds) * time.Second, fmt.Errorf("it answers with status %d", answer.StatusCode)
+	return retry, retryAfter(answer.Header.Get("Retry-After"), time.Now()), fmt.Errorf("it answers with status %d", answer.StatusCode)
+}
+
+// retryAfter reads the header, which has seconds or a date (RFC 9110, section 10.2.3).
+func retryAfter(value string, now time.Time) time.Duration {
+	if date, err := http.ParseTime(value); err == nil {
+		return max(0, date.Sub(now))
+	}
+	seconds, _ := strconv.ParseUint(value, 10, 16)
+	return time.Duration(seconds) * time.Second
 }

@@ -50,14 +50,22 @@ func (t *tracer) trace(c *broker.Conn, r broker.Served) {
 
 // attributes have no path of a URL, as it has the names of users' things.
 func attributes(c *broker.Conn, r *broker.Served) []attribute.KeyValue {
-	all := append(make([]attribute.KeyValue, 0, 7),
+	transport := transports[c.Transport]
+	if c.Kafka {
+		transport = "kafka"
+	}
+	all := append(make([]attribute.KeyValue, 0, 8),
 		attribute.String("galgo.request.kind", r.Kind.String()), attribute.String("galgo.response.code", r.Code.String()),
-		attribute.String("galgo.transport", transports[c.Transport]))
+		attribute.String("galgo.transport", transport))
 	if host, _, err := net.SplitHostPort(c.Address); err == nil {
 		all = append(all, attribute.String("client.address", host))
 	}
 	if h := r.HTTP; h != nil {
-		all = append(all, attribute.String("http.request.method", h.Method), attribute.String("http.route", h.Route))
+		scheme := "http"
+		if h.TLS {
+			scheme = "https"
+		}
+		all = append(all, attribute.String("url.scheme", scheme), attribute.String("http.request.method", h.Method), attribute.String("http.route", h.Route))
 		if h.Status != 0 {
 			all = append(all, attribute.Int("http.response.status_code", h.Status))
 		}

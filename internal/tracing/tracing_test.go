@@ -119,7 +119,7 @@ func TestSpans(t *testing.T) {
 	trace(peer, overHTTP("/streams/{stream}", "00-"+caller+"-01"))
 	next(t, got, "name=POST /streams/{stream} parent="+caller)
 	trace(peer, overHTTP("/garbled", "\xff"))
-	next(t, got, "http.route=/garbled", "- SPAN_KIND_SERVER")
+	next(t, got, "http.route=/garbled", "url.scheme=http ", "- SPAN_KIND_SERVER")
 }
 
 func TestQuotaAndSamplers(t *testing.T) {
@@ -152,6 +152,7 @@ func TestWhereTracesGo(t *testing.T) {
 		"EXPORTER_OTLP_METRICS_ENDPOINT=http://c.test":        "off",
 		"TRACES_EXPORTER=zipkin":                              "off",
 		base + " SDK_DISABLED=TRUE":                           "off",
+		base + " TRACES_EXPORTER=console":                     "off",
 		base + " TRACES_EXPORTER=none":                        "off",
 		"TRACES_EXPORTER=console,OTLP":                        "http://localhost:4318/v1/traces",
 		base + " SDK_DISABLED=1":                              "http://c.test/base/v1/traces",

@@ -81,7 +81,8 @@ func (v variables) enabled() bool {
 	case slices.Contains(exporters, "otlp"):
 		return true
 	case len(exporters) > 0:
-		v.ignore("OTEL_TRACES_EXPORTER", "otlp or none")
+		v.ignore("OTEL_TRACES_EXPORTER", "otlp or none; no traces are sent")
+		return false
 	}
 	return value(otlp("ENDPOINT")) != ""
 }

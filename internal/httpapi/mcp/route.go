@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -67,14 +66,16 @@ func (e endpoint) serve(r *httpapi.Request) error {
 	if err != nil {
 		return err
 	}
-	request, answer := r.WithContext(context.WithValue(r.Context(), caller{}, r)), newRecorder()
-	request.Body = io.NopCloser(bytes.NewReader(message))
-	handler().ServeHTTP(answer, request)
+	answer := respond(message, r.Header.Get("MCP-Protocol-Version"), func(message []byte) *recorder {
+		request, answer := r.WithContext(context.WithValue(r.Context(), caller{}, r)), newRecorder()
+		request.Body = io.NopCloser(bytes.NewReader(message))
+		handler().ServeHTTP(answer, request)
+		return answer
+	})
 	maps.Copy(r.Writer().Header(), answer.header)
 	return r.Bytes(cmp.Or(answer.status, http.StatusOK), "", answer.body)
 }
 
-// readMessage refuses batches, whose calls the SDK would run all at once. The protocol has had none since 2025-06-18.
 func readMessage(r *httpapi.Request) ([]byte, error) {
 	defer r.Unburden()
 	message, err := r.ReadJSON()
@@ -84,7 +85,7 @@ func readMessage(r *httpapi.Request) ([]byte, error) {
 	case len(message) > requestMax:
 		return nil, httpapi.Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %d KiB", requestMax>>10).Advise("send less at a time, or use /v1")
 	}
-	return message, httpapi.JSONError(json.Unmarshal(message, new(struct{})))
+	return message, nil
 }
 
 // askHere makes a call as if the client had sent it.

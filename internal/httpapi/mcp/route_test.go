@@ -200,7 +200,25 @@ func TestWhatTheEndpointRefuses(t *testing.T) {
 	n.Do("POST /mcp?send=1", list, accept).Want(400, "allow_send=true")
 	n.Do("POST /mcp", list+strings.Repeat(" ", 256<<10), accept).Want(413)
 	n.Do("POST /mcp", `{"jsonrpc": "2.0", "method": "notifications/initialized"}`, accept).Want(202)
-	for _, body := range []string{"[" + list + "]", "", "null", "{}", strings.Repeat(`{"a":`, 40_000)} {
-		n.Do("POST /mcp", body, accept).Want(400)
+	for _, body := range []string{"[]", "[" + strings.Repeat(list+",", 100) + list + "]", "", "null", "{}", strings.Repeat(`{"a":`, 40_000)} {
+		n.Do("POST /mcp", body, accept).Want(400, `"jsonrpc":"2.0"`, `"code":-32`)
 	}
+	n.Do("POST /mcp", "{", accept).Want(400, `"code":-32700`)
+	n.Do("POST /mcp", "["+list+"]", accept, "MCP-Protocol-Version: 2025-06-18").Want(400, `"code":-32600`)
+}
+
+func TestBatches(t *testing.T) {
+	n := apitest.Start(t)
+	const accept, version = "Accept: application/json, text/event-stream", "MCP-Protocol-Version: 2025-03-26"
+	const notification = `{"jsonrpc": "2.0", "method": "notifications/initialized"}`
+	var responses []struct {
+		ID            any
+		Result, Error map[string]any
+	}
+	n.Do("POST /mcp", `[{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "list_streams"}}, `+notification+
+		`, 7, {"jsonrpc": "2.0", "id": "b", "method": "ping"}, {"jsonrpc": "2.0", "id": 3, "method": "nothing"}]`, accept, version).Want(200).Into(&responses)
+	if len(responses) != 4 || responses[0].Result == nil || responses[1].Error == nil || responses[2].ID != "b" || responses[3].ID != 3.0 || responses[3].Error == nil {
+		t.Errorf("got %+v", responses)
+	}
+	n.Do("POST /mcp", "["+notification+"]", accept).Want(202)
 }
