@@ -139,7 +139,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 35
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -219,6 +219,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
+          # The Service still sends new connections for a moment after the pod has begun to end.
+          lifecycle:
+            preStop:
+              exec: {command: [/usr/bin/galgo, sleep, 5s]}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             limits:

@@ -109,6 +109,9 @@ func build(c *command, e *env) *cobra.Command {
 		if err := e.globals.check(); err != nil {
 			return err
 		}
+		if err := e.resolvePaths(c, cc.Flags(), args); err != nil {
+			return err
+		}
 		return c.run(cc.Context(), e, args)
 	}
 	return cc

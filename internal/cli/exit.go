@@ -105,9 +105,9 @@ func isCertificate(err error) bool {
 
 // reportError prints the error, and what to do next if that is known.
 func (e *env) reportError(err error) {
-	fmt.Fprintf(e.program.Stderr, "galgo: %v\n", err)
+	fmt.Fprintf(e.program.Stderr, "galgo: %s\n", escapeLines(err.Error()))
 	for _, hint := range hintsFor(err) {
-		fmt.Fprintln(e.program.Stderr, hint)
+		fmt.Fprintln(e.program.Stderr, escapeLines(hint))
 	}
 }
 
@@ -143,7 +143,7 @@ func hintFor(err error) string {
 	case isCall(err) && client.OutcomeOf(err) == client.Unknown:
 		return "It may have been done or not: look at the state before doing it again."
 	case code == galgo.CodeUnauthorized:
-		return "This user lacks the right: galgo user get USER shows its rights, and galgo user permissions replaces them."
+		return "This user lacks the right: galgo user get USER shows its rights, and galgo user grant adds to them."
 	case isTransient(err):
 		return "The server takes no requests of this kind now. " + hintStalled
 	case isCertificate(err):

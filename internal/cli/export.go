@@ -57,9 +57,12 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		if x.plan, err = planExport(ctx, x.topic); err != nil {
 			return err
 		}
-		if file == "" {
+		switch {
+		case file == "" && isTerminal(e.program.Stdout):
+			err = x.write(ctx, &jsonEscaper{to: e.program.Stdout})
+		case file == "":
 			err = x.write(ctx, e.program.Stdout)
-		} else {
+		default:
 			err = x.writeFile(ctx, file)
 		}
 		if err == nil {

@@ -152,7 +152,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 
 func (m *importer) read(ctx context.Context, name string, from io.Reader) error {
 	if m.append && !m.resume { // also with --quiet: after a kill nothing else has these offsets
-		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", m.resumeWith)
+		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", escapeLines(m.resumeWith))
 	}
 	in := interruptible(ctx, from)
 	defer in.Close()

@@ -43,7 +43,7 @@ const answerMax = 1024
 
 // agree returns an error unless the answer to the question is yes.
 func (e *env) agree(ctx context.Context, what string) error {
-	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nGo on? [y/N] ", what)
+	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nGo on? [y/N] ", escapeLines(what))
 	answer := make(chan string, 1)
 	go func() { // an interrupt does not end a read
 		b := make([]byte, answerMax)

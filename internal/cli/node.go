@@ -25,6 +25,7 @@ const ExitFailed Exit = 8
 func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) error {
 	// The server goes on when the program that reads its output ends.
 	signal.Ignore(syscall.SIGPIPE)
+	hangups := catchHangups()
 	c, sources, err := config.Load(in)
 	allowed := allowedMemory(os.DirFS("/"))
 	if err == nil {
@@ -51,11 +52,12 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	if c.DisplayConfig {
 		io.WriteString(logs.Console(), config.Display(c, sources))
 	}
-	return runSupervised(ctx, c, in.Env, logs)
+	defer hangups.handle(logs)()
+	return runSupervised(ctx, c, in.Env, logs, hangups.node.Store)
 }
 
 // runSupervised runs a node as soon as its addresses and its data directory are free, and tells systemd.
-func runSupervised(ctx context.Context, c config.Config, environ []string, logs *telemetry.Logs) error {
+func runSupervised(ctx context.Context, c config.Config, environ []string, logs *telemetry.Logs, serves func(*node.Node)) error {
 	e := env{program: Program{Environ: environ}}
 	s := newSupervisor(e.getenv, logs.Logger())
 	defer s.begin(ctx)()
@@ -70,9 +72,13 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 		}
 		return logToFile(logs)
 	}
+	ready := func(n *node.Node) {
+		serves(n)
+		s.serves(n)
+	}
 	tracer, stopTracing := tracing.Start(Version, logs.Logger())
 	defer stopTracing()
-	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, Version: Version, Opened: opened, Ready: s.serves}))
+	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, Version: Version, Opened: opened, Ready: ready}))
 }
 
 // logToFile has the log written to its file, too, until closing is called.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 	"unicode/utf8"
 
 	"galgo"
@@ -43,7 +42,7 @@ func (e *env) print(v any, t table) error {
 }
 
 func (e *env) printJSON(v any) error {
-	enc := json.NewEncoder(e.program.Stdout)
+	enc := json.NewEncoder(&jsonEscaper{to: e.program.Stdout})
 	enc.SetEscapeHTML(false)
 	if isTerminal(e.program.Stdout) {
 		enc.SetIndent("", "  ")
@@ -55,16 +54,19 @@ func (e *env) printJSON(v any) error {
 func (e *env) say(format string, args ...any) { e.sayInline(format+"\n", args...) }
 
 func (e *env) sayInline(format string, args ...any) {
-	if !e.globals.quiet {
-		fmt.Fprintf(e.program.Stderr, format, args...)
+	if e.globals.quiet {
+		return
 	}
+	const clearLine = "\r\x1b[K"
+	rest := strings.TrimPrefix(format, clearLine)
+	fmt.Fprint(e.program.Stderr, format[:len(format)-len(rest)], escapeLines(fmt.Sprintf(rest, args...)))
 }
 
 func (e *env) inWords() bool { return e.globals.output == outputWords || isTerminal(e.program.Stdout) }
 
 // printable quotes text with control characters, which could change the terminal or break a table.
 func printable(s string) string {
-	if !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
+	if !utf8.ValidString(s) || strings.ContainsFunc(s, needsEscape) {
 		return strings.Trim(strconv.QuoteToGraphic(s), `"`)
 	}
 	return s

@@ -44,11 +44,15 @@ var topicRights = []right[galgo.TopicPermissions]{
 
 // grant sets the rights of a list such as "m_str,poll_messages". Spaces separate them too, as in what is printed.
 func grant[T any](to *T, rights []right[T], list string) error {
+	return setRights(to, rights, list, true)
+}
+
+func setRights[T any](to *T, rights []right[T], list string, value bool) error {
 	for word := range strings.SplitSeq(strings.ReplaceAll(list, " ", ","), ",") {
 		found := false
 		for _, r := range rights {
 			if word == r.short || word == r.long {
-				*r.flag(to), found = true, true
+				*r.flag(to), found = value, true
 			}
 		}
 		if !found {
@@ -84,13 +88,15 @@ func (f *rightsFlags) register(fs *flagSet) {
 	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "rights on a stream and its topics by number, as 1:r_str,p_msg or 1#2:m_top#3:p_msg (repeat)")
 }
 
-const rightsHelp = `Rights on everything: manage_servers (m_srv), read_servers (r_srv), manage_users
+const rightsHelp = rightNamesHelp + ` Streams and topics are given by number, and nobody checks
+that they exist.`
+
+const rightNamesHelp = `Rights on everything: manage_servers (m_srv), read_servers (r_srv), manage_users
 (m_usr), read_users (r_usr), manage_streams (m_str), read_streams (r_str),
 manage_topics (m_top), read_topics (r_top), poll_messages (p_msg) and
 send_messages (s_msg). Those on a stream are manage_stream, read_stream and the
 last four; those on a topic manage_topic, read_topic and the last two; with the
-same short words. Streams and topics are given by number, and nobody checks
-that they exist.`
+same short words.`
 
 // permissions returns the permissions that the flags give; nil without these flags.
 func (f *rightsFlags) permissions() (*galgo.Permissions, error) {
@@ -196,8 +202,8 @@ func permissionsOf(p *galgo.Permissions) *permissionsView {
 	return v
 }
 
-// addTo adds the permissions to a table of properties.
-func (v *permissionsView) addTo(t *table) {
+// addTo adds the permissions to a table of properties. title may replace the numbers of a stream or a topic.
+func (v *permissionsView) addTo(t *table, title func(numbers string, s scope) any) {
 	if v == nil {
 		t.add("Permissions", "-")
 		return
@@ -205,9 +211,9 @@ func (v *permissionsView) addTo(t *table) {
 	words := func(list []string) string { return orElse(strings.Join(list, " "), "-") }
 	t.add("Global permissions", words(v.Global))
 	for _, s := range v.Streams {
-		t.add(fmt.Sprintf("Stream %d", s.Stream), words(s.Rights))
+		t.add(title(fmt.Sprintf("Stream %d", s.Stream), scope{s.Stream}), words(s.Rights))
 		for _, topic := range s.Topics {
-			t.add(fmt.Sprintf("Stream %d, topic %d", s.Stream, topic.Topic), words(topic.Rights))
+			t.add(title(fmt.Sprintf("Stream %d, topic %d", s.Stream, topic.Topic), scope{s.Stream, topic.Topic}), words(topic.Rights))
 		}
 	}
 }

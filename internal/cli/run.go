@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -63,16 +64,24 @@ type env struct {
 	letterNotes []string  // see oldLetter
 }
 
-// getenv returns the value of a variable; the last one if there are several. Those of galgo are read as
-// the server reads them.
-func (e *env) getenv(name string) (value string) {
+// getenv returns the value of a variable. Those of galgo are read as the server reads them.
+func (e *env) getenv(name string) string {
+	value := e.rawVariable(name)
+	if strings.HasPrefix(name, "GALGO_") || strings.HasPrefix(name, "IGGY_") {
+		value = config.VariableText(value)
+	}
+	if slices.Contains(pathVariables, name) {
+		value, _ = config.ResolvePath(value, e.rawVariable) // resolvePaths has reported the error
+	}
+	return value
+}
+
+// rawVariable returns the text of a variable; the last one if there are several.
+func (e *env) rawVariable(name string) (value string) {
 	for _, v := range e.program.Environ {
 		if rest, ok := strings.CutPrefix(v, name+"="); ok {
 			value = rest
 		}
-	}
-	if strings.HasPrefix(name, "GALGO_") || strings.HasPrefix(name, "IGGY_") {
-		return config.VariableText(value)
 	}
 	return value
 }

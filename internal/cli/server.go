@@ -57,7 +57,8 @@ func serverCommand() *command {
 		use: "server", short: "Run a server", args: exactly(0), plain: true,
 		long: `Run a server until it is interrupted. Without a configuration it listens on
 127.0.0.1:8090 and keeps its data in local_data below the working directory.
-galgo config prints what is in effect; SIGINT and SIGTERM stop the server gracefully.`,
+galgo config prints what is in effect; SIGINT and SIGTERM stop the server gracefully.
+SIGHUP has it check its certificates, and open a log file that was moved.`,
 		example: "  galgo server --with-default-root-credentials\n  galgo server --config galgo.toml --set tcp.address=0.0.0.0:8090",
 		flags:   s.register,
 		run: func(ctx context.Context, e *env, _ []string) error {

@@ -102,7 +102,7 @@ func (p *tailPrinter) print(m tailed) error {
 		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", timeOf(m.ServerTimestamp), m.partition, m.Offset, printable(string(m.Payload)))
 		return err
 	}
-	enc := json.NewEncoder(p.out)
+	enc := json.NewEncoder(&jsonEscaper{to: p.out})
 	enc.SetEscapeHTML(false)
 	return enc.Encode(struct {
 		Partition uint32 `json:"partition_id"`

@@ -13,7 +13,7 @@ func userCommand() *command {
 		use: "user", aliases: []string{"u"}, short: "Users and what they may do", connects: true,
 		long: "Users and what they may do.\n\n" + identifierHelp,
 		subs: []*command{
-			userCreateCommand(), userPermissionsCommand(),
+			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
 			{use: "list", aliases: []string{"l"}, short: "List the users", args: exactly(0), connects: true, run: userList},
 			{use: "get USER", aliases: []string{"g"}, short: "Show a user and what it may do", args: exactly(1), connects: true, run: userGet},
 			losing(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
@@ -58,26 +58,7 @@ func userCreateCommand() *command {
 				if err != nil {
 					return err
 				}
-				return printUser(e, u)
-			})
-		},
-	}
-}
-
-func userPermissionsCommand() *command {
-	var rights rightsFlags
-	return &command{
-		use: "permissions USER", aliases: []string{"p"}, short: "Replace what a user may do", args: exactly(1), connects: true,
-		long:    "Replace what a user may do by what the flags say; without any it may do nothing.\n\n" + rightsHelp,
-		example: "  galgo user permissions ann -g r_str,p_msg -s 1:m_str",
-		flags:   rights.register,
-		run: func(ctx context.Context, e *env, args []string) error {
-			p, err := rights.permissions()
-			if err != nil {
-				return err
-			}
-			return e.changeUser(ctx, args[0], "The permissions of user %s are replaced.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-				return c.UpdatePermissions(ctx, id, p)
+				return printUser(e, u, scopeNames{ctx, c})
 			})
 		},
 	}
@@ -112,7 +93,7 @@ func userOf(u client.User) userView {
 	return userView{ID: u.ID, CreatedAt: timeOf(u.CreatedAt), Status: u.Status.String(), Username: u.Name}
 }
 
-func printUser(e *env, d client.UserDetails) error {
+func printUser(e *env, d client.UserDetails, names scopeNames) error {
 	v := userOf(d.User)
 	v.Permissions = permissionsOf(d.Permissions)
 	t := table{{"Property", "Value"}}
@@ -120,7 +101,12 @@ func printUser(e *env, d client.UserDetails) error {
 	t.add("Created", dateCell(d.CreatedAt))
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
-	v.Permissions.addTo(&t)
+	v.Permissions.addTo(&t, func(numbers string, s scope) any {
+		if e.globals.output == outputJSON || !e.inWords() {
+			return numbers
+		}
+		return "On " + names.of(s)
+	})
 	return e.print(v, t)
 }
 
@@ -146,7 +132,7 @@ func userGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		return printUser(e, u)
+		return printUser(e, u, scopeNames{ctx, c})
 	})
 }
 

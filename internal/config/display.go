@@ -29,7 +29,7 @@ func Display(c Config, sources Sources) string {
 // printable quotes values that are empty or have control characters, which could change the
 // terminal or break the table.
 func printable(s string) string {
-	if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
+	if s == "" || !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsGraphic(r) }) {
 		return strconv.Quote(s)
 	}
 	return s

@@ -16,6 +16,7 @@ const dataPathKey = "system.path"
 
 var (
 	pathVariable    = regexp.MustCompile(`\$(?:[A-Za-z_]\w*|\{[^}]*\}?)`)
+	trailingComment = regexp.MustCompile(`\s#`)
 	windowsVariable = regexp.MustCompile(`^%\w+%`)
 )
 
@@ -35,8 +36,6 @@ func expandPath(typed string, getenv func(string) string) (string, error) {
 		return "", errors.New("want a path, not only blanks")
 	case strings.IndexAny(path, "\"'`“”„‘’") == 0:
 		return "", errors.New("want a path without a quote before it")
-	case strings.Contains(path, " #") || strings.Contains(path, "\t#"):
-		return "", errors.New("want a path without a comment behind it; put the comment on a line of its own")
 	case strings.HasPrefix(path, "file://"):
 		return "", errors.New("want a path, not a URL")
 	case windowsVariable.MatchString(path):
@@ -115,6 +114,9 @@ func (l *loader) resolvePaths() {
 			resolve = l.resolveDataPath
 		}
 		resolved, err := resolve(*path, l.getenv)
+		if err == nil && trailingComment.MatchString(resolved) && !exists(resolved) {
+			err = errors.New("want a path without a comment behind it; put the comment on a line of its own")
+		}
 		if err != nil {
 			l.fail(ErrInvalid, k.name, *path, l.whereOf(k.name), err.Error())
 			resolved = k.def // so that validation does not report it again

@@ -27,14 +27,19 @@ func (w *certificateWatch) add(check func()) {
 }
 
 func (w *certificateWatch) run(work context.Context) {
-	every(work, certificateInterval, func() {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		for _, check := range w.checks {
-			check()
-		}
-	})
+	every(work, certificateInterval, w.check)
 }
+
+func (w *certificateWatch) check() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, check := range w.checks {
+		check()
+	}
+}
+
+// CheckCertificates reads the certificates and authorities whose files have changed, without waiting for the next check.
+func (n *Node) CheckCertificates() { n.certificates.check() }
 
 // openCertificate opens a certificate that is watched for as long as the node runs.
 func (n *Node) openCertificate(source transport.CertificateSource) (*transport.Certificate, error) {

@@ -160,6 +160,13 @@ func (l *Logs) Run(ctx context.Context) error {
 	}
 }
 
+// Reopen opens the log file again if another program has moved it.
+func (l *Logs) Reopen() {
+	if l.file != nil {
+		l.file.check()
+	}
+}
+
 // Close closes the log file. Later records go to standard error only.
 func (l *Logs) Close() {
 	if l.file != nil && l.lines.stop(closeGrace) {

@@ -67,8 +67,8 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# At least 5 more than the setting shutdown_timeout.
-terminationGracePeriodSeconds: 30
+# At least 10 more than the setting shutdown_timeout: a pod serves for 5 more seconds before it begins to stop.
+terminationGracePeriodSeconds: 35
 
 clusterDomain: cluster.local
 

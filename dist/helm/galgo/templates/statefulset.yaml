@@ -114,6 +114,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
+          # The Service still sends new connections for a moment after the pod has begun to end.
+          lifecycle:
+            preStop:
+              exec: {command: [/usr/bin/galgo, sleep, 5s]}
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .Values.resources | nindent 12 }}

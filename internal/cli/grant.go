@@ -1,0 +1,222 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+)
+
+func userPermissionsCommand() *command {
+	var rights rightsFlags
+	var none, yes bool
+	return &command{
+		use: "permissions USER", aliases: []string{"p"}, short: "Show or replace what a user may do", args: exactly(1), connects: true,
+		long: `Without flags, show what a user may do. With them, replace all its rights; galgo user
+grant and revoke change single ones. In a script, where stdin is no terminal, no flags
+mean --none: there galgo user get shows the rights.
+
+` + rightsHelp,
+		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s 1:m_str",
+		flags: func(fs *flagSet) {
+			rights.register(fs)
+			fs.BoolVar(&none, "none", false, "take all rights away")
+			fs.BoolVarP(&yes, "yes", "y", false, "do not ask; without a terminal nobody is asked anyway")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			p, err := rights.permissions()
+			switch {
+			case err != nil:
+				return err
+			case p != nil && none:
+				return usagef("--none excludes the flags that give rights")
+			case p == nil && !none && isTerminal(e.program.Stdin):
+				defer e.say("Nothing is changed. galgo user grant and revoke change single rights; --none takes all away.")
+				return userGet(ctx, e, args)
+			}
+			return e.replacePermissions(ctx, args[0], p, yes)
+		},
+	}
+}
+
+// replacePermissions asks a person first if rights would be lost.
+func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Permissions, yes bool) error {
+	return e.onUser(ctx, arg, func(limited context.Context, c *client.Client, user galgo.Identifier) error {
+		var lost []string
+		if !yes && isTerminal(e.program.Stdin) {
+			u, err := c.User(limited, user)
+			if err != nil {
+				return err
+			}
+			lost = lostRights(u.Permissions, to, scopeNames{limited, c})
+		}
+		loss := func(context.Context) (string, error) {
+			return fmt.Sprintf("these rights of user %s: %s", spelled(user), strings.Join(lost, "; ")), nil
+		}
+		return e.lose(ctx, limited, len(lost) == 0, loss, func(ctx context.Context) error {
+			if err := c.UpdatePermissions(ctx, user, to); err != nil {
+				return err
+			}
+			e.say("The permissions of user %s are replaced.", spelled(user))
+			return nil
+		})
+	})
+}
+
+// scope is what rights are on: everything if it is empty, a stream with one id, and a topic with two.
+type scope []uint32
+
+// rightsIn returns the long names of the rights that p has on exactly this scope.
+func (s scope) rightsIn(p *galgo.Permissions) []string {
+	switch {
+	case p == nil:
+		return nil
+	case len(s) == 0:
+		return granted(&p.Global, globalRights)
+	case len(s) == 1:
+		return granted(new(p.Stream(s[0])), streamRights)
+	}
+	return granted(new(p.Stream(s[0]).Topic(s[1])), topicRights)
+}
+
+// set gives the rights of a list on the scope, or takes them away. Entries without any right are dropped.
+func (s scope) set(p *galgo.Permissions, list string, to bool) error {
+	if len(s) == 0 {
+		return setRights(&p.Global, globalRights, list, to)
+	}
+	var err error
+	stream := p.Stream(s[0])
+	if len(s) == 1 {
+		err = setRights(&stream, streamRights, list, to)
+	} else {
+		topic := stream.Topic(s[1])
+		err = setRights(&topic, topicRights, list, to)
+		stream.Topics = slices.DeleteFunc(stream.Topics, func(t galgo.TopicPermissions) bool { return t.TopicID == s[1] })
+		if len(granted(&topic, topicRights)) > 0 {
+			stream.Topics = append(stream.Topics, topic)
+		}
+	}
+	p.Streams = slices.DeleteFunc(p.Streams, func(other galgo.StreamPermissions) bool { return other.StreamID == s[0] })
+	if len(stream.Topics) > 0 || len(granted(&stream, streamRights)) > 0 {
+		p.Streams = append(p.Streams, stream)
+	}
+	return err
+}
+
+// scopeNames asks a server for the names of scopes. What the caller may not see keeps its number.
+type scopeNames struct {
+	ctx    context.Context
+	client *client.Client
+}
+
+func (n scopeNames) of(s scope) string {
+	if len(s) == 0 {
+		return "everything"
+	}
+	stream := fmt.Sprint("stream ", idPrefix, s[0])
+	if d, err := n.client.Stream(n.ctx, galgo.NumericID(s[0])); err == nil {
+		stream = "stream " + printable(d.Name)
+	}
+	if len(s) == 1 {
+		return stream
+	}
+	if d, err := n.client.Topic(n.ctx, galgo.NumericID(s[0]), galgo.NumericID(s[1])); err == nil {
+		return "topic " + printable(d.Name) + " of " + stream
+	}
+	return fmt.Sprint("topic ", idPrefix, s[1], " of ", stream)
+}
+
+// lostRights lists the rights that from has and to lacks.
+func lostRights(from, to *galgo.Permissions, names scopeNames) (lost []string) {
+	if from == nil {
+		return nil
+	}
+	scopes := []scope{nil}
+	for _, s := range from.Streams {
+		scopes = append(scopes, scope{s.StreamID})
+		for _, t := range s.Topics {
+			scopes = append(scopes, scope{s.StreamID, t.TopicID})
+		}
+	}
+	for _, s := range scopes {
+		kept := s.rightsIn(to)
+		gone := slices.DeleteFunc(s.rightsIn(from), func(right string) bool { return slices.Contains(kept, right) })
+		if len(gone) > 0 {
+			lost = append(lost, strings.Join(gone, ", ")+" on "+names.of(s))
+		}
+	}
+	return lost
+}
+
+// userGrantCommand is grant if to is true, and else revoke.
+func userGrantCommand(to bool) *command {
+	name, short := "revoke", "Take rights from a user, and keep its others"
+	if to {
+		name, short = "grant", "Give rights to a user, and keep its others"
+	}
+	return &command{
+		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
+		long: short + `. They are on everything, or on a
+stream or topic that exists. The command reads all rights and writes them again, so do not
+run two for one user at the same time.
+
+` + rightNamesHelp,
+		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop orders\n  galgo user %[1]s ann read_servers", name),
+		run: func(ctx context.Context, e *env, args []string) error {
+			if err := make(scope, len(args)-2).set(new(galgo.Permissions), args[1], to); err != nil {
+				return err
+			}
+			return e.onUser(ctx, args[0], func(ctx context.Context, c *client.Client, user galgo.Identifier) error {
+				return e.changeRights(ctx, c, user, args[1], args[2:], to)
+			})
+		},
+	}
+}
+
+func (e *env) changeRights(ctx context.Context, c *client.Client, user galgo.Identifier, list string, path []string, to bool) error {
+	s, err := resolveScope(ctx, c, path)
+	if err != nil {
+		return err
+	}
+	u, err := c.User(ctx, user)
+	if err != nil {
+		return err
+	}
+	p, names := u.Permissions, scopeNames{ctx, c}
+	if p == nil {
+		p = new(galgo.Permissions)
+	}
+	before := s.rightsIn(p)
+	if err := s.set(p, list, to); err != nil {
+		return err
+	}
+	if slices.Equal(before, s.rightsIn(p)) {
+		e.say("Nothing is changed.")
+	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
+		return err
+	}
+	e.say("User %s has on %s: %s.", spelled(user), names.of(s), orElse(strings.Join(s.rightsIn(p), ", "), "no rights"))
+	for i := range s {
+		if wider := s[:i].rightsIn(p); !to && len(wider) > 0 {
+			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(s[:i]))
+		}
+	}
+	return nil
+}
+
+// resolveScope returns the ids of what [STREAM [TOPIC]] name.
+func resolveScope(ctx context.Context, c *client.Client, path []string) (scope, error) {
+	given, err := resolvePath(ctx, c, path)
+	if err != nil || len(path) == 0 {
+		return nil, err
+	}
+	stream, err := c.Stream(ctx, *given[0])
+	if err != nil || len(path) == 1 {
+		return scope{stream.ID}, err
+	}
+	topic, err := c.Topic(ctx, *given[0], *given[1])
+	return scope{stream.ID, topic.ID}, err
+}
