@@ -63,6 +63,10 @@ func TestEnvFileOfWindows(t *testing.T) {
 	if c.System.Shards != 4 || c.System.Path != "/data" || len(s.Warnings) > 0 {
 		t.Errorf("got %d shards, path %q, warnings %q; want 4, /data and none", c.System.Shards, c.System.Path, s.Warnings)
 	}
+	c, _ = mustLoad(t, LoadInput{Env: []string{"GALGO_ENV_PATH=" + writeFile(t, "GALGO_SYSTEM_PATH=/data\rGALGO_SYSTEM_SHARDS=4\r")}})
+	if c.System.Shards != 4 || c.System.Path != "/data" {
+		t.Errorf("lines that end with CR: got %d shards and path %q", c.System.Shards, c.System.Path)
+	}
 	utf16 := writeFile(t, "\xff\xfeG\x00A\x00")
 	wantText(t, onlyProblem(t, LoadInput{Env: []string{"GALGO_ENV_PATH=" + utf16}}), utf16, "UTF-8")
 }

@@ -24,7 +24,8 @@ func (l *loader) readEnvFile(path string, others []string) []variable {
 		return nil
 	}
 	var variables []variable
-	for i, line := range strings.Split(strings.TrimPrefix(string(data), byteOrderMark), "\n") {
+	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(string(data), byteOrderMark))
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
