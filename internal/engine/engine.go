@@ -222,7 +222,7 @@ func (e *Engine) Stats(group uint64) (partition.Figures, bool) {
 	}
 	waking := e.data[e.shardOf(group)].Waking() // first: the figures are as new or newer
 	f := s.(*partition.Stats).Figures()
-	f.Behind = f.Behind || waking
+	f.Behind, f.ShardSurplus = f.Behind || waking, e.data[e.shardOf(group)].SurplusProducers()
 	return f, true
 }
 

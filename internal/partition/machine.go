@@ -136,6 +136,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyTruncate(e)
 	case OpRaise:
 		return m.applyRaise(e)
+	case OpForget:
+		return m.applyForget(e)
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.cfg.Group, e.Op, e.Operation))
 }

@@ -21,6 +21,7 @@ const (
 	OpSeal         uint8 = 164 // body: AppendSeal
 	OpTrim         uint8 = 165 // body: AppendTrim
 	OpRaise        uint8 = 166 // no body; see raise.go
+	OpForget       uint8 = 167 // body: Forget
 )
 
 // Lengths in bytes of the bodies below.

@@ -1,10 +1,19 @@
 package partition
 
 import (
+	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"galgo"
 )
+
+// SurplusMax bounds Machine.Surplus of all partitions of a shard together. The host keeps it.
+const SurplusMax = 1 << 17
+
+// RetiredKeptLeast is how long Kafka's producers repeat a send by default, in µs. For that time a retired client does
+// not have to make room: see Machine.AdmitsProducer.
+const RetiredKeptLeast = 2 * 60 * 1e6
 
 // Limits of the retired producers. They are part of the meaning of the log. Times are in µs.
 const (
@@ -12,9 +21,8 @@ const (
 	RetiredMax = 1 << 16
 	// retiredKept is as long as Kafka remembers a producer.
 	retiredKept = 24 * 60 * 60 * 1e6
-	// retiredKeptLeast is how long Kafka's producers repeat a send by default. For that time a
-	// retired producer does not have to make room: see Machine.AdmitsProducer.
-	retiredKeptLeast = 2 * 60 * 1e6
+	// retiredSpared is how many of the newest of them OpForget leaves alone.
+	retiredSpared = 1024
 
 	retiredGuestsMax  = 1 << 14
 	retiredGuestsKept = 10 * 60 * 1e6
@@ -92,12 +100,69 @@ func (r *retiredProducers) take(client galgo.ClientID) *producer {
 	return &producer{client: client}
 }
 
-// AdmitsProducer reports whether a numbered send of a client may be stored at a time. A new client has to wait
-// while its entry would push out one that was retired only a moment ago.
-func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64) bool {
+// AdmitsProducer reports whether a numbered send of a client may be stored at a time. A new client has to wait while
+// the table is full of clients that were retired only a moment ago. If the shard is crowded, the table counts as full
+// when it has any surplus of clients.
+func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
-	if r == nil || len(r.clients.byClient) < RetiredMax || IsGuest(client) || m.producers.find(client) != nil {
+	if r == nil || IsGuest(client) {
 		return true
 	}
-	return r.clients.oldest.retiredAt+retiredKeptLeast <= now
+	n := len(r.clients.byClient)
+	full := n >= RetiredMax || crowded && n > retiredSpared
+	return !full || r.clients.oldest.retiredAt+RetiredKeptLeast <= now || m.producers.find(client) != nil
+}
+
+// Surplus counts the retired producers that OpForget can remove.
+func (m *Machine) Surplus() int {
+	r := m.producers.retired
+	if r == nil {
+		return 0
+	}
+	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.guests.byClient)
+}
+
+// Forget is the body of OpForget. It removes the producers that were retired up to a time, but for the newest
+// 1,024 clients. The primary chooses the times by how many producers its whole shard has.
+//
+//	off  size  field
+//	  0     8  clients  µs
+//	  8     8  guests   µs
+type Forget struct{ Clients, Guests uint64 }
+
+const forgetSize = 16
+
+// Append appends the encoded body.
+func (f Forget) Append(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Clients), f.Guests)
+}
+
+// DecodeForget reads the body of OpForget.
+func DecodeForget(b []byte) (Forget, error) {
+	if len(b) != forgetSize {
+		return Forget{}, fmt.Errorf("partition: forget body has %d bytes, want %d", len(b), forgetSize)
+	}
+	return Forget{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}, nil
+}
+
+// WouldForget reports whether OpForget would remove anything.
+func (m *Machine) WouldForget(f Forget) bool {
+	r := m.producers.retired
+	return r != nil && (r.clients.hasRetired(f.Clients, retiredSpared) || r.guests.hasRetired(f.Guests, 0))
+}
+
+// hasRetired reports whether the oldest entry was retired by a time, and is not among the newest that are spared.
+func (t *producers) hasRetired(by uint64, spared int) bool {
+	return len(t.byClient) > spared && t.oldest.retiredAt <= by
+}
+
+func (m *Machine) applyForget(e *Entry) Result {
+	f, r := decoded(m, e, DecodeForget), m.producers.retired
+	for r != nil && r.clients.hasRetired(f.Clients, retiredSpared) {
+		r.clients.remove(r.clients.oldest)
+	}
+	for r != nil && r.guests.hasRetired(f.Guests, 0) {
+		r.guests.remove(r.guests.oldest)
+	}
+	return Result{}
 }

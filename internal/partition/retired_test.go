@@ -44,7 +44,7 @@ func TestFullTableOfRetiredProducers(t *testing.T) {
 		m.producers.record(n+1, client(n), 1, n)
 	}
 	stranger := client(1 << 40)
-	if m.AdmitsProducer(stranger, retiredKeptLeast-1) || !m.AdmitsProducer(stranger, retiredKeptLeast) || !m.AdmitsProducer(client(0), 1) || !m.AdmitsProducer(guest(1), 1) {
+	if m.AdmitsProducer(stranger, RetiredKeptLeast-1, false) || !m.AdmitsProducer(stranger, RetiredKeptLeast, false) || !m.AdmitsProducer(client(0), 1, false) || !m.AdmitsProducer(guest(1), 1, false) {
 		t.Error("want only a new client refused, and only while the oldest one may repeat a send")
 	}
 	if m.producers.retired.expire(retiredKept - 1); m.producers.find(client(0)) == nil {
@@ -76,4 +76,12 @@ func TestRaisedCheckpointGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	tryCheckpoint(t, b)
+}
+
+func TestForgetGolden(t *testing.T) {
+	want := Forget{0x0102, 3}
+	b := want.Append([]byte{OpForget})
+	if got, err := DecodeForget(b[1:]); got != want || err != nil || hex.EncodeToString(b) != "a7"+"0201000000000000"+"0300000000000000" {
+		t.Errorf("%x: %+v, %v", b, got, err)
+	}
 }

@@ -37,10 +37,11 @@ type Figures struct {
 	Applied       uint64 // last op; the other figures are as new or newer
 	Behind        bool   // see Stats.Expected
 
-	Generation uint64     // of the last purge
-	Offsets    uint64     // that are stored, of consumers and groups
-	Held       uint64     // see Machine.MeasureHeld
-	Purged     *PurgedLog // by the last purge that deleted anything since the machine was opened; nil if none has
+	Generation   uint64     // of the last purge
+	Offsets      uint64     // that are stored, of consumers and groups
+	Held         uint64     // see Machine.MeasureHeld
+	ShardSurplus uint64     // the sum of Machine.Surplus in the shard; the engine sets it
+	Purged       *PurgedLog // by the last purge that deleted anything since the machine was opened; nil if none has
 }
 
 // Stats returns the machine's figures. The pointer stays valid when the machine ends.

@@ -106,7 +106,8 @@ type Data struct {
 	unsynced int  // groups with segments written since their last sync
 	noRoom   bool // the last segment job or checkpoint that failed had no room
 
-	memory memoryUse
+	memory  memoryUse
+	surplus surplusProducers
 
 	unrecovered     *wal.Recovered           // what the log has held; nil once the groups are recovered
 	unrecoveredRows map[vsr.GroupID]tableRow // and the table that it names
@@ -150,11 +151,11 @@ type dataGroup struct {
 	purged  uint64   // generation of the last purge that was queued or taken over
 	waiting []waitingCall
 	deletions
-	limits           groupLimits
-	refusedProducers int
-	transfer         checkpointTransfer
-	install          groupInstall
-	mending          groupMending
+	limits   groupLimits
+	surplus  int // as counted in Data.surplus
+	transfer checkpointTransfer
+	install  groupInstall
+	mending  groupMending
 }
 
 func (d *Data) activate(g *dataGroup) {
@@ -170,6 +171,7 @@ func (d *Data) Turn() {
 	d.watchPauses(0)
 	d.unblock()
 	d.tend()
+	d.forgetProducers()
 	for len(d.active) > 0 {
 		batch := d.active
 		d.active = nil
@@ -210,6 +212,7 @@ func (d *Data) turnGroup(g *dataGroup) {
 	d.mendTail(g)
 	d.startSegmentJob(g)
 	d.memory.measure(g)
+	d.surplus.measure(&g.surplus, g.machine.Surplus())
 }
 
 // apply runs a committed operation: live, and when the log is replayed.

@@ -100,6 +100,7 @@ func (d *Data) Remove(id vsr.GroupID, done func()) {
 	g.readers.runApplied(g.toldOp)
 	g.endWatches(true)
 	d.memory.remove(g)
+	d.surplus.measure(&g.surplus, 0)
 	d.findings.forget(func(f Finding) bool { return f.Group == id })
 	d.countUnsynced(g, false)
 	d.forgetInLog(g)

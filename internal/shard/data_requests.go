@@ -58,18 +58,6 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	})
 }
 
-// admitsProducer reports whether the partition has room to remember the sends of a client.
-func (d *Data) admitsProducer(g *dataGroup, client galgo.ClientID, now uint64) bool {
-	admits := g.machine.AdmitsProducer(client, now)
-	if !admits {
-		if g.refusedProducers++; rare(g.refusedProducers) {
-			d.cfg.Note("new producers wait: a partition has had too many in the last two minutes; use one producer for many sends",
-				"group", g.spec.ID, "limit", partition.RetiredMax, "refusals", g.refusedProducers)
-		}
-	}
-	return admits
-}
-
 // stamp gives a batch its offsets, and makes the op that stores it.
 func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}

@@ -27,7 +27,8 @@ type model struct {
 	users    userLedger
 	kafka    kafkaLedger
 
-	partitionsMax uint32 // that any topic has had
+	partitionsMax uint32                     // that any topic has had
+	endedEpochs   map[partitionNumber]uint32 // see checkEpochs
 }
 
 // groupModel is the log of one group, and what follows from it.
@@ -112,7 +113,7 @@ type metadataResult struct {
 }
 
 func newModel(w *world) *model {
-	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger()}
+	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), endedEpochs: map[partitionNumber]uint32{}}
 }
 
 func (m *model) group(id vsr.GroupID) *groupModel {
@@ -207,6 +208,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 	m.learnUsers(p, before, &out)
 	m.kafka.learn(m, p, before, &out)
 	for _, change := range out.Changes {
+		m.checkEpochs(before, change)
 		switch change.Kind {
 		case metadata.GroupCreated:
 			m.groupMade(change.Group)

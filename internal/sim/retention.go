@@ -2,6 +2,7 @@ package sim
 
 import (
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -75,5 +76,33 @@ func (m *model) learnRaise(g *groupModel, op vsr.Op) {
 	m.w.cover.Raises++
 	if level := m.metadata.View().Level(); level < schema.Level3 {
 		m.w.fail("level", "op %d raises group %d, and the cluster is at level %d", op, g.id, level)
+	}
+}
+
+// partitionNumber is a partition as clients name it. Topics that have the same numbers differ in their time of creation.
+type partitionNumber struct {
+	topicCreated             uint64
+	stream, topic, partition uint32
+}
+
+// checkEpochs fails if the offsets of a partition begin again in an epoch that an earlier log has had.
+func (m *model) checkEpochs(before *metadata.View, c metadata.Change) {
+	find := func(v *metadata.View) (partitionNumber, uint32, bool) {
+		p, ok := v.PartitionOf(c.Group)
+		if !ok {
+			return partitionNumber{}, 0, false
+		}
+		t, _ := v.TopicOf(p)
+		return partitionNumber{t.CreatedAt, p.Stream, p.Topic, p.ID}, p.OffsetEpoch, true
+	}
+	if before.Level() < schema.Level3 || c.Kind != metadata.GroupPurged && c.Kind != metadata.GroupRemoved && c.Kind != metadata.GroupCreated {
+		return
+	}
+	number, epoch, exists := find(m.metadata.View())
+	if was, epoch, existed := find(before); existed {
+		m.endedEpochs[was] = epoch
+	}
+	if ended, known := m.endedEpochs[number]; exists && known && epoch <= ended {
+		m.w.fail("epochs", "group %d begins in offset epoch %d, and epoch %d of its partition has ended", c.Group, epoch, ended)
 	}
 }
