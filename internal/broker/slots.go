@@ -47,7 +47,7 @@ type Slot struct {
 	address string
 	since   time.Time
 	close   func()
-	holders []slotHolder // nil until it has signed in
+	holders []slotHolder // nil until it has signed in; then its user, and its user at its address
 }
 
 func newSlots(max int, limits *Limits) *slots {
@@ -103,13 +103,20 @@ func (s *slots) add(slot *Slot) (victim *Slot, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	spare := s.max / spareSlotsShare
-	if len(s.all) >= s.max {
-		victim = s.staleAnonymous(spare)
-		s.remove(victim)
-		if victim == nil && (len(s.all) >= s.max+spare || !s.isDominated()) {
+	switch {
+	case len(s.all) < s.max:
+	case spare == 0:
+		return nil, false
+	case len(s.all) >= s.max+spare:
+		// Refusing would let a flood of connections keep the spare slots. So each keeps its slot until many more have come.
+		victim = s.oldestAnonymous(spare, 0)
+	default:
+		victim = s.oldestAnonymous(spare, signInTime)
+		if victim == nil && !s.isDominated() {
 			return nil, false
 		}
 	}
+	s.remove(victim)
 	if s.open >= s.max+2*spare { // Connections that are being closed still have their files.
 		return victim, false
 	}
@@ -119,15 +126,15 @@ func (s *slots) add(slot *Slot) (victim *Slot, ok bool) {
 	return victim, true
 }
 
-// staleAnonymous returns the oldest slot that has had its time to sign in, if at least so many have not signed in.
-func (s *slots) staleAnonymous(least int) (oldest *Slot) {
+// oldestAnonymous returns the oldest slot that has not signed in, if it has this age and there are at least so many.
+func (s *slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
 	count := 0
 	for _, slot := range slices.Backward(s.all) {
 		if slot.holders == nil {
 			count, oldest = count+1, slot
 		}
 	}
-	if least == 0 || count < least || time.Since(oldest.since) < signInTime {
+	if count < least || time.Since(oldest.since) < age {
 		return nil
 	}
 	return oldest
@@ -161,7 +168,7 @@ func (s *slots) claim(address string, user metadata.Actor) (victim *Slot) {
 	case s.signedIn > s.max:
 		victim = s.displacedBy(slot)
 	case len(s.all) > s.max:
-		victim = s.staleAnonymous(1)
+		victim = s.oldestAnonymous(1, signInTime)
 	}
 	s.remove(victim)
 	return victim
@@ -169,9 +176,11 @@ func (s *slots) claim(address string, user metadata.Actor) (victim *Slot) {
 
 // displacedBy returns the newest slot of a client that has far more than the newcomer's, or else the newcomer.
 func (s *slots) displacedBy(newcomer *Slot) *Slot {
-	for level, mine := range newcomer.holders {
+	user := s.held[newcomer.holders[0]]
+	for level, mine := range slices.Backward(newcomer.holders) { // The address that has the most gives way before its user's others.
+		least := max(s.max/4, 2*s.held[mine]+1)
 		for _, slot := range slices.Backward(s.all) {
-			if slot.holders != nil && s.held[slot.holders[level]] >= max(s.max/4, 2*s.held[mine]+1) {
+			if slot.holders != nil && s.held[slot.holders[level]] >= least && s.held[slot.holders[0]] >= user {
 				return slot
 			}
 		}

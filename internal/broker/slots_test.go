@@ -58,6 +58,9 @@ func TestLeakedConnectionsKeepNobodyOut(t *testing.T) {
 		l.connect(2, "10.0.0.2", 1)
 		l.connect(100, "10.0.0.1", 1)
 		l.want(t, "1@10.0.0.1:59 1@10.0.0.2:2 2@10.0.0.1:3")
+		l.connect(100, "10.0.0.1", 0)
+		l.connect(1, "10.0.0.1", 2)
+		l.want(t, "0@10.0.0.1:3 1@10.0.0.1:58 1@10.0.0.2:2 2@10.0.0.1:4")
 	})
 }
 
