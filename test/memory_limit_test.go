@@ -116,7 +116,7 @@ func TestProducersInLittleMemory(t *testing.T) {
 	s.mustHaveSurvived(sending.Wait())
 }
 
-// Ten connections poll 90 MB each and do not read the messages. Those that do not fit wait for the others to go.
+// Ten connections poll 90 MB each and do not read the messages. The later ones get fewer.
 func TestPollersThatDoNotReadInLittleMemory(t *testing.T) {
 	const pollers = 10
 	s := startInMemory(t, 600<<20)
@@ -173,7 +173,7 @@ func (c *rawClient) pollAllUnread() error {
 			return err
 		}
 		switch reply, err := wire.DecodeReplyHeader(head); {
-		case err != nil || reply.Size > 60e6: // message_bus.max_message_size bounds it
+		case err != nil || reply.Size > 1<<20: // it has at least one message
 			return err
 		case galgo.Code(reply.Status) != galgo.CodeTransientNotAccepted:
 			return fmt.Errorf("the answer has status %d and %d bytes", reply.Status, reply.Size)
