@@ -173,7 +173,7 @@ func (c *rawClient) pollAllUnread() error {
 			return err
 		}
 		switch reply, err := wire.DecodeReplyHeader(head); {
-		case err != nil || reply.Size > 1<<20: // it has at least one message
+		case err != nil || reply.Size > 128<<10: // it has messages, though few if memory is short
 			return err
 		case galgo.Code(reply.Status) != galgo.CodeTransientNotAccepted:
 			return fmt.Errorf("the answer has status %d and %d bytes", reply.Status, reply.Size)
