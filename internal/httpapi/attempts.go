@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"container/list"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -43,6 +42,7 @@ func digestOf(format string, args ...any) digest {
 type attempt struct {
 	name  digest // by which a repeat finds it
 	sum   digest // of the request
+	user  uint32
 	keyed bool
 	open  bool // a try may have taken effect
 
@@ -64,47 +64,6 @@ func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.answer)/an
 // hadEffect reports whether a repeat could do something twice.
 func (a *attempt) hadEffect() bool {
 	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny() || a.answer != nil
-}
-
-// shelf keeps attempts for their repeats, and drops the oldest.
-type shelf struct {
-	order  list.List // of *attempt, oldest first
-	byName map[digest][]*list.Element
-	weight int
-}
-
-func (s *shelf) put(a *attempt, life time.Duration) {
-	if s.byName == nil {
-		s.byName = map[digest][]*list.Element{}
-	}
-	a.expires = time.Now().Add(life)
-	s.byName[a.name] = append(s.byName[a.name], s.order.PushBack(a))
-	s.weight += a.weight()
-	s.trim()
-}
-
-func (s *shelf) trim() {
-	for s.order.Len() > 0 {
-		oldest := s.order.Front().Value.(*attempt)
-		if s.weight <= shelfWeightMax && time.Now().Before(oldest.expires) {
-			return
-		}
-		s.take(oldest.name)
-	}
-}
-
-// take removes the oldest attempt of a name; nil if there is none.
-func (s *shelf) take(name digest) *attempt {
-	same := s.byName[name]
-	if len(same) == 0 {
-		return nil
-	}
-	if s.byName[name] = same[1:]; len(same) == 1 {
-		delete(s.byName, name)
-	}
-	a := s.order.Remove(same[0]).(*attempt)
-	s.weight -= a.weight()
-	return a
 }
 
 // attempts are the writes that this node recognises when they come again.
@@ -168,7 +127,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 	if r.attempt != nil {
 		panic("httpapi: a second write in one request")
 	}
-	a := &attempt{sum: digestOf("%s %s %q %x", r.Method, r.URL.RequestURI(), r.Header.Get("Content-Type"), r.body.sum)}
+	a := &attempt{user: r.Who.Actor.User, sum: digestOf("%s %s %q %x", r.Method, r.URL.RequestURI(), r.Header.Get("Content-Type"), r.body.sum)}
 	switch key := strings.Trim(r.Header.Get(idempotencyHeader), `"`); {
 	case len(key) > idempotencyKeyMax:
 		return nil, Invalid(idempotencyHeader, "the %s has %d bytes, want at most %d", idempotencyHeader, len(key), idempotencyKeyMax)

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
-	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/httpapi"
 )
@@ -29,7 +28,7 @@ const (
 // endpoint serves /mcp without sessions, so that any node takes any request.
 type endpoint struct {
 	handlers map[string]func() http.Handler // by the query; made at their first use
-	turns    *semaphore.Weighted
+	turns    *httpapi.Turns
 }
 
 // caller is the key of the *httpapi.Request in the context of a tool.
@@ -39,7 +38,7 @@ type caller struct{}
 func Routes(version string) []httpapi.Route {
 	reading := sync.OnceValue(func() http.Handler { return newHandler(version, false) })
 	sending := sync.OnceValue(func() http.Handler { return newHandler(version, true) })
-	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, semaphore.NewWeighted(requestsMax)}
+	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, &httpapi.Turns{Limit: "mcp_requests", Max: requestsMax}}
 	return []httpapi.Route{{Pattern: "POST /mcp", NamedOrigins: true, Uncounted: true, Serve: e.serve}}
 }
 
@@ -58,11 +57,13 @@ func (e endpoint) serve(r *httpapi.Request) error {
 	}
 	waiting, cancel := context.WithTimeout(r.Context(), turnWait)
 	defer cancel()
-	if e.turns.Acquire(waiting, 1) != nil {
+	if !e.turns.Take(waiting, r) {
 		return httpapi.Refuse(http.StatusServiceUnavailable, "this node serves %d other requests to /mcp", requestsMax).Advise("try again")
 	}
-	defer e.turns.Release(1)
+	defer e.turns.Release()
+	end := e.turns.AwaitClient(r)
 	message, err := readMessage(r)
+	end()
 	if err != nil {
 		return err
 	}
@@ -73,6 +74,7 @@ func (e endpoint) serve(r *httpapi.Request) error {
 		return answer
 	})
 	maps.Copy(r.Writer().Header(), answer.header)
+	defer e.turns.AwaitClient(r)()
 	return r.Bytes(cmp.Or(answer.status, http.StatusOK), "", answer.body)
 }
 
