@@ -89,7 +89,7 @@ var transportKeys = []key{
 	{name: "limits.login_concurrency", def: "2", min: "1", max: "256", at: func(c *Config) any { return &c.Limits.LoginConcurrency },
 		help: "password hashes computed at the same time; each takes memory and a core"},
 	{name: "limits.login_slowdown", def: "true", at: func(c *Config) any { return &c.Limits.LoginSlowdown },
-		help: "slow down addresses whose passwords are refused again and again; set false if many users share an address"},
+		help: "slow down the guessing of passwords, by user name and address"},
 	{name: "message_bus.max_message_size", def: "64 MiB", min: "64 KiB", max: "64 MiB", at: func(c *Config) any { return &c.MessageBus.MaxMessageSize },
 		help: "largest frame, of requests and of replies"},
 	{name: "message_bus.handshake_grace", def: "10s", min: "100ms", max: "5m", at: func(c *Config) any { return &c.MessageBus.HandshakeGrace },

@@ -227,3 +227,10 @@ func TestFreshSparesTheHomeDirectory(t *testing.T) {
 	mustLoad(t, fresh("~/work/queue"))
 	mustLoad(t, fresh("~/new"))
 }
+
+func TestNoBreakSpaceBeforeAUnit(t *testing.T) {
+	c, _ := mustLoad(t, LoadInput{Set: []string{"shutdown_timeout=3\u00a0s", "wal.limit=1\u202fGiB"}})
+	if c.ShutdownTimeout.Seconds() != 3 || c.WAL.Limit != GiB {
+		t.Errorf("got %v and %v", c.ShutdownTimeout, c.WAL.Limit)
+	}
+}

@@ -22,6 +22,10 @@ const (
 // setText parses text and stores it in the value that p points to. Variables, flags and the defaults
 // of the table are such text. After an error the value is as before.
 func setText(p any, text string) error {
+	switch p.(type) {
+	case *ByteSize, *time.Duration, *Expiry: // text that is copied from a page may have a no-break space before the unit
+		text = strings.Join(strings.Fields(text), " ")
+	}
 	switch p := p.(type) {
 	case *string:
 		*p = text
