@@ -147,6 +147,13 @@ groups:
         annotations:
           summary: 'A consumer group is more than 15 minutes behind'
           description: 'galgo_consumer_group_lag_seconds or galgo group lag names it. Check its members, or delete it if it is not used.'
+      - alert: GalgoRetentionHeld
+        expr: galgo_consumer_held_bytes > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
+          description: 'Let it read on, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoLoginsRefused
         expr: rate(galgo_logins_refused_total[5m]) > 0.2
         for: 10m

@@ -168,6 +168,14 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoConsumersBehind",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_consumer_held_bytes{instance="bad"}', values: '1000+1000x60'}
+      - {series: 'galgo_consumer_held_bytes{instance="good"}', values: '_x40 1000x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoRetentionHeld",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'galgo_logins_refused_total{instance="bad"}', values: '0+30x60'}
       - {series: 'galgo_logins_refused_total{instance="good"}', values: '0+1x60'}
     promql_expr_test:

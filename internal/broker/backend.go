@@ -63,6 +63,9 @@ type Backend interface {
 	Watch(group, arrived uint64, wake func()) (stop func())
 	// Offset reads a committed consumer offset.
 	Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply))
+	// Consumers lists the consumers and groups with an offset in a partition, and what each keeps from retention.
+	// ok is false if the partition cannot be read now.
+	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
 
 	// Leader tells which replica leads a group, as far as this node knows.
 	Leader(group uint64, done func(replica uint8, known bool))

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 	"sync"
+	"time"
 
 	"galgo"
 	"galgo/internal/metadata"
@@ -18,15 +19,22 @@ type PartitionLag struct {
 	position.Spot      // the first message that the group has not read
 	Stored        uint64
 	HasStored     bool
+	// NoCommit says that a group of Kafka clients has no commit here. Only its clients know where they will begin, so
+	// the lag is not Known.
+	NoCommit bool
 }
 
 // Lag is how far a consumer group is behind.
 type Lag struct {
-	Known      bool // in all partitions
+	Known      bool // in all partitions but those with NoCommit, and in at least one
+	NoCommit   int  // partitions
 	Messages   uint64
 	Oldest     uint64         // when the oldest of them was stored, µs; 0 without any
 	Partitions []PartitionLag // by id
 }
+
+// Uncommitted reports whether the group has no commit in any partition.
+func (l *Lag) Uncommitted() bool { return l.NoCommit > 0 && l.NoCommit == len(l.Partitions) }
 
 // lagsKeptMax bounds what a LagMeter remembers, in partitions of groups.
 const lagsKeptMax = 1 << 17
@@ -68,25 +76,67 @@ func (m *LagMeter) Of(ctx context.Context, q *Query, e Entry) Lag {
 	return m.measure(ctx, q.conn, q.view, e)
 }
 
-// All measures every group, by path. It checks no right. What is not measured when ctx ends is not known.
+// All measures every group that is not abandoned, by path. It checks no right. What is not measured when ctx ends is not known.
 func (m *LagMeter) All(ctx context.Context) iter.Seq2[Entry, Lag] {
 	return func(yield func(Entry, Lag) bool) {
 		c, view, l := m.broker.Visit(0, ""), m.broker.backend.View(), Listing{Of: LevelGroup}
-		l.walk(view, func(e Entry) bool { return yield(e, m.measure(ctx, c, view, e)) })
+		l.walk(view, func(e Entry) bool { return Abandoned(e.Group) || yield(e, m.measure(ctx, c, view, e)) })
 	}
+}
+
+// Abandoned reports whether Kafka would have forgotten a group by now. Its lag is no reason for an alarm.
+func Abandoned(g *metadata.ConsumerGroup) bool { return g.Abandoned(uint64(time.Now().UnixMicro())) }
+
+// lacksCommit reports whether it is unknown where a group begins in a partition. stored says whether the partition
+// itself has an offset of the group.
+func lacksCommit(g *metadata.ConsumerGroup, p *metadata.Partition, stored bool) bool {
+	if g.KeepsOffsets() {
+		o, committed := g.Kafka.Offset(p.ID)
+		stored = committed && o.Next >= 0
+	}
+	return g.ChoosesStart() && !stored
+}
+
+// UncommittedPartitions lists the partitions in which it is unknown where a group begins, unless it has stored an
+// offset there by another protocol than Kafka's.
+func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]uint32, galgo.Code) {
+	t, code := q.shownTopic(stream, topic)
+	if code != galgo.CodeOK {
+		return nil, code
+	}
+	g, ok := q.view.ConsumerGroup(t, group)
+	if !ok {
+		return nil, galgo.CodeConsumerGroupIDNotFound
+	}
+	ids := []uint32{}
+	for p := range q.view.Partitions(t) {
+		if lacksCommit(g, p, false) {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids, galgo.CodeOK
 }
 
 func (m *LagMeter) measure(ctx context.Context, c *Conn, view *metadata.View, e Entry) Lag {
 	m.prune(view)
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, e.Topic.Partitions)}
 	for p := range view.Partitions(e.Topic) {
-		one := m.measurePartition(ctx, c, p, e.Group)
+		one := PartitionLag{Known: true}
+		if !e.Group.KeepsOffsets() || !lacksCommit(e.Group, p, false) {
+			one = m.measurePartition(ctx, c, p, e.Group)
+		}
+		if one.Known && lacksCommit(e.Group, p, one.HasStored) {
+			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true})
+			sum.NoCommit++
+			continue
+		}
 		sum.Partitions = append(sum.Partitions, one)
 		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Unread()
 		if one.Time > 0 && (sum.Oldest == 0 || one.Time < sum.Oldest) {
 			sum.Oldest = one.Time
 		}
 	}
+	sum.Known = sum.Known && !sum.Uncommitted()
 	return sum
 }
 
@@ -146,7 +196,7 @@ func (c *Conn) standing(ctx context.Context, p *metadata.Partition, group uint32
 		return PartitionLag{}, extent{}, galgo.CodeTransientNotAccepted
 	}
 	spot, e, code := c.peek(ctx, p, position.After(o.Stored, o.Found), false)
-	return PartitionLag{true, spot, o.Stored, o.Found}, e, code
+	return PartitionLag{Known: true, Spot: spot, Stored: o.Stored, HasStored: o.Found}, e, code
 }
 
 func (c *Conn) askOffset(ctx context.Context, ask func(done func(partition.OffsetReply))) (partition.OffsetReply, galgo.Code) {

@@ -96,7 +96,11 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 // goroutine of the node, and must not block.
 func (c *Conn) StoreOffset(to *OffsetTarget, offset uint64, ack galgo.Ack, done func(partition.OffsetReply)) {
 	to.request.Offset, to.request.NoAck = offset, ack == galgo.AckNone
-	c.broker.backend.StoreOffset(to.request, c.auditStore(to, to.consumer, done))
+	b, group := c.broker, to.group
+	b.backend.StoreOffset(to.request, c.auditStore(to, to.consumer, func(r partition.OffsetReply) {
+		b.noteStore(group, r.Code)
+		done(r)
+	}))
 }
 
 // DeleteOffset forgets an offset; otherwise it is as StoreOffset.

@@ -330,6 +330,7 @@ func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *PollRequest, m
 	case ok && isMember && reply.Code == galgo.CodeResourceNotFound:
 		return galgo.CodeConsumerGroupPartitionNotOwned
 	case ok && reply.Code == galgo.CodeTooManyConsumerOffsets:
+		c.broker.noteStore(poll.Group, reply.Code)
 		return reply.Code
 	}
 	return galgo.CodeOK

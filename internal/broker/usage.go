@@ -15,10 +15,11 @@ type Usage struct {
 // Usage tells of the places for connections, and of the bytes of the budget.
 func (b *Broker) Usage() (places, budget Usage) { return b.slots.usage(), b.budget.Usage() }
 
-// sampleLimits returns the limit of connections, and those of the metadata.
+// sampleLimits returns the limit of connections, and those of the metadata and the partitions.
 func (b *Broker) sampleLimits() []Limit {
 	places := b.slots.usage()
-	return append(b.metadataLimits(), Limit{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)})
+	limits := append(b.metadataLimits(), b.partitionLimits()...)
+	return append(limits, Limit{Name: LimitConnections, Used: uint64(places.Used), Max: uint64(places.Limit)})
 }
 
 // allowance is a weighted semaphore that can tell its usage.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"galgo"
@@ -18,7 +19,8 @@ func groupLagCommand() *command {
 		long: `Show how far consumer groups are behind: those of everything, of a stream or of a
 topic, or one. For each partition the messages that the group can still read, and
 how long ago the server took the oldest of them. A group without a stored offset
-has all messages before it; what retention has removed does not count.`,
+has all messages before it; what retention has removed does not count. Where a
+group of Kafka clients has no commit, its lag is unknown and counts as none.`,
 		example:  "  galgo group lag orders\n  galgo group lag orders events workers --over 1000 || echo workers are slow",
 		args:     between(0, 3),
 		connects: true,
@@ -42,6 +44,7 @@ type lagView struct {
 	Group     string `json:"group"`
 	Partition uint32 `json:"partition_id"`
 	Lag       uint64 `json:"lag"`
+	NoCommit  bool   `json:"no_commit,omitempty"`                 // the lag is unknown
 	Oldest    string `json:"oldest_unread,omitempty"`             // when the server took it
 	Age       *int64 `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
 }
@@ -76,7 +79,11 @@ func lagTable(views []lagView) table {
 		if v.Age != nil {
 			age = worded{durationOf(uint64(*v.Age)*1e6) + " ago", ageInWords(uint64(*v.Age)) + " ago"}
 		}
-		t.add(v.Stream, v.Topic, v.Group, v.Partition, numberCell(v.Lag), age)
+		lag := any(numberCell(v.Lag))
+		if v.NoCommit {
+			lag = "unknown"
+		}
+		t.add(v.Stream, v.Topic, v.Group, v.Partition, lag, age)
 	}
 	return t
 }
@@ -157,13 +164,20 @@ func groupsOf(ctx context.Context, c *client.Client, stream, topic galgo.Identif
 // lag returns how far the group is behind in each partition, and in all.
 func (g *groupPlace) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total uint64, err error) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
+	uncommitted, err := orUnknown(c.UncommittedPartitions(ctx, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), group.ID))
+	if err != nil {
+		return nil, 0, err
+	}
 	for _, partition := range g.topic.Partitions {
 		p := place{c, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), partition.ID}
-		next, _, _, err := p.next(ctx, group)
+		next, _, stored, err := p.next(ctx, group)
 		if err != nil {
 			return all, total, err
 		}
 		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: next.unread()}
+		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
+			v.Lag, v.NoCommit = 0, true
+		}
 		if v.Lag > 0 {
 			age := position.Age(next.time, now)
 			v.Oldest, v.Age = timeOf(next.time), &age

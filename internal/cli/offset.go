@@ -11,6 +11,7 @@ func offsetCommand() *command {
 	return &command{
 		use: "offset", aliases: []string{"consumer-offset", "o"}, short: "Offsets of consumers", connects: true,
 		subs: []*command{
+			offsetListCommand(),
 			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "g", "Show the stored offset of a consumer", 4, offsetGet),
 			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "s", "Store the offset of a consumer", 5, offsetSet),
 			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "d", "Forget the offset of a consumer", 4, offsetDelete),

@@ -138,11 +138,7 @@ func segmentDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) { return oldestSegments(ctx, c, stream, topic, partition, n) }
 		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
-			if err := c.DeleteSegments(ctx, stream, topic, partition, n); err != nil {
-				return place{c, stream, topic, partition}.nameMissing(ctx, err, galgo.Consumer{})
-			}
-			e.say("Up to %d segments of partition %d of topic %s of stream %s are deleted.", n, partition, spelled(topic), spelled(stream))
-			return nil
+			return deleteSegments(ctx, e, place{c, stream, topic, partition}, n)
 		})
 	})
 }

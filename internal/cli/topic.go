@@ -77,7 +77,7 @@ func topicCreateCommand() *command {
 			if err != nil {
 				return err
 			}
-			return topicCreate(ctx, e, args[0], client.TopicSpec{Name: args[1], Partitions: partitions, Options: options})
+			return topicCreate(ctx, e, args[0], client.TopicSpec{Name: args[1], Partitions: partitions, Options: schema.WithFittingSegments(options)})
 		},
 	}
 }
@@ -90,6 +90,9 @@ func topicCreate(ctx context.Context, e *env, in string, spec client.TopicSpec) 
 				_, err := schema.ParseTopicOptions(block, spec.Partitions)
 				return err
 			})
+		}
+		if d.Compression != galgo.CompressionNone {
+			e.say("The server compresses nothing: %v is only a hint for producers.", d.Compression)
 		}
 		return e.print(topicOf(d.Topic), topicTable(d.Topic))
 	})
@@ -128,6 +131,7 @@ type topic struct {
 	Count       uint32            `json:"partitions_count"`
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
+	client.TopicRetention
 }
 
 func topicOf(t client.Topic) topic {
@@ -177,6 +181,10 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		v := topicOf(d.Topic)
 		v.Partitions = partitionsOf(d.Partitions)
+		v.TopicRetention, err = orUnknown(c.TopicRetention(ctx, stream, name))
+		if err != nil {
+			return err
+		}
 		t := table{{"Property", "Value"}}
 		t.add("ID", d.ID)
 		t.add("Created", dateCell(d.CreatedAt))
@@ -185,7 +193,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		t.add("Messages", numberCell(d.MessagesCount))
 		t.add("Partitions", d.PartitionsCount)
 		for _, o := range d.Options {
-			t.add(o.Key, optionCell(o, ""))
+			t.add(o.Key, optionCell(o, effectRemark(&v.TopicRetention, o)))
 		}
 		for _, o := range d.DefaultOptions {
 			// Servers answer false for an enforce_fsync that is not set. Given back, that would switch syncs off.
@@ -193,6 +201,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 				t.add(o.Key, optionCell(o, " (default)"))
 			}
 		}
+		addRetention(&t, &v.TopicRetention)
 		return e.print(v, t)
 	})
 }

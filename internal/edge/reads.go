@@ -70,6 +70,9 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetConsumerGroup:   (*reader).group,
 	wire.CommandGetConsumerGroups:  (*reader).groups,
 	wire.CommandSyncConsumerGroup:  (*reader).syncGroup,
+	wire.CommandGetRetention:       (*reader).retention,
+	wire.CommandGetOffsets:         (*reader).offsets,
+	wire.CommandGetUncommitted:     (*reader).uncommitted,
 }
 
 // timeless are the reads that may be answered from any state: they tell of this node, or

@@ -66,6 +66,8 @@ var (
 	topicAppended  = define(counter, "galgo_topic_appended_bytes_total", "Bytes added to the present partitions of a topic, through any node.", "stream", "topic")
 	groupLag       = define(gauge, "galgo_consumer_group_lag_messages", "Messages that a consumer group has not read.", "stream", "topic", "consumer_group")
 	groupAge       = define(gauge, "galgo_consumer_group_lag_seconds", "Age of the oldest message that a consumer group has not read.", "stream", "topic", "consumer_group")
+	heldBytes      = define(gauge, "galgo_retention_held_bytes", "Bytes beyond the retention of their topics that stay because they are unread.")
+	consumerHeld   = define(gauge, "galgo_consumer_held_bytes", "Bytes that a consumer or group keeps beyond the retention of a topic.", "stream", "topic", "kind", "consumer")
 )
 
 // Replication.

@@ -55,6 +55,32 @@ func (t *topics) readSizes(s *samples) {
 	}
 }
 
+func (t *topics) readHolds(s *samples) {
+	ctx, cancel := t.askingShards()
+	defer cancel()
+	sum := uint64(0)
+	for i, held := range t.broker.HeldTopics(ctx) {
+		sum += held.Bytes
+		if i >= t.namesMax {
+			continue
+		}
+		p := held.Path()
+		for _, h := range held.Holders {
+			s.addOf(held.Topic, consumerHeld, float64(h.Bytes), p.Stream, p.Topic, h.Kind, h.Name)
+		}
+	}
+	s.add(heldBytes, float64(sum))
+}
+
+// askingShards bounds the time of a scrape's requests to the shards. There is none while a loop hangs: requests would pile up there.
+func (t *topics) askingShards() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.Background(), lagPatience)
+	if slices.ContainsFunc(t.metrics.watched(), (*source).isHangingLoop) {
+		cancel()
+	}
+	return ctx, cancel
+}
+
 // lag is how far a consumer group is behind.
 type lag struct {
 	broker.Entry
@@ -81,12 +107,12 @@ func (t *topics) readLags(s *samples) {
 }
 
 func (t *topics) measureLags() (all []lag, unknown int) {
-	ctx, cancel := context.WithTimeout(context.Background(), lagPatience)
+	ctx, cancel := t.askingShards() // without time the meter still has the partitions in which nothing has happened
 	defer cancel()
-	if slices.ContainsFunc(t.metrics.watched(), (*source).isHangingLoop) {
-		cancel() // questions would pile up there; the meter still has the partitions in which nothing has happened
-	}
 	for e, found := range t.lags.All(ctx) {
+		if found.Uncommitted() {
+			continue
+		}
 		if !found.Known {
 			unknown++
 			continue

@@ -75,6 +75,10 @@ const (
 	CommandGetAbilities Command = 9004
 	CommandBundle       Command = 9005 // several changes of the metadata
 	CommandGetLevel     Command = 9006 // the level of the cluster as that node sees it, as JSON
+
+	CommandGetRetention   Command = 9007 // what a topic keeps and why, as JSON
+	CommandGetOffsets     Command = 9008 // all that are stored in a topic, as JSON
+	CommandGetUncommitted Command = 9009 // the partitions in which a Kafka group has no commit, as JSON
 )
 
 // Plane says who orders and answers a command.
@@ -159,6 +163,9 @@ var commandTable = []commandInfo{
 	{CommandGetAbilities, "abilities", OperationNonReplicated, PlaneLocal},
 	{CommandBundle, "bundle", OperationBundle, PlaneMetadata},
 	{CommandGetLevel, "cluster.level", OperationNonReplicated, PlaneLocal},
+	{CommandGetRetention, "topic.retention", OperationNonReplicated, PlaneLocal},
+	{CommandGetOffsets, "consumer_offset.list", OperationNonReplicated, PlaneLocal},
+	{CommandGetUncommitted, "consumer_group.uncommitted", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -434,6 +434,19 @@ func (n *Node) Confirm(_ partition.OffsetRequest, done func(partition.OffsetRepl
 	n.Post(func() { done(partition.OffsetReply{}) })
 }
 
+func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
+	n.Post(func() {
+		n.mu.Lock()
+		p, ok := n.partitions[group]
+		var all []partition.Consumer
+		if ok {
+			all = p.Consumers(partition.Retention{}, nil)
+		}
+		n.mu.Unlock()
+		done(all, ok)
+	})
+}
+
 func (n *Node) Leader(_ uint64, done func(uint8, bool)) { done(0, true) }
 
 // isMember is the fence of consumer groups.

@@ -62,7 +62,8 @@ type topic struct {
 	Size           uint64            `json:"size"`
 	Options        map[string]string `json:"options,omitzero"`
 	Partitions     []topicPartition  `json:"partitions,omitzero"`
-	Can            rights            `json:"can"`
+	broker.TopicRetention
+	Can rights `json:"can"`
 }
 
 type topicPartition struct {
@@ -97,7 +98,7 @@ func getTopic(r *request) error {
 	if t.Options, err = optionsOf(e.Topic); err != nil {
 		return err
 	}
-	t.Partitions = []topicPartition{}
+	t.TopicRetention, t.Partitions = q.Retention(e.Topic), []topicPartition{}
 	for f := range q.Figures(e) {
 		t.Partitions = append(t.Partitions, topicPartition{len(t.Partitions), f.FirstOffset, f.FirstOffset + f.Messages, f.Messages, f.SizeBytes, f.Segments})
 	}
@@ -167,7 +168,7 @@ func createTopic(r *request) error {
 		}
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
 	}
-	options, err := codec.NewOptions(entries)
+	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
 	if err == nil {
 		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would answer with the bare code
 	}

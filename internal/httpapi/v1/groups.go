@@ -48,6 +48,8 @@ type group struct {
 	Name        string `json:"name"`
 	MemberCount int    `json:"member_count"`
 	lag
+	NoCommit   int              `json:"partitions_without_commit,omitempty"`
+	Abandoned  bool             `json:"abandoned,omitempty"`
 	Members    []member         `json:"members,omitzero"`
 	Partitions []groupPartition `json:"partitions,omitzero"`
 	Can        rights           `json:"can"`
@@ -69,12 +71,14 @@ type groupPartition struct {
 	Next      *uint64 `json:"next_offset,omitempty"`
 	End       *uint64 `json:"end_offset,omitempty"`
 	lag
+	NoCommit bool `json:"no_commit,omitempty"`
 }
 
 func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
+		NoCommit: l.NoCommit, Abandoned: broker.Abandoned(e.Group),
 		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // who sees a group may delete it
 	}
 }
@@ -126,7 +130,7 @@ func getGroup(r *request) error {
 	g.Members, g.Partitions = []member{}, []groupPartition{}
 	for id, p := range l.Partitions {
 		g.Partitions = append(g.Partitions, groupPartition{
-			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Unread(), p.Time),
+			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Unread(), p.Time), p.NoCommit,
 		})
 	}
 	for _, m := range e.Group.Members {

@@ -86,6 +86,7 @@ func getOverview(r *request) error {
 		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
 	}
 	o.judgeLimits(r.Server.Broker.Limits().Read())
+	o.judgeHolds(q, r.Server.Broker.HeldTopics(ctx))
 	o.judge(&s, r.warnings.Warnings())
 	return r.JSON(http.StatusOK, o)
 }
@@ -149,7 +150,7 @@ func (o *overview) judgeLimits(limits []broker.Limit) {
 }
 
 func (o *overview) judgeGroup(g *group) {
-	if g.Seconds == nil || *g.Seconds < int64(lagAlarm.Seconds()) {
+	if g.Abandoned || g.Seconds == nil || *g.Seconds < int64(lagAlarm.Seconds()) {
 		return
 	}
 	next := "check that its members work and store their offsets, or add members"

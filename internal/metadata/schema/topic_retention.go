@@ -3,6 +3,7 @@ package schema
 import (
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 
 	"galgo"
@@ -75,4 +76,25 @@ func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
 	}
 	o.Kafka = NewKafkaConfigs(configs)
 	return o
+}
+
+// WithFittingSegments adds a segment size to the options of a new topic if they have none, and a max_topic_size that
+// would be refused as less than a segment of the default size.
+func WithFittingSegments(options []galgo.Header) []galgo.Header {
+	o := DefaultTopicOptions()
+	for _, h := range options {
+		switch h.Key.String() {
+		case galgo.OptionSegmentSize:
+			return options
+		case galgo.OptionMaxTopicSize:
+			if _, err := setMaxTopicSize(&o, h.Value); err != nil {
+				return options
+			}
+		}
+	}
+	if o.MaxTopicSize < galgo.SegmentSizeMin || o.MaxTopicSize >= o.SegmentSize {
+		return options
+	}
+	size := galgo.Uint64Value(o.MaxTopicSize - o.MaxTopicSize%galgo.SegmentSizeUnit)
+	return append(slices.Clip(options), galgo.Header{Key: galgo.StringValue(galgo.OptionSegmentSize), Value: size})
 }

@@ -3,7 +3,7 @@ import { useData } from '../api/changes.js';
 import { Delete } from '../dialogs/destroy.js';
 import { MoveGroup } from '../dialogs/move.js';
 import { href, placeOf, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
-import { label, localTime, number } from '../lib/format.js';
+import { count, label, localTime, number } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
@@ -50,7 +50,9 @@ function Group({ group }) {
       <${Button} may=${group.can.seek} right="poll_messages" onClick=${opens(MoveGroup, { group })}>Move…<//>
     <//>
     <dl class="card figures">
-      <${Figure} name="Lag" value=${lagOf(group)}>messages to read<//>
+      <${Figure} name="Lag" value=${lagOf(group)}>
+        messages to read${group.partitions_without_commit ? `; no commit in ${count(group.partitions_without_commit, 'partition')}` : ''}
+      <//>
       <${Figure} name="Oldest unread" value=${ageOf(group)}>${group.oldest_unread && localTime(group.oldest_unread).slice(0, 19)}<//>
       <${Figure} name="Members" tone=${deserted ? 'warning' : undefined} value=${number(group.member_count)}>
         ${deserted && 'Start a consumer, or delete the group if it is out of use.'}

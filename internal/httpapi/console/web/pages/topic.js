@@ -10,7 +10,7 @@ import { Browser } from '../messages/browser.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Facts, Heading, Links } from '../ui/layout.js';
-import { Loaded, MissingRight } from '../ui/notice.js';
+import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { RowLink, Table } from '../ui/table.js';
 import { GroupList } from './groups.js';
 
@@ -35,7 +35,11 @@ function Details({ topic }) {
     ['Segments', (p) => number(p.segment_count), 'num wide'],
     ['Size', (p) => size(p.size), 'num'],
   ];
-  const options = Object.entries(topic.options ?? {}).map((pair) => pair.map(label));
+  const fact = (name, value, hasEffect) => [label(name), label(value) + (hasEffect ? '' : ' (no effect)')];
+  const options = [
+    ...Object.entries(topic.options ?? {}).map(([name, value]) => fact(name, value, !topic.options_without_effect?.includes(name))),
+    ...(topic.kafka_configs ?? []).map((config) => fact(`Kafka: ${config.name}`, config.value, config.has_effect)),
+  ];
   const facts = [['id', `${topic.id} in stream ${topic.stream_id}`], ['created', localTime(topic.created_at).slice(0, 19)], ...options];
   return html`
     <div class="halves">
@@ -47,6 +51,15 @@ function Details({ topic }) {
     </div>`;
 }
 
+function Held({ topic }) {
+  if (!topic.held_by) return null;
+  const holders = topic.held_by.map((holder) => `${holder.kind} ${label(holder.name)} (${size(holder.held_bytes)})`);
+  return html`
+    <${Notice} tone="warning" title="${size(topic.held_bytes)} stay beyond the retention of this topic">
+      Not read yet by ${holders.join(', ')}. Delete an offset or a group that nobody needs.
+    <//>`;
+}
+
 function Topic({ topic, tab, query }) {
   const link = (text, ...part) => [text, href([...topicPath(topic), ...part]), part[0] === tab];
   const links = [link('Messages'), link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'), link('Details', 'details')];
@@ -55,6 +68,7 @@ function Topic({ topic, tab, query }) {
     <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
     <//>
+    <${Held} topic=${topic} />
     <${Links} class="tabs" name="Topic" links=${links} />
     <${{ groups: Groups, details: Details }[tab] ?? Messages} topic=${topic} query=${query} />`;
 }

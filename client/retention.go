@@ -1,0 +1,85 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/wire"
+)
+
+// Earlier releases refuse the calls of this file with CodeInvalidCommand.
+
+// TopicRetention explains what a topic keeps.
+type TopicRetention struct {
+	HeldBytes    uint64        `json:"held_bytes,omitempty"` // beyond the retention, and kept because they are unread
+	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten that hold most
+	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
+	// WithoutEffect has the keys of options that ask for something that the server does not do.
+	WithoutEffect []string `json:"options_without_effect,omitempty"`
+}
+
+// Holder is a consumer or group that keeps messages of a topic beyond its retention.
+type Holder struct {
+	Kind      string `json:"kind"` // "consumer" or "group"
+	Name      string `json:"name"` // of a single consumer: its number
+	HeldBytes uint64 `json:"held_bytes"`
+}
+
+// KafkaConfig is a config that a Kafka client has set for a topic.
+type KafkaConfig struct {
+	Name      string `json:"name"`
+	Value     string `json:"value"`
+	HasEffect bool   `json:"has_effect"`
+}
+
+// TopicOffsets lists the stored offsets of a topic by partition.
+type TopicOffsets struct {
+	Offsets []TopicOffset `json:"offsets"`
+	Omitted int           `json:"omitted"` // the list has the first 10,000
+}
+
+// TopicOffset is the offset of a consumer or group in a partition.
+type TopicOffset struct {
+	Kind      string `json:"kind"` // as in Holder
+	Name      string `json:"name"`
+	Partition uint32 `json:"partition"`
+	Stored    uint64 `json:"stored_offset"`
+	Lag       uint64 `json:"lag"`
+	HeldBytes uint64 `json:"held_bytes"`
+	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
+}
+
+// TopicRetention tells who keeps messages of a topic beyond its retention, and which settings have an effect.
+func (c *Client) TopicRetention(ctx context.Context, stream, topic galgo.Identifier) (TopicRetention, error) {
+	call := describe("get retention", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return TopicRetention{}, err
+	}
+	return query(ctx, c, call, wire.CommandGetRetention, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[TopicRetention])
+}
+
+// TopicOffsets lists the offsets of all consumers and groups of a topic.
+func (c *Client) TopicOffsets(ctx context.Context, stream, topic galgo.Identifier) (TopicOffsets, error) {
+	call := describe("list offsets", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return TopicOffsets{}, err
+	}
+	return query(ctx, c, call, wire.CommandGetOffsets, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[TopicOffsets])
+}
+
+// UncommittedPartitions lists the partitions in which a group of Kafka clients has no commit. Unless it has a stored
+// offset there, only its clients know where they will begin. The list is empty for all other groups.
+func (c *Client) UncommittedPartitions(ctx context.Context, stream, topic, group galgo.Identifier) ([]uint32, error) {
+	call := describe("get partitions without a commit", stream, "/", topic, "/", group)
+	if err := checkTarget(call, stream, topic, group); err != nil {
+		return nil, err
+	}
+	return query(ctx, c, call, wire.CommandGetUncommitted, groupRequest(stream, topic, group), decodeJSON[[]uint32])
+}
+
+func decodeJSON[T any](body []byte) (v T, err error) {
+	err = json.Unmarshal(body, &v)
+	return v, err
+}

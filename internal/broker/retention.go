@@ -1,0 +1,219 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Names of the limits on the offsets that a partition stores, and on the producers that a shard remembers.
+const (
+	LimitStoredOffsets   = "stored_offsets"
+	LimitRecentProducers = "recent_producers"
+)
+
+const (
+	// holdersMax bounds the holders that are named for a topic, and offsetsListedMax the offsets.
+	holdersMax       = 10
+	offsetsListedMax = 10_000
+	storedOffsetSize = 400 // bytes in a response, with a name of full length
+)
+
+// Consumer names a single consumer by its number, or a consumer group.
+type Consumer struct {
+	Kind string `json:"kind"` // "consumer" or "group"
+	Name string `json:"name"`
+}
+
+// Holder is a consumer that keeps messages of a topic beyond its retention.
+type Holder struct {
+	Consumer
+	Bytes uint64 `json:"held_bytes"`
+}
+
+// Holds is what consumers keep of a topic beyond its retention.
+type Holds struct {
+	Bytes   uint64   `json:"held_bytes,omitempty"`
+	Holders []Holder `json:"held_by,omitempty"` // those that hold most, in that order
+}
+
+// KafkaConfig is a config that a Kafka client has set for a topic.
+type KafkaConfig struct {
+	Name      string `json:"name"`
+	Value     string `json:"value"`
+	HasEffect bool   `json:"has_effect"`
+}
+
+// TopicRetention explains what a topic keeps.
+type TopicRetention struct {
+	Holds
+	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
+	// WithoutEffect has the options that are set to something that the server does not do.
+	WithoutEffect []string `json:"options_without_effect,omitempty"`
+}
+
+// StoredOffset is the offset of a consumer in a partition.
+type StoredOffset struct {
+	Consumer
+	Partition uint32 `json:"partition"`
+	Offset    uint64 `json:"stored_offset"`
+	Lag       uint64 `json:"lag"`
+	Held      uint64 `json:"held_bytes"`
+	Abandoned bool   `json:"abandoned"`
+}
+
+// StoredOffsets lists the offsets of a topic by partition.
+type StoredOffsets struct {
+	Offsets []StoredOffset `json:"offsets"`
+	Omitted int            `json:"omitted"` // beyond offsetsListedMax
+}
+
+// Retention explains what a topic keeps that the query has found.
+func (q *Query) Retention(t *metadata.Topic) TopicRetention {
+	r := TopicRetention{Holds: q.Holds(t)}
+	configs := t.Options.Kafka
+	for name, value := range configs.All {
+		r.KafkaConfigs = append(r.KafkaConfigs, KafkaConfig{name, value, configs.HasEffect(name)})
+	}
+	if t.Options.Compression != galgo.CompressionNone {
+		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompressionAlgorithm)
+	}
+	return r
+}
+
+// RetentionOf is Retention for a topic that a client names.
+func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, galgo.Code) {
+	t, code := q.shownTopic(stream, topic)
+	if code != galgo.CodeOK {
+		return TopicRetention{}, code
+	}
+	return q.Retention(t), galgo.CodeOK
+}
+
+// Holds tells who keeps messages of a topic that the query has found. It asks only the partitions that were held
+// when retention last looked, and leaves out those that cannot be read now.
+func (q *Query) Holds(t *metadata.Topic) (h Holds) {
+	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
+	for p := range q.view.Partitions(t) {
+		if f, _ := backend.Stats(p.Group); f.Held == 0 || q.ctx.Err() != nil {
+			continue
+		}
+		consumers, _ := q.consumers(p)
+		most := uint64(0)
+		for _, c := range consumers {
+			if name, ok := q.nameOf(t, &c); ok && c.Held > 0 {
+				byConsumer[name] += c.Held
+				most = max(most, c.Held)
+			}
+		}
+		h.Bytes += most
+	}
+	names := slices.SortedFunc(maps.Keys(byConsumer), func(a, b Consumer) int {
+		return cmp.Or(cmp.Compare(byConsumer[b], byConsumer[a]), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	})
+	for _, name := range names[:min(len(names), holdersMax)] {
+		h.Holders = append(h.Holders, Holder{name, byConsumer[name]})
+	}
+	return h
+}
+
+// HeldTopic is a topic that consumers keep above its retention.
+type HeldTopic struct {
+	Entry
+	Holds
+}
+
+// HeldTopics lists such topics, those with the most bytes first. It checks no right.
+func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
+	q, l := b.Visit(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
+	l.walk(q.view, func(e Entry) bool {
+		if h := q.Holds(e.Topic); h.Bytes > 0 {
+			all = append(all, HeldTopic{e, h})
+		}
+		return true
+	})
+	slices.SortStableFunc(all, func(a, b HeldTopic) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return all
+}
+
+// StoredOffsets lists the offsets of the consumers and groups of a topic.
+func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, galgo.Code) {
+	list := StoredOffsets{Offsets: []StoredOffset{}}
+	t, code := q.shownTopic(stream, topic)
+	if code != galgo.CodeOK {
+		return list, code
+	}
+	for p := range q.view.Partitions(t) {
+		consumers, ok := q.consumers(p)
+		if !ok {
+			return list, galgo.CodeTransientNotAccepted
+		}
+		f := q.figures(p)
+		end := f.FirstOffset + f.Messages
+		for _, c := range consumers {
+			switch name, ok := q.nameOf(t, &c); {
+			case !ok:
+			case len(list.Offsets) == offsetsListedMax:
+				list.Omitted++
+			default:
+				next := min(max(c.Offset+1, f.FirstOffset), end)
+				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, end - next, c.Held, c.Abandoned})
+			}
+		}
+	}
+	if !q.reserve(len(list.Offsets) * storedOffsetSize) {
+		return list, galgo.CodeTransientNotAccepted
+	}
+	return list, galgo.CodeOK
+}
+
+func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
+	type response struct {
+		consumers []partition.Consumer
+		ok        bool
+	}
+	r, _ := Ask(q.ctx, q.conn, func(done func(response)) {
+		q.conn.broker.backend.Consumers(p.Group, func(all []partition.Consumer, ok bool) { done(response{all, ok}) })
+	}, nil)
+	return r.consumers, r.ok
+}
+
+// nameOf reports false for a group that is deleted.
+func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool) {
+	if c.Kind != galgo.ConsumerGroup {
+		return Consumer{"consumer", strconv.FormatUint(uint64(c.Key), 10)}, true
+	}
+	g, ok := q.view.ConsumerGroupAt(t.Stream, t.ID, c.Key)
+	if !ok {
+		return Consumer{}, false
+	}
+	return Consumer{"group", g.Name}, true
+}
+
+// partitionLimits reports the partition with the most offsets, and the shard with the most retired producers.
+func (b *Broker) partitionLimits() []Limit {
+	offsets := Limit{Name: LimitStoredOffsets, Max: partition.ConsumersMax}
+	producers := Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
+	for p := range b.backend.View().AllPartitions() {
+		f, _ := b.backend.Stats(p.Group)
+		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.ShardSurplus)
+	}
+	return []Limit{offsets, producers}
+}
+
+// noteStore reports a store that the table of a partition had no room for.
+func (b *Broker) noteStore(group uint64, code galgo.Code) {
+	if code != galgo.CodeTooManyConsumerOffsets {
+		return
+	}
+	if p, ok := b.backend.View().PartitionOf(group); ok {
+		b.limits.Refused(LimitStoredOffsets, slog.Any("stream", p.Stream), slog.Any("topic", p.Topic), slog.Any("partition", p.ID))
+	}
+}

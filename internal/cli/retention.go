@@ -1,0 +1,137 @@
+package cli
+
+import (
+	"context"
+	"slices"
+
+	"galgo"
+	"galgo/client"
+)
+
+// orUnknown takes the refusal of a server that does not know a command for an empty result.
+func orUnknown[T any](v T, err error) (T, error) {
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable {
+		return v, nil
+	}
+	return v, err
+}
+
+const noEffect = " (no effect)"
+
+// effectRemark marks an option that asks for something that the server does not do.
+func effectRemark(r *client.TopicRetention, o galgo.Header) string {
+	if slices.Contains(r.WithoutEffect, o.Key.String()) {
+		return noEffect
+	}
+	return ""
+}
+
+// addRetention adds the Kafka configs of a topic to its properties, and those who hold its messages.
+func addRetention(t *table, r *client.TopicRetention) {
+	for _, c := range r.KafkaConfigs {
+		if !c.HasEffect {
+			c.Value += noEffect
+		}
+		t.add("Kafka: "+c.Name, c.Value)
+	}
+	if r.HeldBytes > 0 {
+		t.add(inBytes("Held beyond retention"), sizeCell(r.HeldBytes))
+	}
+	for _, h := range r.HeldBy {
+		t.add(inBytes("Held by "+h.Kind+" "+h.Name), sizeCell(h.HeldBytes))
+	}
+}
+
+func offsetListCommand() *command {
+	return &command{
+		use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the stored offsets of a topic",
+		long: `List the stored offsets of all consumers and groups of a topic. Held is what stays
+beyond the topic's retention because it is unread. A single consumer shows as a
+number, which the other commands take for its name.`,
+		args: exactly(2), connects: true, run: offsetList,
+	}
+}
+
+func offsetList(ctx context.Context, e *env, args []string) error {
+	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		list, err := c.TopicOffsets(ctx, stream, topic)
+		if err != nil {
+			return err
+		}
+		t := table{{"Kind", "Consumer", "Partition", "Stored Offset", "Lag", inBytes("Held")}}
+		for _, o := range list.Offsets {
+			held := any(sizeCell(o.HeldBytes))
+			if o.Abandoned {
+				held = "abandoned"
+			}
+			t.add(o.Kind, o.Name, o.Partition, o.Stored, numberCell(o.Lag), held)
+		}
+		if list.Omitted > 0 {
+			e.say("The server has left out %s.", count(uint64(list.Omitted), "more offset"))
+		}
+		return e.print(list.Offsets, t)
+	})
+}
+
+// deleteSegments deletes up to n segments of a partition, and says how many went and why no more did.
+func deleteSegments(ctx context.Context, e *env, p place, n uint32) error {
+	before, err := p.figures(ctx)
+	if err != nil {
+		return err
+	}
+	if err := p.client.DeleteSegments(ctx, p.stream, p.topic, p.partition, n); err != nil {
+		return p.nameMissing(ctx, err, galgo.Consumer{})
+	}
+	after, err := p.figures(ctx)
+	if err != nil {
+		return err
+	}
+	// An empty partition counts as one segment. Sends may have added others meanwhile.
+	if after.MessagesCount == 0 && before.MessagesCount > 0 {
+		after.SegmentsCount = 0
+	}
+	deleted := before.SegmentsCount - min(before.SegmentsCount, after.SegmentsCount)
+	messages := firstOffset(&after) - min(firstOffset(&after), firstOffset(&before))
+	if messages > 0 {
+		deleted = max(deleted, 1)
+	}
+	e.say("Deleted %s with %s from partition %d of topic %s of stream %s. It has %s left, %s.", count(uint64(deleted), "segment"), count(messages, "message"),
+		p.partition, spelled(p.topic), spelled(p.stream), count(after.MessagesCount, "message"), sizeOf(after.Size))
+	switch {
+	case deleted >= n || after.MessagesCount == 0:
+	case after.SegmentsCount == 1:
+		e.say("The last segment stays while it takes messages.")
+	default:
+		return sayWhoHolds(ctx, e, p)
+	}
+	return nil
+}
+
+// firstOffset is that of the oldest message, or of the next one. A partition that has never had one counts as 1.
+func firstOffset(p *client.Partition) uint64 {
+	return p.CurrentOffset + 1 - min(p.CurrentOffset+1, p.MessagesCount)
+}
+
+// sayWhoHolds names the consumer that is furthest behind in a partition.
+func sayWhoHolds(ctx context.Context, e *env, p place) error {
+	list, err := orUnknown(p.client.TopicOffsets(ctx, p.stream, p.topic))
+	var last client.TopicOffset
+	for _, o := range list.Offsets {
+		if o.Partition == p.partition && o.Lag > last.Lag {
+			last = o
+		}
+	}
+	if last.Lag > 0 {
+		e.say("Segments with unread messages stay: %s %s is at offset %d. See galgo offset list and galgo offset delete.", last.Kind, printable(last.Name), last.Stored)
+	}
+	return err
+}
+
+// figures returns what the partition holds; nothing if there is no such partition.
+func (p place) figures(ctx context.Context) (client.Partition, error) {
+	d, err := p.client.Topic(ctx, p.stream, p.topic)
+	if i := slices.IndexFunc(d.Partitions, func(one client.Partition) bool { return one.ID == p.partition }); i >= 0 {
+		return d.Partitions[i], nil
+	}
+	return client.Partition{}, err
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestHeldRetentionIsExplained(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "topic create orders small 1 gzip -m 1MiB")
+	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)
+	must(t, environ, send)
+	must(t, environ, "offset set 7 orders small 0 0")
+	for range 20 {
+		must(t, environ, send)
+	}
+	for !strings.Contains(must(t, environ, "topic get orders small").stdout, "Held by consumer 7") && !t.Failed() {
+		time.Sleep(10 * time.Millisecond)
+	}
+	for line, want := range map[string]string{
+		"topic get orders small":           "gzip (no effect)",
+		"topic get orders small -o json":   `"held_by":[{"kind":"consumer","name":"7","held_bytes":`,
+		"offset list orders small -o json": `[{"kind":"consumer","name":"7","partition":0,"stored_offset":0,"lag":20,"held_bytes":1`,
+	} {
+		if r := must(t, environ, line); !strings.Contains(r.stdout, want) {
+			t.Errorf("galgo %s: %s, want %s", line, r.stdout, want)
+		}
+	}
+	if r := must(t, environ, "segment delete orders small 0 1 --yes"); !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "consumer 7 is at offset 0") {
+		t.Errorf("behind a consumer: %s", r.stderr)
+	}
+}
+
+func TestSegmentDeleteCounts(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
+	for range 5 {
+		must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 600<<10))
+	}
+	if r := must(t, environ, "segment delete orders small 0 5 --yes"); !strings.Contains(r.stderr, "Deleted 2 segments with 4 messages") || !strings.Contains(r.stderr, "The last segment stays") {
+		t.Error(r.stderr)
+	}
+}

@@ -1,0 +1,25 @@
+package v1
+
+import (
+	"fmt"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+)
+
+// heldTopicsShown bounds the problems about retention in the overview.
+const heldTopicsShown = 10
+
+// judgeHolds reports the topics that consumers keep above their retention, of those that the caller may see.
+func (o *overview) judgeHolds(q *broker.Query, all []broker.HeldTopic) {
+	shown := 0
+	for _, t := range all {
+		if shown == heldTopicsShown || !q.May(metadata.RuleGetTopic, t.Entry) {
+			continue
+		}
+		shown++
+		first := t.Holders[0]
+		reason := fmt.Sprintf("%s %q keeps %d bytes of topic %q of stream %q beyond its retention", first.Kind, first.Name, first.Bytes, t.Topic.Name, t.Stream.Name)
+		o.report(severityWarning, "retention_held", reason, "let it read on, or delete its offset or the group if nobody needs it; galgo offset list shows all that hold messages")
+	}
+}
