@@ -46,7 +46,7 @@ type Pass struct {
 func (e *Engine) Retain(p Pass) {
 	e.retention.pass.Store(&p)
 	e.retention.passes.Add(1)
-	rule := func(id vsr.GroupID) partition.Retention { return e.retentionOf(id, &p, true) }
+	rule := func(id vsr.GroupID) partition.Retention { return e.retentionOf(id, &p) }
 	for i, d := range e.data {
 		e.dataLoops[i].Post(func() { d.Retain(rule) })
 	}
@@ -57,12 +57,22 @@ type limits struct{ *Engine }
 
 func (l limits) Revision() uint64 { return 1 + l.commit.Load() + l.retention.passes.Load() }
 
-func (l limits) Rule(id vsr.GroupID, consumers bool) partition.Retention {
-	return l.retentionOf(id, l.retention.pass.Load(), consumers)
+func (l limits) Rule(id vsr.GroupID) partition.Retention {
+	return l.retentionOf(id, l.retention.pass.Load())
+}
+
+func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
+	view := l.View()
+	p, ok := view.PartitionOf(uint64(id))
+	if !ok {
+		return 0, 0
+	}
+	t, _ := view.TopicOf(p)
+	return view.FirstUnread(uint64(id), now), int(t.ConsumerGroups)
 }
 
 // retentionOf is the retention of a partition by the present options of its topic. The pass may be nil.
-func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass, consumers bool) (r partition.Retention) {
+func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {
 	view := e.View()
 	p, ok := view.PartitionOf(uint64(id))
 	if !ok || !e.meta.Sound() { // nothing is deleted by options that may be wrong
@@ -75,9 +85,6 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass, consumers bool) (r part
 	r.Seal = r.Raise
 	if pass != nil {
 		r.Now, r.Uptime, r.Seal = pass.Now, pass.Uptime(), r.Seal || pass.Seal
-	}
-	if consumers && (r.HoldExpiry || r.HoldBytes) {
-		r.Unread = view.FirstUnread(uint64(id), r.Now)
 	}
 	return r
 }
@@ -124,7 +131,7 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 // Consumers implements broker.Backend.
 func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
 	e.read(group, func(d *shard.Data) {
-		r := limits{e}.Rule(vsr.GroupID(group), true)
+		r := limits{e}.Rule(vsr.GroupID(group))
 		done(d.Consumers(vsr.GroupID(group), r, committedConsumers(e.View(), group, r.Now)))
 	}, func() { done(nil, false) })
 }

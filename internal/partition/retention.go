@@ -132,6 +132,9 @@ func (m *Machine) MeasureHeld(r Retention) {
 	m.stats.held.Store(held)
 }
 
+// HasOverdue reports whether there are segments beyond the limits that consumers can hold.
+func (m *Machine) HasOverdue(r Retention) bool { return len(m.overdue(r)) > 0 }
+
 // overdue returns the segments that are beyond the limits and that consumers can hold.
 func (m *Machine) overdue(r Retention) []*segment {
 	all, unheld := m.due(r)

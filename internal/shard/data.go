@@ -229,8 +229,10 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	result := g.machine.Apply(entry)
 	d.noteWritten(g, p)
 	switch p.Operation {
-	case partition.OpPurge, partition.OpTruncate, partition.OpTrim:
+	case partition.OpPurge, partition.OpTrim:
 		g.limits.recheckAt = 0
+		d.noteDropped(g)
+	case partition.OpTruncate:
 		d.noteDropped(g)
 	}
 	return result

@@ -70,7 +70,7 @@ func (d *Data) queueTruncation(g *dataGroup, generation, below, forced, now uint
 				left = g.machine.Droppable(below, forced, now)
 			}
 			if left == 0 {
-				g.limits.recheckAt = g.machine.Arrived() + 1 // or this turn would queue it again
+				g.limits.recheckAt = max(g.limits.recheckAt, g.machine.Arrived()+1) // or this turn would queue it again
 				over()
 				return vsr.Request{}, false
 			}

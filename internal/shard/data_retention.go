@@ -11,13 +11,22 @@ import (
 type Limits interface {
 	// Revision changes whenever the result of Rule may have changed.
 	Revision() uint64
-	// Rule returns the retention of a partition. Without consumers it leaves out Unread, which takes longer to find.
-	Rule(id vsr.GroupID, consumers bool) partition.Retention
+	// Rule returns the retention of a partition, without Unread.
+	Rule(id vsr.GroupID) partition.Retention
+	// Unread returns partition.Retention.Unread at a time, and how many consumer groups it had to look at.
+	Unread(id vsr.GroupID, now uint64) (offset uint64, groups int)
 }
 
 // heldRecheckBytes is how much a partition takes in before it looks again whether its consumers still hold it above
 // its size limit.
 const heldRecheckBytes = 64 << 10
+
+// recheckBytesPerGroup spaces the checks of the size limit in a topic with many consumer groups, since each check looks
+// at all of them. Up to fewGroups that takes no time worth saving.
+const (
+	recheckBytesPerGroup = 1 << 10
+	fewGroups            = 64
+)
 
 // dropCheckpointTicks is how long the files of dropped segments wait for a checkpoint that comes anyway, two seconds.
 // The wait also keeps a shard that drops segments all the time from taking one checkpoint after the other.
@@ -37,6 +46,7 @@ func (d *Data) Retain(rule func(vsr.GroupID) partition.Retention) {
 	for _, id := range d.Groups() {
 		g, r := d.groups[id], rule(id)
 		g.machine.Observe(r.Uptime)
+		d.findUnread(g, &r)
 		g.machine.MeasureHeld(r)
 		d.noteDropped(g) // an earlier checkpoint may have left this group out
 		if d.mayRetain(g) {
@@ -54,14 +64,24 @@ func (d *Data) Consumers(id vsr.GroupID, r partition.Retention, others []partiti
 	if g == nil || !g.readable() {
 		return nil, false
 	}
+	d.findUnread(g, &r)
 	g.machine.MeasureHeld(r)
 	return g.machine.Consumers(r, others), true
 }
 
-// limitsOf returns the rule of a group, without its consumers.
+// findUnread fills in r.Unread, but only if there are segments that consumers could hold. It returns how many
+// consumer groups it has looked at.
+func (d *Data) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
+	if d.cfg.Limits != nil && g.machine.HasOverdue(*r) {
+		r.Unread, groups = d.cfg.Limits.Unread(g.spec.ID, r.Now)
+	}
+	return groups
+}
+
+// limitsOf returns the rule of a group, without Unread.
 func (d *Data) limitsOf(g *dataGroup) *partition.Retention {
 	if l := d.cfg.Limits; l != nil && g.limits.revision != l.Revision() {
-		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID, false)
+		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID)
 	}
 	return &g.limits.rule
 }
@@ -71,7 +91,8 @@ func (d *Data) enforceLimits(g *dataGroup) {
 	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(d.limitsOf(g)) || d.cfg.Limits == nil {
 		return
 	}
-	r := d.cfg.Limits.Rule(g.spec.ID, true)
+	r := d.cfg.Limits.Rule(g.spec.ID)
+	pause := uint64(max(d.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
 	g.machine.MeasureHeld(r)
 	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
 	if d.mayRetain(g) {
@@ -79,8 +100,9 @@ func (d *Data) enforceLimits(g *dataGroup) {
 		d.sealEarly(g, r)
 	}
 	if g.truncated == 0 && !g.limits.sealing {
-		g.limits.recheckAt = g.machine.Arrived() + heldRecheckBytes
+		pause = max(pause, heldRecheckBytes)
 	}
+	g.limits.recheckAt = g.machine.Arrived() + pause
 }
 
 func (d *Data) mayRetain(g *dataGroup) bool {
