@@ -136,3 +136,23 @@ func TestManyGroupsAreRarelySearched(t *testing.T) {
 		d.Retain(func(vsr.GroupID) partition.Retention { return partition.Retention{Bytes: 1 << 30, HoldBytes: true} })
 	}
 }
+
+func TestBusyGroupDoesNotStarveACheckpoint(t *testing.T) {
+	busy := spec(1)
+	busy.MessagesToSave = 1
+	p := newPlacing(t, busy)
+	p.holds = func(l Lane) bool { return l == LaneSegments }
+	p.store(1, 10)
+	p.drive()
+	done := false
+	p.Checkpoint(func(error) { done = true })
+	for range 10 { // whenever a write ends, the next one is due
+		p.store(1, 10)
+		p.drive()
+		p.held.run(0)
+		p.drive()
+	}
+	if !done {
+		t.Error("the checkpoint still waits for the group")
+	}
+}

@@ -72,6 +72,9 @@ func (d *Data) runSegmentJob(g *dataGroup, job func() error, done func(error)) {
 			d.removeFiles(g)
 			return
 		}
+		if err == nil {
+			d.syncNext() // before the group's turn: a busy one starts its next write there, and a checkpoint would wait for ever
+		}
 		d.activate(g)
 	})
 }
