@@ -13,8 +13,8 @@ import (
 )
 
 // bootstrap creates the root user at the first start. At every start it brings the replicated
-// settings in line with the configuration. Both are operations of the log. A single node and a new
-// cluster raise their level first, so that no client sees the lower one.
+// settings in line with the configuration. Both are operations of the log. A new node or cluster
+// raises its level first, so that no client sees the lower one.
 func (n *Node) bootstrap(ctx context.Context) error {
 	settings := metadata.Settings{ClientsMax: uint32(n.cfg.Metadata.ClientsTableMax), TokensMax: uint32(n.cfg.Tokens.MaxPerUser)}
 	if err := n.checkLevel(); err != nil {
@@ -23,7 +23,9 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	if n.cluster != nil {
 		return n.bootstrapTogether(ctx, settings)
 	}
-	n.raiseLevel(ctx)
+	if !n.engine.View().Bootstrapped() {
+		n.raiseLevel(ctx)
+	}
 	for {
 		// A log on a full disk keeps the first operation, and refuses those behind it.
 		if err := n.bootstrapAlone(ctx, settings); !retriable(err) {

@@ -103,3 +103,16 @@ func TestLevelOfLinks(t *testing.T) {
 		}
 	}
 }
+
+func TestStartThatFailsDoesNotRaiseTheLevel(t *testing.T) {
+	held, broken := runConfig(), runConfig()
+	held.Cluster.LevelMax = 2
+	broken.TCP.TLS.Enabled, broken.TCP.TLS.SelfSigned, broken.TCP.TLS.CertFile, broken.TCP.TLS.KeyFile = true, false, "missing", "missing"
+	p := begin(t, held, empty())
+	p.serves(t)
+	disk, err := begin(t, broken, p.stopped(t)).ends(t)
+	if err == nil {
+		t.Fatal("the node has started without its certificate")
+	}
+	begin(t, held, disk).serves(t)
+}

@@ -212,6 +212,9 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	if err != nil {
 		return err
 	}
+	if n.cluster == nil { // only now, so that a start that fails leaves the downgrade possible
+		n.raiseLevel(ctx)
+	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
 	n.health.serves.Store(true)
