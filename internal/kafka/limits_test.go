@@ -29,6 +29,7 @@ func TestPartitionsOfAllTopicsAreLimited(t *testing.T) {
 	if grown, _ := admin.CreatePartitions(t.Context(), 1, "first"); !errors.Is(grown.Error(), kerr.PolicyViolation) {
 		t.Errorf("one partition more: %v", grown.Error())
 	}
+	n.Do("POST /v1/streams/kafka/topics", `{"name":"first","partition_count":8}`).Want(409)
 	n.Do("POST /v1/streams/kafka/topics", `{"name":"third","partition_count":1}`).Want(400, "metadata.partitions_max")
 	n.Do("GET /metrics", "").Want(200, `galgo_limit_used{limit="partitions"} 10`, `galgo_limit_refusals_total{limit="partitions"} 3`, `galgo_limit_max{limit="topics_per_stream"} 131072`)
 

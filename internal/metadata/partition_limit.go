@@ -14,14 +14,14 @@ const LimitPartitions = "partitions"
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
 	free := limit - v.s.partitions.len()
 	if op != schema.OperationBundle {
-		return body, addedPartitions(op, body) <= max(free, 0)
+		return body, v.addedPartitions(op, body) <= max(free, 0)
 	}
 	if free >= schema.BundleMax*PartitionsPerRequestMax {
 		return body, true
 	}
 	parts, _ := decodeLoggedBundle(body)
 	for i, p := range parts {
-		if added := addedPartitions(p.Operation, p.Body); added <= max(free, 0) {
+		if added := v.addedPartitions(p.Operation, p.Body); added <= max(free, 0) {
 			free -= added
 		} else {
 			parts[i].Code, parts[i].Body = galgo.CodeTooManyPartitions, nil
@@ -31,10 +31,15 @@ func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ [
 }
 
 // addedPartitions is 0 for a body that does not decode, which a refused part of a bundle has.
-func addedPartitions(op schema.Operation, body []byte) int {
+func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 	switch op {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		if req, err := decodeNewTopic(body); err == nil {
+			// Programs create their topics at each start, and expect to hear that they exist. An earlier op may
+			// delete the topic, which frees the partitions that it has.
+			if t, code := v.s.topic(req.Stream, galgo.NamedID(req.Name)); code == galgo.CodeOK {
+				return max(0, int(req.Partitions)-int(t.Partitions))
+			}
 			return int(req.Partitions)
 		}
 	case schema.OperationCreatePartitionsWithAssignments:
