@@ -36,6 +36,9 @@ func (l Levels) Confirms(level schema.Level) bool {
 	return l.Supports(level) && (l.Recorded >= schema.Level3 || !l.Unknown)
 }
 
+// Level is the level that the metadata of this node records.
+func (c *Conn) Level() schema.Level { return c.broker.backend.View().Level() }
+
 // LevelStatus is the level of the cluster as one node sees it. All protocols report it as JSON.
 type LevelStatus struct {
 	Level     schema.Level `json:"level"`

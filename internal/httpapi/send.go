@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/wire"
 )
@@ -117,6 +119,9 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uin
 // sendRefusal says what was stored in spite of the refusal.
 func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	e := r.refusal(code, "")
+	if code == partition.KeyReused {
+		e = keyReused()
+	}
 	if !code.Retriable() && slices.ContainsFunc(r.attempt.send.parts, func(p sentPart) bool { return p.open }) {
 		e = r.stillOpen(e)
 	}
@@ -149,6 +154,9 @@ func (r *Request) placeParts(stream, topic galgo.Identifier, split func(uint32) 
 		// A partition compares no bytes. So the id covers all that decides about them, or a node that has not seen the key would
 		// acknowledge other messages without storing them.
 		s.client = broker.Guest(&r.Who, fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitions)).Client
+		if len(parts) <= partition.KeyedPartsMax && r.Conn.Level() >= schema.Level3 {
+			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
+		}
 	} else {
 		s.sender = r.Server.senders.get()
 		s.client, s.number = s.sender.client, s.sender.used+1

@@ -57,7 +57,7 @@ func (f *frontier) reset(m *Machine) {
 // batches are applied that were not stamped here.
 func (f *frontier) applied(m *Machine, e *Entry) {
 	if e.Operation == OpSend && e.Numbered {
-		delete(f.inFlight, numbered{e.Client, e.Request})
+		delete(f.inFlight, sendOf(e.Client, e.Request))
 		if f.sequences[e.Client] == Sequence(e.Request) {
 			delete(f.sequences, e.Client)
 		}
@@ -94,7 +94,7 @@ func (m *Machine) Stamp(batch []byte, ts uint64) (base uint64) {
 
 // NoteInFlight says that a numbered send was given a place in the log.
 func (m *Machine) NoteInFlight(client galgo.ClientID, number uint64) {
-	m.frontier.inFlight[numbered{client, number}] = struct{}{}
+	m.frontier.inFlight[sendOf(client, number)] = struct{}{}
 	if IsSequenced(client) {
 		m.frontier.noteSequence(client, Sequence(number))
 	}
@@ -165,7 +165,7 @@ func (m *Machine) Abandon() { m.frontier.reset(m) }
 // CheckNumbered says whether a numbered send was stored before; base is the offset
 // of its first message if the verdict is Stored.
 func (m *Machine) CheckNumbered(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
-	if _, ok := m.frontier.inFlight[numbered{client, number}]; ok {
+	if _, ok := m.frontier.inFlight[sendOf(client, number)]; ok {
 		return InFlight, 0
 	}
 	return m.producers.check(client, number)

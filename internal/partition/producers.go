@@ -42,7 +42,8 @@ type producers struct {
 	newest, oldest *producer
 	limit, ring    int
 	guests         int
-	retired        *retiredProducers // nil before OpRaise
+	byKey          map[uint64]*producer // guests, by the hash of their idempotency key
+	retired        *retiredProducers    // nil before OpRaise
 }
 
 // GuestMark begins the client ids of guests, which send once and have no session.
@@ -69,6 +70,8 @@ const (
 	Gap
 	// Fenced: its producer has sent in a later epoch.
 	Fenced
+	// Reused: other messages were stored under its idempotency key.
+	Reused
 )
 
 func newProducers(limit, ring int) producers {
@@ -85,11 +88,15 @@ func (t *producers) find(client galgo.ClientID) *producer {
 
 func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64) {
 	p := t.find(client)
-	if p == nil {
+	switch {
+	case p == nil && t.isReused(client, number):
+		return Reused, 0
+	case p == nil:
 		return Fresh, 0
 	}
+	_, part := splitNumber(client, number)
 	for i := range p.ring {
-		if p.ring[i].number == number {
+		if _, stored := splitNumber(client, p.ring[i].number); stored == part {
 			return Stored, p.ring[i].base
 		}
 	}
@@ -110,6 +117,7 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 	}
 	if len(p.ring) < t.ring {
 		p.ring = append(p.ring, sent{number, base})
+		t.indexKey(p)
 		return
 	}
 	p.floor, p.anyForgotten = max(p.floor, p.ring[p.start].number), true
@@ -140,6 +148,7 @@ func (t *producers) add(p *producer) {
 	t.byClient[p.client] = p
 	if IsGuest(p.client) {
 		t.guests++
+		t.indexKey(p)
 	}
 }
 
@@ -163,6 +172,7 @@ func (t *producers) remove(p *producer) {
 	delete(t.byClient, p.client)
 	if IsGuest(p.client) {
 		t.guests--
+		delete(t.byKey, p.key())
 	}
 }
 

@@ -77,6 +77,8 @@ func (d *Data) recognised(g *dataGroup, req partition.SendRequest, done func(par
 		done(partition.SendReply{Base: base, Op: uint64(g.group.core().CommitMin())})
 	case partition.InFlight:
 		done(partition.SendReply{Code: galgo.CodeTransientNotCommitted})
+	case partition.Reused:
+		done(partition.SendReply{Code: partition.KeyReused})
 	case partition.TooOld:
 		done(partition.SendReply{Code: galgo.CodeRequestAlreadyApplied})
 	default:

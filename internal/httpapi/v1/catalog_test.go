@@ -177,3 +177,13 @@ func TestAnyNodeTakesAnyRequest(t *testing.T) {
 	n.Do("GET /v1/config", "").Want(200)
 	listen(t, n.Open("GET /v1/changes", "")).want("change", "cluster")
 }
+
+func TestKeyOfAnotherSendIsRefusedAtEveryNode(t *testing.T) {
+	const send, key = "POST " + topic + "/payloads", "Idempotency-Key: k"
+	nodes := apitest.StartCluster(t)
+	nodes[0].Do("POST /v1/streams", `{"name":"s"}`).Want(201)
+	nodes[0].Do("POST /v1/streams/s/topics", `{"name":"t","partition_count":3}`).Want(201)
+	nodes[0].Do(send, "first", plain, key).Want(200)
+	nodes[1].Do(send, "other", plain, key).Want(422, "Idempotency-Key")
+	nodes[2].Do(send, "first", plain, key).Want(200, `"offset":0`)
+}

@@ -1,0 +1,45 @@
+package partition
+
+import (
+	"testing"
+
+	"galgo"
+)
+
+func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
+	guest := func(n byte) (id galgo.ClientID) { id[copy(id[:], GuestMark)] = n; return id }
+	table := newProducers(4, 4) // one guest; the others are retired
+	table.retired = newRetiredProducers()
+	table.record(1, guest(1), 1, 10) // below level 3
+	table.record(2, guest(2), KeyedNumber(7), 20)
+	table.record(3, guest(3), KeyedNumber(8), 30)
+	loaded := newProducers(4, 4)
+	loaded.load(table.export())
+	loaded.retired = table.retired.export().load()
+	for i, test := range []struct {
+		client  galgo.ClientID
+		number  uint64
+		verdict Verdict
+		base    uint64
+	}{
+		{guest(1), KeyedNumber(6), Stored, 10},
+		{guest(2), 1, Stored, 20},
+		{guest(2), KeyedNumber(7), Stored, 20},
+		{guest(2), KeyedNumber(7) + 1, Fresh, 0},
+		{guest(9), KeyedNumber(7), Reused, 0},
+		{guest(9), KeyedNumber(8) + 1, Reused, 0},
+		{guest(9), KeyedNumber(9), Fresh, 0},
+		{guest(9), 1, Fresh, 0},
+		{galgo.ClientID{9}, KeyedNumber(7), Fresh, 0},
+	} {
+		for _, table := range []*producers{&table, &loaded} {
+			if verdict, base := table.check(test.client, test.number); verdict != test.verdict || base != test.base {
+				t.Errorf("case %d: verdict %d at %d, want %d at %d", i, verdict, base, test.verdict, test.base)
+			}
+		}
+	}
+	table.retired.expire(retiredGuestsKept)
+	if verdict, _ := table.check(guest(9), KeyedNumber(7)); verdict != Fresh {
+		t.Errorf("verdict %d for a key that is forgotten", verdict)
+	}
+}
