@@ -23,8 +23,11 @@ func (c *Conn) Coordinating() (*metadata.View, bool) {
 // workers of Kafka Connect, admit their own user and those who may see every topic. An empty group is open to all
 // who may poll something: what it holds in a topic is protected there, by metadata.View.MayUseGroupAsKafka.
 func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	read := false
-	for _, g := range view.KafkaShares(name) {
+	shares, read := view.KafkaShares(name), false
+	if view.Level() < schema.Level3 && !usesAny(view, who, shares) { // its user could not reclaim it
+		return false
+	}
+	for _, g := range shares {
 		if len(g.KafkaMembers()) == 0 {
 			continue
 		}
@@ -41,9 +44,17 @@ func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool
 
 // MaySeeKafkaGroup reports whether a group is listed and described to a user.
 func MaySeeKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	shares := view.KafkaShares(name)
-	usable := func(g *metadata.ConsumerGroup) bool { return view.MayUseGroupAsKafka(who, g) }
-	return MayUseKafkaGroup(view, who, name) && (len(shares) == 0 || slices.ContainsFunc(shares, usable))
+	return MayUseKafkaGroup(view, who, name) && usesAny(view, who, view.KafkaShares(name))
+}
+
+// MayJoinKafkaGroup reports whether a user may use a group, or may end its members to do so.
+func MayJoinKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
+	return MayUseKafkaGroup(view, who, name) || view.MayReclaimKafkaGroup(who, name)
+}
+
+// usesAny reports whether a user may use one of the shares of a group, or there is none.
+func usesAny(view *metadata.View, who metadata.Actor, shares []*metadata.ConsumerGroup) bool {
+	return len(shares) == 0 || slices.ContainsFunc(shares, func(g *metadata.ConsumerGroup) bool { return view.MayUseGroupAsKafka(who, g) })
 }
 
 // KafkaWritten is what a write of a Kafka group has done.

@@ -42,6 +42,8 @@ type groupHost struct {
 	group   *coordinator.Group
 	version uint64 // of the group in the metadata
 
+	expecting bool // see groupHosts
+
 	// Of the present turn.
 	commits  []metadata.KafkaCommit
 	outcomes []*int16 // where the code of each commit goes
@@ -57,16 +59,34 @@ func (h *groupHost) run() {
 		case call := <-h.calls:
 			h.turn(call)
 		case <-tick.C:
-			h.turn(func() {})
+			h.turn(h.shedLoad)
 		case <-h.ctx.Done():
 			h.err = kerr.NotCoordinator
 		}
+		h.countExpecting()
 		if (h.err != nil || h.group.Idle()) && h.server.groups.retire(h) {
 			return
 		}
 		if tick.Reset(groupTick); h.group.State == coordinator.Preparing {
 			tick.Reset(roundTick)
 		}
+	}
+}
+
+func (h *groupHost) countExpecting() {
+	expecting := h.err == nil && len(h.group.Members) == 0 && !h.group.Idle()
+	switch all := &h.server.groups; {
+	case expecting && !h.expecting:
+		all.expecting.Add(1)
+	case !expecting && h.expecting:
+		all.expecting.Add(-1)
+	}
+	h.expecting = expecting
+}
+
+func (h *groupHost) shedLoad() {
+	if h.expecting && h.server.groups.expecting.Load() > expectingMax {
+		h.group.ForgetNewIDs()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,7 +20,13 @@ type groupHosts struct {
 	ctx     context.Context // nil unless Coordinate runs
 	byName  map[string]*groupHost
 	running sync.WaitGroup
+	// expecting counts the hosts that have no members, and wait for a client that was given its member id.
+	expecting atomic.Int32
 }
+
+// expectingMax is from how many such hosts on they give up at their next tick. They have stored nothing, so no quota bounds
+// them. A client that comes later is told that its id is unknown, and asks for another.
+const expectingMax = 1024
 
 // Coordinate serves groups until stop is called.
 func (s *Server) Coordinate() (stop func()) {
@@ -125,7 +132,11 @@ func askGroup[T any](r *request, name string, run func(h *groupHost, answer func
 	if !here {
 		return none, kerr.NotCoordinator
 	}
-	if err := r.checkGroup(view, name, broker.MayUseKafkaGroup); err != nil {
+	may := broker.MayUseKafkaGroup
+	if r.joins() {
+		may = broker.MayJoinKafkaGroup
+	}
+	if err := r.checkGroup(view, name, may); err != nil {
 		return none, err
 	}
 	h := r.server.hostOf(name)

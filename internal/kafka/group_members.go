@@ -88,12 +88,47 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
 			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
+		if err := r.enter(h); err != nil {
+			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
+			return
+		}
 		h.group.Join(r.groupClient(), q, answer)
 	})
 	if err != nil {
 		return coordinator.RefusedJoin(q.MemberID, err.Code)
 	}
 	return a
+}
+
+// joins reports whether the request can add a member.
+func (r *request) joins() bool {
+	switch q := r.body.(type) {
+	case *kmsg.JoinGroupRequest:
+		return true
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return q.MemberEpoch == 0
+	}
+	return false
+}
+
+// enter checks a join again where the members are of another user, since they may have come after the first check.
+// If the group belongs to the user who joins, they are ended.
+func (r *request) enter(h *groupHost) *kerr.Error {
+	who := r.session.Actor
+	if !r.joins() || len(h.group.Members) == 0 || h.group.Members[0].Actor() == who {
+		return nil
+	}
+	h.flush()
+	h.view, _ = h.conn.Coordinating()
+	switch {
+	case broker.MayUseKafkaGroup(h.view, who, h.name):
+	case h.view.MayReclaimKafkaGroup(who, h.name):
+		r.conn.Fault("the user who made a Kafka group has ended the members of another user: give those another group.id", slog.String("group", h.name))
+		h.group.RemoveAll()
+	default:
+		return kerr.GroupAuthorizationFailed
+	}
+	return nil
 }
 
 // checkTopics says, also in the log, why a member cannot read these topics in the group.
@@ -149,6 +184,10 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.ConsumerGroupHeartbeatResponse)) {
 		if err, why := r.checkSubscription(h, q); err != nil && q.MemberEpoch >= 0 {
 			answer(coordinator.RefusedBeat(err, why))
+			return
+		}
+		if err := r.enter(h); err != nil {
+			answer(coordinator.RefusedBeat(err, refusalTexts[err]))
 			return
 		}
 		answer(h.group.Beat(r.groupClient(), q))

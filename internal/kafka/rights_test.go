@@ -247,3 +247,23 @@ func TestClustersHaveIDsOfTheirOwn(t *testing.T) {
 		t.Errorf("both are %q", a)
 	}
 }
+
+func TestAnIdleGroupIsOpenToOthersUntilItsUserIsBack(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	c.makeTopic("other")
+	ann, eve := c.as("ann", 0, true), c.as("eve", 1, true)
+	c.code(ann.commit(outsider, 0, 3, ""), nil)
+	joinOther := func() *kmsg.JoinGroupResponse {
+		return eve.conn.Ask(&kmsg.JoinGroupRequest{
+			Group: "crew", SessionTimeoutMillis: 1_800_000, ProtocolType: "consumer",
+			Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{"shop.other"}}).AppendTo(nil)}},
+		}).(*kmsg.JoinGroupResponse)
+	}
+	eves := joinOther()
+	c.code(eves.ErrorCode, nil)
+	anns := ann.join("consumer", time.Minute)
+	c.code(anns.ErrorCode, nil)
+	c.code(ann.commit(anns, 0, 4, ""), nil)
+	c.code(joinOther().ErrorCode, kerr.GroupAuthorizationFailed)
+	c.is([]any{c.described(), c.offsets()}, "[Stable consumer/range 1 [0:4]]")
+}

@@ -1,6 +1,10 @@
 package metadata
 
-import "galgo/internal/metadata/schema"
+import (
+	"slices"
+
+	"galgo/internal/metadata/schema"
+)
 
 // The one rule of rights for consumer groups, in all protocols: a user may see, join, move and delete
 // a group if it may see the group's topic. Kafka's clients make a group by using it, and need only the
@@ -60,6 +64,30 @@ func (e *shareEdit) claim(g *ConsumerGroup, by Actor) {
 func (e *shareEdit) claimByCommit(g *ConsumerGroup, by Actor) {
 	if g.Kafka == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
 		e.claim(g, by)
+	}
+}
+
+// MayReclaimKafkaGroup reports whether a user may end the members of a group in order to join it. An idle group is open
+// to users of other topics, so that nobody takes a name for good. They must not lock out the user who made the group,
+// whose program may only have been restarting.
+func (v *View) MayReclaimKafkaGroup(who Actor, name string) bool {
+	k, ok := v.s.kafkaGroups.get(name)
+	if !ok || v.s.level < schema.Level3 {
+		return false
+	}
+	return slices.ContainsFunc(v.s.sharesOf(name), func(g *ConsumerGroup) bool {
+		first := k.account.creator == who.Born || k.account.creator == 0 && g.Kafka.Owner == Actor{}
+		return first && len(g.Kafka.Members) == 0 && v.MayUseGroup(who, g) && !v.MayUseGroup(k.By, g)
+	})
+}
+
+// recordCreator notes who makes a group. Of a group that is older than Level3 it is the first user who may use all of it.
+func (s *state) recordCreator(k *KafkaGroup, by Actor) {
+	if s.level < schema.Level3 || k.account.creator != 0 {
+		return
+	}
+	if !slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return !s.mayUseGroup(by.User, g) }) {
+		k.account.creator = by.Born
 	}
 }
 

@@ -30,7 +30,8 @@ const kafkaShareSizeLevel3 = 12 - 8 + 12
 //	   8    version  op of its last write
 //	   8    used     µs
 //	24+n    round    as appendKafkaRound says
-//	   8    creator  only in version 3: born of the user who is charged for it
+//	   8    creator  only in version 3: born of the user who made it
+//	   8    payer    only in version 3: born of the user who is charged for it
 //	   8    charge   only in version 3: bytes
 //	   1    expiry   only in version 3: 0 never, 1 without offsets, 2 with offsets
 //	   4    shares   count; each, ascending:
@@ -47,7 +48,8 @@ func (s *state) appendKafkaGroups(b []byte) []byte {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
 		b = appendKafkaRound(b, &k.KafkaRound)
 		if s.level >= schema.Level3 {
-			b = append(le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.charge), uint8(k.account.expiry))
+			b = le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.payer)
+			b = append(le.AppendUint64(b, k.account.charge), uint8(k.account.expiry))
 		}
 		b = appendList(b, s.sharesOf(name), s.appendShare)
 		return true
@@ -88,7 +90,7 @@ func (s *state) decodeKafkaGroups(r *reader) {
 }
 
 func (r *reader) kafkaAccount() kafkaAccount {
-	a := kafkaAccount{r.u64(), r.u64(), kafkaExpiry(r.u8())}
+	a := kafkaAccount{r.u64(), r.u64(), r.u64(), kafkaExpiry(r.u8())}
 	if a.charge < kafkaChargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
 		r.fail(ErrCorrupt, "Kafka group with a charge of %d and expiry %d", a.charge, a.expiry)
 	}

@@ -72,11 +72,12 @@ func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
 		return rejected(KafkaOutdated)
 	case !exists && s.level < schema.Level3:
 		s.sweepKafkaGroups()
-	case !exists && w.Round != nil && w.Round.Members > 0:
-		k.account.creator = w.Round.By.Born
-	case !exists:
-		k.account.creator = by.Born
 	}
+	writer := by
+	if w.Round != nil && w.Round.Members > 0 && len(w.Commits) == 0 {
+		writer = w.Round.By
+	}
+	s.recordCreator(&k, writer)
 	e := shareEdit{s, w.Name, map[groupKey]*KafkaShare{}}
 	if w.Round != nil {
 		k.KafkaRound = *w.Round
@@ -91,7 +92,7 @@ func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
-	s.putKafkaGroup(&k)
+	s.putKafkaGroupAs(&k, writer.Born)
 	s.sweepExpired()
 	return res
 }

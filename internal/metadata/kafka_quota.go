@@ -10,7 +10,7 @@ import (
 // From Level3 on, Kafka groups are bounded by a quota in bytes and not by their number. A program that
 // takes a new group.id at each start would otherwise use up what all users share.
 //
-// Each group is charged to the user who made it. A user may make a group while it is charged no more
+// Each group is charged to the user who last made it grow. A user may make a group while it is charged no more
 // than is still free, so one user gets half of the quota, the next one half of the rest, and a user
 // with few groups is not refused. Groups that exist may grow further.
 const (
@@ -40,17 +40,20 @@ const (
 
 // kafkaAccount is what the quota records of a group at each write. It is zero below Level3.
 type kafkaAccount struct {
-	creator uint64 // User.Born of who is charged; 0 if the group is older than Level3 and had no members
-	charge  uint64
-	expiry  kafkaExpiry
+	// Users by their Born; 0 while that is not known of a group that is older than Level3.
+	creator uint64 // see MayReclaimKafkaGroup
+	payer   uint64
+
+	charge uint64
+	expiry kafkaExpiry
 }
 
-const kafkaAccountSize = 8 + 8 + 1
+const kafkaAccountSize = 8 + 8 + 8 + 1
 
 // kafkaQuota indexes the accounts of all groups.
 type kafkaQuota struct {
 	total    uint64
-	byUser   cow[uint64, uint64]   // charges by kafkaAccount.creator
+	byUser   cow[uint64, uint64]   // charges by kafkaAccount.payer
 	expiring cow[string, struct{}] // by expiryOrder
 }
 
@@ -73,8 +76,8 @@ func (q *kafkaQuota) add(k *KafkaGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	charged, _ := q.byUser.get(k.account.creator)
-	q.byUser.set(k.account.creator, charged+k.account.charge)
+	charged, _ := q.byUser.get(k.account.payer)
+	q.byUser.set(k.account.payer, charged+k.account.charge)
 	q.total += k.account.charge
 	if k.account.expiry != expiresNever {
 		q.expiring.set(expiryOrder(k), struct{}{})
@@ -85,10 +88,10 @@ func (q *kafkaQuota) remove(k *KafkaGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	if charged, _ := q.byUser.get(k.account.creator); charged > k.account.charge {
-		q.byUser.set(k.account.creator, charged-k.account.charge)
+	if charged, _ := q.byUser.get(k.account.payer); charged > k.account.charge {
+		q.byUser.set(k.account.payer, charged-k.account.charge)
 	} else {
-		q.byUser.delete(k.account.creator)
+		q.byUser.delete(k.account.payer)
 	}
 	q.total -= k.account.charge
 	q.expiring.delete(expiryOrder(k))
@@ -99,7 +102,7 @@ func (q *kafkaQuota) admits(before, after *KafkaGroup) bool {
 	if after == nil || after.account.charge == 0 || before != nil && after.account.charge <= before.account.charge {
 		return true
 	}
-	charged, _ := q.byUser.get(after.account.creator)
+	charged, _ := q.byUser.get(after.account.payer)
 	if before == nil {
 		return charged <= q.free()
 	}
@@ -125,8 +128,18 @@ func (q *kafkaQuota) oldest(expiry kafkaExpiry) (name string, ok bool) {
 
 // putKafkaGroup stores a group after its shares, and brings its account up to date.
 func (s *state) putKafkaGroup(k *KafkaGroup) {
+	s.putKafkaGroupAs(k, k.account.payer)
+}
+
+// putKafkaGroupAs charges the group to a user if it has grown. Else one user could use up the quota of another
+// through that user's groups.
+func (s *state) putKafkaGroupAs(k *KafkaGroup, writer uint64) {
 	if s.level >= schema.Level3 {
+		charged := k.account.charge
 		k.account.charge, k.account.expiry = s.assess(k)
+		if k.account.charge > charged {
+			k.account.payer = writer
+		}
 	}
 	s.deleteKafkaGroup(k.Name)
 	s.kafkaGroups.set(k.Name, k)
@@ -204,7 +217,7 @@ func (s *state) upgradeKafkaGroups() {
 	s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool { all = append(all, *k); return true })
 	for _, k := range all {
 		s.recordOwners(&k)
-		k.account.creator = k.By.Born
+		k.account.creator, k.account.payer = k.By.Born, k.By.Born
 		s.putKafkaGroup(&k)
 	}
 }

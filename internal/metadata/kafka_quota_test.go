@@ -233,3 +233,16 @@ func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {
 		t.Errorf("root has its session: %v; %+v", ok, r.limit(LimitSessions))
 	}
 }
+
+func TestGrowthIsChargedToWhoCausesIt(t *testing.T) {
+	r := kafkaRig(t).raise()
+	ann, eve := r.poller("ann"), r.poller("eve")
+	for i := range 30 {
+		r.mustWriteAs(ann, KafkaWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
+		r.writeAs(eve, KafkaWrite{Name: fmt.Sprint(i), Round: &KafkaRound{Members: 1, By: eve, Memo: make([]byte, KafkaMemoMax)}})
+	}
+	r.mustWriteAs(ann, KafkaWrite{Name: "new", Commits: commitAt(1)})
+	if code := r.writeAs(eve, KafkaWrite{Name: "eve's", Commits: commitAt(1)}); code != KafkaFull {
+		t.Error(code)
+	}
+}

@@ -113,6 +113,12 @@ func (g *Group) Changed() bool { return g.changed }
 // Idle reports whether the group needs no Tick.
 func (g *Group) Idle() bool { return len(g.Members)+len(g.promised) == 0 }
 
+// ForgetNewIDs stops waiting for the clients that were given a member id and have not joined with it.
+func (g *Group) ForgetNewIDs() { clear(g.promised) }
+
+// RemoveAll ends all members.
+func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
+
 // Tick ends what has had its time.
 func (g *Group) Tick() {
 	now := g.env.Now()
