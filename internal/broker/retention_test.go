@@ -3,6 +3,7 @@ package broker_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -33,5 +34,26 @@ func TestAutoCommitNamesWhatWasRead(t *testing.T) {
 	}
 	if limits := r.broker.Limits().Read(); !slices.Contains(limits, broker.Limit{Name: broker.LimitStoredOffsets, Max: partition.ConsumersMax, Refusals: 1}) {
 		t.Errorf("limits %+v, want the refusal of the offset", limits)
+	}
+}
+
+func TestAbandonedGroupIsNotMeasured(t *testing.T) {
+	r := newRig(t)
+	r.makeTopic(1)
+	commit := func(group string) {
+		for p := range r.node.View().AllPartitions() {
+			w := metadata.KafkaWrite{Name: group, Commits: []metadata.KafkaCommit{metadata.CommitIn(p, 0, 0, "")}}
+			r.node.Apply(metadata.Input{Operation: schema.OperationKafkaWrite, Body: w.Encode()})
+		}
+	}
+	commit("abandoned") // the node's clock is years behind
+	r.node.Advance(uint64(time.Now().UnixMicro()) - r.node.Now())
+	commit("used")
+	var measured []string
+	for e := range r.broker.NewLagMeter().All(t.Context()) {
+		measured = append(measured, e.Group.Name)
+	}
+	if groups := r.node.View().Counts().ConsumerGroups; groups != 3 || !slices.Equal(measured, []string{"g", "used"}) {
+		t.Errorf("of %d groups %v are measured, want all but the abandoned one", groups, measured)
 	}
 }
