@@ -40,6 +40,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) 
 	if notify := c.broker.events.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
 		(*notify)()
 	}
+	s.token.noteChange(&change)
 	audited := c.auditChange(s, r, &change)
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,

@@ -155,12 +155,16 @@ func (c *Conn) EndSession(s *Session) {
 }
 
 // Holds reports whether a session still holds. One whose user was deleted, made inactive or given another
-// password does not: it is unbound.
+// password does not, nor one whose access token was deleted: it is unbound.
 func (c *Conn) Holds(s *Session) bool {
-	if c.broker.backend.View().Holds(s.Actor, s.Epoch) {
+	switch view := c.broker.backend.View(); {
+	case !view.Holds(s.Actor, s.Epoch):
+		c.broker.registry.unbind(c, s)
+	case s.token.isRevoked(view):
+		c.EndSession(s) // the log does not know which sessions a token has opened
+	default:
 		return true
 	}
-	c.broker.registry.unbind(c, s)
 	return false
 }
 

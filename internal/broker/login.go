@@ -196,6 +196,7 @@ func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, ac
 func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *Identity, end schema.Operation) (SignedIn, Refusal) {
 	by := who.by // a copy: one identity may sign in several times at once
 	by.Home = c.broker.options.Home
+	token := tokenOf(c.broker.backend.View(), who) // if it is gone already, the login is refused
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Answer) {
 		if late.Outcome == metadata.OutcomeReply {
@@ -206,7 +207,7 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *Iden
 	case !ok:
 		return SignedIn{}, Refusal{Code: galgo.CodeTransientNotCommitted}
 	case reply.Outcome == metadata.OutcomeReply:
-		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, tenures: new(Tenures)}, reply.Born}, Refusal{}
+		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, tenures: new(Tenures), token: token}, reply.Born}, Refusal{}
 	case reply.Outcome == metadata.OutcomeEvict:
 		return SignedIn{}, Refusal{End: reply.Reason}
 	}

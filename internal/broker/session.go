@@ -12,7 +12,8 @@ type Session struct {
 	Epoch  uint64 // the op of the login; a later login of the client has a higher one
 	Actor  metadata.Actor
 
-	tenures *Tenures // shared with the connections that are served as this session too
+	tenures *Tenures      // shared with the connections that are served as this session too
+	token   *sessionToken // nil after a login by password
 }
 
 // isAlive reports whether a session is one that its user has, and has not lost.

@@ -15,7 +15,8 @@ import (
 // another node.
 
 // Ticket stands for a login of a guest. The protocol signs it and gives it to the client. It ends as a session does: when
-// the user is deleted, made inactive or given another password. It also ends with the access token that it came from.
+// the user is deleted, made inactive or given another password. It also ends with the access token that it came from,
+// unless it has deleted that itself.
 type Ticket struct {
 	ID      string // unique; the protocol chooses it
 	Actor   metadata.Actor
@@ -48,25 +49,32 @@ func (c *Conn) Redeem(ctx context.Context, t *Ticket) (Identity, galgo.Code) {
 	if t.TokenOp == 0 {
 		return Identity{t.Actor, metadata.PasswordOf(u)}, galgo.CodeOK
 	}
-	if !c.Renewable(t) {
-		return Identity{}, galgo.CodeUnauthenticated
+	if c.Renewable(t) {
+		return Identity{t.Actor, metadata.Credential{Kind: metadata.CredentialToken, Op: t.TokenOp}}, galgo.CodeOK
 	}
-	return Identity{t.Actor, metadata.Credential{Kind: metadata.CredentialToken, Op: t.TokenOp}}, galgo.CodeOK
+	if _, kept := view.Client(t.tokenExemption()); kept {
+		return Identity{t.Actor, metadata.PasswordOf(u)}, galgo.CodeOK
+	}
+	return Identity{}, galgo.CodeUnauthenticated
+}
+
+// KeepWithoutToken lets a ticket outlive the deletion of its access token, if that has this name. It is called before
+// the ticket's own request deletes the token, so that every node that knows of the deletion knows of the exemption.
+func (c *Conn) KeepWithoutToken(ctx context.Context, who *Identity, t *Ticket, name string) galgo.Code {
+	if token, ok := c.broker.backend.View().TokenAt(t.Actor.User, t.TokenOp); !ok || token.Name != name {
+		return galgo.CodeOK
+	}
+	return c.mark(ctx, who, t.tokenExemption())
+}
+
+func (t *Ticket) tokenExemption() galgo.ClientID {
+	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, "kept without its token: "+t.ID)
 }
 
 // Renewable reports whether the access token that a ticket came from, if any, still exists and has not expired.
 func (c *Conn) Renewable(t *Ticket) bool {
-	view := c.broker.backend.View()
-	u, known := view.User(galgo.NumericID(t.Actor.User))
-	if !known || t.TokenOp == 0 {
-		return known
-	}
-	for token := range view.Tokens(u) {
-		if token.Op == t.TokenOp {
-			return !hasExpired(token)
-		}
-	}
-	return false
+	token, ok := c.broker.backend.View().TokenAt(t.Actor.User, t.TokenOp)
+	return t.TokenOp == 0 || ok && !hasExpired(token)
 }
 
 // Keep lets a ticket outlive the change of its user's password that it has made itself, at op. An entry of the

@@ -192,12 +192,24 @@ func (r *Request) Renew(token string) (Login, error) {
 	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
-	if r.token == nil {
-		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer")
+	if r.token == nil || !r.Conn.Renewable(&r.token.ticket) {
+		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer, or of a login with an access token that is gone")
 	}
 	ticket := r.token.ticket
 	ticket.Op = max(ticket.Op, checkedAt) // the login may have changed the password since it began
 	return r.sign(&ticket)
+}
+
+// DeleteToken deletes an access token. That ends the logins that came from it, but for the one that asks.
+func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
+	if r.token != nil {
+		keep := func() galgo.Code { return r.Conn.KeepWithoutToken(r.Context(), &r.Who, &r.token.ticket, req.Name) }
+		if code := r.Conn.Insist(r.Context(), keep); code != galgo.CodeOK {
+			return r.Refusal(galgo.CodeTransientNotAccepted)
+		}
+	}
+	_, err := r.Change(schema.OperationDeleteToken, req)
+	return err
 }
 
 // ChangePassword replaces the password of a user. That ends the user's logins, but for the one that asks.

@@ -15,6 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/httpapi/apitest"
 )
@@ -50,6 +51,38 @@ func TestEndOfLoginsOnEveryNode(t *testing.T) {
 		root.Do("DELETE /personal-access-tokens/job", "").Want(http.StatusNoContent)
 		everywhere(t, login, http.StatusUnauthorized)
 		root.With(login).Do("POST /personal-access-tokens", `{"name": "mine", "expiry": 0}`).Want(http.StatusUnauthorized)
+	})
+	t.Run("the login that deletes its access token goes on", func(t *testing.T) {
+		root := nodes[0].In(t)
+		token := root.Do("POST /personal-access-tokens", `{"name": "own", "expiry": 0}`).Want(http.StatusOK).Body
+		deleter, other := tokenOf(root.Do("POST /personal-access-tokens/login", token)), tokenOf(root.Do("POST /personal-access-tokens/login", token))
+		root.With(deleter).Do("DELETE /personal-access-tokens/own", "").Want(http.StatusNoContent)
+		everywhere(t, deleter, http.StatusOK)
+		everywhere(t, other, http.StatusUnauthorized)
+		renew(t, deleter).Want(http.StatusUnauthorized)
+	})
+	t.Run("a connection ends with its access token, unless it deletes that itself", func(t *testing.T) {
+		root := nodes[0].In(t).Client()
+		token, err := root.CreateToken(t.Context(), "binary", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var both [2]*client.Client
+		for i := range both {
+			if both[i], err = client.Dial(t.Context(), nodes[i].Node.Addr().String(), client.WithToken(token)); err != nil {
+				t.Fatal(err)
+			}
+			defer both[i].Close()
+		}
+		if err := both[0].DeleteToken(t.Context(), "binary"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := both[1].CreateToken(t.Context(), "mine", 0); err == nil {
+			t.Error("the other connection has made a token")
+		}
+		if _, err := both[0].CreateToken(t.Context(), "binary", 0); err != nil {
+			t.Error(err)
+		}
 	})
 	t.Run("the login that changes its password goes on", func(t *testing.T) {
 		root := nodes[0].In(t)

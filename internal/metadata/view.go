@@ -103,6 +103,12 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 	return t, u, ok
 }
 
+// TokenAt finds the token of a user by the op that made it.
+func (v *View) TokenAt(user uint32, op uint64) (*Token, bool) { return v.s.tokenOf(user, op) }
+
+// HasToken reports whether a token of an earlier view still exists.
+func (v *View) HasToken(t *Token) bool { return v.s.tokenHashes.has(string(t.Hash[:])) }
+
 // IsExpired reports whether TokenOwner refuses a token because it has expired, as long as it was not swept.
 func (v *View) IsExpired(hash TokenHash) bool {
 	t, ok := v.s.token(hash)

@@ -44,7 +44,7 @@ func Routes() []httpapi.Route {
 
 		{Pattern: "GET /personal-access-tokens", Kind: read, Serve: listTokens},
 		{Pattern: "POST /personal-access-tokens", Kind: change, Serve: createToken},
-		{Pattern: "DELETE /personal-access-tokens/{token}", Kind: change, Serve: changing(schema.OperationDeleteToken, tokenInPath)},
+		{Pattern: "DELETE /personal-access-tokens/{token}", Kind: change, Serve: deleteToken},
 
 		{Pattern: "GET /streams", Kind: read, Serve: listStreams},
 		{Pattern: "POST /streams", Kind: change, Serve: creating(schema.OperationCreateStream, newStream, schema.DecodeStreamDetails, streamDetailsOf)},

@@ -26,8 +26,16 @@ func listTokens(r *httpapi.Request) error {
 	return answerList(paramsOf(r), tokenOf, (*broker.Query).Tokens)
 }
 
-func tokenInPath(p *params) schema.Body {
-	return schema.DeleteTokenRequest{Name: p.name(p.r.PathValue("token"), galgo.CodeInvalidPersonalAccessTokenName)}
+func deleteToken(r *httpapi.Request) error {
+	p := paramsOf(r)
+	req := schema.DeleteTokenRequest{Name: p.name(r.PathValue("token"), galgo.CodeInvalidPersonalAccessTokenName)}
+	if p.err != nil {
+		return p.err
+	}
+	if err := r.DeleteToken(req); err != nil {
+		return err
+	}
+	return r.NoContent()
 }
 
 func createToken(r *httpapi.Request) error {

@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"sync/atomic"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// sessionToken is the access token that opened a session. The session ends when somebody else deletes the token. It
+// outlives the token's expiry, and a deletion of its own: Iggy's programs sign in once, and replace their tokens.
+type sessionToken struct {
+	*metadata.Token
+	deletedBySession atomic.Bool
+}
+
+// tokenOf returns nil for an identity that has no access token.
+func tokenOf(view *metadata.View, who *Identity) *sessionToken {
+	if who.by.Kind != metadata.CredentialToken {
+		return nil
+	}
+	if t, ok := view.TokenAt(who.Actor.User, who.by.Op); ok {
+		return &sessionToken{Token: t}
+	}
+	return nil
+}
+
+func (t *sessionToken) isRevoked(view *metadata.View) bool {
+	return t != nil && !view.HasToken(t.Token) && !t.deletedBySession.Load() && !hasExpired(t.Token)
+}
+
+// noteChange is called before a change is proposed, so that no request behind it finds the token revoked.
+func (t *sessionToken) noteChange(change *Change) {
+	if t == nil || change.Operation != schema.OperationDeleteToken {
+		return
+	}
+	if req, err := schema.DecodeDeleteTokenRequest(change.Body); err == nil && req.Name == t.Name {
+		t.deletedBySession.Store(true)
+	}
+}
