@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak.
@@ -12,8 +14,8 @@ type Broker struct {
 	options  Options
 	backend  *keptOffsets
 	registry *registry
-	budget   *MemoryPool // bytes of requests, polled messages and long answers
-	aheads   *allowance  // connections for which messages are read ahead
+	budget   *MemoryPool         // bytes of requests, polled messages and long answers
+	aheads   *semaphore.Weighted // connections for which messages are read ahead
 	slots    *slots
 	turns    *turns
 	throttle *throttle
@@ -37,7 +39,7 @@ func New(options Options, backend Backend) *Broker {
 		options:  options,
 		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
-		aheads:   newAllowance(aheadPlaces()),
+		aheads:   semaphore.NewWeighted(aheadPlaces()),
 		turns:    newTurns(),
 		wrong:    newWrongPasswords(),
 		events:   newEvents(options.Logger),
