@@ -57,7 +57,8 @@ func (h *neighbourhood) startBadNeighbours() {
 		{8, iggy, iggyStalledSend}, {4, iggy, classicStalledSend}, {4, kafka, kafkaStalledProduce}, {16, web, httpStalledBody},
 		{8, kafka, kafkaWrongLogin(goodUser, func() string { return "the old password" })},
 		{8, kafka, kafkaWrongLogin("victim", rand.Text)},
-		{4, kafka, kafkaRepeat(zstdProduce)}, {1, kafka, kafkaRepeat(commitOfANewGroup)}, {1, kafka, kafkaRepeat(newFlatTopic)},
+		{4, kafka, kafkaRepeat(zstdProduce)}, {1, kafka, kafkaRepeat(func() kmsg.Request { return commitOfANewGroup("sink") })},
+		{1, kafka, kafkaRepeat(newFlatTopic)},
 	})
 	h.run([]badNeighbour{{800, iggy, iggyLeak}})
 	h.run([]badNeighbour{{200, iggy, silent}})
@@ -263,9 +264,9 @@ var zstdProduce = sync.OnceValue(func() kmsg.Request {
 	}}
 })
 
-func commitOfANewGroup() kmsg.Request {
+func commitOfANewGroup(topic string) kmsg.Request {
 	return &kmsg.OffsetCommitRequest{Version: 5, Group: rand.Text(), Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
-		{Topic: "sink", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}},
+		{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{}}},
 	}}
 }
 

@@ -80,6 +80,10 @@ func startNeighbourhood(t testing.TB) *neighbourhood {
 	bound := h.bound()
 	h.quic, h.webSocket = bound.QUIC, bound.WebSocket
 	h.furnish()
+	if err := h.forgetGroupsAndTopics(); err != nil {
+		t.Errorf("the careless program is refused: %v", err)
+	}
+	h.makeGroupsAndTopic()
 	h.startBadNeighbours()
 	h.good = map[string]func([]byte) error{"iggy": h.goodIggy(), "kafka": h.goodKafka(), "http": h.goodHTTP()}
 	return h
