@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"galgo/internal/kafka/kafkatest"
+)
+
+func TestTopicMarksWhatHasNoEffect(t *testing.T) {
+	n := kafkatest.Start(t)
+	n.Topic("flat", 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1")
+	environ := []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_HOME=" + t.TempDir()}
+	must(t, environ, "topic create kafka packed 1 gzip")
+	for _, test := range []struct{ topic, want string }{
+		{"packed", `gzip \(no effect\)`},
+		{"flat", `cleanup\.policy.*compact`},
+		{"flat", `min\.cleanable\.dirty\.ratio.*0\.1 \(no effect\)`},
+	} {
+		shown := must(t, environ, "topic get kafka "+test.topic).stdout
+		if !regexp.MustCompile(test.want).MatchString(shown) {
+			t.Errorf("topic %s does not show %s:\n%s", test.topic, test.want, shown)
+		}
+	}
+}
+
+func TestOnePollThatHoldsSegmentsIsNamed(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
+	for range 5 {
+		must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 600<<10))
+	}
+	must(t, environ, "message poll orders small 0 --next --auto-commit -m 1")
+	r := must(t, environ, "segment delete orders small 0 5 --yes")
+	if !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "consumer 1 is at offset 0") {
+		t.Errorf("the consumer that holds the segments is not named: %s", r.stderr)
+	}
+}
