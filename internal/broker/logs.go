@@ -50,18 +50,20 @@ func (c *Conn) OffsetsRule(s *Session, t *metadata.Topic) metadata.Rule {
 // Base is the offset of the first message that the log has had since its last purge.
 func (l *Log) Base() uint64 { return l.partition.KafkaBase() }
 
-// Resume returns the offset at which a client goes on that asks for one. A client that had read all messages before a
-// purge has missed nothing, and goes on at the base. All other earlier offsets stay out of range.
+// Resume returns the offset at which a client goes on that asks for one. From an offset of before a purge, or of a partition
+// that was removed, it goes on at the base: an error would send most clients to the end, past all that was sent since. Only
+// a client that is known to have left purged messages unread stays out of range, as after a deletion of records. Offset 0
+// has always meant the beginning.
 func (l *Log) Resume(offset int64) int64 {
-	purged := l.Figures.Purged
-	if purged == nil {
+	if offset < 0 || uint64(offset) >= l.Base() {
 		return offset
 	}
-	base, ok := l.partition.KafkaBaseBefore(purged.Generation)
-	if ok && offset == int64(base+purged.End) {
-		return int64(l.Base())
+	if purged := l.Figures.Purged; purged != nil && offset > 0 {
+		if base, ok := l.partition.KafkaBaseBefore(purged.Generation); ok && uint64(offset) < base+purged.End {
+			return offset
+		}
 	}
-	return offset
+	return int64(l.Base())
 }
 
 // Group tells the log from all others that ever were.

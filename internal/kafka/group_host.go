@@ -258,10 +258,11 @@ func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
 func forgetAll(view *metadata.View, groups []*metadata.ConsumerGroup) (commits []metadata.KafkaCommit) {
 	for _, g := range groups {
 		for _, o := range g.Kafka.Offsets {
-			p, _ := view.PartitionAt(g.Stream, g.Topic, o.Partition)
-			c := metadata.CommitIn(p, 0, metadata.NoEpoch, "")
-			c.Forget = true
-			commits = append(commits, c)
+			if p, ok := view.PartitionAt(g.Stream, g.Topic, o.Partition); ok {
+				c := metadata.CommitIn(p, 0, metadata.NoEpoch, "")
+				c.Forget = true
+				commits = append(commits, c)
+			}
 		}
 	}
 	return commits

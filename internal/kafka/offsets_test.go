@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo"
@@ -48,7 +49,41 @@ func TestOffsetsAreNeverUsedAgain(t *testing.T) {
 	must(n.Client().DeletePartitions(t.Context(), stream, topic, 1))
 	must(n.Client().CreatePartitions(t.Context(), stream, topic, 1))
 	refill(2 * epochOffset)
-	wantFetched(t, c.Ask(fetchOf(epochOffset+3)), "p0 error 1")
+	wantFetched(t, c.Ask(fetchOf(epochOffset+5)), fmt.Sprintf("p0 5 of %d..%d", 2*epochOffset, 2*epochOffset+5))
+}
+
+// An error would send a consumer at its defaults to the end.
+func TestConsumerOfAnEmptyPartitionGoesOnAfterAPurge(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1)
+	c := n.Dial()
+	for purges := range int64(2) {
+		if err := n.Client().PurgeTopic(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t")); err != nil {
+			t.Fatal(err)
+		}
+		first := (purges + 1) * epochOffset
+		mustProduce(t, c, 0, plainBatch(1, 2, 3))
+		wantFetched(t, c.Ask(fetchOf(0)), fmt.Sprintf("p0 3 of %d..%d", first, first+3))
+	}
+}
+
+func TestCommitOutlivesItsPartitionAtTheFirstRecord(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	c.code(c.commit(outsider, 1, 3, "text"), nil)
+	c.ok(c.own.DeletePartitions(t.Context(), crewStreamID, crewTopicID, 1))
+	c.is(c.offsets(), "[]")
+	c.Do("GET"+crewPath, "").Want(200)
+	c.ok(c.own.CreatePartitions(t.Context(), crewStreamID, crewTopicID, 1))
+	c.is(c.offsets(), fmt.Sprintf("[1:%d]", epochOffset))
+}
+
+func TestMembersEndWithTheirOnlyTopic(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	m := c.join("consumer", time.Minute)
+	c.ok(c.own.DeleteTopic(t.Context(), crewStreamID, crewTopicID))
+	c.makeTopic("orders")
+	code := kerr.NotCoordinator.Code
+	c.until("the coordinator has noticed", func() bool { code = c.commit(m, 0, 10, ""); return code != kerr.NotCoordinator.Code })
+	c.code(code, kerr.UnknownMemberID)
 }
 
 func TestCommitsAfterAPurge(t *testing.T) {

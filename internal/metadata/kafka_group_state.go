@@ -113,7 +113,11 @@ func (s *state) decodeShares(r *reader, name string) {
 			r.fail(ErrCorrupt, "Kafka group %q names consumer group %d of topic %d of stream %d, which is not its next", name, id, topic, stream)
 			return
 		}
-		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(s.topicOfGroup(g).Partitions), owner}
+		partitions := uint32(PartitionsMax)
+		if s.level < schema.Level3 {
+			partitions = s.topicOfGroup(g).Partitions
+		}
+		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(partitions), owner}
 		if k.Origin > KafkaMade || k.Origin == KafkaBorrowed && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}

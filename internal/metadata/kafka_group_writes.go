@@ -203,6 +203,19 @@ func (s *state) endKafkaMembers(name string) {
 	s.putKafkaGroup(&KafkaGroup{name, s.applied, s.timestamp, KafkaRound{Generation: k.Generation}, k.account})
 }
 
+// endMembersWithoutTopic ends the members of a group whose only topic was deleted. They would keep their positions, and
+// pass over as many messages in the next topic of that name. Members that read other topics too are left alone.
+func (s *state) endMembersWithoutTopic(deleted *ConsumerGroup) {
+	if s.level < schema.Level3 || len(deleted.KafkaMembers()) == 0 {
+		return
+	}
+	reads := false
+	s.eachShare(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Kafka.Members) > 0; return !reads })
+	if !reads {
+		s.endKafkaMembers(deleted.Name)
+	}
+}
+
 // commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
 func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	p, ok := s.partitionOf(c.Partition)

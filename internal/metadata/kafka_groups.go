@@ -71,7 +71,7 @@ type KafkaShare struct {
 	Origin  KafkaOrigin
 	Used    uint64 // when it last had a commit or members, µs
 	Members []KafkaMember
-	Offsets []KafkaOffset // ascending by partition
+	Offsets []KafkaOffset // ascending by partition; see rewoundFrom for those of partitions that are gone
 	Owner   Actor         // see MayUseGroup; zero below Level3, and unless the origin is KafkaMade
 }
 
@@ -245,6 +245,23 @@ func (s *state) rewindShares(t *Topic) {
 			s.endKafkaMembers(g.Name)
 		}
 	}
+}
+
+// rewoundFrom returns the share with the commits of partitions that are gone at 0. They count again when a partition is
+// added, for the same reason as in rewindShares.
+func (k *KafkaShare) rewoundFrom(partitions uint32) *KafkaShare {
+	if k == nil {
+		return nil
+	}
+	first, _ := k.find(partitions)
+	if first == len(k.Offsets) {
+		return k
+	}
+	k = k.copied()
+	for i := first; i < len(k.Offsets); i++ {
+		k.Offsets[i] = KafkaOffset{Partition: k.Offsets[i].Partition, Epoch: NoEpoch}
+	}
+	return k
 }
 
 // within returns the share without the commits of partitions that are gone.

@@ -210,9 +210,14 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 		if rng.IntN(5) == 0 {
 			r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), id(0)))
 			r.createTopic(0, "t", 2)
+		} else if r.topic(id(0), id(0)).Partitions > 1 {
+			r.must(schema.OperationDeletePartitions, partitionsBody(id(0), id(0), 1))
+		} else {
+			r.must(schema.OperationCreatePartitions, partitionsBody(id(0), id(0), 1))
 		}
 	default:
-		c := CommitIn(first, 1, NoEpoch, strings.Repeat("x", rng.IntN(KafkaTextMax)))
+		last, _ := r.m.View().PartitionAt(0, 0, r.topic(id(0), id(0)).Partitions-1)
+		c := CommitIn(last, 1, NoEpoch, strings.Repeat("x", rng.IntN(KafkaTextMax)))
 		c.Forget = rng.IntN(4) == 0
 		r.writeAs(by, KafkaWrite{Name: group, Commits: []KafkaCommit{c}})
 	}

@@ -98,7 +98,11 @@ func (s *state) reassign(t *Topic) {
 	for _, old := range s.consumerGroupList(t) {
 		g := old.copied()
 		g.deal(t.Partitions)
-		g.Kafka = g.Kafka.within(t.Partitions)
+		if s.level < schema.Level3 {
+			g.Kafka = g.Kafka.within(t.Partitions)
+		} else {
+			g.Kafka = g.Kafka.rewoundFrom(t.Partitions)
+		}
 		s.putConsumerGroup(g)
 	}
 }

@@ -123,6 +123,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 	for _, g := range s.consumerGroupList(t) {
 		s.removeConsumerGroup(t, g)
+		s.endMembersWithoutTopic(g)
 		s.reassessIfBare(g.Name)
 	}
 	for _, p := range s.partitionList(t) {

@@ -10,8 +10,12 @@ import (
 )
 
 type commitKey struct {
-	name      string
-	partition uint64
+	name                     string
+	stream, topic, partition uint32
+}
+
+func commitKeyIn(name string, p *metadata.Partition) commitKey {
+	return commitKey{name, p.Stream, p.Topic, p.ID}
 }
 
 type commits map[commitKey]metadata.KafkaOffset
@@ -32,11 +36,7 @@ func commitsIn(v *metadata.View) commits {
 	for k := range v.KafkaGroups() {
 		for _, g := range v.KafkaShares(k.Name) {
 			for _, o := range g.Kafka.Offsets {
-				key := commitKey{name: k.Name} // of a partition that is gone
-				if p, ok := v.PartitionAt(g.Stream, g.Topic, o.Partition); ok {
-					key.partition = p.Group
-				}
-				all[key] = o
+				all[commitKey{k.Name, g.Stream, g.Topic, o.Partition}] = o
 			}
 		}
 	}
@@ -75,18 +75,24 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	}
 }
 
-// surviving returns the commits without those of what is deleted, and at 0 where a partition is purged.
+// surviving returns the commits without those of what is deleted, and at 0 where a partition is purged. From level 3
+// on those of a removed partition stay at 0.
 func (c commits) surviving(before, after *metadata.View, deletesGroup bool) commits {
 	left := commits{}
 	for key, o := range c { // order-free: each is looked at by itself
-		p, ok := after.PartitionOf(key.partition)
-		if !ok {
+		stream, topic := galgo.NumericID(key.stream), galgo.NumericID(key.topic)
+		t, err := after.Topic(stream, topic)
+		if was, _ := before.Topic(stream, topic); err != nil || t.CreatedAt != was.CreatedAt {
 			continue
 		}
-		if was, _ := before.PartitionOf(key.partition); was.PurgeGeneration != p.PurgeGeneration {
-			o = metadata.KafkaOffset{Partition: p.ID, Epoch: metadata.NoEpoch}
+		was, existed := before.PartitionAt(key.stream, key.topic, key.partition)
+		p, exists := after.Partition(t, key.partition)
+		if !exists && after.Level() < schema.Level3 {
+			continue
 		}
-		t, _ := after.TopicOf(p)
+		if !exists || existed && was.PurgeGeneration != p.PurgeGeneration {
+			o = metadata.KafkaOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
+		}
 		if _, ok := after.ConsumerGroup(t, galgo.NamedID(key.name)); ok || !deletesGroup {
 			left[key] = o
 		}
@@ -105,8 +111,11 @@ func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata
 		l.adopted(m, w.Name, &w.Adoptions[0], before)
 	}
 	for i, c := range w.Commits {
-		key := commitKey{w.Name, c.Group}
+		var key commitKey
 		p, ok := before.PartitionOf(c.Group)
+		if ok {
+			key = commitKeyIn(w.Name, p)
+		}
 		switch there := ok && p.PurgeGeneration == c.Purges; {
 		case there != (metadata.KafkaOutcome(outcomes[i]) == metadata.KafkaDone):
 			m.w.fail("kafka groups", "commit %+v has outcome %d, and its partition is %+v", c, outcomes[i], p)
@@ -130,7 +139,7 @@ func (l *kafkaLedger) adopted(m *model, name string, a *metadata.KafkaAdoption, 
 	for p := range v.Partitions(t) {
 		moved, found := (&metadata.KafkaShare{Offsets: a.Offsets}).Offset(p.ID)
 		if found {
-			l.now[commitKey{name, p.Group}] = moved
+			l.now[commitKeyIn(name, p)] = moved
 		}
 		g := m.group(vsr.GroupID(p.Group))
 		if o := g.offsetAt(consumerKey{galgo.ConsumerGroup, a.Group}, g.head()); !g.forgot && (o.set != found || found && int64(o.value)+1 != moved.Next) {
@@ -145,7 +154,7 @@ func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.
 	if !g.Owns(c.Member, p.ID) {
 		m.w.fail("kafka groups", "%v commits in partition %d of group %s, which is another member's", c.Member, p.ID, g.Name)
 	}
-	key := commitKey{g.Name, p.Group}
+	key := commitKeyIn(g.Name, p)
 	if o, ok := l.now[key]; !ok || c.Next > o.Next {
 		l.now[key] = metadata.KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
 	}

@@ -55,7 +55,7 @@ func (c *client) drawKafkaWrite(view *metadata.View, partitions []*metadata.Part
 	known := commitsIn(view)
 	for _, p := range partitions {
 		if oneIn(c.rng, 2) {
-			commit := metadata.CommitIn(p, known[commitKey{k.Name, p.Group}].Next+c.rng.Int64N(100), int32(c.index), c.String())
+			commit := metadata.CommitIn(p, known[commitKeyIn(k.Name, p)].Next+c.rng.Int64N(100), int32(c.index), c.String())
 			commit.Forget = oneIn(c.rng, 20)
 			w.Commits = append(w.Commits, commit)
 		}
