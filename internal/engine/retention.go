@@ -74,15 +74,16 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 // retentionOf is the retention of a partition by the present options of its topic. The pass may be nil.
 func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {
 	view := e.View()
+	// The raise deletes nothing, and a partition forgets producers without it. So it does not wait for sound metadata.
+	raise := view.Level() >= schema.Level3
 	p, ok := view.PartitionOf(uint64(id))
 	if !ok || !e.meta.Sound() { // nothing is deleted by options that may be wrong
-		return r
+		return partition.Retention{Raise: raise}
 	}
 	if t, ok := view.TopicOf(p); ok && e.retention.enabled {
 		r = topicRetention(t, e.retention.hold)
 	}
-	r.Raise = view.Level() >= schema.Level3
-	r.Seal = r.Raise
+	r.Raise, r.Seal = raise, raise
 	if pass != nil {
 		r.Now, r.Uptime, r.Seal = pass.Now, pass.Uptime(), r.Seal || pass.Seal
 	}
