@@ -189,7 +189,7 @@ func draw(o Options) (plan, error) {
 	level := stream(o.Seed, partLevel)
 	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
 	p.work.maxSize = pick[uint64](level, 0, galgo.SegmentSizeMin)
-	if p.work.raiseAt == 0 {
+	if p.work.raiseAt == 0 && !p.faults[faultFork] { // the fork sends before the level is raised
 		p.work.producers = pick(level, 0, 1, 2)
 	}
 	return p, nil
