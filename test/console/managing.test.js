@@ -90,7 +90,7 @@ test('buttons follow rights, and a missing right is explained and signs nobody o
   await tab.sees('the right read_servers');
   await tab.seesRows(['open']);
   await tab.go(closed.address);
-  await tab.sees(/no right.*galgo user permissions/);
+  await tab.sees(/no right.*galgo user grant/);
   await tab.go(`${topic.address}/details`);
   assert.ok(await tab.button('Delete…').isDisabled());
   await tab.follow('Messages');
