@@ -91,6 +91,15 @@ func (s *state) recordCreator(k *KafkaGroup, by Actor) {
 	}
 }
 
+// isUseOfGroup reports whether a write comes from a program that consumes. A round without members does not, and a
+// commit by a user who may see the topic may be an operator's reset.
+func (s *state) isUseOfGroup(w *KafkaWrite, by Actor) bool {
+	return w.Round != nil && w.Round.Members > 0 || slices.ContainsFunc(w.Commits, func(c KafkaCommit) bool {
+		p, ok := s.partitionOf(c.Group)
+		return ok && !s.allows(by.User, RuleGetTopic, p.Stream, p.Topic)
+	})
+}
+
 // recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
 func (s *state) recordOwners(k *KafkaGroup) {
 	for _, g := range s.sharesOf(k.Name) {

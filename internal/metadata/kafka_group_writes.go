@@ -77,7 +77,9 @@ func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
 	if w.Round != nil && w.Round.Members > 0 && len(w.Commits) == 0 {
 		writer = w.Round.By
 	}
-	s.recordCreator(&k, writer)
+	if !exists || s.isUseOfGroup(w, by) {
+		s.recordCreator(&k, writer)
+	}
 	e := shareEdit{s, w.Name, map[groupKey]*KafkaShare{}}
 	if w.Round != nil {
 		k.KafkaRound = *w.Round

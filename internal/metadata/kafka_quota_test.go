@@ -105,6 +105,21 @@ func (r *rig) mayUse(who Actor, group string) bool {
 	return r.m.View().MayUseGroupAsKafka(who, g)
 }
 
+// The coordinator writes an empty round as root, and an operator resets offsets. Neither has made the group.
+func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
+	r := kafkaRig(t)
+	ann := r.poller("ann")
+	r.mustWriteAs(ann, KafkaWrite{Name: "g", Commits: commitAt(1)})
+	r.raise()
+	root := r.m.s.actorOf(0)
+	r.mustWriteAs(root, KafkaWrite{Name: "g", Round: &KafkaRound{}})
+	r.mustWriteAs(root, KafkaWrite{Name: "g", Commits: commitAt(2)})
+	r.mustWriteAs(ann, KafkaWrite{Name: "g", Commits: commitAt(3)})
+	if k, _ := r.m.s.kafkaGroups.get("g"); k.account.creator != ann.Born {
+		t.Errorf("the creator was born at %d; ann at %d and root at %d", k.account.creator, ann.Born, root.Born)
+	}
+}
+
 func TestOwnersOfKafkaGroups(t *testing.T) {
 	for name, test := range map[string]struct {
 		then   func(r *rig, ann, bob Actor)
