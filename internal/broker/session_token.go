@@ -26,7 +26,7 @@ func tokenOf(view *metadata.View, who *Identity) *sessionToken {
 }
 
 func (t *sessionToken) isRevoked(view *metadata.View) bool {
-	return t != nil && !view.HasToken(t.Token) && !t.deletedBySession.Load() && !hasExpired(t.Token)
+	return t != nil && view.WasDeleted(t.Token) && !t.deletedBySession.Load() && !hasExpired(t.Token)
 }
 
 // noteChange is called before a change is proposed, so that no request behind it finds the token revoked.

@@ -106,8 +106,10 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 // TokenAt finds the token of a user by the op that made it.
 func (v *View) TokenAt(user uint32, op uint64) (*Token, bool) { return v.s.tokenOf(user, op) }
 
-// HasToken reports whether a token of an earlier view still exists.
-func (v *View) HasToken(t *Token) bool { return v.s.tokenHashes.has(string(t.Hash[:])) }
+// WasDeleted reports whether a token of an earlier view is gone before its expiry, by the clock of the log.
+func (v *View) WasDeleted(t *Token) bool {
+	return !v.s.tokenHashes.has(string(t.Hash[:])) && !t.expiredAt(v.s.timestamp)
+}
 
 // IsExpired reports whether TokenOwner refuses a token because it has expired, as long as it was not swept.
 func (v *View) IsExpired(hash TokenHash) bool {
