@@ -32,7 +32,7 @@ func (b *Broker) watch(ctx context.Context) {
 
 // endSilent ends the sessions of members that gave no sign for longer than patience, and sessions that the log
 // has detached although their connections are open: this node was away for so long that others took it for gone.
-// The clients can sign in and join their groups again.
+// The clients can sign in and join their groups again. It also ends sessions whose access token was deleted.
 func (b *Broker) endSilent(patience time.Duration) {
 	view := b.backend.View()
 	for _, c := range b.registry.spoken() {
@@ -43,6 +43,8 @@ func (b *Broker) endSilent(patience time.Duration) {
 			if b.registry.unbind(c, s) {
 				c.link.SessionEnded(schema.EndSilent)
 			}
+		case s.token.isRevoked(view): // once the token's time is over, a deletion looks like its expiry
+			c.EndSession(s)
 		case c.isSilent(patience) && s.isMember(view) && b.registry.unbind(c, s):
 			c.lost(s)
 			c.link.SessionEnded(schema.EndSilent)

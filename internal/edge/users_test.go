@@ -266,9 +266,26 @@ func TestTokens(t *testing.T) {
 		t.Errorf("another user deletes: %v", code)
 	}
 	root.must(wire.OperationDeleteToken, schema.DeleteTokenRequest{Name: "ci"}.Append(nil))
-	p.mustRead(wire.CommandGetMe, nil) // a session is not its token
 	late := r.connect()
 	late.wantEviction(late.ask(registerHeader(late.client), tokenBody(created.Token)), wire.EvictionInvalidToken)
+}
+
+// A session outlives the expiry of its token. One that says nothing until then must not escape a deletion that way.
+func TestDeletedTokenEndsASilentSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, func(o *rigOptions) { o.HeartbeatInterval = 30 * time.Second })
+		defer r.stop()
+		const hour = 3_600_000_000
+		root, revoked, kept := r.signedIn(), r.connect(), r.connect()
+		revoked.loginBy(root.createToken("revoked", hour))
+		kept.loginBy(root.createToken("kept", hour))
+		root.must(wire.OperationDeleteToken, schema.DeleteTokenRequest{Name: "revoked"}.Append(nil))
+		time.Sleep(time.Minute)
+		r.node.Advance(2 * hour)
+		root.createToken("tells the log the time", 0)
+		kept.mustRead(wire.CommandGetMe, nil)
+		revoked.wantStatus(revoked.ask(revoked.commandHeader(wire.CommandGetMe), nil), galgo.CodeUnauthenticated)
+	})
 }
 
 func TestTokensThatDoNotHold(t *testing.T) {
