@@ -68,7 +68,7 @@ func (c *Conn) KeepWithoutToken(ctx context.Context, who *Identity, t *Ticket, n
 }
 
 func (t *Ticket) tokenExemption() galgo.ClientID {
-	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, "kept without its token: "+t.ID)
+	return t.markID("kept without its token: " + t.ID)
 }
 
 // Renewable reports whether the access token that a ticket came from, if any, still exists and has not expired.
@@ -105,7 +105,7 @@ func (c *Conn) IsKept(ctx context.Context, t *Ticket) bool {
 }
 
 func (t *Ticket) exemption(op uint64) galgo.ClientID {
-	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, fmt.Sprintf("kept at %d: %s", op, t.Digest))
+	return t.markID(fmt.Sprintf("kept at %d: %s", op, t.Digest))
 }
 
 // Revoke ends a ticket on all nodes, for as long as the client table keeps the entry that says so.
@@ -122,9 +122,11 @@ func (c *Conn) mark(ctx context.Context, who *Identity, id galgo.ClientID) galgo
 	return no.Code // with no.End the ticket has ended in another way
 }
 
-// revocation is a client id that no key of the user yields, since no user is born at that op.
-func (t *Ticket) revocation() galgo.ClientID {
-	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, t.ID)
+func (t *Ticket) revocation() galgo.ClientID { return t.markID(t.ID) }
+
+// markID is a client id that no key of the user yields, since no user is born at that op.
+func (t *Ticket) markID(key string) galgo.ClientID {
+	return guestID(metadata.Actor{User: t.Actor.User, Born: ^t.Actor.Born}, key)
 }
 
 // Bearer finds the owner of an access token. No login passes the log, so the clock of this node decides about the expiry.

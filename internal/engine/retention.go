@@ -83,9 +83,9 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	if t, ok := view.TopicOf(p); ok && e.retention.enabled {
 		r = topicRetention(t, e.retention.hold)
 	}
-	r.Raise, r.Seal = raise, raise
+	r.Raise, r.Seal = raise, raise || pass != nil && pass.Seal
 	if pass != nil {
-		r.Now, r.Uptime, r.Seal = pass.Now, pass.Uptime(), r.Seal || pass.Seal
+		r.Now, r.Uptime = pass.Now, pass.Uptime()
 	}
 	return r
 }
