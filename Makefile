@@ -28,7 +28,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/broker ./internal/disk/... ./internal/edge ./internal/httpapi/... ./internal/kafka ./internal/metrics ./internal/tracing ./internal/node ./internal/peer ./internal/router ./internal/shard ./internal/telemetry ./internal/transport
+RACE := ./client/... ./internal/auth ./internal/broker ./internal/storage/disk/... ./internal/protocol/edge ./internal/protocol/httpapi/... ./internal/protocol/kafka ./internal/observe/metrics ./internal/observe/tracing ./internal/node ./internal/cluster/peer ./internal/cluster/router ./internal/shard ./internal/observe/logging ./internal/protocol/transport
 
 .PHONY: help
 help: ## list the targets
@@ -67,7 +67,7 @@ test: ## all tests
 .PHONY: race
 race: ## tests of the concurrent packages under the race detector
 	CGO_ENABLED=1 $(GO) test -race $(RACE)
-	CGO_ENABLED=1 $(GO) test -race -run BesideWrites ./internal/wal
+	CGO_ENABLED=1 $(GO) test -race -run BesideWrites ./internal/storage/wal
 
 .PHONY: lint
 lint: fmt vet staticcheck ## all that can be checked without running

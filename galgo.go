@@ -6,7 +6,7 @@
 // bytes, unless a name says otherwise.
 //
 // The package has values only: no I/O, clock or goroutine, and no import beyond the standard
-// library. internal/wire encodes the values.
+// library. internal/protocol/iggy/wire encodes the values.
 //
 //   - identifier.go, producing.go, consuming.go: what a send and a poll are made of
 //   - options.go, value.go: options of topics, and typed values of options and headers

@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 const (

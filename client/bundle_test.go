@@ -12,7 +12,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // queue has changes wait behind one that the server does not answer yet. Each creates a stream.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // replayRule says whether a call may be sent again after its connection was lost.

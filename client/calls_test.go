@@ -11,7 +11,7 @@ import (
 	"galgo/client/clienttest"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func streamReply(name string) []byte {

@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Client is a connection to a galgo server, which is made again when it is lost; see

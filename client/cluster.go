@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // ClusterMetadata is the roster of a cluster.

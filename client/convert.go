@@ -2,11 +2,11 @@ package client
 
 import (
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // The types of this package that servers answer with have the fields of those in
-// internal/wire. Here one becomes the other.
+// internal/protocol/iggy/wire. Here one becomes the other.
 
 // decodeAs is a decoder of answers whose result is converted.
 func decodeAs[W, T any](decode func([]byte) (W, error), convert func(W) T) func([]byte) (T, error) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // filled returns a T in which every number and text differs from the others, and every

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // NodeDamage is what a node has found wrong in its files and its state since its start.

@@ -53,5 +53,5 @@
 //     stored), offsets.go;
 //   - everything else that a server can be asked: query.go, streams.go, topics.go,
 //     groups.go, users.go, tokens.go, system.go, cluster.go; convert.go converts
-//     the types of internal/wire to those of this package.
+//     the types of internal/protocol/iggy/wire to those of this package.
 package client

@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 var groupSpec = GroupConsumerSpec{Stream: orders, Topic: events, Group: galgo.NamedID("g"), Count: 2}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // ClusterLevel is the level of a cluster as one node sees it. The level decides which operations and

@@ -13,8 +13,8 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
-	"galgo/internal/transport"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Offset is how far a consumer has come in a partition.

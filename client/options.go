@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/transport"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // Bounds of what the options take.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Bounds of one write to a connection.

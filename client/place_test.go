@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // timeline is a partition in which each message is a batch with a time of its own.

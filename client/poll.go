@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/codec"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // PollRequest says what to poll.

@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 var fromNext = PollRequest{Consumer: worker, Stream: orders, Topic: events, Strategy: galgo.FromNext(), Count: 10}

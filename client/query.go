@@ -9,7 +9,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // query runs a command and decodes its answer.

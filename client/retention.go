@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Earlier releases refuse the calls of this file with CodeInvalidCommand.

@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Delays between attempts to connect. The first attempt has none.

@@ -9,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Placement is where messages were stored. The first one is at BaseOffset, and the others

@@ -16,7 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func (c *Client) sendOne(ctx context.Context, payload string) (Placement, error) {

@@ -12,7 +12,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func TestSignInCarriesTheCredentials(t *testing.T) {

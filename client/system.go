@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Stats are statistics of a server. Sizes are in bytes, usages in percent.

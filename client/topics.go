@@ -6,7 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Topic is a topic and what it holds.

@@ -5,7 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // User is a user of the server.

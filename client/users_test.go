@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client/clienttest"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 var ann = galgo.NamedID("ann")

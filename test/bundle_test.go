@@ -13,7 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // Goroutines of one client create and delete while nodes fail. A change that ran twice would be refused.

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"galgo/internal/cli"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/wal"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 )
 
 // The disks of TestChaos rot, and always leave a good copy. For that the nodes have roles in each group:

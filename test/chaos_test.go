@@ -20,7 +20,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // Environment variables of TestChaos.

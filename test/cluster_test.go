@@ -16,7 +16,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // fleet is the servers of a cluster, by replica id.

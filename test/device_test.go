@@ -16,7 +16,7 @@ import (
 	"galgo/internal/cli"
 	"galgo/internal/config"
 	"galgo/internal/node"
-	"galgo/internal/telemetry"
+	"galgo/internal/observe/logging"
 )
 
 // device runs a server in this test program, on a forgetful disk. Killing that server has the effect
@@ -82,7 +82,7 @@ func serveForgetful(ctx context.Context, in config.LoadInput, stderr io.Writer, 
 	if err != nil {
 		return err
 	}
-	logs, err := telemetry.New(c.System.Logging, c.System.Path, stderr, nil)
+	logs, err := logging.New(c.System.Logging, c.System.Path, stderr, nil)
 	if err != nil {
 		return err
 	}

@@ -19,8 +19,8 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/disktest"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/disktest"
 )
 
 // forgetful is a data directory that loses unsynced data when its process is killed. Writes stay in

@@ -13,8 +13,8 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/memnet"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // gaps measures the longest time between two acknowledgements of each producer.

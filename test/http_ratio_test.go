@@ -18,7 +18,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // These benchmarks compare the HTTP API of Apache Iggy with TCP at one server, in turns. They measure the server: on both

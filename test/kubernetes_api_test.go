@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/transport"
+	"galgo/internal/protocol/transport"
 )
 
 var apiServerPrograms = []string{"etcd", "kube-apiserver", "kubectl"}

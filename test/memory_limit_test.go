@@ -20,7 +20,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // memoryGroupHome returns the directory in which a control group for memory can be made, and what to

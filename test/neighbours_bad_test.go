@@ -21,10 +21,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/classic"
 	"galgo/internal/codec"
-	"galgo/internal/transport"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/classic"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 var anyConsumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}

@@ -23,7 +23,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/batch"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // These benchmarks compare galgo with the bare disk and network of the same machine. They measure both

@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // rawClient speaks the protocol as a stock client does: one request at a time, and sends without

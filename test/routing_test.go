@@ -12,7 +12,7 @@ import (
 	"galgo/client"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // ask sends a command that is not replicated, and returns the answer.

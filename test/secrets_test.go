@@ -16,7 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // No file, log line or answer contains a password or a token, except the answer that creates the

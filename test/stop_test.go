@@ -14,7 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // SIGTERM stops the server in order: it exits with status 0, and the next start finds a checkpoint and

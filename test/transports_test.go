@@ -19,7 +19,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/transport"
+	"galgo/internal/protocol/transport"
 )
 
 // pemFiles writes a new certificate and its key, and replaces the last ones.

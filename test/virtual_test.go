@@ -18,9 +18,9 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/memnet"
 	"galgo/internal/node"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // The tests of this file run whole nodes and their clients in virtual time, on a network and disks in

@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Version is the version that the server gives when a client signs in.

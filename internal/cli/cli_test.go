@@ -18,7 +18,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")

@@ -11,7 +11,7 @@ import (
 	"galgo/client/clienttest"
 	"galgo/internal/config"
 	"galgo/internal/node"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // startWith runs a node with changed options until the test ends, and returns its address.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"galgo/internal/node"
-	"galgo/internal/telemetry"
+	"galgo/internal/observe/logging"
 )
 
 // hangups keeps SIGHUP from ending a server. Tools that renew certificates or rotate logs send it, and systemd takes
@@ -27,7 +27,7 @@ func catchHangups() *hangups {
 }
 
 // handle acts on each signal until stop is called. stop does not wait, as the disk of the log may hang.
-func (h *hangups) handle(logs *telemetry.Logs) (stop func()) {
+func (h *hangups) handle(logs *logging.Logs) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		for {

@@ -8,7 +8,7 @@ import (
 	"galgo/client/clienttest"
 	"galgo/client/galgotest"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // startNode starts a server, and returns the environment to reach it by.

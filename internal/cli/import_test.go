@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/disk"
 	"galgo/internal/node"
+	"galgo/internal/storage/disk"
 )
 
 func TestImportResumesAnywhere(t *testing.T) {

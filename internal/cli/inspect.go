@@ -9,12 +9,12 @@ import (
 	"path"
 	"slices"
 
-	"galgo/internal/cipher"
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/node"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
 )
 
 const dataDirDefault = "local_data"

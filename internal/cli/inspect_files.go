@@ -8,11 +8,11 @@ import (
 	"path"
 	"strconv"
 
-	"galgo/internal/layout"
 	"galgo/internal/partition"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
-	"galgo/internal/wal"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 )
 
 func inspectWALCommand() *command {

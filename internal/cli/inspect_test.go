@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/cipher"
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/node"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // fill runs a node on a new data directory, runs galgo with each line, and stops the node. It returns

@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // home starts a scripted server, and returns an environment with a directory for the profile.

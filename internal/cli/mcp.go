@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"galgo/client"
-	"galgo/internal/httpapi/mcp"
+	"galgo/internal/protocol/httpapi/mcp"
 )
 
 type mcpFlags struct {

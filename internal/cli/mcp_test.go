@@ -17,8 +17,8 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/freeport"
-	"galgo/internal/httpapi/apitest"
 	"galgo/internal/node"
+	"galgo/internal/protocol/httpapi/apitest"
 )
 
 // assist runs galgo mcp until the test ends. It returns what calls a tool, and checks that the answer or error has a text.

@@ -11,9 +11,9 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/node"
-	"galgo/internal/telemetry"
-	"galgo/internal/tracing"
-	"galgo/internal/transport"
+	"galgo/internal/observe/logging"
+	"galgo/internal/observe/tracing"
+	"galgo/internal/protocol/transport"
 )
 
 // ExitFailed is the exit status of a server that has stopped because it could otherwise lose data or
@@ -31,7 +31,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	if err == nil {
 		fitMemory(&c, &sources, allowed)
 	}
-	logs, logErr := telemetry.New(c.System.Logging, c.System.Path, stderr, nil)
+	logs, logErr := logging.New(c.System.Logging, c.System.Path, stderr, nil)
 	if logErr != nil {
 		return logErr
 	}
@@ -57,7 +57,7 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 }
 
 // runSupervised runs a node as soon as its addresses and its data directory are free, and tells systemd.
-func runSupervised(ctx context.Context, c config.Config, environ []string, logs *telemetry.Logs, serves func(*node.Node)) error {
+func runSupervised(ctx context.Context, c config.Config, environ []string, logs *logging.Logs, serves func(*node.Node)) error {
 	e := env{program: Program{Environ: environ}}
 	s := newSupervisor(e.getenv, logs.Logger())
 	defer s.begin(ctx)()
@@ -82,7 +82,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 }
 
 // logToFile has the log written to its file, too, until closing is called.
-func logToFile(logs *telemetry.Logs) (closing func()) {
+func logToFile(logs *logging.Logs) (closing func()) {
 	logs.Open()
 	ctx, stop := context.WithCancel(context.Background())
 	var checks sync.WaitGroup

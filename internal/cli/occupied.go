@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"galgo/internal/config"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // ExitOccupied is the exit status of a server whose address or data directory was not free in time. It is

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/freeport"
+	"galgo/internal/storage/disk"
 )
 
 // TestStartWaitsUntilFree: for a while, in virtual time. What does not pass is left to the start.

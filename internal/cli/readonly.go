@@ -7,7 +7,7 @@ import (
 	"os"
 	"sort"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // readOnly is a disk that can only be read. It takes no lock, so a server may be running on the data

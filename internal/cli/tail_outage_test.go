@@ -9,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func TestTailOutlastsAnOutage(t *testing.T) {

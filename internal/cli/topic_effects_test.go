@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/kafka/kafkatest"
+	"galgo/internal/protocol/kafka/kafkatest"
 )
 
 func TestTopicMarksWhatHasNoEffect(t *testing.T) {

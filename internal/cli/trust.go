@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
 

@@ -8,7 +8,7 @@ import (
 	"galgo/client/clienttest"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // furnishUsers has a scripted server answer the commands of users and tokens.

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // services is what Kubernetes sets in the pods of a namespace with a Service named galgo.

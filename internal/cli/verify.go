@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/layout"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/verify"
 )
 

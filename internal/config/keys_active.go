@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/layout"
+	"galgo/internal/storage/layout"
 )
 
 var generalKeys = []key{

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"galgo/internal/layout"
+	"galgo/internal/storage/layout"
 )
 
 const dataPathKey = "system.path"

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestNoBundleEntersTheLogOfANodeThatWouldStop(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
 )
 
 // filesOf lists the files of a directory that have an extension, sorted.

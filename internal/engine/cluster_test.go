@@ -10,11 +10,11 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

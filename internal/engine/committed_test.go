@@ -3,9 +3,9 @@ package engine
 import (
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/superblock"
 )
 
 // A start applies what the metadata log names as committed, and makes groups of it. A later view

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 

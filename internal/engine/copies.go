@@ -1,9 +1,9 @@
 package engine
 
 import (
-	"galgo/internal/disk"
 	"galgo/internal/shard"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
 )
 
 // Mend replaces damaged files that only this node can know by their second copies, and keeps in o

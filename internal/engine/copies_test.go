@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
 )
 
 // ownFiles are the ends of the names of files that only their node can know, with the place of

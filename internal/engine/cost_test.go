@@ -7,11 +7,11 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // withTopic is a node with stream s and topic t of one partition.

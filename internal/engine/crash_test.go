@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 type diskMaker func() *memdisk.Disk

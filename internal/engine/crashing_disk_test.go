@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // crashingDisk is a disk that crashes after a number of calls. From then on every call fails and

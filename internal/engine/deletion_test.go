@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // Parts of a data directory that come from different times, or from another node, are refused by

@@ -11,11 +11,11 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // A topic with durability memory may lose acknowledged messages in a power loss, but only from the

@@ -9,8 +9,8 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // retain begins a pass of retention, with a clock that is right.

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

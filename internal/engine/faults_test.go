@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
-	"galgo/internal/wal"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 )
 
 // refusals are the errors by which a start or a poll may say that something is damaged or missing.

@@ -7,10 +7,10 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // A power loss may take the newest messages of a topic in memory, and with them the newest offsets

@@ -7,9 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // grouped is a node with the topic s/t of two partitions, the consumer group 0, and signed-in

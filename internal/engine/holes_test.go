@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

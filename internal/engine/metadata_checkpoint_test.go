@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // The order of a metadata checkpoint on disk: the snapshot is durable, then the superblock that

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"galgo/internal/broker"
-	"galgo/internal/cipher"
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

@@ -3,7 +3,7 @@ package engine
 import (
 	"testing"
 
-	"galgo/internal/wal"
+	"galgo/internal/storage/wal"
 )
 
 // The script, and so each test that crashes it, places batches. With write_once off the log gets no record that

@@ -11,10 +11,10 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 var (

@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // stoppedDisk is the disk of a node that ran the whole script and was stopped in order.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // countingDisk knows which files are open.

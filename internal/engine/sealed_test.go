@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/cipher"
-	"galgo/internal/cipher/ciphertest"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/superblock"
 )
 
 // everyCall has the tests of sealed nodes inject a fault at each disk call instead of one in

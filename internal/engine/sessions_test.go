@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // The client table has room for two, so a third login evicts a client. What that client repeats in

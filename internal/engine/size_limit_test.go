@@ -8,10 +8,10 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // openRaised is a node whose cluster has the highest level.

@@ -6,11 +6,11 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
 )
 
 // openWithTopic is a node that has run the first steps of the script: a root user, a session, and

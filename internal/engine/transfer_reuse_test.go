@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/batch"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

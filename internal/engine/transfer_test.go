@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

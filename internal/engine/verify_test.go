@@ -13,14 +13,14 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/verify"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // withLives adds to the disks of a cluster the file of lives, which only a whole node writes.

@@ -11,13 +11,13 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
-	"galgo/internal/cipher"
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // inlineLoop is a Loop without a goroutine: functions and jobs wait until the world runs them.

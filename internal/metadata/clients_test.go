@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func sum(n byte) [16]byte { return [16]byte{n} }

@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // pair gives two machines and the oracle the same inputs. The second machine is restarted from a

@@ -19,7 +19,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/node"
-	"galgo/internal/telemetry"
+	"galgo/internal/observe/logging"
 )
 
 // auditedNode is a node that logs at the level error. Kafka's clients act as the user ann, who has no rights.
@@ -50,7 +50,7 @@ func startAudited(t *testing.T) *auditedNode {
 	c.TakeFreePorts()
 	c.System.Path, c.System.Logging.Level, c.System.Logging.FileEnabled = t.TempDir(), "error", false
 	c.WAL.FileSize, c.WAL.Limit, c.Kafka.AnonymousUser = 4<<20, 32<<20, "ann"
-	logs, err := telemetry.New(c.System.Logging, c.System.Path, n, nil)
+	logs, err := logging.New(c.System.Logging, c.System.Path, n, nil)
 	n.must(err)
 	ctx, stop := context.WithCancel(context.Background())
 	ready := make(chan config.Bound)

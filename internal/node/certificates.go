@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/peer"
-	"galgo/internal/transport"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/protocol/transport"
 )
 
 // certificateInterval is how often the files of certificates are checked without a handshake.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/memnet"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // issue replaces a file by a new key with a certificate for *.nodes.test, which is its own authority.

@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/router"
 	"galgo/internal/config"
-	"galgo/internal/disk"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/peer"
-	"galgo/internal/router"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

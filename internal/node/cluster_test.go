@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
 	"galgo/internal/freeport"
-	"galgo/internal/peer"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/superblock"
 )
 
 // roster returns the configurations of the nodes of a cluster on this machine.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"galgo/internal/superblock"
+	"galgo/internal/storage/superblock"
 )
 
 // FORMAT and LIFE are read before the engine opens. With both rotten on all nodes, no life goes

@@ -13,10 +13,10 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
 )
 
 // changes add an op to the log of the metadata, or to that of partition 2 of shop/orders.

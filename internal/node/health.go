@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"galgo/internal/engine"
-	"galgo/internal/httpapi"
+	"galgo/internal/protocol/httpapi"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
 )

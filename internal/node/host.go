@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 var processStart = time.Now()

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"galgo/internal/config"
-	"galgo/internal/httpapi"
-	"galgo/internal/httpapi/console"
-	"galgo/internal/httpapi/iggy"
-	"galgo/internal/httpapi/mcp"
-	"galgo/internal/httpapi/v1"
+	"galgo/internal/protocol/httpapi"
+	"galgo/internal/protocol/httpapi/console"
+	"galgo/internal/protocol/httpapi/iggy"
+	"galgo/internal/protocol/httpapi/mcp"
+	"galgo/internal/protocol/httpapi/v1"
 )
 
 // httpRetry is the pause between attempts to bind an address for HTTP that was taken.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"galgo/internal/kafka"
-	"galgo/internal/transport"
+	"galgo/internal/protocol/kafka"
+	"galgo/internal/protocol/transport"
 )
 
 // listenKafka opens the listener for Kafka's protocol. It comes last, since another one may have been given its default port.

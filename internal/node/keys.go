@@ -6,8 +6,8 @@ import (
 	"io"
 	"os"
 
-	"galgo/internal/cipher"
 	"galgo/internal/config"
+	"galgo/internal/storage/cipher"
 )
 
 // keyFileMax bounds a file of keys, in bytes.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/cipher"
 	"galgo/internal/config"
+	"galgo/internal/storage/cipher"
 )
 
 func keyText(fill byte) string {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/peer"
 )
 
 // ErrLevelAboveMax: cluster.level_max asks for a level below the one that the cluster has reached.

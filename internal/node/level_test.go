@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func (p *running) level() schema.Level { return p.node.engine.View().Level() }

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"galgo/internal/config"
-	"galgo/internal/httpapi"
-	"galgo/internal/transport"
+	"galgo/internal/protocol/httpapi"
+	"galgo/internal/protocol/transport"
 )
 
 // listen opens all listeners for clients, or none.

@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/httpapi"
+	"galgo/internal/protocol/httpapi"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
 )
 
 // watchProcess adds the metrics that a node has before its recovery.

@@ -17,8 +17,8 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/memnet"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // watched runs the nodes n0, n1, ... in virtual time, and scrapes them.

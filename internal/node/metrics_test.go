@@ -15,7 +15,7 @@ import (
 	"galgo/client"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestMetricsOfClients(t *testing.T) {

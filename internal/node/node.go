@@ -16,12 +16,12 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/edge"
 	"galgo/internal/engine"
-	"galgo/internal/metrics"
-	"galgo/internal/telemetry"
-	"galgo/internal/transport"
+	"galgo/internal/observe/logging"
+	"galgo/internal/observe/metrics"
+	"galgo/internal/protocol/edge"
+	"galgo/internal/protocol/transport"
+	"galgo/internal/storage/disk"
 )
 
 // Options is what a node is made of.
@@ -78,7 +78,7 @@ type Node struct {
 	root   *rootUser // root user that this node tries to create, if any
 	health health
 
-	warnings telemetry.Recent // of the log, for the overview
+	warnings logging.Recent // of the log, for the overview
 
 	clock *clockWatch
 

@@ -12,9 +12,9 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/edge"
 	"galgo/internal/engine"
+	"galgo/internal/protocol/edge"
+	"galgo/internal/storage/disk"
 )
 
 // TailsBytes bounds the batches that all partitions together keep in memory.

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/router"
 )
 
 // surveyTimeout is how long a survey waits for the response of another node.

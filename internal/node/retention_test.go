@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/router"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/peer"
-	"galgo/internal/router"
 )
 
 // oddPeer answers as the test says for replica 1, and with the time for the others.

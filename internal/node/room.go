@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 const (

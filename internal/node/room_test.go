@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 var noRoom = memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever}

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 
 	"galgo/internal/broker"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
-	"galgo/internal/peer"
 )
 
 // roster describes the cluster to a client with this address. self is the index of this node.

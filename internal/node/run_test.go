@@ -15,11 +15,11 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/freeport"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // runConfig is the configuration of a whole node on any free port.

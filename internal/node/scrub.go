@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/disk"
 	"galgo/internal/shard"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
 )
 
 // scrub paces the scrub of the shards.

@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/memnet"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // By default a node ends within the 30 s that Kubernetes gives, whenever its disk begins to hang. The

@@ -7,7 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // This file is for internal/verify, which compares the partitions of stopped nodes.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // A number that the machine knows, or that is too old for it to know, must not be stored

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // Limits of a partition.

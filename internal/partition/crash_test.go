@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // script runs everything that a partition can go through: sends that fill segments,

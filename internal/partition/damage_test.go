@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // settledRig has several segments and a checkpoint of them, and no batch in memory.

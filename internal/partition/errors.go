@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/cipher"
+	"galgo/internal/storage/cipher"
 )
 
 // Sentinel errors. ErrDamaged, ErrMissing and ErrUnexplained come wrapped in a

@@ -9,7 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/batch"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // CopyBytes is how much one replica asks another for at a time. The batch that passes it is the last.

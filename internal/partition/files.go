@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // FilesDefault is how many unused files a Files keeps open.

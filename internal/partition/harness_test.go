@@ -13,9 +13,9 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"sort"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // The index of a segment is derived from its log: it has an entry for the first record

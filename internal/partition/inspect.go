@@ -7,8 +7,8 @@ import (
 	"path"
 
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // inspectIndexMax bounds, in bytes, an index that is read whole: it has room for an entry for

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // A damaged log or index is in the report, up to where the log is sound. Nothing is changed. An

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestWriteJobIsBounded(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // Hearing is what other replicas have of a segment from a spot on.

@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // shelved returns a machine with a batch for each payload in its file, of which the first has a damaged header.

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // model is a simple partition that keeps every message, to compare the machine with.

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"galgo/internal/batch"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // Open makes the machine of a group whose files may be on this disk. The machine has the

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sort"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // Patch is what a damaged file must have at a position: a batch, or the beginning of an index.

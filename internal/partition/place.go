@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // A large batch is placed: it is written to its position in the segment before its operation

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"path"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // EnsurePlaced makes the files of cfg.Placed that are lost, empty and durably, so that MendPlaced and the

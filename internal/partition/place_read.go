@@ -7,8 +7,8 @@ import (
 	"io"
 	"path"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // This file reads placed batches for the log, which has no copy of them: at a start, and for

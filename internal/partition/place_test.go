@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // Sizes of payloads that a placing rig does and does not place.

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"galgo/internal/batch"
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // replyKeep bounds, in bytes, the read buffers that a Reply keeps for its next use.

@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // TestWholeRecordsAreServedAsStored: a whole record is not copied. A record that is cut keeps

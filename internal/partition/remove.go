@@ -7,7 +7,7 @@ import (
 	"path"
 	"slices"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // removedAtOnce bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.

@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // CheckpointFile is a file that a checkpoint names, and how many bytes of it the checkpoint

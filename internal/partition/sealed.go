@@ -9,8 +9,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 )
 
 // With Config.Vault each batch in a segment file is sealed, that is, encrypted, by itself.

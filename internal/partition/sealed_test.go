@@ -14,9 +14,9 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/cipher/ciphertest"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // sealed makes all rigs of the test encrypt their segments.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"galgo/internal/layout"
+	"galgo/internal/storage/layout"
 )
 
 // Suffixes of the files of a segment.

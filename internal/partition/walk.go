@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
+	"galgo/internal/storage/cipher"
 )
 
 // Bounds, in bytes, of one read of a log.

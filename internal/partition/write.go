@@ -7,7 +7,7 @@ import (
 	"sort"
 	"sync/atomic"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // WriteMax is how many bytes one write job takes at most, unless a single batch has

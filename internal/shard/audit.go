@@ -6,8 +6,8 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // Audit is a group of a node that was opened to be looked at, and is never driven.

@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"galgo/internal/wal"
+	"galgo/internal/storage/wal"
 )
 
 // While a checkpoint is installed, and before a shard is recovered, memory does not tell what the log on disk has.

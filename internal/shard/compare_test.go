@@ -6,10 +6,10 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestWhatARoundShows(t *testing.T) {

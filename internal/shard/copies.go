@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
 )
 
 // No peer knows what a node has in FORMAT, LIFE, superblock and checkpoint files. So a node of a

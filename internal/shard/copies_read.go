@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
 )
 
 // copiedNames lists the files that have copies. Those with fixed names need not exist.

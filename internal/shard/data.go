@@ -3,11 +3,11 @@ package shard
 import (
 	"errors"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // GroupSpec is what the metadata says of a partition group.

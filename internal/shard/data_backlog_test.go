@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestBacklogIsWhatTheDiskTakesInASecond(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
 )
 
 // lag stores batches in a group whose segments are not written, until a send has to wait, and

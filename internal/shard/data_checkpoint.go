@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/disk"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // tablesKept is the number of checkpoint generations left on disk.

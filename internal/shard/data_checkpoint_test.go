@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
 

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 func transferDir(shard uint32) string { return layout.Shard(shard) + "/transfer" }

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // offerOf is the newest checkpoint of a group as a peer is offered it.

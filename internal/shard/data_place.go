@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"galgo/internal/partition"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // placersMax bounds the groups of a shard that place batches at the same time. Each needs a sync

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"galgo/internal/partition"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 func placement(p wal.Place, size uint32) partition.Placement {

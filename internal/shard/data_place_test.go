@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // bulk is the size of a payload from which a placing shard places.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

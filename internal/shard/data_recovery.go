@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strconv"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // OpenData recovers the partition groups of a shard: those that the metadata names, each from

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // A group on the disk that the metadata does not name was deleted, and leaves the log. If the

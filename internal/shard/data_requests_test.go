@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // While the log has no room, requests are refused at once; what was taken before is complete

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

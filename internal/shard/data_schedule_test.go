@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

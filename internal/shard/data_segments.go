@@ -3,8 +3,8 @@ package shard
 import (
 	"errors"
 
-	"galgo/internal/disk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
 )
 
 // segmentRetryTicks is the pause of a group after a failed write of a segment. The log still

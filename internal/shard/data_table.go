@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
 )
 

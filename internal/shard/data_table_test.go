@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
 )
 

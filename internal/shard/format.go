@@ -7,12 +7,12 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/layout"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // FormatConfig says whose a data directory is to be and how its logs are made.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/cipher"
-	"galgo/internal/cipher/ciphertest"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/superblock"
 )
 
 // The sync of a directory fails during formatting, and the next process goes on. It writes

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // group runs the core of one consensus group. It writes to the log what the core appends,

@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/cipher"
-	"galgo/internal/cipher/ciphertest"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
 

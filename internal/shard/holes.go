@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/cipher"
 	"galgo/internal/partition"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // logHoles is the host's part in mending the ops of a group whose bodies the start has found damaged. The

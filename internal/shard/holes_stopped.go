@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/disk/overlay"
 	"galgo/internal/partition"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/overlay"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // Stopped is the directory of a replica that does not run.

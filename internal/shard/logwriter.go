@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // batchBytesMax bounds one write of the log, in bytes of bodies. What is above it waits for

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // The files of a deleted memory topic go while a write of the log waits for the room that they take. A full log

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 func newLogWriter(t *testing.T, d disk.Disk) (*logWriter, *manual) {

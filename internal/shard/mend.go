@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/disk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 

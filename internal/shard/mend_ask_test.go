@@ -3,8 +3,8 @@ package shard
 import (
 	"testing"
 
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // A replica that is away or of an earlier release costs one timeout. One that is back gets its whole time again.

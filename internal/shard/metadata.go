@@ -4,13 +4,13 @@ import (
 	"sync/atomic"
 
 	"galgo"
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // MetadataConfig is what the driver of the metadata group needs to know.

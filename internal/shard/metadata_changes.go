@@ -2,7 +2,7 @@ package shard
 
 import (
 	"galgo/internal/metadata"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"galgo/internal/metadata"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/metadata"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // metadataStagingDir is where a snapshot from a peer is staged.

@@ -3,7 +3,7 @@ package shard
 import (
 	"fmt"
 
-	"galgo/internal/superblock"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/layout"
 	"galgo/internal/metadata"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // metadataShard is the number that the files of the metadata log carry.

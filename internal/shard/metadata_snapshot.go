@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/layout"
 	"galgo/internal/metadata"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
 )
 

@@ -8,7 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/snapshot"
 )
 
 // Each verdict of the client table has one answer to the client.

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // promise is what a replica of a group may not forget, as its log keeps it in a

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // replay is what a start found in the log of a group.

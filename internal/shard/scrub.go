@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 )
 
 // scrubRateMin is the least speed of a scrub in bytes a second, so that little data is soon done.

@@ -9,11 +9,11 @@ import (
 	"syscall"
 	"time"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // remedyPauseMax bounds the steps between two attempts to write a damaged file anew.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
 

@@ -8,8 +8,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"galgo/internal/cipher/ciphertest"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

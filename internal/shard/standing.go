@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/disk"
-	"galgo/internal/layout"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
 

@@ -1,6 +1,6 @@
 package shard
 
-import "galgo/internal/superblock"
+import "galgo/internal/storage/superblock"
 
 // superblockWriter writes the node's superblock, one write at a time. Updates that come while
 // a write is under way go into the next one, together.

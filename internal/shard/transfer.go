@@ -3,7 +3,7 @@ package shard
 import (
 	"errors"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 

@@ -1,8 +1,8 @@
 package shard
 
 import (
-	"galgo/internal/disk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 

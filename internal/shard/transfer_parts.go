@@ -8,7 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
 )
 
 // parts is what a checkpoint consists of as it travels, in order.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 func TestPartsReadAcrossTheirBorders(t *testing.T) {

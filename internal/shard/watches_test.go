@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // Who watches a group is woken once: when enough has arrived, or when the group is gone.

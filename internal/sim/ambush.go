@@ -3,7 +3,7 @@ package sim
 import (
 	"strings"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // ambushes are disk calls after which a node may crash within the next few calls: one step of an operation

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // The functions here read the files of a disk from outside, to check what its node says.

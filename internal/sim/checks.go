@@ -3,11 +3,11 @@ package sim
 import (
 	"errors"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // checks compares what each node says with what it said before. The slices are by node.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
-	"galgo/internal/layout"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
 )
 
 // hasCopy reports whether a node of a cluster keeps a file twice, or whether it is such a copy.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // atlas has, for each op, the nodes at which its body was ever damaged: bit i for node i.

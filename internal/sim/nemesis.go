@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // nemesis causes the faults, one after the other.

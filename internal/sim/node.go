@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
 	"galgo/internal/shard"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 

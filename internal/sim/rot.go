@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // rot flips a bit in a file of a node that is down. From then on its disk counts as damaged, and is

@@ -3,9 +3,9 @@ package sim
 import (
 	"testing"
 
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // A damaged disk owes no op from the first placed batch on that nothing vouches for.

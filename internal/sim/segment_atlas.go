@@ -12,9 +12,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

@@ -13,8 +13,8 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/partition"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // beginDecay damages a segment below the checkpoint from time to time: at one node, at some or at all, running or

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"galgo/internal/disk"
-	"galgo/internal/disk/memdisk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // tap is the disk as one life of a node sees it. It adds each call that changes something to the

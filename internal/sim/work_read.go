@@ -7,10 +7,10 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 

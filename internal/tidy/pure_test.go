@@ -12,11 +12,11 @@ import (
 
 // pure packages decide: equal inputs give equal outputs and equal state, on
 // every replica and in every simulation.
-var pure = []string{".", "internal/codec", "internal/batch", "internal/wire", "internal/classic", "internal/vsr", "internal/metadata"}
+var pure = []string{".", "internal/codec", "internal/batch", "internal/protocol/iggy/wire", "internal/protocol/iggy/classic", "internal/vsr", "internal/metadata"}
 
 // seamed packages do their work through the disk seam, on their caller's
 // goroutine.
-var seamed = []string{"internal/partition", "internal/wal"}
+var seamed = []string{"internal/partition", "internal/storage/wal"}
 
 // bannedInPure maps an import to what to use instead. A name that ends in /
 // stands for all below it.

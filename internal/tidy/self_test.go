@@ -11,7 +11,7 @@ import (
 // are marked BAD, and of no others.
 
 var madeUp = map[string]string{
-	"internal/wire/doc.go": `// Package wire is made up.
+	"internal/protocol/iggy/wire/doc.go": `// Package wire is made up.
 package wire
 
 type Set map[string]int
@@ -27,7 +27,7 @@ import (
 	"slices"
 	"time" // BAD
 
-	"galgo/internal/wire"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 type core struct{ votes map[int]bool }
@@ -64,7 +64,7 @@ func wait(m map[int]int) {
 	}
 }
 `,
-	"internal/wal/log.go": `// Package wal is made up.
+	"internal/storage/wal/log.go": `// Package wal is made up.
 package wal
 
 import (

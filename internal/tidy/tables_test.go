@@ -242,8 +242,8 @@ func (t *tree) errorTexts(dir string) map[string]string {
 
 // refusing are the packages whose errors an operator may meet. Those of config
 // need no entry: each says itself what would be right.
-var refusing = []string{"internal/cipher", "internal/disk", "internal/metadata", "internal/node", "internal/partition", "internal/shard",
-	"internal/snapshot", "internal/superblock", "internal/wal"}
+var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/node", "internal/partition", "internal/shard",
+	"internal/storage/snapshot", "internal/storage/superblock", "internal/storage/wal"}
 
 // inside are errors of these packages that a caller deals with.
 var inside = map[string]string{

@@ -8,7 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
+	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
 )
 

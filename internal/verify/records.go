@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"galgo/internal/batch"
-	"galgo/internal/disk"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
 )
 
 // cursor reads the messages of a partition from one directory.

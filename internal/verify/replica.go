@@ -9,18 +9,18 @@ import (
 	"slices"
 	"strconv"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
-	"galgo/internal/disk/overlay"
-	"galgo/internal/layout"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
-	"galgo/internal/snapshot"
-	"galgo/internal/superblock"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/overlay"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 // filesKept is how many segment files of a directory stay open between uses.

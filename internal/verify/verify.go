@@ -9,9 +9,9 @@ import (
 	"maps"
 	"slices"
 
-	"galgo/internal/cipher"
-	"galgo/internal/disk"
 	"galgo/internal/shard"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import * as MessagePack from '@msgpack/msgpack';
-import { parseTime, parseWhole } from '../../internal/httpapi/console/web/lib/format.js';
-import { indented } from '../../internal/httpapi/console/web/lib/json.js';
-import { fromHex, fromText, recognise } from '../../internal/httpapi/console/web/lib/payload.js';
-import { quote } from '../../internal/httpapi/console/web/lib/shell.js';
+import { parseTime, parseWhole } from '../../internal/protocol/httpapi/console/web/lib/format.js';
+import { indented } from '../../internal/protocol/httpapi/console/web/lib/json.js';
+import { fromHex, fromText, recognise } from '../../internal/protocol/httpapi/console/web/lib/payload.js';
+import { quote } from '../../internal/protocol/httpapi/console/web/lib/shell.js';
 
 globalThis.MessagePack = MessagePack;
 process.env.TZ = 'Europe/Madrid';

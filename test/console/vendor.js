@@ -9,7 +9,7 @@ const libraries = {
 };
 
 function place(name, text) {
-  const target = new URL(`../../internal/httpapi/console/web/third-party/${name}`, import.meta.url);
+  const target = new URL(`../../internal/protocol/httpapi/console/web/third-party/${name}`, import.meta.url);
   if (!process.argv.includes('--check')) writeFileSync(target, text);
   else if (readFileSync(target, 'utf8') !== text) throw new Error(`${name} differs from its package: run npm run vendor`);
 }

@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"galgo/internal/disk"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
-	"galgo/internal/wal"
 )
 
 var (

@@ -16,7 +16,7 @@ import (
 var noticeName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|copyright|notice|patents)([-_][a-z0-9]+)?(\.md|\.txt)?$`)
 
 // consoleNotices has the licences of the npm packages that the console embeds, each below a line "== NAME VERSION: FILES".
-const consoleNotices = "internal/httpapi/console/web/third-party/LICENSES.txt"
+const consoleNotices = "internal/protocol/httpapi/console/web/third-party/LICENSES.txt"
 
 // module is a module that is linked into the binary, or the standard library.
 type module struct {

@@ -11,10 +11,10 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker"
-	"galgo/internal/disk/memdisk"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // CheapParams keeps logins of tests fast.

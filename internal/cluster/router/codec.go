@@ -1,0 +1,261 @@
+package router
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// Subjects of the questions between nodes. The bytes are little-endian, and belong to
+// the version of the links (internal/cluster/peer).
+const (
+	subjectMetadata uint8 = 1 + iota
+	subjectSend
+	subjectStoreOffset
+	subjectDeleteOffset
+	subjectFresh
+	subjectClaim
+	subjectSurvey
+)
+
+// Subjects that nodes with links of version 1 do not know.
+const (
+	subjectTrim uint8 = 16 + iota
+	subjectConfirm
+)
+
+// errMalformed: a question or an answer has a length that it cannot have.
+var errMalformed = errors.New("router: what another node sent is malformed")
+
+// refusalSize is the length of an answer that gives the reason why nothing was done. There is
+// one reason, reasonBusy: the node leads, and has too much to do. An empty answer gives none.
+const refusalSize = 1
+
+const reasonBusy = 1
+
+// refusalOf reads an answer of at most refusalSize bytes.
+func refusalOf(answer []byte) outcome {
+	if len(answer) == refusalSize && answer[0] == reasonBusy {
+		return outcomeBusy
+	}
+	return outcomeNotLeader
+}
+
+// attemptSize is the length of what precedes each forwarded write and keeps their order:
+// 8 process of the node that forwards, 8 attempt.
+const attemptSize = 16
+
+func appendAttempt(b []byte, process, attempt uint64) []byte {
+	b = binary.LittleEndian.AppendUint64(b, process)
+	return binary.LittleEndian.AppendUint64(b, attempt)
+}
+
+// cutAttempt returns what appendAttempt has put in front, and the rest.
+func cutAttempt(b []byte) (process, attempt uint64, rest []byte, err error) {
+	if len(b) < attemptSize {
+		return 0, 0, nil, errMalformed
+	}
+	return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), b[attemptSize:], nil
+}
+
+const (
+	metadataSize      = 53
+	metadataReplySize = 31
+	sendSize          = 57
+	sendReplySize     = 20
+	offsetSize        = 90
+	offsetReplySize   = 29
+	freshnessSize     = 8
+)
+
+const (
+	flagNoAck = 1 << iota
+	flagMonotone
+)
+
+// appendMetadata encodes all but the body, which goes behind:
+// 1 operation, 16 client, 8 session, 8 request, 16 request checksum, 4 user.
+func appendMetadata(b []byte, r *metadata.Request) []byte {
+	le := binary.LittleEndian
+	b = append(b, byte(r.Operation))
+	b = append(b, r.Client[:]...)
+	b = le.AppendUint64(b, r.Session)
+	b = le.AppendUint64(b, r.Request)
+	b = append(b, r.RequestSum[:]...)
+	return le.AppendUint32(b, r.User)
+}
+
+func decodeMetadata(b []byte) (r metadata.Request, err error) {
+	if len(b) < metadataSize {
+		return r, errMalformed
+	}
+	le := binary.LittleEndian
+	r = metadata.Request{
+		Operation: schema.Operation(b[0]), Session: le.Uint64(b[17:]), Request: le.Uint64(b[25:]), User: le.Uint32(b[49:]), Body: b[metadataSize:],
+	}
+	copy(r.Client[:], b[1:])
+	copy(r.RequestSum[:], b[33:])
+	return r, nil
+}
+
+// appendMetadataReply: 1 outcome, 1 operation, 1 reason, 8 op, 8 born, 8 timestamp,
+// 4 code, then the body.
+func appendMetadataReply(b []byte, r *metadata.Answer) []byte {
+	le := binary.LittleEndian
+	b = append(b, byte(r.Outcome), byte(r.Operation), byte(r.Reason))
+	b = le.AppendUint64(b, r.Op)
+	b = le.AppendUint64(b, r.Born)
+	b = le.AppendUint64(b, r.Timestamp)
+	b = le.AppendUint32(b, uint32(r.Code))
+	return append(b, r.Body...)
+}
+
+func decodeMetadataReply(b []byte) (r metadata.Answer, err error) {
+	if len(b) < metadataReplySize || metadata.Outcome(b[0]) > metadata.OutcomeDrop {
+		return r, errMalformed
+	}
+	le := binary.LittleEndian
+	return metadata.Answer{
+		Outcome: metadata.Outcome(b[0]), Operation: schema.Operation(b[1]), Reason: schema.SessionEnd(b[2]), Op: le.Uint64(b[3:]),
+		Born: le.Uint64(b[11:]), Timestamp: le.Uint64(b[19:]), Code: galgo.Code(le.Uint32(b[27:])), Body: b[metadataReplySize:],
+	}, nil
+}
+
+// appendSend encodes all but the batch, which goes behind:
+// 8 group, 16 client, 8 request, 4 user, 4 zero, 8 born, 8 op up to which the forwarding
+// node had the metadata, 1 kind.
+func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(b, r.Group)
+	b = append(b, r.Client[:]...)
+	b = le.AppendUint64(b, r.Request)
+	b = le.AppendUint32(b, r.User)
+	b = le.AppendUint32(b, 0)
+	b = le.AppendUint64(b, r.Born)
+	b = le.AppendUint64(b, seen)
+	return append(b, kindOf(r))
+}
+
+// Kinds of sends. A release that would not check sequences refuses the last two.
+const (
+	sendPlain = iota
+	sendNumbered
+	sendSequenced
+	sendFollowing
+)
+
+func kindOf(r *partition.SendRequest) byte {
+	switch {
+	case !r.Numbered:
+		return sendPlain
+	case !partition.IsSequenced(r.Client):
+		return sendNumbered
+	case r.Follows:
+		return sendFollowing
+	}
+	return sendSequenced
+}
+
+func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
+	if len(b) < sendSize {
+		return r, 0, errMalformed
+	}
+	le := binary.LittleEndian
+	r = partition.SendRequest{
+		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
+		Numbered: b[56] != sendPlain, Follows: b[56] == sendFollowing,
+	}
+	copy(r.Client[:], b[8:])
+	if b[56] != kindOf(&r) {
+		return r, 0, errMalformed
+	}
+	return r, le.Uint64(b[48:]), nil
+}
+
+// appendSendReply: 4 code, 8 base offset, 8 op.
+func appendSendReply(b []byte, r *partition.SendReply) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint32(b, uint32(r.Code))
+	b = le.AppendUint64(b, r.Base)
+	return le.AppendUint64(b, r.Op)
+}
+
+func decodeSendReply(b []byte) (r partition.SendReply, err error) {
+	if len(b) != sendReplySize {
+		return r, errMalformed
+	}
+	le := binary.LittleEndian
+	return partition.SendReply{Code: galgo.Code(le.Uint32(b)), Base: le.Uint64(b[4:]), Op: le.Uint64(b[12:])}, nil
+}
+
+// appendOffset: 8 group, 1 kind, 4 key, 8 offset, 1 flags, 16 client, 8 request, 4 user,
+// 8 born, 16 member, 8 op up to which the forwarding node had the metadata, 8 tenure. From level 3 on
+// 8 more may follow: the generation.
+func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
+	le := binary.LittleEndian
+	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))
+	b = le.AppendUint32(b, r.Key)
+	b = le.AppendUint64(b, r.Offset)
+	var flags byte
+	if r.NoAck {
+		flags |= flagNoAck
+	}
+	if r.Monotone {
+		flags |= flagMonotone
+	}
+	b = append(b, flags)
+	b = append(b, r.Client[:]...)
+	b = le.AppendUint64(b, r.Request)
+	b = le.AppendUint32(b, r.User)
+	b = le.AppendUint64(b, r.Born)
+	b = append(b, r.Member[:]...)
+	b = le.AppendUint64(b, seen)
+	b = le.AppendUint64(b, r.Tenure)
+	if r.HasGeneration {
+		b = le.AppendUint64(b, r.Generation)
+	}
+	return b
+}
+
+func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) {
+	if len(b) != offsetSize && len(b) != offsetSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
+		return r, 0, errMalformed
+	}
+	le := binary.LittleEndian
+	r = partition.OffsetRequest{
+		Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
+		NoAck: b[21]&flagNoAck != 0, Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), Tenure: le.Uint64(b[82:]),
+	}
+	copy(r.Client[:], b[22:])
+	copy(r.Member[:], b[58:])
+	if len(b) > offsetSize {
+		r.Generation, r.HasGeneration = le.Uint64(b[offsetSize:]), true
+	}
+	return r, le.Uint64(b[74:]), nil
+}
+
+// appendOffsetReply: 4 code, 1 found, 8 stored, 8 current, 8 op.
+func appendOffsetReply(b []byte, r *partition.OffsetReply) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint32(b, uint32(r.Code))
+	if r.Found {
+		b = append(b, 1)
+	} else {
+		b = append(b, 0)
+	}
+	b = le.AppendUint64(b, r.Stored)
+	b = le.AppendUint64(b, r.Current)
+	return le.AppendUint64(b, r.Op)
+}
+
+func decodeOffsetReply(b []byte) (r partition.OffsetReply, err error) {
+	if len(b) != offsetReplySize || b[4] > 1 {
+		return r, errMalformed
+	}
+	le := binary.LittleEndian
+	return partition.OffsetReply{Code: galgo.Code(le.Uint32(b)), Found: b[4] == 1, Stored: le.Uint64(b[5:]), Current: le.Uint64(b[13:]), Op: le.Uint64(b[21:])}, nil
+}

@@ -1,0 +1,54 @@
+package router
+
+import (
+	"context"
+	"encoding/binary"
+
+	"galgo/internal/cluster/peer"
+	"galgo/internal/metadata/schema"
+)
+
+// SubjectSurvey is the subject of the request that a node sends to the others before a pass of
+// retention, and before it raises the level of the cluster. The request is empty. Releases of
+// schema.Level1 do not know the subject, and respond with no bytes.
+const SubjectSurvey = subjectSurvey
+
+// SurveyResponse is the response to SubjectSurvey. Later releases may append more.
+//
+//	off  size  field
+//	  0     8  clock  wall clock, µs
+//	  8     1  level  the highest that the node allows; releases of level 2 end before it
+type SurveyResponse struct {
+	Clock uint64
+	Level schema.Level
+}
+
+// Append appends the encoded response.
+func (s SurveyResponse) Append(b []byte) []byte {
+	return append(binary.LittleEndian.AppendUint64(b, s.Clock), uint8(s.Level))
+}
+
+// Survey asks a node for its clock and its level. ok is false if the node cannot be reached, is of
+// Level1, or has not responded when ctx ends.
+func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
+	answered := make(chan []byte, 1)
+	cancel := links.Ask(replica, peer.Control, subjectSurvey, nil, nil, func(answer []byte, _ error) { answered <- answer })
+	select {
+	case answer := <-answered:
+		return decodeSurvey(answer)
+	case <-ctx.Done():
+		cancel()
+		return SurveyResponse{}, false
+	}
+}
+
+func decodeSurvey(b []byte) (s SurveyResponse, ok bool) {
+	if len(b) < 8 {
+		return s, false
+	}
+	s = SurveyResponse{Clock: binary.LittleEndian.Uint64(b), Level: schema.Level2}
+	if len(b) > 8 {
+		s.Level = schema.Level(b[8])
+	}
+	return s, true
+}

@@ -1,0 +1,132 @@
+package logging
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	recentMax     = 64   // different messages
+	recentTextMax = 1000 // letters of a message, and of its details
+	recentMinutes = 60
+)
+
+// Warning stands for the warnings or errors of the last hour that have one message.
+type Warning struct {
+	Level   slog.Level
+	Message string
+	Details string    // the attributes of the last one
+	Time    time.Time // of the last one
+	Count   uint64
+}
+
+// Recent keeps the warnings and errors of the last hour. Records with one message take one place, so a flood of them pushes
+// nothing else out. The zero value is ready.
+type Recent struct {
+	mu    sync.Mutex
+	kinds []*tally // the one that was written last comes last
+	total uint64
+}
+
+type tally struct {
+	Warning
+	minutes [recentMinutes]struct{ minute, count int64 }
+}
+
+// Beside returns a logger that writes to log and to r. r gets no record whose message contains secret.
+func (r *Recent) Beside(log *slog.Logger, secret string) *slog.Logger {
+	return slog.New(slog.NewMultiHandler(log.Handler(), recentHandler{to: r, secret: secret}))
+}
+
+func (r *Recent) add(w Warning) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var t *tally
+	if at := slices.IndexFunc(r.kinds, func(t *tally) bool { return t.Message == w.Message && t.Level == w.Level }); at >= 0 {
+		t = r.kinds[at]
+		r.kinds = slices.Delete(r.kinds, at, at+1)
+	} else if t = new(tally); len(r.kinds) == recentMax {
+		r.kinds = slices.Delete(r.kinds, 0, 1)
+	}
+	minute := max(0, w.Time.Unix()/60)
+	slot := &t.minutes[minute%recentMinutes]
+	if slot.minute != minute {
+		slot.minute, slot.count = minute, 0
+	}
+	slot.count++
+	t.Warning, r.kinds, r.total = w, append(r.kinds, t), r.total+1
+}
+
+// Warnings returns those of the last hour, newest first.
+func (r *Recent) Warnings() (all []Warning) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now := time.Now().Unix() / 60
+	for _, t := range slices.Backward(r.kinds) {
+		w := t.Warning
+		for _, slot := range t.minutes {
+			if slot.minute > now-recentMinutes {
+				w.Count += uint64(slot.count)
+			}
+		}
+		if w.Count > 0 {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// Total counts the records since the start.
+func (r *Recent) Total() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.total
+}
+
+type recentHandler struct {
+	to                     *Recent
+	secret, group, details string
+}
+
+func (recentHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
+
+func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
+	if strings.Contains(record.Message, h.secret) {
+		return nil
+	}
+	for a := range record.Attrs {
+		h.note(a)
+	}
+	cut := func(text string) string { return fmt.Sprintf("%.*s", recentTextMax, strings.TrimSpace(text)) }
+	h.to.add(Warning{Level: record.Level, Message: cut(record.Message), Details: cut(h.details), Time: record.Time})
+	return nil
+}
+
+func (h *recentHandler) note(a slog.Attr) {
+	if a.Value = a.Value.Resolve(); a.Value.Kind() != slog.KindGroup {
+		h.details += " " + h.group + replace(nil, a).String()
+		return
+	}
+	for _, inner := range a.Value.Group() {
+		h.note(slog.Attr{Key: a.Key + "." + inner.Key, Value: inner.Value})
+	}
+}
+
+func (h recentHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	for _, a := range attrs {
+		h.note(a)
+	}
+	return h
+}
+
+func (h recentHandler) WithGroup(name string) slog.Handler {
+	h.group += name + "."
+	return h
+}

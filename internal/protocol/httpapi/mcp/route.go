@@ -1,0 +1,136 @@
+package mcp
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"galgo/internal/protocol/httpapi"
+)
+
+// A request can hold nothing of the memory budget while /v1 waits for its own share. These bound its memory instead.
+const (
+	requestsMax = 8
+	requestMax  = 256 << 10 // bytes
+	turnWait    = 10 * time.Second
+)
+
+// endpoint serves /mcp without sessions, so that any node takes any request.
+type endpoint struct {
+	handlers map[string]func() http.Handler // by the query; made at their first use
+	turns    *httpapi.Turns
+}
+
+// caller is the key of the *httpapi.Request in the context of a tool.
+type caller struct{}
+
+// Routes has /mcp. The server must have the routes of /v1 too, under which the calls of tools are counted.
+func Routes(version string) []httpapi.Route {
+	reading := sync.OnceValue(func() http.Handler { return newHandler(version, false) })
+	sending := sync.OnceValue(func() http.Handler { return newHandler(version, true) })
+	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, &httpapi.Turns{Limit: "mcp_requests", Max: requestsMax}}
+	return []httpapi.Route{{Pattern: "POST /mcp", NamedOrigins: true, Uncounted: true, Serve: e.serve}}
+}
+
+func newHandler(version string, send bool) http.Handler {
+	s := newServer(version, send, askHere)
+	s.AddReceivingMiddleware(recovering)
+	// The SDK's check of Host would refuse every proxy on this machine. A page that rebinds a name is refused by its Origin.
+	return sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return s },
+		&sdk.StreamableHTTPOptions{Stateless: true, JSONResponse: true, DisableLocalhostProtection: true})
+}
+
+func (e endpoint) serve(r *httpapi.Request) error {
+	handler, ok := e.handlers[r.URL.RawQuery]
+	if !ok {
+		return httpapi.Invalid("", "the query is %q, want none or allow_send=true", r.URL.RawQuery)
+	}
+	waiting, cancel := context.WithTimeout(r.Context(), turnWait)
+	defer cancel()
+	if !e.turns.Take(waiting, r) {
+		return httpapi.Refuse(http.StatusServiceUnavailable, "this node serves %d other requests to /mcp", requestsMax).Advise("try again")
+	}
+	defer e.turns.Release()
+	end := e.turns.AwaitClient(r)
+	message, err := readMessage(r)
+	end()
+	if err != nil {
+		return err
+	}
+	answer := respond(message, r.Header.Get("MCP-Protocol-Version"), func(message []byte) *recorder {
+		request, answer := r.WithContext(context.WithValue(r.Context(), caller{}, r)), newRecorder()
+		request.Body = io.NopCloser(bytes.NewReader(message))
+		handler().ServeHTTP(answer, request)
+		return answer
+	})
+	maps.Copy(r.Writer().Header(), answer.header)
+	defer e.turns.AwaitClient(r)()
+	return r.Bytes(cmp.Or(answer.status, http.StatusOK), "", answer.body)
+}
+
+func readMessage(r *httpapi.Request) ([]byte, error) {
+	defer r.Unburden()
+	message, err := r.ReadJSON()
+	switch {
+	case err != nil:
+		return nil, err
+	case len(message) > requestMax:
+		return nil, httpapi.Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %d KiB", requestMax>>10).Advise("send less at a time, or use /v1")
+	}
+	return message, nil
+}
+
+// askHere makes a call as if the client had sent it.
+func askHere(ctx context.Context, c call) (object, error) {
+	outer := ctx.Value(caller{}).(*httpapi.Request)
+	// The SDK's context does not end when the client leaves or the server stops.
+	request, err := c.request(outer.Context(), "", outer.Header.Get("Authorization"))
+	if err != nil {
+		return nil, err
+	}
+	request.Host, request.RemoteAddr = "localhost", outer.RemoteAddr // the outer request has passed the check of its Host
+	answer := newRecorder()
+	outer.Server.ServeHTTP(answer, request)
+	return decodeAnswer(answer.status, answer.body)
+}
+
+// recovering keeps a panic from ending the node: the SDK runs methods on goroutines of its own.
+func recovering(next sdk.MethodHandler) sdk.MethodHandler {
+	return func(ctx context.Context, method string, request sdk.Request) (_ sdk.Result, err error) {
+		defer func() {
+			if p := recover(); p != nil {
+				err = errors.New("a fault of the server; look at its log")
+				ctx.Value(caller{}).(*httpapi.Request).Server.Log.Error("a method of /mcp panicked", "method", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			}
+		}()
+		return next(ctx, method, request)
+	}
+}
+
+// recorder keeps an answer, up to a byte more than answerMax.
+type recorder struct {
+	header http.Header
+	status int
+	body   []byte
+}
+
+func newRecorder() *recorder { return &recorder{header: http.Header{}} }
+
+func (w *recorder) Header() http.Header    { return w.header }
+func (w *recorder) WriteHeader(status int) { w.status = cmp.Or(w.status, status) }
+func (w *recorder) Flush()                 {}
+
+func (w *recorder) Write(b []byte) (int, error) {
+	w.body = append(w.body, b[:min(len(b), answerMax+1-len(w.body))]...)
+	return len(b), nil
+}

@@ -1,0 +1,142 @@
+package mcp
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
+
+	"galgo/internal/protocol/httpapi"
+)
+
+// Arguments that are no parameters of /v1.
+const (
+	firstPartition = "first_partition"
+	idempotencyKey = "idempotency_key"
+)
+
+// call is a request to the HTTP API. It is a POST if it has a body.
+type call struct {
+	target    string // path and query
+	body, key string
+}
+
+func (c call) request(ctx context.Context, base, authorization string) (*http.Request, error) {
+	method := http.MethodGet
+	if c.body != "" {
+		method = http.MethodPost
+	}
+	r, err := http.NewRequestWithContext(ctx, method, base+c.target, strings.NewReader(c.body))
+	if err != nil {
+		return nil, err
+	}
+	for name, value := range map[string]string{"Content-Type": "application/json", "Authorization": authorization, "Idempotency-Key": c.key} {
+		if value != "" {
+			r.Header.Set(name, value)
+		}
+	}
+	return r, nil
+}
+
+// api makes a call with the caller's credentials. A refusal is an *httpapi.Error.
+type api func(context.Context, call) (object, error)
+
+func newServer(version string, send bool, ask api) *sdk.Server {
+	s := sdk.NewServer(&sdk.Implementation{Name: "galgo", Version: version}, &sdk.ServerOptions{
+		Instructions: instructions,
+		Capabilities: &sdk.ServerCapabilities{Tools: new(sdk.ToolCapabilities)}, // the list never changes, so no request stays open
+	})
+	for _, t := range readingTools() {
+		t.add(s, true, ask.read)
+	}
+	if send {
+		sendingTool().add(s, false, ask.send, "messages")
+	}
+	return s
+}
+
+// add offers the tool. run gets the path, and the arguments that are not in it.
+func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string, object) (object, error), required ...string) {
+	inPath := slices.DeleteFunc(slices.Sorted(maps.Keys(t.properties)), func(name string) bool { return !strings.Contains(t.path, "{"+name+"}") })
+	sdk.AddTool(s, &sdk.Tool{
+		Name: t.name, Title: t.title, Description: t.description, InputSchema: objectOf(t.properties, slices.Concat(inPath, required)...),
+		Annotations: &sdk.ToolAnnotations{Title: t.title, ReadOnlyHint: readOnly, IdempotentHint: readOnly, DestructiveHint: new(false), OpenWorldHint: new(false)},
+	}, func(ctx context.Context, _ *sdk.CallToolRequest, arguments object) (*sdk.CallToolResult, any, error) {
+		path := t.path
+		for _, name := range inPath {
+			part := url.PathEscape(arguments.take(name))
+			if t.properties[name]["type"] == "string" {
+				part = "%FF" + part // which /v1 takes off; without it the name .. would lead to another route
+			}
+			path = strings.Replace(path, "{"+name+"}", part, 1)
+		}
+		answer, err := run(ctx, path, arguments)
+		if err != nil {
+			return nil, nil, err
+		}
+		// Structured content would double the answer, and clients would round the large numbers of payloads.
+		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(encode(answer))}}}, nil, nil
+	})
+}
+
+// read asks again for fewer rows if a page is too long: a cursor is only valid behind the last row.
+func (ask api) read(ctx context.Context, path string, arguments object) (object, error) {
+	first, limit := arguments.takeNumber(firstPartition), arguments.takeNumber("limit")
+	query := queryOf(arguments)
+	for {
+		if limit > 0 {
+			query.Set("limit", fmt.Sprint(limit))
+		}
+		answer, err := ask(ctx, call{target: path + "?" + query.Encode()})
+		if err != nil {
+			return nil, err
+		}
+		answer.skip("partitions", first)
+		answer.shorten()
+		size := len(encode(answer))
+		if size <= pageMax || limit <= 1 {
+			return answer, nil
+		}
+		limit = max(1, min(limit/2, limit*pageMax/size))
+	}
+}
+
+// queryOf leaves out empty texts, which models give for arguments that they do not mean to set.
+func queryOf(arguments object) url.Values {
+	query := url.Values{}
+	for name, value := range arguments {
+		var list []string
+		if json.Unmarshal(value, &list) != nil {
+			list = []string{textOf(value)}
+		}
+		query[name] = slices.DeleteFunc(list, func(s string) bool { return s == "" })
+	}
+	return query
+}
+
+func (ask api) send(ctx context.Context, path string, arguments object) (object, error) {
+	key := cmp.Or(arguments.take(idempotencyKey), rand.Text())
+	answer, err := ask(ctx, call{path, string(encode(arguments)), key})
+	if err != nil {
+		return nil, fmt.Errorf("%w. To send the same messages again, set %s to %q: those that are stored already are not stored twice", err, idempotencyKey, key)
+	}
+	answer.shorten()
+	return answer, nil
+}
+
+// statusOf is the status of a refusal, or 0.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*httpapi.Error](err); ok {
+		return e.Status
+	}
+	return 0
+}

@@ -1,0 +1,95 @@
+package v1_test
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"galgo/internal/auth"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/httpapi/apitest"
+	"galgo/internal/protocol/httpapi/v1"
+)
+
+type operation struct {
+	OperationID string
+	Parameters  []map[string]string
+
+	line  string // a request for things that exist
+	query []string
+}
+
+// bodies are good ones, by operation.
+var bodies = map[string]string{
+	"createStream": `{"name":"n"}`, "createTopic": `{"name":"n"}`, "createGroup": `{"name":"n"}`, "stepDown": `{"node":"n"}`,
+	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
+}
+
+// operations are those of the document that the node serves, by pattern.
+func operations(n *apitest.Node) map[string]operation {
+	var d struct {
+		Paths      map[string]map[string]operation
+		Components struct {
+			Parameters map[string]struct{ Name, In string }
+		}
+	}
+	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
+	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0")
+	for at, methods := range d.Paths {
+		for method, o := range methods {
+			pattern := strings.ToUpper(method) + " " + at
+			for _, reference := range o.Parameters {
+				if p := d.Components.Parameters[path.Base(reference["$ref"])]; p.In == "query" {
+					o.query = append(o.query, p.Name)
+				}
+			}
+			o.line = fill.Replace(pattern)
+			all[pattern] = o
+		}
+	}
+	return all
+}
+
+func TestDocumentAndRoutesAgree(t *testing.T) {
+	n := start(t)
+	described := operations(n)
+	var served []string
+	for _, route := range v1.Routes(broker.New(broker.Options{Hasher: new(auth.Hasher)}, nil), nil, nil) {
+		served = append(served, route.Pattern)
+	}
+	if slices.Sort(served); !slices.Equal(served, slices.Sorted(maps.Keys(described))) {
+		t.Fatalf("served:    %q\ndescribed: %q", served, slices.Sorted(maps.Keys(described)))
+	}
+	// A parameter that the route does not read would take any value.
+	for _, o := range described {
+		for _, name := range append(o.query, "unknown") {
+			if name != "q" {
+				n.Do(o.line+"?"+name+"="+strings.Repeat("!", 2000), bodies[o.OperationID]).Want(400, fmt.Sprintf(`"field":%q`, name))
+			}
+		}
+		if strings.HasPrefix(bodies[o.OperationID], "{") {
+			n.Do(o.line, `{"unknown":1}`).Want(400, `"field":"unknown"`)
+		}
+	}
+}
+
+func TestEveryRouteChecksRights(t *testing.T) {
+	n := start(t)
+	send(n, 0, "a")
+	user := addUser(t, n, "nobody", nil)
+	for _, o := range operations(n) {
+		id := o.OperationID
+		if id == "getOpenAPI" {
+			continue
+		}
+		n.With("").Do(o.line, bodies[id]).Want(401)
+		if strings.HasPrefix(id, "list") {
+			user.Do(o.line, "").Want(200, `s":[]}`)
+		} else if id != "getMe" && id != "followChanges" {
+			user.Do(o.line, bodies[id]).Want(403)
+		}
+	}
+}

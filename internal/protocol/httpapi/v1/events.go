@@ -1,0 +1,162 @@
+package v1
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/httpapi"
+)
+
+const (
+	eventBytes = 256 << 10 // of a round, and about those of a write
+	// idPartitionsMax is up to how many partitions each message has an id. An id takes some ten bytes for each partition.
+	idPartitionsMax = 32
+	// positionInterval is how often a reader whose filter passes nothing is told how far it is.
+	positionInterval = time.Second
+)
+
+// eventFeed is what feeds of server-sent events share.
+type eventFeed struct {
+	httpapi.Feed
+	pulse *pulse
+	beat  int64 // of the last write; 0 before the first
+}
+
+func (f *eventFeed) serve(r *request, p *pulse, feeder httpapi.Feeder) error {
+	f.pulse = p
+	p.add(f)
+	f.Serve(r.Request, "text/event-stream; charset=utf-8", feeder)
+	return nil
+}
+
+var comment = []byte(":\n\n")
+
+// send writes events; without any, a comment if one is due.
+func (f *eventFeed) send(r *httpapi.Request, events []byte) error {
+	now := beat()
+	if len(events) == 0 {
+		if now == f.beat {
+			return nil
+		}
+		events = comment
+	}
+	f.beat = now
+	if _, err := r.Write(events); err != nil {
+		return err
+	}
+	return r.Flush()
+}
+
+func (f *eventFeed) End(r *httpapi.Request, why *httpapi.Error) {
+	f.pulse.remove(f)
+	if why != nil {
+		_ = f.send(r, event("end", why)) // the client may be gone
+	}
+}
+
+func event(name string, data any) []byte {
+	text, _ := json.Marshal(data) // texts and numbers
+	return fmt.Appendf(nil, "event: %s\ndata: %s\n\n", name, text)
+}
+
+// messageFeed follows the messages of a topic.
+type messageFeed struct {
+	eventFeed
+	reader *broker.Reader
+	filter *filter
+	style  style
+	wake   func()
+
+	out    *encoder  // during a step
+	moved  bool      // the reader is beyond the last id
+	toldAt time.Time // of the last position
+}
+
+func followMessages(r *request) (err error) {
+	f := &messageFeed{filter: r.filter(), style: r.style()}
+	f.wake = f.Wake
+	reading := broker.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
+	if f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor"))); err != nil {
+		return err
+	}
+	return f.serve(r, &r.metadata, f)
+}
+
+func (f *messageFeed) Step(r *httpapi.Request) error {
+	f.out = newEncoder()
+	defer func() {
+		f.out.done(r.Server.Broker)
+		f.out = nil
+		f.reader.Keep(0)
+	}()
+	if f.beat == 0 { // so that a client can resume before it has had any message, also if the first read fails
+		f.tellGaps()
+		f.tellPosition()
+		f.Wake()
+		return f.send(r, f.out.Buf)
+	}
+	behind := f.reader.Remaining() > 0
+	if err := tryReading(r, func() galgo.Code { return f.reader.Read(r.Context(), math.MaxInt32, f.visit) }); err != nil {
+		return cmp.Or(r.Reauthenticate(), err)
+	}
+	if err := r.Reauthenticate(); err != nil { // after the read, which may have waited
+		return err
+	}
+	f.tellGaps()
+	caughtUp := f.reader.Remaining() == 0
+	if f.moved && (len(f.out.Buf) > 0 || behind && caughtUp || time.Since(f.toldAt) > positionInterval) {
+		f.tellPosition()
+	}
+	if caughtUp {
+		f.reader.Watch(f.wake)
+	} else {
+		f.Wake()
+	}
+	f.reader.Keep(cap(f.out.Buf) + cap(f.out.scratch))
+	return f.send(r, f.out.Buf)
+}
+
+func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
+	f.tellGaps() // before any id that is beyond them
+	if f.moved = true; !f.filter.selects(f.out, m) {
+		return true
+	}
+	if f.reader.Partitions() <= idPartitionsMax {
+		f.tellID()
+	}
+	f.out.RawStr("data: ")
+	f.out.message(partition, m, f.style)
+	f.out.RawStr("\n\n")
+	return len(f.out.Buf) < 2*eventBytes
+}
+
+func (f *messageFeed) tellID() {
+	f.out.Buf = append(f.out.appendCursor(append(f.out.Buf, "id: "...), f.reader), '\n')
+	f.moved = false
+}
+
+func (f *messageFeed) tellPosition() {
+	f.tellID()
+	f.out.number("event: position\ndata: {\"remaining\":", f.reader.Remaining())
+	f.out.RawStr("}\n\n")
+	f.toldAt = time.Now()
+}
+
+func (f *messageFeed) tellGaps() {
+	for _, g := range f.reader.TakeGaps() {
+		f.out.RawStr("event: gap\ndata: ")
+		f.out.gap(g)
+		f.out.RawStr("\n\n")
+		f.moved = true
+	}
+}
+
+func (f *messageFeed) End(r *httpapi.Request, why *httpapi.Error) {
+	f.reader.Close()
+	f.eventFeed.End(r, why)
+}

@@ -1,0 +1,278 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"slices"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/position"
+	"galgo/internal/protocol/httpapi"
+)
+
+// lagTime is how long a request measures. A partition that cannot be read must not hold up the page that would show why.
+const lagTime = 5 * time.Second
+
+type lag struct {
+	Messages *uint64 `json:"lag,omitempty"`
+	Seconds  *int64  `json:"lag_seconds,omitempty"`
+	Oldest   moment  `json:"oldest_unread,omitzero"`
+}
+
+func lagOf(known bool, messages, oldest uint64) lag {
+	if !known {
+		return lag{}
+	}
+	l := lag{&messages, new(int64), moment(oldest)}
+	if messages > 0 {
+		*l.Seconds = position.Age(oldest, time.Now())
+	}
+	return l
+}
+
+type group struct {
+	Stream      string `json:"stream"`
+	StreamID    uint32 `json:"stream_id"`
+	Topic       string `json:"topic"`
+	TopicID     uint32 `json:"topic_id"`
+	ID          uint32 `json:"id"`
+	Name        string `json:"name"`
+	MemberCount int    `json:"member_count"`
+	lag
+	NoCommit   int              `json:"partitions_without_commit,omitempty"`
+	Abandoned  bool             `json:"abandoned,omitempty"`
+	Members    []member         `json:"members,omitzero"`
+	Partitions []groupPartition `json:"partitions,omitzero"`
+	Can        rights           `json:"can"`
+
+	rank pageCursor
+}
+
+type member struct {
+	ID         uint32   `json:"id"`
+	Partitions []uint32 `json:"partitions"`
+	Node       string   `json:"node,omitempty"`
+	Address    string   `json:"address,omitempty"`
+	Kafka      *string  `json:"kafka_client_id,omitempty"`
+}
+
+type groupPartition struct {
+	Partition int     `json:"partition"`
+	Stored    *uint64 `json:"stored_offset,omitempty"`
+	Next      *uint64 `json:"next_offset,omitempty"`
+	End       *uint64 `json:"end_offset,omitempty"`
+	lag
+	NoCommit bool `json:"no_commit,omitempty"`
+}
+
+func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
+	return group{
+		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
+		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
+		NoCommit: l.NoCommit, Abandoned: broker.Abandoned(e.Group),
+		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // who sees a group may delete it
+	}
+}
+
+func listGroups(r *request) error {
+	ctx, cancel := context.WithTimeout(r.Context(), lagTime)
+	defer cancel()
+	if r.query.Get("sort") != "lag" {
+		return list(r, "groups", broker.LevelGroup, func(q *broker.Query, e broker.Entry) group { return groupRow(q, e, r.lags.Of(ctx, q, e)) })
+	}
+	p, err := r.page(broker.LevelGroup, true)
+	if err != nil {
+		return err
+	}
+	rows := r.furthestBehind(ctx, p.Query, p.entries, p.after, p.limit+1)
+	if len(rows) > p.limit {
+		return r.JSON(http.StatusOK, map[string]any{"groups": rows[:p.limit], "cursor": rows[p.limit-1].rank})
+	}
+	return r.JSON(http.StatusOK, map[string]any{"groups": rows})
+}
+
+// furthestBehind returns the n groups with the most lag, of those that rank after a cursor.
+func (a *api) furthestBehind(ctx context.Context, q *broker.Query, all iter.Seq[broker.Entry], after pageCursor, n int) []group {
+	rows := []group{}
+	for e := range all {
+		l := a.lags.Of(ctx, q, e)
+		rank := pageCursor{e.Path(), l.Messages}
+		at, _ := slices.BinarySearchFunc(rows, rank, func(g group, c pageCursor) int { return byLag(g.rank, c) })
+		if at < n && (after == pageCursor{} || byLag(rank, after) > 0) {
+			rows = slices.Insert(rows[:min(len(rows), n-1)], at, groupRow(q, e, l))
+		}
+	}
+	return rows
+}
+
+func byLag(a, b pageCursor) int {
+	return cmp.Or(cmp.Compare(b.Lag, a.Lag), cmp.Compare(a.Stream, b.Stream), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
+}
+
+func getGroup(r *request) error {
+	q, e, err := r.find()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), lagTime)
+	defer cancel()
+	l, nodes := r.lags.Of(ctx, q, e), r.Conn.Cluster().Nodes
+	g := groupRow(q, e, l)
+	g.Members, g.Partitions = []member{}, []groupPartition{}
+	for id, p := range l.Partitions {
+		g.Partitions = append(g.Partitions, groupPartition{
+			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Unread(), p.Time), p.NoCommit,
+		})
+	}
+	for _, m := range e.Group.Members {
+		told := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
+		slices.Sort(told.Partitions)
+		if replica, address, ok := q.Whereabouts(&m); ok {
+			told.Node, told.Address = nodes[r.rosterIndex(replica)].Name, address
+		}
+		g.Members = append(g.Members, told)
+	}
+	for i, m := range e.Group.KafkaMembers() {
+		told := member{ID: e.Group.KafkaMemberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
+		if q.May(metadata.RuleServerInfo, broker.Entry{}) {
+			told.Address = m.Address
+		}
+		g.Members = append(g.Members, told)
+	}
+	return r.JSON(http.StatusOK, g)
+}
+
+func createGroup(r *request) error {
+	var in named
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	return r.create("group", in.Name, schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{
+		Stream: galgo.NamedID(r.path.Stream), Topic: galgo.NamedID(r.path.Topic), Name: in.Name,
+	})
+}
+
+type seek struct {
+	To         *string   `json:"to"`
+	Offset     *uint64   `json:"offset"`
+	Time       *string   `json:"time"`
+	Partitions []*uint32 `json:"partitions"` // the decoder would make 0 of a null
+	DryRun     bool      `json:"dry_run"`
+}
+
+type move struct {
+	Partition uint32 `json:"partition"`
+	From      uint64 `json:"from_offset"`
+	To        uint64 `json:"to_offset"`
+	Repeated  uint64 `json:"repeated"`
+	Skipped   uint64 `json:"skipped"`
+}
+
+func seekGroup(r *request) error {
+	var in seek
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	run := func() ([]byte, error) { return r.seek(&in) }
+	var answer []byte
+	var err error
+	if in.DryRun {
+		answer, err = run()
+	} else {
+		answer, err = r.Remember(run) // a second seek to the end would skip what has come since the first
+	}
+	if err != nil {
+		return err
+	}
+	return r.JSON(http.StatusOK, json.RawMessage(answer))
+}
+
+func (r *request) seek(in *seek) ([]byte, error) {
+	e, moves, err := r.planSeek(in)
+	if err != nil {
+		return nil, err
+	}
+	if !in.DryRun {
+		if made, code := r.Conn.Seek(r.Context(), &r.Who, e, moves); code != galgo.CodeOK {
+			return nil, r.seekRefusal(code, moves[:made])
+		}
+	}
+	told := []move{}
+	for _, m := range moves {
+		told = append(told, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
+	}
+	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": told})
+}
+
+func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err error) {
+	to := r.start("to", in.To, in.Offset, in.Time)
+	if to.Kind == 0 {
+		r.refuse("to", "want one of to, offset and time")
+	}
+	ids := r.seekPartitions(in.Partitions)
+	if r.wrong != nil {
+		return e, nil, r.wrong
+	}
+	q, e, err := r.find()
+	if err != nil {
+		return e, nil, err
+	}
+	if in.Partitions == nil {
+		for id := range e.Topic.Partitions {
+			ids = append(ids, id)
+		}
+	} else if last := ids[len(ids)-1]; last >= e.Topic.Partitions {
+		r.SetPathValue("partition", fmt.Sprint(last)) // for the refusal
+	}
+	err = r.Refusal(r.Try(func() (code galgo.Code) {
+		moves, code = q.PlanSeek(e, ids, to)
+		return code
+	}))
+	return e, moves, err
+}
+
+// seekPartitions returns each one once, ascending.
+func (r *request) seekPartitions(given []*uint32) (ids []uint32) {
+	if given != nil && len(given) == 0 {
+		r.refuse("partitions", "partitions is empty; leave it out to move all")
+	}
+	for _, id := range given {
+		if id == nil {
+			r.refuse("partitions", "partitions has a null, want numbers")
+			return nil
+		}
+		ids = append(ids, *id)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
+	if code.Retriable() && len(made) > 0 {
+		code = galgo.CodeTransientNotCommitted // the other one says that nothing was done
+	}
+	e, _ := errors.AsType[*httpapi.Error](r.Refusal(code))
+	switch code {
+	case galgo.CodeTransientNotCommitted:
+		e.Advise("seek again")
+	case galgo.CodeInvalidOffset:
+		e = httpapi.Refuse(http.StatusConflict, "topic %q was purged during the seek, or it or group %q was made anew", r.path.Topic, r.path.Group)
+		e.Word, e.Next = "changed_meanwhile", "look at the group, and seek again"
+	case galgo.CodeConsumerGroupPartitionNotOwned:
+		e = httpapi.Refuse(http.StatusConflict, "group %q of topic %q has members, who would go on from where they are", r.path.Group, r.path.Topic)
+		e.Word, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
+	}
+	if len(made) > 0 {
+		e.Reason += fmt.Sprintf("; the partitions up to %d were moved", made[len(made)-1].Partition)
+	}
+	return e
+}

@@ -1,0 +1,237 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/httpapi"
+)
+
+const (
+	messagesDefault = 100
+	messagesMax     = 10_000 // in a request, and in an answer
+	waitMax         = time.Minute
+	readBytes       = 2 << 20 // of a round
+	// A page takes no further round after readTime, or when it is longer than carriedMax: the byte budget does not count it while
+	// it waits for that round.
+	readTime   = 500 * time.Millisecond
+	carriedMax = 64 << 10
+)
+
+func (r *request) style() style {
+	return style{r.query.Get("encoding"), r.number("preview", math.MaxUint64, 0, math.MaxUint64)}
+}
+
+func (r *request) wait() time.Duration {
+	text, given := r.value("wait")
+	if !given {
+		return 0
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		d, err = time.ParseDuration(text + "s")
+	}
+	if err != nil || d < 0 || d > waitMax {
+		r.refuse("wait", "wait is %q, want a time such as 500ms or 30s, at most %gs", text, waitMax.Seconds())
+	}
+	return d
+}
+
+// openReader completes a reading from the parameters, which are the last ones that the route reads.
+func (r *request) openReader(reading broker.Reading, cursor string) (reader *broker.Reader, _ error) {
+	_, byOffset := r.value("offset")
+	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
+	reading.Topic, reading.Partition, reading.From = r.path, r.partition(), cmp.Or(from, reading.From)
+	if reading.Marks, reading.Created = parseCursor(cursor); reading.Marks == nil && cursor != "" {
+		r.refuse("cursor", "the cursor is not one that a read or an event has given, or it is cut short")
+	}
+	if r.wrong != nil {
+		return nil, r.wrong
+	}
+	err := tryReading(r.Request, func() (code galgo.Code) {
+		reader, code = r.readers.Open(r.Context(), r.Conn, r.Session, reading)
+		return code
+	})
+	return reader, err
+}
+
+func tryReading(r *httpapi.Request, call func() galgo.Code) error {
+	code := r.Try(call)
+	switch code {
+	case galgo.CodeInvalidOffset:
+		return httpapi.Invalid("cursor", "the cursor is not of topic %q", r.PathValue("topic")).Advise("begin without a cursor")
+	case galgo.CodeTooManyPartitions:
+		return httpapi.Invalid("partition", "topic %q has more than %d partitions", r.PathValue("topic"), broker.ReaderPartitionsMax).Advise("read one partition at a time")
+	}
+	return r.Refusal(code)
+}
+
+// messagePage is the answer to a read while it is built.
+type messagePage struct {
+	*encoder
+	reader    *broker.Reader
+	filter    *filter
+	style     style
+	limit     int
+	separator string
+	scanned   uint64
+	gaps      []broker.Gap
+}
+
+func readMessages(r *request) (err error) {
+	p := messagePage{encoder: newEncoder(), filter: r.filter(), style: r.style(), limit: int(r.number("limit", messagesDefault, 1, messagesMax))}
+	defer p.done(r.Server.Broker)
+	reading, wait := broker.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
+	if r.query.Get("order") == "newest" {
+		if reading.From, reading.Backward = galgo.FromLast(), true; wait > 0 {
+			r.refuse("wait", "order=newest reads into the past, where nothing arrives; wait with from=end")
+		}
+	}
+	if p.reader, err = r.openReader(reading, r.query.Get("cursor")); err != nil {
+		return err
+	}
+	defer p.reader.Close()
+	if format := r.query.Get("format"); format == "ndjson" || format == "" && strings.Contains(r.Header.Get("Accept"), ndjsonType) {
+		return p.answerLines(r, wait)
+	}
+	return p.answerJSON(r, wait)
+}
+
+func (p *messagePage) answerLines(r *request, wait time.Duration) error {
+	p.separator = "\n"
+	if err := p.await(r, wait); err != nil {
+		return err
+	}
+	h := r.Writer().Header()
+	h.Set("Galgo-Cursor", string(p.appendCursor(nil, p.reader)))
+	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.Remaining()))
+	h.Set("Galgo-Gaps", fmt.Sprint(len(p.gaps)))
+	h.Add("Access-Control-Expose-Headers", "Galgo-Cursor, Galgo-Remaining, Galgo-Gaps")
+	return r.Bytes(http.StatusOK, ndjsonType, p.Buf)
+}
+
+func (p *messagePage) answerJSON(r *request, wait time.Duration) error {
+	start := p.appendCursor(nil, p.reader)
+	p.separator = ","
+	p.RawStr(`{"messages":[`)
+	if err := p.await(r, wait); err != nil {
+		return err
+	}
+	p.endArray()
+	p.RawStr(`,"gaps":[`)
+	for _, g := range p.gaps {
+		p.gap(g)
+		p.Comma()
+	}
+	p.endArray()
+	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.Remaining())
+	return r.Bytes(http.StatusOK, jsonType, p.Buf)
+}
+
+// await fills the page, and waits for as long as there is nothing to tell.
+func (p *messagePage) await(r *request, wait time.Duration) error {
+	if wait == 0 {
+		return p.fill(r)
+	}
+	waiting, cancel := context.WithTimeout(r.Server.Stopping(), wait)
+	defer cancel()
+	woken := make(bell, 1)
+	r.metadata.add(woken)
+	defer r.metadata.remove(woken)
+	for {
+		if err := p.fill(r); err != nil || p.count > 0 || len(p.gaps) > 0 || p.reader.Remaining() > 0 {
+			return err
+		}
+		p.Buf, p.scratch = append([]byte(nil), p.Buf...), nil // buffers from the pool may be long
+		p.reader.Keep(0)
+		p.reader.Watch(woken.Wake)
+		select {
+		case <-woken:
+		case <-waiting.Done():
+			return nil
+		case <-r.Context().Done():
+			return nil
+		}
+		if err := r.Reauthenticate(); err != nil {
+			return err
+		}
+	}
+}
+
+func (p *messagePage) fill(r *request) error {
+	for begun := time.Now(); ; {
+		err := tryReading(r.Request, func() galgo.Code {
+			if p.filter != nil {
+				return p.reader.Read(r.Context(), math.MaxInt32, p.visit)
+			}
+			return p.reader.Read(r.Context(), uint32(p.limit-p.count), p.visit)
+		})
+		p.reader.Keep(cap(p.Buf) + cap(p.scratch))
+		p.gaps = append(p.gaps, p.reader.TakeGaps()...)
+		if err != nil || p.count == p.limit || p.reader.Remaining() == 0 || len(p.Buf) > carriedMax || p.scanned > 0 && time.Since(begun) > readTime {
+			return err
+		}
+	}
+}
+
+func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
+	if p.scanned++; p.filter.selects(p.encoder, m) {
+		p.message(partition, m, p.style)
+		p.RawStr(p.separator)
+	}
+	return p.count < p.limit
+}
+
+func getMessage(r *request) error {
+	s := r.style()
+	return r.answerOne(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
+		e.message(partition, m, s)
+		e.RawStr("\n")
+	})
+}
+
+func getPayload(r *request) error {
+	return r.answerOne("application/octet-stream", func(e *encoder, partition uint32, m *galgo.Message) {
+		// A payload that a browser took for a page would run with the rights of the console.
+		h := r.Writer().Header()
+		h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="message-%d-%d.bin"`, partition, m.Offset))
+		h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
+		e.Buf, e.count, e.bytes = append(e.Buf, m.Payload...), 1, len(m.Payload)
+	})
+}
+
+// answerOne answers with what write makes of the message in the path.
+func (r *request) answerOne(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
+	reader, err := r.openReader(broker.Reading{Bytes: eventBytes}, "")
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	e, gone := newEncoder(), false
+	defer e.done(r.Server.Broker)
+	visit := func(partition uint32, m *galgo.Message) bool {
+		if gone = len(reader.TakeGaps()) > 0; !gone {
+			write(e, partition, m)
+		}
+		return false
+	}
+	for e.count == 0 {
+		if gone || reader.Remaining() == 0 {
+			no := httpapi.Refuse(http.StatusNotFound, "partition %s of topic %q has no message at offset %s", r.PathValue("partition"), r.path.Topic, r.PathValue("offset"))
+			no.Word, no.Field = "message_not_found", "offset"
+			return no.Advise("GET of the topic shows which offsets it has; retention or a purge may have removed this one")
+		}
+		if err := tryReading(r.Request, func() galgo.Code { return reader.Read(r.Context(), 1, visit) }); err != nil {
+			return err
+		}
+	}
+	reader.Keep(cap(e.Buf))
+	return r.Bytes(http.StatusOK, contentType, e.Buf)
+}

@@ -1,0 +1,128 @@
+package v1
+
+import (
+	_ "embed"
+	"encoding/json"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/observe/logging"
+	"galgo/internal/protocol/httpapi"
+)
+
+//go:embed openapi.json
+var document []byte
+
+// api is what the routes of a node share.
+type api struct {
+	readers  *broker.Readers
+	lags     *broker.LagMeter
+	warnings *logging.Recent
+	// metadata wakes the feeds of messages, anything those of changes.
+	metadata, anything pulse
+}
+
+const (
+	streamPath  = "/v1/streams/{stream}"
+	topicPath   = streamPath + "/topics/{topic}"
+	groupPath   = topicPath + "/groups/{group}"
+	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
+)
+
+// Routes are those of the API.
+func Routes(b *broker.Broker, lags *broker.LagMeter, warnings *logging.Recent) []httpapi.Route {
+	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings}
+	a.metadata.look = func() state { return state{metadata: b.AppliedOp()} }
+	a.anything.look = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.Visit(0, ""))} }
+	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
+	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
+	open.Open = true
+	return []httpapi.Route{
+		uncounted(open),
+		a.route("GET /v1/me", read, getMe),
+		a.route("GET /v1/overview", read, getOverview),
+		a.route("GET /v1/cluster", read, getCluster),
+		a.route("POST /v1/cluster/step-down", change, stepDown),
+		a.route("GET /v1/config", read, getConfig),
+		uncounted(a.route("GET /v1/changes", read, followChanges)),
+
+		a.route("GET /v1/streams", read, listStreams),
+		a.route("POST /v1/streams", change, createStream),
+		a.route("GET "+streamPath, read, getStream),
+		a.route("DELETE "+streamPath, change, operate(schema.OperationDeleteStream)),
+		a.route("POST "+streamPath+"/purge", change, operate(schema.OperationPurgeStream)),
+
+		a.route("GET /v1/topics", read, listTopics),
+		a.route("GET "+streamPath+"/topics", read, listTopics),
+		a.route("POST "+streamPath+"/topics", change, createTopic),
+		a.route("GET "+topicPath, read, getTopic),
+		a.route("DELETE "+topicPath, change, operate(schema.OperationDeleteTopic)),
+		a.route("POST "+topicPath+"/purge", change, operate(schema.OperationPurgeTopic)),
+
+		a.route("GET /v1/groups", read, listGroups),
+		a.route("GET "+topicPath+"/groups", read, listGroups),
+		a.route("POST "+topicPath+"/groups", change, createGroup),
+		a.route("GET "+groupPath, read, getGroup),
+		a.route("DELETE "+groupPath, change, operate(schema.OperationDeleteConsumerGroup)),
+		a.route("POST "+groupPath+"/seek", broker.KindOffset, seekGroup),
+
+		a.route("POST "+topicPath+"/payloads", broker.KindSend, sendPayloads),
+		a.route("POST "+topicPath+"/messages", broker.KindSend, sendMessages),
+		a.route("GET "+topicPath+"/messages", poll, readMessages),
+		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
+		a.route("GET "+messagePath, poll, getMessage),
+		a.route("GET "+messagePath+"/payload", poll, getPayload),
+	}
+}
+
+func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error) httpapi.Route {
+	return httpapi.Route{Pattern: pattern, Kind: kind, Serve: func(plain *httpapi.Request) error {
+		r := &request{Request: plain, api: a}
+		r.readQuery(parameters()[pattern])
+		if r.readPath(); r.wrong != nil {
+			return r.wrong
+		}
+		return serve(r)
+	}}
+}
+
+func uncounted(r httpapi.Route) httpapi.Route {
+	r.Uncounted = true
+	return r
+}
+
+// parameter is one of a query, as the document describes it.
+type parameter struct {
+	Name, In string
+	Schema   struct {
+		MaxItems int
+		Enum     []string
+	}
+}
+
+// parameters has those of each route, by its pattern.
+var parameters = sync.OnceValue(func() map[string][]parameter {
+	var d struct {
+		Components struct{ Parameters map[string]parameter }
+		Paths      map[string]map[string]struct{ Parameters []map[string]string }
+	}
+	if err := json.Unmarshal(document, &d); err != nil {
+		panic("v1: openapi.json: " + err.Error())
+	}
+	all := map[string][]parameter{}
+	for at, operations := range d.Paths {
+		for method, operation := range operations {
+			pattern := strings.ToUpper(method) + " " + at
+			for _, reference := range operation.Parameters {
+				if p := d.Components.Parameters[path.Base(reference["$ref"])]; p.In == "query" {
+					all[pattern] = append(all[pattern], p)
+				}
+			}
+		}
+	}
+	return all
+})

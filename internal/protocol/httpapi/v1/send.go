@@ -1,0 +1,226 @@
+package v1
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-faster/jx"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/protocol/httpapi"
+	"galgo/internal/record"
+)
+
+// messageCost is about what a message takes in memory besides its bytes: an outgoing, a galgo.Message and the header of its frame.
+const messageCost = 320
+
+// sending is the messages of a request. Their bytes are in the body or in the arena.
+type sending struct {
+	messages []outgoing
+	to       galgo.Partitioning // of all; the kind is 0 if each message has its own
+	arena    []byte
+	parser   jx.Decoder
+}
+
+type outgoing struct {
+	id               galgo.MessageID
+	payload, headers []byte
+	key              []byte             // nil: none
+	to               galgo.Partitioning // the kind is 0 for any partition
+}
+
+func randomID() galgo.MessageID { return uint128{rand.Uint64(), rand.Uint64()}.bytes() }
+
+func (s *sending) add(m outgoing) error {
+	if len(s.messages) == messagesMax {
+		return httpapi.Refuse(http.StatusRequestEntityTooLarge, "the body has more than %d messages; none was stored", messagesMax).Advise("send it in parts, as split -l makes them")
+	}
+	s.messages = append(s.messages, m)
+	return nil
+}
+
+func checkKey(key []byte) error {
+	if len(key) == 0 || len(key) > galgo.KeyMax {
+		return fmt.Errorf("has %d bytes, want 1 to %d", len(key), galgo.KeyMax)
+	}
+	return nil
+}
+
+// beginSend reads the last parameters and the body, and takes room for its messages. Each gets so many bytes of headers.
+func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
+	s = new(sending)
+	key, keyed := r.value("key")
+	switch p := r.partition(); {
+	case keyed && p.Present:
+		r.refuse("key", "want only one of key and partition")
+	case keyed:
+		s.to = galgo.ByKey([]byte(key))
+		if err := checkKey(s.to.Key); err != nil {
+			r.refuse("key", "key %v", err)
+		}
+	case p.Present:
+		s.to = galgo.ToPartition(p.ID)
+	}
+	if r.wrong != nil {
+		return nil, nil, r.wrong
+	}
+	if body, err = r.ReadBody(); err != nil {
+		return nil, nil, err
+	}
+	count := min(mostMessages(body, r.MediaType()), messagesMax)
+	return s, body, r.ReserveGrowth(count*(messageCost+2*len(key)) + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
+}
+
+// mostMessages bounds how many a body has, without parsing it.
+func mostMessages(body []byte, mediaType string) int {
+	switch {
+	case mediaType == jsonType:
+		return 1 + bytes.Count(body, []byte("{"))
+	case isLines(mediaType):
+		return 1 + bytes.Count(body, []byte("\n"))
+	}
+	return 1
+}
+
+// isLines knows the usual spellings. Under any other, /payloads stores the whole file as one message.
+func isLines(mediaType string) bool {
+	_, subtype, _ := strings.Cut(mediaType, "/")
+	return slices.Contains([]string{"ndjson", "jsonl", "jsonlines", "json-lines"}, strings.TrimPrefix(subtype, "x-"))
+}
+
+func sendPayloads(r *request) error {
+	headers := r.headers()
+	s, body, err := r.beginSend(len(headers))
+	if err != nil {
+		return err
+	}
+	keyed := record.AppendKeyed(nil, headers, s.to.Key)
+	add := func(payload []byte) error { return s.add(outgoing{id: randomID(), payload: payload, headers: keyed}) }
+	switch kind := r.MediaType(); {
+	case len(body) == 0:
+	case kind == jsonType || isLines(kind):
+		err = s.eachValue(body, isLines(kind), add)
+	case strings.HasPrefix(kind, "multipart/"):
+		err = httpapi.Refuse(http.StatusUnsupportedMediaType, "the body is a form").Advise("send the payload itself, as curl --data-binary @FILE does")
+	default:
+		err = add(body)
+	}
+	if err != nil {
+		return err
+	}
+	if limit := r.Server.Config.HTTP.MaxRequestSize; len(headers)*len(s.messages) > int(limit) {
+		return httpapi.Refuse(http.StatusRequestEntityTooLarge, "the headers of all messages are longer than http.max_request_size, %v", limit).Advise("send less at a time")
+	}
+	return r.store(s)
+}
+
+// headers reads those of the query, as they are stored.
+func (r *request) headers() (b []byte) {
+	for _, p := range r.pairs("header", "KEY=VALUE or KEY:TYPE=VALUE") {
+		key, name := p.key, galgo.KindString.String()
+		if at := strings.LastIndexByte(key, ':'); at >= 0 {
+			key, name = key[:at], key[at+1:]
+		}
+		kind, err := parseKind([]byte(name))
+		if err == nil {
+			b, err = appendHeader(b, galgo.Value{Kind: galgo.KindString, Data: []byte(key)}, galgo.Value{Kind: kind, Data: []byte(p.value)})
+		}
+		if err != nil {
+			r.refuse("header", "header %q: %v", p.key, err)
+		}
+	}
+	return b
+}
+
+func sendMessages(r *request) error {
+	kind := r.MediaType()
+	if kind != jsonType && !isLines(kind) {
+		return httpapi.Refuse(http.StatusUnsupportedMediaType, "the body has the type %q, want %s or %s", kind, jsonType, ndjsonType).Advise(toPayloads)
+	}
+	s, body, err := r.beginSend(0)
+	if err != nil {
+		return err
+	}
+	s.arena = make([]byte, 0, len(body))
+	if err := s.eachValue(body, isLines(kind), func(value []byte) error {
+		if s.parser.ResetBytes(value); kind == jsonType {
+			return s.decodeAll()
+		}
+		return s.decodeMessage()
+	}); err != nil {
+		return err
+	}
+	return r.store(s)
+}
+
+type sentPart struct {
+	Partition uint32 `json:"partition"`
+	Offset    uint64 `json:"offset"`
+	Count     int    `json:"count"`
+}
+
+func (r *request) store(s *sending) error {
+	if len(s.messages) == 0 {
+		return httpapi.Invalid("", "the body has no message")
+	}
+	var told []sentPart
+	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitions uint32) (parts []httpapi.Part) {
+		told = nil
+		split := s.split(partitions)
+		for _, id := range slices.Sorted(maps.Keys(split)) {
+			messages, to := split[id], galgo.ToPartition(id)
+			if id == anyPartition {
+				to = galgo.Balanced()
+			} else if id >= partitions {
+				r.SetPathValue("partition", fmt.Sprint(id)) // for the refusal
+			}
+			told = append(told, sentPart{Count: len(messages)})
+			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
+				return batch.Append(make([]byte, 0, batch.Size(messages)), messages)
+			}})
+		}
+		return parts
+	})
+	if err != nil {
+		return err
+	}
+	for i, at := range stored {
+		told[i].Partition, told[i].Offset = at.Partition, at.Base
+	}
+	return r.JSON(http.StatusOK, map[string]any{"count": len(s.messages), "partitions": told})
+}
+
+const anyPartition = math.MaxUint32
+
+// split sorts the messages by partition. Those that name none go with the first one that does, so that no partition gets two batches.
+func (s *sending) split(partitions uint32) map[uint32][]galgo.Message {
+	choose := func(to galgo.Partitioning, otherwise uint32) uint32 {
+		if s.to.Kind != 0 {
+			to = s.to
+		}
+		switch to.Kind {
+		case galgo.PartitioningKey:
+			return galgo.KeyPartition(to.Key, partitions)
+		case galgo.PartitioningPartition:
+			return to.PartitionID
+		}
+		return otherwise
+	}
+	first := max(0, slices.IndexFunc(s.messages, func(m outgoing) bool { return m.to.Kind != 0 }))
+	rest, now := choose(s.messages[first].to, anyPartition), uint64(time.Now().UnixMicro())
+	split := map[uint32][]galgo.Message{rest: make([]galgo.Message, 0, len(s.messages))}
+	for i := range s.messages {
+		m := &s.messages[i]
+		id := choose(m.to, rest)
+		split[id] = append(split[id], galgo.Message{ID: m.id, Payload: m.payload, UserHeaders: m.headers, Timestamp: now})
+	}
+	return split
+}

@@ -1,0 +1,142 @@
+package v1
+
+import (
+	"net/http"
+	"slices"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/httpapi"
+)
+
+func getMe(r *request) error {
+	q := r.Conn.QueryNode(r.Context(), r.Session)
+	defer q.Done()
+	u, code := q.User(galgo.NumericID(r.Who.Actor.User))
+	if code != galgo.CodeOK {
+		return r.Refusal(code)
+	}
+	may := func(rule metadata.Rule) bool { return q.May(rule, broker.Entry{}) }
+	return r.JSON(http.StatusOK, map[string]any{"id": u.ID, "name": u.Username, "can": rights{
+		"read_server": may(metadata.RuleServerInfo), "manage_server": may(metadata.RuleManageServer),
+		"read_users": may(metadata.RuleReadUsers), "manage_users": may(metadata.RuleManageUsers), "create_stream": may(metadata.RuleCreateStream),
+	}})
+}
+
+type cluster struct {
+	Name       string        `json:"name"`
+	Version    string        `json:"version"`
+	Quorum     bool          `json:"quorum"`
+	Nodes      []node        `json:"nodes"`
+	Leaderless int           `json:"partitions_leaderless"`
+	Behind     int           `json:"partitions_behind"`
+	Lag        uint64        `json:"replication_lag"`
+	Damage     broker.Damage `json:"damage"`
+}
+
+type node struct {
+	Name      string `json:"name"`
+	Address   string `json:"address"`
+	TCP       uint16 `json:"tcp_port"`
+	HTTP      uint16 `json:"http_port"`
+	Answering bool   `json:"answering"`
+	Leader    bool   `json:"leader"`
+	Status    string `json:"status"`
+	Leads     int    `json:"partitions_led"`
+}
+
+var statusNames = [...]string{broker.NodeHealthy: "healthy", broker.NodeStarting: "starting", broker.NodeStopping: "stopping", broker.NodeUnreachable: "unreachable"}
+
+// rosterIndex is the place of a replica among the nodes.
+func (r *request) rosterIndex(replica uint8) int {
+	c := &r.Server.Config.Cluster
+	return max(0, slices.IndexFunc(c.Nodes, func(n config.Node) bool { return c.Enabled && n.ReplicaID == int(replica) }))
+}
+
+func (r *request) cluster() (cluster, error) {
+	_, groups, code := r.Conn.Groups(r.Context(), r.Session)
+	roster, reached := r.Conn.Cluster(), 0
+	c := cluster{Name: roster.Name, Version: r.Server.Broker.Version()}
+	for i, n := range roster.Nodes {
+		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == roster.Self, n.Role == broker.RoleLeader, statusNames[n.Status], 0})
+		if n.Status != broker.NodeUnreachable {
+			reached++
+		}
+	}
+	for _, g := range groups {
+		c.Lag += g.CommitMax - min(g.CommitMin, g.CommitMax)
+		switch {
+		case g.Group == 0:
+			c.Quorum = g.Led && reached > len(c.Nodes)/2 // a primary takes a while to notice that it is alone
+		case !g.Led:
+			c.Leaderless++
+		default:
+			if c.Nodes[r.rosterIndex(g.Leader)].Leads++; g.Transferring || !g.Readable {
+				c.Behind++
+			}
+		}
+	}
+	if code == galgo.CodeOK {
+		c.Damage, code = r.Conn.Damage(r.Context(), r.Session)
+	}
+	return c, r.Refusal(code)
+}
+
+func getCluster(r *request) error {
+	c, err := r.cluster()
+	if err != nil {
+		return err
+	}
+	return r.JSON(http.StatusOK, c)
+}
+
+func stepDown(r *request) error {
+	var in struct {
+		Node string `json:"node"`
+	}
+	if !r.Conn.Allows(r.Session, metadata.RuleManageServer, 0, 0) {
+		return r.Refusal(galgo.CodeUnauthorized)
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	if err := checkIsSelf(r.Conn.Cluster(), in.Node); err != nil {
+		return err
+	}
+	groups, code := r.Conn.StepDown(r.Context(), r.Session, broker.StepDown{All: true})
+	if code != galgo.CodeOK {
+		return r.Refusal(code)
+	}
+	outcomes := map[broker.StepDownOutcome]int{}
+	for _, g := range groups {
+		outcomes[g.Outcome]++
+	}
+	return r.JSON(http.StatusOK, map[string]any{"node": in.Node, "handed_over": outcomes[broker.StepDownBegun], "kept": outcomes[broker.StepDownNoSuccessor]})
+}
+
+func checkIsSelf(roster broker.Roster, name string) error {
+	self := roster.Nodes[roster.Self].Name
+	switch at := slices.IndexFunc(roster.Nodes, func(n broker.Node) bool { return n.Name == name }); {
+	case at < 0:
+		return httpapi.Invalid("node", "the cluster has no node %q; this one is %q", name, self).Advise("GET /v1/cluster lists the nodes")
+	case at != roster.Self:
+		n := roster.Nodes[at]
+		e := httpapi.Refuse(http.StatusConflict, "this is node %q; %q is at %s, port %d", self, name, n.Address, n.HTTP)
+		e.Word, e.Field = "other_node", "node"
+		return e.Advise("send the request there, or use galgo cluster step-down")
+	}
+	return nil
+}
+
+func getConfig(r *request) error {
+	if !r.Conn.Allows(r.Session, metadata.RuleServerInfo, 0, 0) {
+		return r.Refusal(galgo.CodeUnauthorized)
+	}
+	var settings []map[string]string
+	for _, row := range config.Rows(*r.Server.Config, config.Sources{}) {
+		settings = append(settings, map[string]string{"key": row.Key, "value": row.Value})
+	}
+	return r.JSON(http.StatusOK, map[string]any{"settings": settings})
+}

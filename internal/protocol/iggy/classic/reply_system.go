@@ -1,0 +1,80 @@
+package classic
+
+import (
+	"slices"
+
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// What the elements of replies are, where all dialects write the same bytes.
+type (
+	CacheMetric     = wire.CacheMetric
+	ClientInfo      = wire.ClientInfo
+	ClusterNode     = wire.ClusterNode
+	GroupInfo       = schema.GroupInfo
+	GroupMember     = schema.GroupMember
+	GroupMembership = wire.GroupMembership
+	PartitionInfo   = schema.PartitionInfo
+	TokenInfo       = wire.TokenInfo
+)
+
+// LoggedIn answers both logins: [u32 user].
+type LoggedIn struct{ UserID uint32 }
+
+// Append appends the body of the reply.
+func (r LoggedIn) Append(b []byte, g Generation) []byte { return le.AppendUint32(b, g.idOut(r.UserID)) }
+
+// Stats answers the stats command.
+type Stats wire.Stats
+
+// Append appends the body of the reply.
+func (s Stats) Append(b []byte, g Generation) []byte {
+	s.CacheMetrics = slices.Clone(s.CacheMetrics)
+	for i := range s.CacheMetrics {
+		m := &s.CacheMetrics[i]
+		m.StreamID, m.TopicID, m.PartitionID = g.idOut(m.StreamID), g.idOut(m.TopicID), g.idOut(m.PartitionID)
+	}
+	return wire.Stats(s).Append(b)
+}
+
+// Archive answers the snapshot command: a ZIP file.
+type Archive []byte
+
+// Append appends the body of the reply.
+func (a Archive) Append(b []byte, _ Generation) []byte { return append(b, a...) }
+
+// ClusterMetadata tells where the nodes are. Clients leave for the node that leads, if there are
+// several: with one they stay.
+type ClusterMetadata wire.ClusterMetadata
+
+// Append appends the body of the reply.
+func (m ClusterMetadata) Append(b []byte, _ Generation) []byte {
+	return wire.ClusterMetadata(m).Append(b)
+}
+
+// ClientDetails answers me and client.get: the client and its memberships.
+type ClientDetails wire.ClientDetails
+
+// Append appends the body of the reply; GroupsCount is the length of Groups.
+func (d ClientDetails) Append(b []byte, g Generation) []byte {
+	d.UserID = g.idOut(d.UserID)
+	d.Groups = slices.Clone(d.Groups)
+	for i := range d.Groups {
+		m := &d.Groups[i]
+		m.StreamID, m.TopicID, m.GroupID = g.idOut(m.StreamID), g.idOut(m.TopicID), g.idOut(m.GroupID)
+	}
+	return wire.ClientDetails(d).Append(b)
+}
+
+// Clients answers client.list, without memberships.
+type Clients []ClientInfo
+
+// Append appends the body of the reply.
+func (c Clients) Append(b []byte, g Generation) []byte {
+	c = slices.Clone(c)
+	for i := range c {
+		c[i].UserID = g.idOut(c[i].UserID)
+	}
+	return wire.AppendClients(b, c)
+}

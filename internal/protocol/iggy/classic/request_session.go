@@ -1,0 +1,38 @@
+package classic
+
+import "galgo/internal/protocol/iggy/wire"
+
+// The commands that sign in. They are refused in the other dialect, which has its own.
+const (
+	CommandLogin          = wire.CommandLegacyLogin
+	CommandLoginWithToken = wire.CommandLegacyTokenLogin
+)
+
+// LoginRequest signs in with a password: [name][u8 length, password][u32 length, version]
+// [u32 length, context]. A [Detector] makes use of the last two.
+type LoginRequest struct {
+	Username string
+	Password string // 0..255 bytes on the wire; never logged
+	Version  string
+	Context  string
+}
+
+// DecodeLoginRequest reads the body.
+func DecodeLoginRequest(g Generation, body []byte) (LoginRequest, error) {
+	r := read(g, "login", body)
+	return result(&r, LoginRequest{
+		Username: r.Name("username"),
+		Password: r.String8("password"),
+		Version:  r.String32("version"),
+		Context:  r.String32("context"),
+	})
+}
+
+// TokenLoginRequest signs in with a personal access token: [name].
+type TokenLoginRequest struct{ Token string } // never logged
+
+// DecodeTokenLoginRequest reads the body.
+func DecodeTokenLoginRequest(g Generation, body []byte) (TokenLoginRequest, error) {
+	r := read(g, "login with token", body)
+	return result(&r, TokenLoginRequest{Token: r.Name("token")})
+}

@@ -1,0 +1,156 @@
+package kafka
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/transport"
+)
+
+const (
+	// frameTime bounds how long a frame may take, either way: it holds memory meanwhile.
+	frameTime = time.Minute
+	// lingerTime is how long requests are still served whose client has gone. Clients commit or leave, and close at once.
+	lingerTime = time.Second
+	readBuffer = 8 << 10
+)
+
+// connection is that of a client. One goroutine reads requests and starts those of pipelined APIs. Another one serves all
+// others, and writes the answers in order.
+type connection struct {
+	server *Server
+	socket transport.Conn
+	conn   *broker.Conn
+	cancel context.CancelFunc
+	in     *bufio.Reader
+	queue  chan *request
+	held   *semaphore.Weighted // bytes of the requests in flight
+	alone  sync.WaitGroup      // the request that is served alone
+	login  login               // changed by such requests, and by the reader between them
+
+	lanes   lanes // of the reader
+	fetches fetchSession
+	starved *partitionName // see fetching.noteStarved
+	stalls  stalls
+
+	committedIn string // the group of the last commit from outside a group; see isSeek
+}
+
+// Serve serves a connection until it or the context ends, and closes it.
+func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { socket.Close() })
+	c := &connection{
+		server: s, socket: socket, cancel: cancel, in: bufio.NewReaderSize(socket, readBuffer),
+		queue: make(chan *request, s.cfg.Limits.RequestsPerConnection), held: semaphore.NewWeighted(int64(s.cfg.Limits.BytesPerConnection)),
+	}
+	c.login.overdue = time.AfterFunc(loginTime, cancel)
+	defer c.login.overdue.Stop()
+	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
+	c.stalls = newStalls(c)
+	defer c.conn.Disconnect()
+	defer c.fetches.close(s.data)
+	var answering sync.WaitGroup
+	answering.Go(c.answerAll)
+	c.report(c.readAll(ctx))
+	close(c.queue)
+	defer time.AfterFunc(lingerTime, cancel).Stop()
+	answering.Wait()
+}
+
+func (c *connection) readAll(ctx context.Context) error {
+	for {
+		if _, err := c.in.Peek(1); err != nil { // before the wait, so that a request that waits ends with its client
+			return err
+		}
+		if c.alone.Wait(); ctx.Err() != nil {
+			return ctx.Err()
+		}
+		r := &request{ctx: ctx, server: c.server, link: c}
+		if err := c.read(r); err != nil {
+			r.cleanUp()
+			return err
+		}
+		c.admit(r)
+	}
+}
+
+func (c *connection) admit(r *request) {
+	r.conn = c.conn.Request()
+	serve := c.gate(r)
+	if serve == nil && r.api.start != nil {
+		r.finish = r.api.start(r)
+		r.recycleFrame()
+		c.queue <- r
+		return
+	}
+	if serve == nil {
+		serve = r.api.serve
+	}
+	r.finish = func() kmsg.Response { return serve(r) }
+	c.alone.Add(1)
+	r.afterwards(c.alone.Done)
+	c.queue <- r
+}
+
+func (c *connection) answerAll() {
+	for r := range c.queue {
+		answer := c.finish(r)
+		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: r.conn.Begun(), Code: r.outcome})
+		if r.last != nil {
+			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.last))
+		}
+		var err error
+		if answer != nil {
+			err = c.write(r, answer)
+		}
+		if err != nil {
+			c.report(err)
+		}
+		if err != nil || r.last != nil {
+			c.Close()
+		}
+		r.cleanUp()
+	}
+}
+
+// finish returns the response. A request that is served alone waits for as long as its client asks, as a fetch or a
+// join does, so its memory counts as held by the client meanwhile.
+func (c *connection) finish(r *request) kmsg.Response {
+	if r.api.start == nil && r.charged {
+		c.stalls.begin(0)
+		defer c.stalls.end(0)
+	}
+	return r.finish()
+}
+
+// report writes why the connection ends.
+func (c *connection) report(err error) {
+	if _, ok := errors.AsType[fault](err); ok {
+		c.conn.Fault("connection closed at kafka.address", slog.String("reason", err.Error()))
+		return
+	}
+	c.conn.Ended(err)
+}
+
+// Close implements broker.Link.
+func (c *connection) Close() { c.cancel() }
+
+// Flush implements broker.Link. No answer waits in a buffer.
+func (*connection) Flush() {}
+
+// Writing implements broker.Link. The broker asks it only of connections with a session.
+func (*connection) Writing() bool { return false }
+
+// SessionEnded implements broker.Link.
+func (c *connection) SessionEnded(schema.SessionEnd) { c.Close() }

@@ -1,0 +1,100 @@
+package kafka
+
+import (
+	"strconv"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/records"
+)
+
+func dataAPIs() []api {
+	return []api{
+		pipeline(0, 13, broker.KindSend, produce), // from 0, or librdkafka before 2.11.1 does not compress
+		handle(0, 5, broker.KindRead, initProducerID),
+		handle(4, 18, broker.KindPoll, fetch),
+		handle(1, 10, broker.KindRead, listOffsets),
+		handle(0, 4, broker.KindRead, offsetForLeaderEpoch),
+		handle(0, 2, broker.KindChange, deleteRecords),
+	}
+}
+
+// dataState is what the APIs of this file share over all connections.
+type dataState struct {
+	decoders decoders
+	// windows bound the batches in flight to a partition, by its group, to what its queue takes. Producers then wait,
+	// where a refusal would cost them a pause or, with acks 0, their records.
+	windows    [1024]chan struct{}
+	remembered atomic.Int64 // partitions in fetch sessions
+	times      timeIndex
+}
+
+func newDataState(cfg *config.Config) *dataState {
+	s := &dataState{decoders: newDecoders()}
+	for i := range s.windows {
+		s.windows[i] = make(chan struct{}, cfg.Partition.PrepareQueueDepth)
+	}
+	return s
+}
+
+// partitionName is a partition as a request names it: by the name of its topic, or by the id.
+type partitionName struct {
+	topic string
+	id    [16]byte
+	index int32
+}
+
+// partitionLog is a partition that was found, with what its topic says about records.
+type partitionLog struct {
+	broker.Log
+	topic *metadata.Topic
+}
+
+// openLog finds a partition and checks a right on it. The code is Kafka's.
+func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, int16) {
+	e, told := r.topic(n.topic, n.id)
+	if told != 0 {
+		return partitionLog{}, told
+	}
+	l, code := r.conn.OpenLog(r.session, e.Topic, uint32(n.index), rule)
+	return partitionLog{l, e.Topic}, r.code(code)
+}
+
+func (l *partitionLog) setting(name string) string { return l.topic.Options.Kafka.Get(name) }
+
+func (l *partitionLog) style() records.Style {
+	return records.Style{Codec: records.CodecNamed(l.setting("compression.type")), AppendTime: l.setting("message.timestamp.type") == "LogAppendTime", Base: int64(l.Base())}
+}
+
+// batchMax is max.message.bytes, if the topic has one.
+func (l *partitionLog) batchMax() (bytes int, set bool) {
+	if text := l.setting("max.message.bytes"); text != "" {
+		bytes, err := strconv.Atoi(text)
+		return bytes, err == nil
+	}
+	return 0, false
+}
+
+// offsetForLeaderEpoch is asked by a client that has an epoch from elsewhere, as with a committed offset that was
+// copied. Nothing that was served is ever cut off, so every epoch ends where the partition does.
+func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	answer := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for _, t := range q.Topics {
+		topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			a := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: leaderEpoch, EndOffset: -1}
+			l, code := r.describeLog(partitionName{topic: t.Topic, index: p.Partition})
+			if a.ErrorCode = code; code == 0 && p.LeaderEpoch >= 0 {
+				span, code := r.confirmedSpan(&l)
+				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.End), code
+			}
+			topic.Partitions = append(topic.Partitions, a)
+		}
+		answer.Topics = append(answer.Topics, topic)
+	}
+	return answer
+}

@@ -1,0 +1,67 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"runtime"
+
+	"galgo/internal/protocol/kafka/records"
+)
+
+const (
+	// decodersMax bounds the compressed batches of each size class that are open at a time.
+	decodersMax = 4
+	// smallBatchMax is the size without compression up to which a batch is small.
+	smallBatchMax = 4 << 20
+)
+
+// decoders bound the memory of compressed batches that are being opened. A large batch may take as much as a frame, and
+// keeps its decoder for long, so small ones have their own.
+type decoders struct{ small, large chan *records.Decoder }
+
+func newDecoders() decoders {
+	count := min(runtime.GOMAXPROCS(0), decodersMax)
+	d := decoders{make(chan *records.Decoder, count), make(chan *records.Decoder, count)}
+	for range count {
+		d.small <- new(records.Decoder)
+		d.large <- new(records.Decoder)
+	}
+	return d
+}
+
+// measure checks a batch, and returns its size as it is stored, at most limit. Without an error the caller builds it
+// with the decoder and then calls done.
+func (r *request) measure(ctx context.Context, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
+	if p.Codec == records.None {
+		d = new(records.Decoder)
+		size, err = d.Measure(p, limit)
+		return d, size, func() {}, err
+	}
+	if limit > smallBatchMax {
+		d, size, done, err = r.measureWith(ctx, r.server.data.decoders.small, p, smallBatchMax)
+		if !errors.Is(err, records.ErrTooLarge) {
+			return d, size, done, err
+		}
+	}
+	return r.measureWith(ctx, r.server.data.decoders.large, p, limit)
+}
+
+func (r *request) measureWith(ctx context.Context, free chan *records.Decoder, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
+	if len(free) == 0 {
+		defer r.server.broker.Limits().Wait("kafka_decompression")()
+	}
+	select {
+	case d = <-free:
+	case <-ctx.Done():
+		return nil, 0, nil, errNoRoom
+	}
+	done = func() {
+		d.Reset()
+		free <- d
+	}
+	size, err = d.Measure(p, limit)
+	if err != nil {
+		done()
+	}
+	return d, size, done, err
+}

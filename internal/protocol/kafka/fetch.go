@@ -1,0 +1,265 @@
+package kafka
+
+import (
+	"math"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/records"
+)
+
+const (
+	// fetchBytesMax bounds an answer, but for its first record. A longer one is no faster.
+	fetchBytesMax = 8 << 20
+	fetchWaitMax  = time.Minute
+	// fetchCopies is how often the bytes of an answer are in memory: as they are read, as records, in the frame.
+	fetchCopies   = 3
+	fetchZstdFrom = 10
+)
+
+// wanted is a partition that a consumer fetches.
+type wanted struct {
+	partitionName
+	offset int64
+	bytes  int
+	told   offsets // in the last answer of its session
+}
+
+type offsets struct{ first, end int64 }
+
+var noOffsets = offsets{-1, -1}
+
+// fetched is what a fetch has found in a partition.
+type fetched struct {
+	*wanted
+	log      partitionLog
+	code     int16
+	has      offsets
+	from, to int // in the buffer
+}
+
+// fetching is a fetch that is being served. It looks at all its partitions, and if they have too little it lets go of
+// that, waits, and looks again.
+type fetching struct {
+	*request
+	parts []fetched
+	limit int
+	first int // the index of the partition that is read first
+	harvest
+}
+
+// harvest is what one look has found.
+type harvest struct {
+	*fetchBuffer // nil while nothing was read
+	charge       int64
+	room         int // bytes that may still be read
+	messages     int
+	stored       int  // their bytes as they are stored, which the limits count
+	plain        int  // as records without compression, which the minimum counts
+	urgent       bool // waiting would not help: there is an error, or more than fits
+}
+
+type fetchBuffer struct {
+	encoder records.Encoder
+	bytes   []byte
+}
+
+var fetchBuffers = sync.Pool{New: func() any { return new(fetchBuffer) }}
+
+func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
+	answer, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
+	all, refusal := session.begin(r, q)
+	if refusal != nil {
+		answer.ErrorCode = refusal.Code
+		return answer
+	}
+	f := &fetching{request: r, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
+	r.afterwards(f.release)
+	r.encoded = f.keepFrame
+	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
+	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
+	for f.look(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.look(all, last) {
+		last = !f.await(int(q.MinBytes)-f.plain, deadline)
+	}
+	r.server.broker.Counters().Served(f.messages, f.stored)
+	for i := range f.parts {
+		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.to > p.from || p.has != p.told {
+			f.tell(answer, p)
+		}
+	}
+	answer.SessionID = session.end(f.parts)
+	f.noteStarved(answer.SessionID != 0)
+	return answer
+}
+
+// look reads the partitions whose figures show news. The last look reads all: only that shows a replica that is cut off.
+func (f *fetching) look(all []*wanted, last bool) {
+	expected, first, messageSize := 0, 0, int64(0)
+	for i, w := range all {
+		p := fetched{wanted: w}
+		if p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll); p.code == 0 {
+			w.offset = p.log.Resume(w.offset)
+			figures := &p.log.Figures
+			p.has = offsets{int64(figures.FirstOffset), int64(figures.FirstOffset + figures.Messages)}
+			if p.hasNews() {
+				expected, messageSize = expected+w.bytes, max(messageSize, broker.MeanSize(figures))
+			}
+		}
+		if f.link.starved != nil && *f.link.starved == w.partitionName {
+			first = i
+		}
+		f.parts[i] = p
+	}
+	f.first = first
+	if messageSize > 0 || expected > 0 {
+		f.hold(messageSize, int64(min(expected, f.limit)))
+	}
+	for i := range f.parts {
+		p := &f.parts[(first+i)%len(f.parts)]
+		if p.code == 0 && (last || p.hasNews()) && f.ctx.Err() == nil {
+			p.code = f.read(p)
+		}
+		if p.code != 0 {
+			p.has, f.urgent = noOffsets, true
+		}
+	}
+	f.keep(int64(f.plain) * (fetchCopies - 1))
+}
+
+// hold waits for the memory of a response, which gets less room than expected when memory is short. It gets none only
+// if the connection ends.
+func (f *fetching) hold(messageSize, expected int64) {
+	charge, _, _ := f.conn.AcquireResponse(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
+	f.charge, f.room = charge, int(min(expected, charge/fetchCopies))
+}
+
+// keep corrects what the fetch holds of the budget to so many bytes.
+func (f *fetching) keep(bytes int64) {
+	f.server.broker.Memory().Adjust(bytes - f.charge)
+	f.charge = bytes
+}
+
+// keepFrame frees all but the frame of the response, which the client may leave unread for a long time.
+func (f *fetching) keepFrame(size int) {
+	f.recycleBuffer()
+	if f.charge > 0 {
+		f.keep(int64(size))
+	}
+}
+
+// noteStarved has the next fetch begin at the first partition whose records did not fit. A session does that by the order
+// of its partitions, but some clients have none and always name theirs in the same order.
+func (f *fetching) noteStarved(inSession bool) {
+	f.link.starved = nil
+	if inSession {
+		return
+	}
+	for i := range f.parts {
+		p := &f.parts[(f.first+i)%len(f.parts)]
+		if p.code == 0 && p.to == p.from && p.offset < p.has.end {
+			f.link.starved = new(p.partitionName)
+			return
+		}
+	}
+}
+
+func (p *fetched) hasNews() bool { return p.offset != p.has.end || p.log.Figures.Behind }
+
+// read says that an offset is out of range only after the primary has confirmed it: a consumer would begin anew.
+func (f *fetching) read(p *fetched) int16 {
+	if p.log.style().Codec == records.Zstd && f.version < fetchZstdFrom {
+		return kerr.UnsupportedCompressionType.Code
+	}
+	code := f.readHere(p)
+	if code == galgo.CodeInvalidOffset && p.offset >= 0 {
+		if code = f.conn.ConfirmLog(f.ctx, f.session, &p.log.Log); code == galgo.CodeOK {
+			code = f.readHere(p)
+		}
+	}
+	return f.readCode(code)
+}
+
+func (f *fetching) readHere(p *fetched) galgo.Code {
+	room, count, next := min(p.bytes, f.room), uint32(math.MaxUint32), p.offset
+	if room <= 0 && f.messages > 0 {
+		count = 0
+	}
+	span, code := f.conn.ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, room, func(m *broker.Messages) {
+		if m.First == uint64(p.offset) && (m.Bytes <= room || f.messages == 0) { // the first record may have any size
+			f.take(p, m)
+			next += int64(m.Count)
+		}
+	})
+	p.has = offsets{int64(span.First), int64(span.End)}
+	if code == galgo.CodeOK && (p.offset < p.has.first || p.offset > p.has.end) {
+		return galgo.CodeInvalidOffset
+	}
+	f.urgent = f.urgent || next < p.has.end
+	return code
+}
+
+func (f *fetching) take(p *fetched, m *broker.Messages) {
+	if f.fetchBuffer == nil {
+		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
+	}
+	style := p.log.style()
+	if style.Codec == records.AsProduced && f.version < fetchZstdFrom { // it might be one that this client cannot read
+		style.Codec = records.None
+	}
+	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
+	p.from, p.to = len(f.bytes), len(longer)
+	f.bytes, f.plain = longer, f.plain+plain
+	f.messages, f.stored, f.room = f.messages+int(m.Count), f.stored+m.Bytes, f.room-m.Bytes
+}
+
+// readCode is code for a read. Java's consumer fails at the code of an open outcome, and a read has none.
+func (r *request) readCode(code galgo.Code) int16 {
+	if code == galgo.CodeTransientNotCommitted {
+		code = galgo.CodeTransientNotAccepted
+	}
+	return r.code(code)
+}
+
+func (f *fetching) await(bytes int, deadline time.Time) bool {
+	f.release()
+	logs := make([]broker.Log, len(f.parts))
+	for i := range f.parts {
+		logs[i] = f.parts[i].log.Log
+	}
+	return f.conn.AwaitLogs(f.ctx, logs, uint64(bytes), deadline)
+}
+
+func (f *fetching) release() {
+	f.recycleBuffer()
+	f.keep(0)
+	f.harvest = harvest{}
+}
+
+func (f *fetching) recycleBuffer() {
+	if b := f.fetchBuffer; b != nil && cap(b.bytes) <= pooledMax {
+		b.bytes = b.bytes[:0]
+		fetchBuffers.Put(b)
+	}
+	f.fetchBuffer = nil
+}
+
+// tell adds a partition to the answer.
+func (f *fetching) tell(answer *kmsg.FetchResponse, p *fetched) {
+	a := kmsg.NewFetchResponseTopicPartition()
+	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail at null
+	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
+	if p.told = p.has; p.to > p.from {
+		a.RecordBatches = f.bytes[p.from:p.to]
+	}
+	if n := len(answer.Topics); n == 0 || answer.Topics[n-1].Topic != p.topic || answer.Topics[n-1].TopicID != p.id {
+		answer.Topics = append(answer.Topics, kmsg.FetchResponseTopic{Topic: p.topic, TopicID: p.id})
+	}
+	topic := &answer.Topics[len(answer.Topics)-1]
+	topic.Partitions = append(topic.Partitions, a)
+}

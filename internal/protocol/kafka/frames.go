@@ -1,0 +1,250 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/protocol/transport"
+)
+
+const (
+	lengthSize = 4
+	startSize  = 8  // length, key and version
+	headerMin  = 10 // key, version, correlation, length of the client id
+
+	strangerFrameMax = 16 << 10 // before the client is known
+	plainFrameMax    = 2 << 20  // of all requests but Produce
+	smallFrame       = 1 << 10  // takes no room, so that heartbeats never wait behind messages
+)
+
+// fault is what a client did wrong. The protocol has no answer for it, so the log tells.
+type fault struct{ error }
+
+func faultf(format string, args ...any) error { return fault{fmt.Errorf(format, args...)} }
+
+// read reads a request of which the first byte has come.
+func (c *connection) read(r *request) error {
+	c.socket.SetReadDeadline(time.Now().Add(frameTime))
+	size, err := c.readStart(r)
+	if err != nil {
+		return err
+	}
+	held, err := c.takeRoom(r, size)
+	if err != nil {
+		return err
+	}
+	c.socket.SetReadDeadline(time.Now().Add(frameTime))
+	defer c.socket.SetReadDeadline(time.Time{})
+	frame := r.newFrame(size)
+	if err := c.fill(frame, held); err != nil {
+		return err
+	}
+	settle, err := c.takeGrowth(r, size)
+	if err != nil {
+		return err
+	}
+	entries, err := r.decode(frame)
+	if err != nil {
+		return faultf("%s version %d of client %.100q: %w", kmsg.NameForKey(r.api.key), r.version, r.clientID, err)
+	}
+	settle(entries)
+	return nil
+}
+
+// fill reads a frame for which the request holds so many bytes of the server's room.
+func (c *connection) fill(frame []byte, held int64) error {
+	if held > 0 && c.in.Buffered() < len(frame) {
+		return c.stalls.reading.ReadFull(c.in, frame, held)
+	}
+	_, err := io.ReadFull(c.in, frame)
+	return err
+}
+
+// readStart finds the API and the length of a request, before any memory is spent on it.
+func (c *connection) readStart(r *request) (size int, err error) {
+	start, err := c.in.Peek(startSize)
+	if err != nil {
+		return 0, err
+	}
+	size, key := int(int32(binary.BigEndian.Uint32(start))), int16(binary.BigEndian.Uint16(start[lengthSize:]))
+	least := headerMin
+	if r.bare = c.login.step == stepBareToken; r.bare {
+		key, least = kmsg.SASLAuthenticate.Int16(), 0
+	}
+	r.api = c.server.apis[key]
+	switch most, why := c.frameMax(key); {
+	case transport.Known(start) || size < least || size > most && !c.login.spoke || r.api == nil && kmsg.RequestForKey(key) == nil:
+		return 0, fault{foreign(start)}
+	case r.api == nil:
+		return 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
+	case size > most:
+		return 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
+	}
+	c.login.spoke = true
+	_, err = c.in.Discard(lengthSize)
+	return size, err
+}
+
+func (c *connection) frameMax(key int16) (_ int, why string) {
+	switch {
+	case c.login.session == nil && c.server.cfg.Kafka.AnonymousUser == "":
+		return strangerFrameMax, "without a login: " + signInAdvice
+	case key == kmsg.Produce.Int16():
+		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"
+	}
+	return plainFrameMax, "at most: ask for less at a time"
+}
+
+func foreign(start []byte) error {
+	e := &transport.ForeignError{Spoke: transport.Spoken(start), Works: "this port speaks Kafka's protocol, clients of galgo and Apache Iggy use tcp.address"}
+	switch e.Spoke {
+	case transport.SpokenHTTP:
+		e.Works = "HTTP is served at http.address"
+	case transport.SpokenTLS:
+		e.Works = "turn TLS off in the client, or set kafka.tls.enabled"
+	}
+	return e
+}
+
+// isFree reports whether a request takes no room. Strangers must not keep others waiting.
+func (c *connection) isFree(size int) bool {
+	return size <= smallFrame || c.login.session == nil && size <= strangerFrameMax
+}
+
+// takeRoom waits until there is room for the bytes of a request, and returns what it holds of the server's room.
+func (c *connection) takeRoom(r *request, size int) (held int64, err error) {
+	if c.isFree(size) {
+		return 0, nil
+	}
+	s := c.server
+	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.shareMax)
+	if err := c.held.Acquire(r.ctx, own); err != nil {
+		return 0, err
+	}
+	if err := s.room.Acquire(r.ctx, shared); err != nil {
+		return 0, err
+	}
+	r.charged = true
+	c.stalls.room.Add(shared)
+	r.afterwards(func() {
+		c.held.Release(own)
+		c.stalls.room.Add(-shared)
+		s.room.Release(shared)
+	})
+	return shared, nil
+}
+
+// takeGrowth waits until there is room for the most that a request can grow to. It comes after the last byte, so that a
+// client that stalls holds none. settle gives back what was not needed.
+func (c *connection) takeGrowth(r *request, size int) (settle func(entries int), err error) {
+	s := c.server
+	taken := min(decodedMax(r.api.key, size)-int64(size), s.shareMax)
+	if taken == 0 || c.isFree(size) {
+		return func(int) {}, nil
+	}
+	if err := s.growth.Acquire(r.ctx, taken); err != nil {
+		return nil, err
+	}
+	c.stalls.growth.Add(taken)
+	release := func(n int64) {
+		taken -= n
+		c.stalls.growth.Add(-n)
+		s.growth.Release(n)
+	}
+	r.afterwards(func() { release(taken) })
+	return func(entries int) { release(max(0, taken-int64(size+entries*entrySize))) }, nil
+}
+
+// decode reads header and body, and returns how many entries the lists of the body have.
+func (r *request) decode(frame []byte) (entries int, err error) {
+	if r.bare {
+		r.body = &kmsg.SASLAuthenticateRequest{SASLAuthBytes: frame}
+		return 0, nil
+	}
+	b := kbin.Reader{Src: frame}
+	r.body = kmsg.RequestForKey(b.Int16())
+	r.version, r.correlation = b.Int16(), b.Int32()
+	if id := b.NullableString(); id != nil {
+		r.clientID = *id
+	}
+	switch {
+	case r.version > r.api.newest && r.api.key == kmsg.ApiVersions.Int16():
+		return 0, nil
+	case r.version < r.api.oldest || r.version > r.api.newest:
+		return 0, fmt.Errorf("versions %d to %d are served; if the client has a setting for Kafka's version, set it to 2.8.0", r.api.oldest, r.api.newest)
+	}
+	if r.body.SetVersion(r.version); r.body.IsFlexible() {
+		kmsg.SkipTags(&b)
+	}
+	if err := b.Complete(); err != nil {
+		return 0, errCutShort
+	}
+	return decodeBody(r.body, b.Src)
+}
+
+var answerBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// pooledMax is the size of the largest buffer that is used again.
+const pooledMax = 16 << 20
+
+func (c *connection) write(r *request, answer kmsg.Response) error {
+	buffer := answerBuffers.Get().(*[]byte)
+	if *buffer = r.encode((*buffer)[:0], answer); *buffer == nil {
+		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
+	}
+	frame := *buffer
+	if len(frame) < cap(frame)/4 && cap(frame) > broker.WritePiece {
+		// A client that does not read must not keep a buffer that is much larger than what it is charged for.
+		frame = slices.Clone(frame)
+		recycleAnswerBuffer(buffer)
+	} else {
+		defer recycleAnswerBuffer(buffer)
+	}
+	if r.encoded != nil {
+		r.encoded(len(frame))
+	}
+	return c.writeFrame(frame)
+}
+
+func recycleAnswerBuffer(buffer *[]byte) {
+	if cap(*buffer) <= pooledMax {
+		answerBuffers.Put(buffer)
+	}
+}
+
+func (c *connection) writeFrame(frame []byte) error {
+	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
+	c.stalls.begin(len(frame))
+	defer c.stalls.end(len(frame))
+	for piece := range slices.Chunk(frame, broker.WritePiece) {
+		if _, err := c.socket.Write(piece); err != nil {
+			return err
+		}
+		c.stalls.moved(len(piece))
+	}
+	return nil
+}
+
+// encode writes the frame of an answer into an empty buffer. It returns nil if a field is longer than the protocol allows.
+func (r *request) encode(b []byte, answer kmsg.Response) []byte {
+	if b = kbin.AppendInt32(b, 0); r.bare {
+		return b
+	}
+	b = kbin.AppendInt32(b, r.correlation)
+	if answer.SetVersion(r.version); answer.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
+		b = append(b, 0) // no tags
+	}
+	if b = answer.AppendTo(b); b == nil {
+		return nil
+	}
+	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthSize))
+	return b
+}

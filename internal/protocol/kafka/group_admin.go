@@ -1,0 +1,143 @@
+package kafka
+
+import (
+	"maps"
+	"math"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+// listGroups lists none but at the coordinator: clients ask every node, and put the answers together.
+func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
+	s, a := r.surveyGroups(), new(kmsg.ListGroupsResponse)
+	if !r.refresh() {
+		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
+	}
+	if !s.here {
+		return a
+	}
+	names := slices.Collect(maps.Keys(s.own()))
+	for k := range s.view.KafkaGroups() {
+		names = append(names, k.Name)
+	}
+	slices.Sort(names)
+	states, types := wordFilter(q.StatesFilter), wordFilter(q.TypesFilter)
+	for _, name := range slices.Compact(names) {
+		summary := s.summary(name)
+		g := kmsg.ListGroupsResponseGroup{Group: name, ProtocolType: summary.Type, GroupState: string(summary.State), GroupType: "classic"}
+		if summary.Assigns {
+			g.GroupType = "consumer"
+		}
+		if states(g.GroupState) && types(g.GroupType) && broker.MaySeeKafkaGroup(s.view, r.session.Actor, name) {
+			a.Groups = append(a.Groups, g)
+		}
+	}
+	return a
+}
+
+// wordFilter passes the words in any case; all if there is none.
+func wordFilter(words []string) func(string) bool {
+	set := map[string]bool{}
+	for _, w := range words {
+		set[strings.ToLower(w)] = true
+	}
+	return func(w string) bool { return len(set) == 0 || set[strings.ToLower(w)] }
+}
+
+func describeGroups(r *request, q *kmsg.DescribeGroupsRequest) kmsg.Response {
+	s, a := r.surveyGroups(), new(kmsg.DescribeGroupsResponse)
+	for _, name := range q.Groups {
+		g, err := s.group(name, false)
+		told := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		switch {
+		case err == nil:
+			describeClassic(g, &told)
+		case err != kerr.GroupIDNotFound || q.Version >= 6:
+			told.ErrorCode, told.ErrorMessage = err.Code, &err.Description
+		}
+		a.Groups = append(a.Groups, told)
+	}
+	return a
+}
+
+func describeClassic(g *coordinator.Group, told *kmsg.DescribeGroupsResponseGroup) {
+	told.State, told.ProtocolType = string(g.State), g.Type
+	for _, m := range g.Members {
+		member := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.ID, InstanceID: m.Instance, ClientID: m.Name, ClientHost: clientHost(m)}
+		if g.State == coordinator.Stable {
+			told.Protocol, member.MemberAssignment = g.Protocol, m.Assignment
+			member.ProtocolMetadata, _ = m.Metadata(g.Protocol)
+		}
+		told.Members = append(told.Members, member)
+	}
+}
+
+// clientHost has the form that Java gives an address.
+func clientHost(m *coordinator.Member) string {
+	host, _, _ := net.SplitHostPort(m.Address)
+	return "/" + host
+}
+
+// groupOperations says that who may see a group may do everything with it.
+func groupOperations(asked bool, err *kerr.Error) int32 {
+	if !asked || err != nil && err != kerr.GroupIDNotFound {
+		return math.MinInt32
+	}
+	return 1<<kmsg.ACLOperationRead | 1<<kmsg.ACLOperationDelete | 1<<kmsg.ACLOperationDescribe
+}
+
+func consumerGroupDescribe(r *request, q *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
+	s, a := r.surveyGroups(), new(kmsg.ConsumerGroupDescribeResponse)
+	for _, name := range q.Groups {
+		g, err := s.group(name, true)
+		told := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		if err == nil {
+			s.describeConsumers(g, &told)
+		} else {
+			told.ErrorCode, told.ErrorMessage = err.Code, &err.Description
+		}
+		a.Groups = append(a.Groups, told)
+	}
+	return a
+}
+
+func (s *groupSurvey) describeConsumers(g *coordinator.Group, told *kmsg.ConsumerGroupDescribeResponseGroup) {
+	const ofConsumerProtocol = 1
+	told.State, told.Epoch, told.AssignmentEpoch, told.AssignorName = string(g.State), g.Generation, g.Generation, g.Protocol
+	for _, m := range g.Members {
+		told.Members = append(told.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
+			MemberID: m.ID, InstanceID: m.Instance, RackID: m.Rack, MemberEpoch: m.Epoch, ClientID: m.Name, ClientHost: clientHost(m),
+			SubscribedTopics: m.Topics, SubscribedTopicRegex: &m.Regex, MemberType: ofConsumerProtocol,
+			Assignment: s.assignment(m.Assigned), TargetAssignment: s.assignment(m.Target),
+		})
+	}
+}
+
+func (s *groupSurvey) assignment(share coordinator.Share) (a kmsg.Assignment) {
+	for _, id := range coordinator.SortedIDs(share) {
+		if e, _ := s.lookUpID(id); e.Topic != nil {
+			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: topicName(e), Partitions: share[id]})
+		}
+	}
+	return a
+}
+
+func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
+	s, a := r.surveyGroups(), new(kmsg.DeleteGroupsResponse)
+	for _, name := range q.Groups {
+		err := r.tellGroup(name, func(h *groupHost) *kerr.Error { return h.delete(r.session.Actor) })
+		if err == kerr.GroupIDNotFound && len(s.own()[name]) > 0 { // they share nothing but a name, and are deleted one by one
+			err = kerr.GroupAuthorizationFailed
+		}
+		r.auditGroup(name, coordinator.Code(err))
+		a.Groups = append(a.Groups, kmsg.DeleteGroupsResponseGroup{Group: name, ErrorCode: coordinator.Code(err)})
+	}
+	return a
+}

@@ -1,0 +1,83 @@
+package kafka
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+// auditedOffsetsMax bounds the partitions that one audit record names.
+const auditedOffsetsMax = 50
+
+// auditGroup records a request about a group, with Kafka's code as its outcome.
+func (r *request) auditGroup(group string, code int16, about ...slog.Attr) {
+	outcome := galgo.CodeError
+	switch err := kerr.TypedErrorForCode(code); err {
+	case nil:
+		outcome = galgo.CodeOK
+	case kerr.GroupAuthorizationFailed, kerr.TopicAuthorizationFailed:
+		outcome = galgo.CodeUnauthorized
+	case kerr.GroupIDNotFound:
+		outcome = galgo.CodeConsumerGroupNameNotFound
+	case kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress:
+		outcome = galgo.CodeTransientNotAccepted
+		if r.outcome == galgo.CodeTransientNotCommitted {
+			outcome = r.outcome
+		}
+	default:
+		about = append(about, slog.String("error", err.Message))
+	}
+	about = append([]slog.Attr{slog.String("group", fmt.Sprintf("%.255s", group))}, about...)
+	r.conn.Audit(r.session.Actor, kmsg.NameForKey(r.api.key), outcome, about...)
+}
+
+// auditOffsets records commits or deletions of offsets that were run with the result err.
+// offsets describes them as the client asked.
+func (r *request) auditOffsets(group string, list []commit, err *kerr.Error, offsets []string) {
+	code := coordinator.Code(err)
+	for i := 0; i < len(list) && code == 0; i++ { // after an error the host may still be setting the codes
+		code = list[i].code
+	}
+	offsets = offsets[:min(len(offsets), auditedOffsetsMax)]
+	r.auditGroup(group, code, slog.String("offsets", strings.Join(offsets, " ")), slog.Int("partitions", len(list)))
+}
+
+// committed describes the offsets of a request as topic/partition=offset.
+func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
+	for _, t := range q.Topics {
+		name := t.Topic
+		if e, code := r.lookUpID(t.TopicID); code == galgo.CodeOK {
+			name = topicName(e)
+		}
+		for _, p := range t.Partitions {
+			offsets = append(offsets, fmt.Sprintf("%.249s/%d=%d", name, p.Partition, p.Offset))
+		}
+	}
+	return offsets
+}
+
+// isSeek reports whether a commit from outside a group is recorded. Tools reset offsets that way, but consumers that
+// assign partitions themselves also commit so, every few seconds. Their commits move forward, in one group, as its owner.
+func (r *request) isSeek(view *metadata.View, group string, list []commit) bool {
+	first := r.link.committedIn != group
+	r.link.committedIn = group
+	return first || slices.ContainsFunc(list, func(c commit) bool {
+		if c.topic == nil {
+			return false
+		}
+		g, ok := view.ConsumerGroup(c.topic, galgo.NamedID(group))
+		if !ok || !g.KeepsOffsets() {
+			return true
+		}
+		stored, _ := g.Kafka.Offset(c.Partition)
+		return c.Next < stored.Next || g.Kafka.Owner != metadata.Actor{} && g.Kafka.Owner != r.session.Actor
+	})
+}

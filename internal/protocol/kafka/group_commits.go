@@ -1,0 +1,151 @@
+package kafka
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+// commit is what a request does in one partition. It is not run if it has a code already.
+type commit struct {
+	metadata.KafkaCommit
+	topic *metadata.Topic
+	code  int16
+}
+
+// offsetTopic finds a topic whose offsets a request reads or writes. The code is Kafka's.
+func (r *request) offsetTopic(view *metadata.View, name string, id [16]byte) (*metadata.Topic, int16) {
+	e, code := r.lookUp(name, id)
+	switch {
+	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
+		return nil, kerr.UnknownTopicID.Code
+	case code == galgo.CodeOK && !r.mayPoll(view, e.Topic):
+		code = galgo.CodeUnauthorized
+	}
+	return e.Topic, r.code(code)
+}
+
+// commitIn makes the commit in a partition of what offsetTopic has returned.
+func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetCommitRequestTopicPartition) commit {
+	if code != 0 {
+		return commit{code: code}
+	}
+	text := *cmp.Or(q.Metadata, new(""))
+	switch p, ok := partitionIn(view, t, q.Partition); {
+	case !ok:
+		return commit{code: kerr.UnknownTopicOrPartition.Code}
+	case len(text) > metadata.KafkaTextMax:
+		return commit{code: kerr.OffsetMetadataTooLarge.Code}
+	default:
+		return commit{KafkaCommit: metadata.CommitIn(p, p.FromKafkaOffset(q.Offset), q.LeaderEpoch, text), topic: t}
+	}
+}
+
+// commit runs commits, unless the group refuses. It sets their codes; with an error they must not be read any more.
+func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
+	barred := false
+	err := r.tellGroup(group, func(h *groupHost) *kerr.Error {
+		h.commitAs(r.session.Actor)
+		err := check(h)
+		for i := range list {
+			switch c := &list[i]; {
+			case err != nil, c.code != 0:
+			case r.isBarred(h, c.topic):
+				barred = true
+				c.code = kerr.GroupAuthorizationFailed.Code
+			case isOccupied(h.view, c.topic, h.name): // the log would refuse it too, but leave a group behind
+				c.code = commitErrors[metadata.KafkaOccupied].Code
+			default:
+				h.commits, h.outcomes = append(h.commits, c.KafkaCommit), append(h.outcomes, &c.code)
+			}
+		}
+		return err
+	})
+	if err == nil && barred {
+		r.refuseGroup(group)
+	}
+	return err
+}
+
+func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
+	view, _ := r.conn.Coordinating()
+	var list []commit
+	for _, asked := range q.Topics {
+		t, code := r.offsetTopic(view, asked.Topic, asked.TopicID)
+		for _, p := range asked.Partitions {
+			list = append(list, commitIn(view, t, code, p))
+		}
+	}
+	seek := q.MemberID == "" && r.isSeek(view, q.Group, list)
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.group.MayCommit(q) })
+	if seek {
+		r.auditOffsets(q.Group, list, err, r.committed(q))
+	}
+	a := new(kmsg.OffsetCommitResponse)
+	for _, asked := range q.Topics {
+		t := kmsg.OffsetCommitResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID}
+		for _, p := range asked.Partitions {
+			code := coordinator.Code(err)
+			if err == nil {
+				code, list = list[0].code, list[1:]
+			}
+			t.Partitions = append(t.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
+		}
+		a.Topics = append(a.Topics, t)
+	}
+	return a
+}
+
+func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
+	view, _ := r.conn.Coordinating()
+	var list []commit
+	var offsets []string
+	for _, asked := range q.Topics {
+		t, code := r.offsetTopic(view, asked.Topic, [16]byte{})
+		for _, p := range asked.Partitions {
+			c := commitIn(view, t, code, kmsg.OffsetCommitRequestTopicPartition{Partition: p.Partition})
+			c.Forget = true
+			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", asked.Topic, p.Partition))
+		}
+	}
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.mayForget(list) })
+	r.auditOffsets(q.Group, list, err, offsets)
+	if err != nil {
+		return &kmsg.OffsetDeleteResponse{ErrorCode: err.Code}
+	}
+	a := new(kmsg.OffsetDeleteResponse)
+	for _, asked := range q.Topics {
+		t := kmsg.OffsetDeleteResponseTopic{Topic: asked.Topic}
+		for i, p := range asked.Partitions {
+			t.Partitions = append(t.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: list[i].code})
+		}
+		a.Topics, list = append(a.Topics, t), list[len(asked.Partitions):]
+	}
+	return a
+}
+
+// mayForget refuses to delete the offsets of topics that members read.
+func (h *groupHost) mayForget(list []commit) *kerr.Error {
+	switch {
+	case h.version == 0:
+		return kerr.GroupIDNotFound
+	case len(h.group.Members) > 0 && h.group.Type != coordinator.ConsumerType:
+		return kerr.NonEmptyGroup
+	}
+	read := map[[16]byte]bool{}
+	for _, m := range h.group.Members {
+		h.eachRead(m, func(t *metadata.Topic, _ []int32) { read[topicID(t)] = true })
+	}
+	for i, c := range list {
+		if c.code == 0 && (read[topicID(c.topic)] || isOccupied(h.view, c.topic, h.name)) {
+			list[i].code = kerr.GroupSubscribedToTopic.Code
+		}
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package kafka
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+type (
+	askedOffsets = kmsg.OffsetFetchRequestGroupTopic
+	toldOffsets  = kmsg.OffsetFetchResponseGroupTopic
+	toldOffset   = kmsg.OffsetFetchResponseGroupTopicPartition
+)
+
+func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
+	s := r.surveyGroups()
+	if q.Version < 8 {
+		return s.offsetsOfOne(q)
+	}
+	a := new(kmsg.OffsetFetchResponse)
+	for _, g := range q.Groups {
+		topics, err := s.offsets(g)
+		a.Groups = append(a.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, Topics: topics, ErrorCode: coordinator.Code(err)})
+	}
+	return a
+}
+
+// offsetsOfOne serves the versions that ask for one group.
+func (s *groupSurvey) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
+	g := kmsg.OffsetFetchRequestGroup{Group: q.Group}
+	if q.Topics != nil || q.Version < 2 {
+		g.Topics = []askedOffsets{}
+	}
+	for _, t := range q.Topics {
+		g.Topics = append(g.Topics, askedOffsets{Topic: t.Topic, Partitions: t.Partitions})
+	}
+	topics, err := s.offsets(g)
+	if err != nil && q.Version < 2 { // only partitions have a code
+		for _, t := range g.Topics {
+			topics = append(topics, uncommitted(t, err.Code))
+		}
+	}
+	a := &kmsg.OffsetFetchResponse{ErrorCode: coordinator.Code(err)}
+	for _, t := range topics {
+		told := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			told.Partitions = append(told.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
+		}
+		a.Topics = append(a.Topics, told)
+	}
+	return a
+}
+
+// mayReadOffsets leaves the decision to each topic: in every protocol, who may poll it may read the offsets stored in it.
+func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
+	return view.AllowsSomewhere(who, metadata.RulePoll)
+}
+
+func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffsets, err *kerr.Error) {
+	if err = s.check(q.Group, mayReadOffsets); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
+		err = s.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.group.HasEpoch(*q.MemberID, q.MemberEpoch) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	all := q.Topics == nil
+	if all {
+		q.Topics = s.allPartitions(q.Group)
+	}
+	for _, asked := range q.Topics {
+		t, err := s.offsetsIn(q.Group, asked)
+		if err != nil {
+			return nil, err
+		}
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p toldOffset) bool { return all && p.Offset == -1 })
+		if !all || len(t.Partitions) > 0 {
+			list = append(list, t)
+		}
+	}
+	return list, nil
+}
+
+func (s *groupSurvey) allPartitions(group string) (topics []askedOffsets) {
+	for _, g := range s.parts(group) {
+		e := s.entryOf(g)
+		t := askedOffsets{Topic: topicName(e), TopicID: topicID(e.Topic)}
+		for p := range int32(e.Topic.Partitions) {
+			t.Partitions = append(t.Partitions, p)
+		}
+		topics = append(topics, t)
+	}
+	return topics
+}
+
+func (s *groupSurvey) offsetsIn(group string, asked askedOffsets) (toldOffsets, *kerr.Error) {
+	t, code := s.offsetTopic(s.view, asked.Topic, asked.TopicID)
+	if code == kerr.UnknownTopicOrPartition.Code {
+		return uncommitted(asked, 0), nil
+	}
+	told := uncommitted(asked, code)
+	for i := 0; i < len(told.Partitions) && code == 0; i++ {
+		p, ok := partitionIn(s.view, t, asked.Partitions[i])
+		if !ok {
+			continue
+		}
+		switch o, found, code := s.conn.KafkaOffset(s.ctx, s.view, group, p); {
+		case code != galgo.CodeOK:
+			return told, kerr.CoordinatorLoadInProgress
+		case !s.spend(surveyEntry + len(o.Text)):
+			return told, kerr.InvalidRequest
+		case found:
+			told.Partitions[i] = toldOffset{Partition: int32(p.ID), Offset: p.KafkaOffset(o.Next), LeaderEpoch: o.Epoch, Metadata: &o.Text}
+		}
+	}
+	return told, nil
+}
+
+func uncommitted(asked askedOffsets, code int16) toldOffsets {
+	t, none := toldOffsets{Topic: asked.Topic, TopicID: asked.TopicID}, ""
+	for _, p := range asked.Partitions {
+		t.Partitions = append(t.Partitions, toldOffset{Partition: p, Offset: -1, LeaderEpoch: metadata.NoEpoch, Metadata: &none, ErrorCode: code})
+	}
+	return t
+}

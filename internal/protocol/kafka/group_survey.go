@@ -1,0 +1,137 @@
+package kafka
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+const (
+	// surveyMax bounds an answer about groups, in bytes: a short request may name a large group many times.
+	surveyMax   = 64 << 20
+	surveyEntry = 64 // about what an offset or a member takes
+	// ownProtocol is shown as the assignor of consumer groups that Kafka clients have not used.
+	ownProtocol = "galgo"
+)
+
+// groupSurvey reads groups from the metadata, which any node can. Where no Kafka group has a name, galgo's own consumer
+// groups of that name show as one.
+type groupSurvey struct {
+	*request
+	view  *metadata.View
+	here  bool // this node coordinates
+	spent int
+	named map[string][]*metadata.ConsumerGroup // see own
+}
+
+func (r *request) surveyGroups() *groupSurvey {
+	r.refresh()
+	view, here := r.conn.Coordinating()
+	return &groupSurvey{request: r, view: view, here: here}
+}
+
+func (s *groupSurvey) check(name string, may groupRight) *kerr.Error {
+	switch {
+	case !s.refresh():
+		return kerr.NotCoordinator
+	case s.spent > surveyMax:
+		return kerr.InvalidRequest
+	}
+	return s.checkGroup(s.view, name, may)
+}
+
+func (s *groupSurvey) spend(bytes int) bool {
+	if s.spent += bytes; s.spent > surveyMax {
+		s.conn.Fault("answer about Kafka groups is too long: ask for less at a time", slog.Int("limit", surveyMax))
+	}
+	return s.spent <= surveyMax
+}
+
+// own returns by name galgo's own consumer groups that the user may see.
+func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
+	if s.named == nil {
+		s.named = map[string][]*metadata.ConsumerGroup{}
+		for g := range s.view.AllConsumerGroups() {
+			if g.Kafka == nil && s.view.MayUseGroup(s.session.Actor, g) {
+				s.named[g.Name] = append(s.named[g.Name], g)
+			}
+		}
+	}
+	return s.named
+}
+
+// parts are the consumer groups that show under a name.
+func (s *groupSurvey) parts(name string) []*metadata.ConsumerGroup {
+	if _, ok := s.view.KafkaGroup(name); ok {
+		return slices.DeleteFunc(s.view.KafkaShares(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
+	}
+	return s.own()[name]
+}
+
+func (s *groupSurvey) entryOf(g *metadata.ConsumerGroup) broker.Entry {
+	stream, _ := s.view.Stream(galgo.NumericID(g.Stream))
+	return broker.Entry{Stream: stream, Topic: s.view.TopicOfGroup(g)}
+}
+
+// summary has no state if there is no such group.
+func (s *groupSurvey) summary(name string) coordinator.Summary {
+	k, parts := storedGroup(s.view, name), s.parts(name)
+	switch {
+	case k.Members == 0 && slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return len(g.Members) > 0 }):
+		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: ownProtocol}
+	case k.Version > 0:
+		return coordinator.SummaryOf(k.Memo)
+	case len(parts) > 0:
+		return coordinator.Summary{State: coordinator.Empty, Type: coordinator.ConsumerType}
+	}
+	return coordinator.Summary{}
+}
+
+// group returns a group to look at, if it has the protocol "consumer" or the classic one, as asked.
+func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
+	if err := s.check(name, broker.MaySeeKafkaGroup); err != nil {
+		return nil, err
+	}
+	summary, k := s.summary(name), storedGroup(s.view, name)
+	if summary.State == "" || summary.Assigns != assigns {
+		return nil, kerr.GroupIDNotFound
+	}
+	s.spend(len(k.Memo))
+	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.Memo)
+	if g.Summary = summary; k.Members == 0 {
+		for _, part := range s.parts(name) {
+			if s.view.MayUseGroupAsKafka(s.session.Actor, part) {
+				g.Members = append(g.Members, s.ownMembers(part)...)
+			}
+		}
+	}
+	return g, nil
+}
+
+// ownMembers shows members of other protocols as Kafka's consumers.
+func (s *groupSurvey) ownMembers(g *metadata.ConsumerGroup) (list []*coordinator.Member) {
+	topic := topicName(s.entryOf(g))
+	subscription := (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)
+	for _, m := range g.Members {
+		has := kmsg.ConsumerMemberAssignmentTopic{Topic: topic}
+		for _, p := range m.Partitions {
+			has.Partitions = append(has.Partitions, int32(p))
+		}
+		assignment := (&kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{has}}).AppendTo(nil)
+		s.spend(surveyEntry + 3*len(assignment))
+		list = append(list, &coordinator.Member{
+			ID: fmt.Sprintf("%s-%d", topic, m.ID), Client: coordinator.Client{Name: ownProtocol},
+			Protocols: []coordinator.Protocol{{Name: ownProtocol, Metadata: subscription}}, Assignment: assignment,
+		})
+	}
+	return list
+}

@@ -1,0 +1,239 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/kafka/records"
+)
+
+const (
+	produceBatchesFrom = 3 // the first version with record batches
+	produceTimeMin     = time.Second
+)
+
+// delivery is a batch of a Produce request on its way to a partition.
+type delivery struct {
+	answer *kmsg.ProduceResponseTopicPartition
+	log    partitionLog
+	reply  chan partition.SendReply // nil: it was refused, and the answer says why
+}
+
+// produce hands all batches to the node. Whatever acks says, they are stored as durably as their topic asks.
+func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
+	patience := r.server.broker.ReplyTimeout()
+	if q.Acks < 0 {
+		patience = min(patience, max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin))
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, patience)
+	answer := kmsg.NewPtrProduceResponse()
+	var all []delivery
+	for _, t := range q.Topics {
+		told := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
+		answer.Topics = append(answer.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: told})
+		for i, p := range t.Partitions {
+			told[i].Default()
+			told[i].Partition, told[i].BaseOffset = p.Partition, -1
+			d := delivery{answer: &told[i]}
+			if code, why := checkProduce(q); code != nil {
+				d.refuse(r, code, why)
+			} else {
+				d.start(ctx, r, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records)
+			}
+			all = append(all, d)
+		}
+	}
+	return func() kmsg.Response {
+		defer cancel()
+		for _, d := range all {
+			if d.finish(ctx, r); q.Acks == 0 && d.answer.ErrorCode != 0 { // only that tells the client
+				r.hangUp(fmt.Errorf("records for partition %d with acks 0 may be lost: %w", d.answer.Partition, kerr.ErrorForCode(d.answer.ErrorCode)))
+			}
+		}
+		if q.Acks == 0 {
+			return nil
+		}
+		if q.Version < produceBatchesFrom {
+			r.hangUp(errors.New(oldProduce))
+		}
+		return answer
+	}
+}
+
+const oldProduce = "messages of before Kafka 0.11 are not taken; if the client has a setting for Kafka's version, set it to 2.8.0"
+
+func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
+	switch {
+	case q.Version < produceBatchesFrom:
+		return kerr.UnsupportedVersion, oldProduce
+	case q.Acks < -1 || q.Acks > 1:
+		return kerr.InvalidRequiredAcks, "want acks of all, 1 or 0"
+	case q.TransactionID != nil && *q.TransactionID != "":
+		return kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions; take transactional.id out of the client's settings"
+	}
+	return nil, ""
+}
+
+func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw []byte) {
+	p, err := records.Parse(raw)
+	session, b, judged := r.number(n, &p)
+	if d.log, d.answer.ErrorCode = r.openLog(n, metadata.RuleSend); d.answer.ErrorCode != 0 {
+		return
+	}
+	if err == nil {
+		err = d.checkSize(&p, len(raw))
+	}
+	p.Bounds = d.log.bounds(time.Now().UnixMilli())
+	var charge int64
+	if err == nil {
+		b.Records, charge, err = r.convert(ctx, p)
+	}
+	if err != nil {
+		d.refuse(r, errorOfRecords(err), err.Error())
+		return
+	}
+	d.send(ctx, r, session, b, charge, judged)
+}
+
+func (d *delivery) checkSize(p *records.Produced, size int) error {
+	if most, set := d.log.batchMax(); set && size > most {
+		return fmt.Errorf("%w: it has %d bytes, and max.message.bytes of the topic is %d", records.ErrTooLarge, size, most)
+	}
+	if p.Count > partition.SequenceCountMax {
+		return fmt.Errorf("%w: it has %d records, want at most %d", records.ErrTooLarge, p.Count, partition.SequenceCountMax)
+	}
+	return nil
+}
+
+// bounds are what the configs of the topic ask of records that come at a time, in ms.
+func (l *partitionLog) bounds(now int64) (b records.Bounds) {
+	configs := l.topic.Options.Kafka
+	if size := configs.Scaled("max.decompressed.message.bytes", 1); size != galgo.Never {
+		b.Size = max(int(size), 1)
+	}
+	span := func(name string) uint64 {
+		if ms := configs.Scaled(name, 1); ms != galgo.Never {
+			return ms
+		}
+		return configs.Scaled("message.timestamp.difference.max.ms", 1)
+	}
+	b.Earliest, b.Latest = math.MinInt64, math.MaxInt64
+	if before := span("message.timestamp.before.max.ms"); before < math.MaxInt64 {
+		b.Earliest = now - int64(before)
+	}
+	if after := span("message.timestamp.after.max.ms"); after < uint64(math.MaxInt64-now) {
+		b.Latest = now + int64(after)
+	}
+	b.Timed = !l.style().AppendTime
+	return b
+}
+
+var errNoRoom = errors.New("the node had no room for the batch in time; it is not stored")
+
+// convert makes the batch that is stored. It holds charge bytes of the broker's budget.
+func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
+	// Clients of the binary protocol must be able to poll it.
+	decoder, size, done, err := r.measure(ctx, p, int(r.server.cfg.MessageBus.MaxMessageSize)-wire.HeaderSize-wire.PollPrefixSize)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer done()
+	charge, ok := r.conn.Acquire(ctx, int64(size))
+	if !ok {
+		return nil, 0, errNoRoom
+	}
+	return decoder.Build(rand.Uint64(), time.Now().UnixMilli()), charge, nil
+}
+
+func errorOfRecords(err error) *kerr.Error {
+	switch {
+	case errors.Is(err, records.ErrCorrupt):
+		return kerr.CorruptMessage
+	case errors.Is(err, records.ErrTooLarge):
+		return kerr.MessageTooLarge
+	case errors.Is(err, records.ErrInvalid):
+		return kerr.InvalidRecord
+	case errors.Is(err, records.ErrTime):
+		return kerr.InvalidTimestamp
+	}
+	return kerr.RequestTimedOut
+}
+
+// send gives room and window back when the node answers, not the connection: the next batch may wait for them.
+func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, judged *atomic.Bool) {
+	conn, windows := r.conn, &r.server.data.windows
+	window := windows[d.log.Group()%uint64(len(windows))]
+	if len(window) == cap(window) {
+		defer r.server.broker.Limits().Wait("kafka_partition_queue")()
+	}
+	select {
+	case window <- struct{}{}:
+	case <-ctx.Done():
+		conn.Release(charge)
+		d.refuse(r, kerr.RequestTimedOut, errNoRoom.Error())
+		return
+	}
+	replies := make(chan partition.SendReply, 1)
+	d.reply = replies
+	conn.Send(s, d.log.Place(), b, func(reply partition.SendReply) {
+		judged.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
+		<-window
+		conn.Release(charge)
+		replies <- reply
+	})
+}
+
+func (d *delivery) refuse(r *request, code *kerr.Error, why string) {
+	d.answer.ErrorCode, d.answer.ErrorMessage = code.Code, &why
+	if r.outcome = galgo.CodeInvalidCommand; code == kerr.RequestTimedOut {
+		r.outcome = galgo.CodeTransientNotAccepted
+	}
+}
+
+func (d *delivery) finish(ctx context.Context, r *request) {
+	if d.reply == nil {
+		return
+	}
+	switch reply := d.await(ctx); reply.Code {
+	case galgo.CodeOK:
+		base := d.log.Base() + reply.Base
+		d.answer.BaseOffset, d.answer.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
+		if d.log.style().AppendTime { // if it cannot be read now, the producer keeps its own
+			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *broker.Messages) {
+				d.answer.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
+			})
+		}
+	case partition.CodeGap:
+		d.refuse(r, kerr.OutOfOrderSequenceNumber, "the batch does not continue the last one of its producer")
+	case partition.CodeFenced:
+		d.refuse(r, kerr.InvalidProducerEpoch, "the producer has sent in a later epoch")
+	default:
+		d.answer.ErrorCode = r.code(reply.Code)
+	}
+}
+
+func (d *delivery) await(ctx context.Context) partition.SendReply {
+	select {
+	case reply := <-d.reply:
+		return reply
+	case <-ctx.Done():
+	}
+	if len(d.reply) > 0 {
+		return <-d.reply
+	}
+	return partition.SendReply{Code: galgo.CodeTransientNotCommitted}
+}

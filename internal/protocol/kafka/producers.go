@@ -1,0 +1,81 @@
+package kafka
+
+import (
+	"hash/maphash"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/kafka/records"
+)
+
+// initProducerID gives out 63 random bits. A counter would repeat itself after a restore from a backup, and partitions
+// would then acknowledge the batches of a new producer as those of an old one.
+func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
+	refusal := &kmsg.InitProducerIDResponse{ProducerID: -1, ProducerEpoch: -1}
+	switch older := r.conn.Cluster().Lacking(schema.Level2); {
+	case q.TransactionalID != nil && *q.TransactionalID != "":
+		refusal.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
+	case len(older) > 0: // they would not check sequences; clients ask again
+		r.conn.Fault("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
+		refusal.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+	default:
+		return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
+	}
+	r.outcome = galgo.CodeFeatureUnavailable
+	return refusal
+}
+
+// lanesMax bounds the lanes that a connection remembers.
+const lanesMax = 4096
+
+// lanes has the last batch that came over a connection for each producer and partition, by a hash of both. A partition
+// lets a producer that it does not know begin anywhere, so only the connection can tell that a batch would overtake
+// one that has failed.
+type lanes map[uint64]*lastBatch
+
+type lastBatch struct {
+	sequence partition.Sequence
+	judged   atomic.Bool // the partition has stored it, or found a gap before it: it knows the producer
+}
+
+type lane struct {
+	partitionName
+	producer int64
+}
+
+var laneSeed = maphash.MakeSeed()
+
+// number says as whom and under which number a batch is sent. The caller sets judged.
+func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, judged *atomic.Bool) {
+	if p.Producer < 0 {
+		return r.session, broker.Batch{}, new(atomic.Bool)
+	}
+	this := &lastBatch{sequence: partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
+	last := r.link.lanes.swap(maphash.Comparable(laneSeed, lane{n, p.Producer}), this)
+	follows := last != nil && !last.judged.Load() && this.sequence.After(last.sequence)
+	as := &broker.Session{Client: partition.SequencedClient(uint64(p.Producer)), Actor: r.session.Actor}
+	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.judged
+}
+
+func (l *lanes) swap(key uint64, this *lastBatch) *lastBatch {
+	last := (*l)[key]
+	if len(*l) >= lanesMax {
+		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.judged.Load() }); len(*l) > lanesMax/2 {
+			clear(*l)
+		}
+	}
+	if *l == nil {
+		*l = lanes{}
+	}
+	(*l)[key] = this
+	return last
+}

@@ -1,0 +1,184 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// Codes that connections and streams are closed with. They belong to the client
+// protocol.
+const (
+	quicShutdown          = 0x1003
+	quicProtocolViolation = 0x1004
+	quicNoError           = 0
+)
+
+// noReplyMax is how long a request may wait for its answer before its connection is closed. The
+// edge answers every request long before that.
+const noReplyMax = time.Minute
+
+var errNoReply = errors.New("transport: a request on a QUIC stream got no answer")
+
+// quicServerConn is a QUIC connection at the server. Each stream carries one request and its answer.
+// The server accepts the next stream when the answer on the last one was written.
+type quicServerConn struct {
+	conn *quic.Conn
+
+	// Of the reader.
+	reading *quic.Stream // with the frame that is being read; nil between frames
+	frame   frameReader
+
+	free chan struct{} // holds a token while no request waits for its answer
+
+	mu            sync.Mutex
+	stream        *quic.Stream // with the request that waits for its answer; nil if there is none
+	headerRead    bool         // the header of that request is complete
+	writeDeadline time.Time
+}
+
+func newQUICServerConn(conn *quic.Conn) *quicServerConn {
+	r := &quicServerConn{conn: conn, free: make(chan struct{}, 1)}
+	r.free <- struct{}{}
+	return r
+}
+
+// Read never returns io.EOF: a peer that has closed the connection does not read answers either.
+func (r *quicServerConn) Read(p []byte) (int, error) {
+	if r.reading == nil {
+		if err := r.nextStream(); err != nil {
+			return 0, err
+		}
+	}
+	known := r.frame.known()
+	n, whole, err := r.frame.read(r.reading, p)
+	if !known && r.frame.known() {
+		r.mu.Lock()
+		r.headerRead = true
+		r.mu.Unlock()
+	}
+	if whole {
+		r.reading = nil
+	}
+	return n, err
+}
+
+// nextStream waits until the last request is answered, and then for the next stream.
+func (r *quicServerConn) nextStream() error {
+	late := time.NewTimer(noReplyMax)
+	defer late.Stop()
+	select {
+	case <-r.free:
+	case <-r.conn.Context().Done():
+		return context.Cause(r.conn.Context())
+	case <-late.C:
+		return errNoReply
+	}
+	stream, err := r.conn.AcceptStream(context.Background())
+	if err != nil {
+		return err
+	}
+	r.reading = stream
+	r.frame.begin()
+	r.mu.Lock()
+	r.stream, r.headerRead = stream, false
+	r.mu.Unlock()
+	return nil
+}
+
+// release lets the reader go on to the next stream, unless that has happened already.
+func (r *quicServerConn) release(stream *quic.Stream) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if stream != nil && r.stream == stream {
+		r.stream = nil
+		r.free <- struct{}{} // there is room: the token was taken with the stream
+	}
+}
+
+func (r *quicServerConn) Write(p []byte) (int, error) {
+	pieces := net.Buffers{p}
+	if err := r.WriteFrames(&pieces); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+// WriteFrames writes the answer to the waiting request. Frames that do not answer it are dropped:
+// there is no stream for them.
+func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
+	err := r.frame.speaks.answers.each(*pieces, r.answer)
+	*pieces = nil
+	return err
+}
+
+func (r *quicServerConn) answer(frame [][]byte, _ int) error {
+	r.mu.Lock()
+	stream, deadline := r.stream, r.writeDeadline
+	fits := r.headerRead && r.frame.speaks.fits(frame[0], r.frame.header[:])
+	r.mu.Unlock()
+	if stream == nil || !fits {
+		return nil
+	}
+	defer r.release(stream)
+	stream.SetWriteDeadline(deadline)
+	for _, p := range frame {
+		if _, err := stream.Write(p); err != nil {
+			if _, gone := errors.AsType[*quic.StreamError](err); gone {
+				return nil // the peer does not want this answer any more
+			}
+			return err
+		}
+	}
+	return stream.Close()
+}
+
+// Drop resets the stream of the frame that was read last. The connection stays open.
+func (r *quicServerConn) Drop() bool {
+	r.mu.Lock()
+	stream := r.stream
+	r.mu.Unlock()
+	for _, s := range []*quic.Stream{stream, r.reading} {
+		if s != nil {
+			s.CancelRead(quicProtocolViolation)
+			s.CancelWrite(quicProtocolViolation)
+		}
+	}
+	r.reading = nil
+	r.release(stream)
+	return r.conn.Context().Err() == nil
+}
+
+func (*quicServerConn) Transport() wire.Transport { return wire.TransportQUIC }
+
+func (r *quicServerConn) Close() error {
+	return r.conn.CloseWithError(quicShutdown, "closed by the server")
+}
+func (r *quicServerConn) LocalAddr() net.Addr  { return r.conn.LocalAddr() }
+func (r *quicServerConn) RemoteAddr() net.Addr { return r.conn.RemoteAddr() }
+
+func (r *quicServerConn) SetDeadline(t time.Time) error {
+	return errors.Join(r.SetReadDeadline(t), r.SetWriteDeadline(t))
+}
+
+// SetReadDeadline sets the deadline for reading from the current stream.
+func (r *quicServerConn) SetReadDeadline(t time.Time) error {
+	if r.reading != nil {
+		return r.reading.SetReadDeadline(t)
+	}
+	return nil
+}
+
+// SetWriteDeadline sets the deadline for the answers that are written from now on.
+func (r *quicServerConn) SetWriteDeadline(t time.Time) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.writeDeadline = t
+	return nil
+}

@@ -1,0 +1,139 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"net"
+	"syscall"
+
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/socket"
+)
+
+// stream carries frames back to back over a stream of bytes, such as TCP.
+type stream struct{ net.Conn }
+
+// OverStream carries frames over a stream of bytes.
+func OverStream(conn net.Conn) Conn {
+	if c, ok := conn.(Conn); ok {
+		return c
+	}
+	if c, ok := conn.(*tls.Conn); ok {
+		return newTLSStream(c)
+	}
+	return stream{conn}
+}
+
+func (s stream) WriteFrames(pieces *net.Buffers) error {
+	if len(*pieces) != 1 {
+		_, err := pieces.WriteTo(s.Conn) // one system call on a TCP socket
+		return err
+	}
+	_, err := s.Conn.Write((*pieces)[0])
+	(*pieces)[0], *pieces = nil, (*pieces)[1:]
+	return err
+}
+
+// Hurry asks a peer for the rest of a frame, if the connection is one over TCP. Some clients write a frame in pieces, and
+// their system keeps a short piece back until the one before is acknowledged, which ours delays by 40 ms.
+func Hurry(conn Conn) {
+	if s, ok := conn.(interface{ hurry() }); ok {
+		s.hurry()
+	}
+}
+
+func (s stream) hurry() {
+	beneath := s.Conn
+	if secured, ok := beneath.(*tls.Conn); ok {
+		beneath = secured.NetConn()
+	}
+	if tcp, ok := beneath.(syscall.Conn); ok {
+		acknowledge(tcp)
+	}
+}
+
+// Drop returns false: without reading a frame to its end, nobody knows where the next one begins.
+func (stream) Drop() bool { return false }
+
+func (stream) Transport() wire.Transport { return wire.TransportTCP }
+
+// recordSize is the largest payload of a TLS record.
+const recordSize = 16 << 10
+
+// tlsStream is a stream under TLS. It buffers small pieces, since each write makes a TLS record and
+// a system call.
+type tlsStream struct {
+	stream
+	out *bufio.Writer
+}
+
+func newTLSStream(conn *tls.Conn) tlsStream {
+	return tlsStream{stream{conn}, bufio.NewWriterSize(conn, recordSize)}
+}
+
+func (s tlsStream) WriteFrames(pieces *net.Buffers) error {
+	for _, p := range *pieces {
+		if _, err := s.out.Write(p); err != nil {
+			return err
+		}
+	}
+	*pieces = nil
+	return s.out.Flush()
+}
+
+// AllowRawCalls makes the short reads and writes of accepted connections and of links between nodes cheaper, in the whole
+// process. Only the server's own program may call it: package socket says why.
+func AllowRawCalls() { socket.AllowRaw() }
+
+// streamListener accepts TCP connections. Its function open does what comes before the first frame.
+type streamListener struct {
+	net.Listener
+	open func(context.Context, net.Conn) (Conn, error)
+}
+
+// ListenTCP carries frames over the connections of a listener, under TLS if config is not nil.
+func ListenTCP(listener net.Listener, config *tls.Config) Listener {
+	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
+		if config == nil {
+			return stream{conn}, nil
+		}
+		secured, err := handshake(ctx, conn, config)
+		if err != nil {
+			return nil, err
+		}
+		return newTLSStream(secured), nil
+	}}
+}
+
+func handshake(ctx context.Context, conn net.Conn, config *tls.Config) (*tls.Conn, error) {
+	secured := tls.Server(conn, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, refusedTLS(err)
+	}
+	return secured, nil
+}
+
+func (l *streamListener) Accept() (Incoming, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return incomingStream{conn, l.open}, nil
+}
+
+// Stop releases the port too: open connections do not need it.
+func (l *streamListener) Stop() error { return l.Listener.Close() }
+
+type incomingStream struct {
+	net.Conn
+	open func(context.Context, net.Conn) (Conn, error)
+}
+
+func (i incomingStream) Open(ctx context.Context) (Conn, error) {
+	if tcp, ok := i.Conn.(*net.TCPConn); ok {
+		tcp.SetNoDelay(true) // an error shows again at the first read
+	}
+	return i.open(ctx, socket.Quick(i.Conn))
+}

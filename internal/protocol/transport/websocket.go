@@ -1,0 +1,150 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"galgo/internal/protocol/iggy/wire"
+)
+
+const (
+	// gatherMax is the largest frame, in bytes, whose pieces are copied together and sent as one
+	// fragment.
+	gatherMax = 32 << 10
+	// fragmentMax bounds a fragment, in bytes. It is half of what stock clients accept.
+	fragmentMax = 8 << 20
+	// goodbyeTimeout bounds the write of the close frame.
+	goodbyeTimeout = time.Second
+)
+
+// goodbye is the close frame of a server, with code 1001, going away.
+var goodbye = []byte{0x88, 2, 0x03, 0xe9}
+
+// errText: only binary messages hold frames.
+var errText = errors.New("transport: a WebSocket message of text, want binary")
+
+// webSocketConn is a WebSocket connection. Each binary message is one frame.
+type webSocketConn struct {
+	net.Conn // the connection below, for deadlines and addresses
+	ws       *websocket.Conn
+	server   bool
+
+	// Of the reader.
+	message io.Reader // nil between messages
+	frame   frameReader
+
+	writing sync.Mutex
+	scratch []byte
+}
+
+func newWebSocketConn(ws *websocket.Conn, beneath net.Conn, sizeMax int64, server bool) *webSocketConn {
+	ws.SetReadLimit(sizeMax)
+	m := &webSocketConn{Conn: beneath, ws: ws, server: server}
+	if !server {
+		m.frame.speaks = longHeaders
+	}
+	return m
+}
+
+// Read never returns io.EOF: a peer that has closed the connection does not read answers either.
+func (m *webSocketConn) Read(p []byte) (int, error) {
+	if m.message == nil {
+		kind, message, err := m.ws.Reader(context.Background())
+		switch {
+		case err != nil:
+			return 0, closeError(err)
+		case kind != websocket.MessageBinary:
+			return 0, errText
+		}
+		m.message = message
+		m.frame.begin()
+		// Read one byte first. The library waits until p is full, and the caller sets a deadline
+		// for the rest of a frame once it has the first byte.
+		p = p[:1]
+	}
+	n, whole, err := m.frame.read(m.message, p)
+	if whole {
+		m.message = nil
+	}
+	return n, closeError(err)
+}
+
+// closeError replaces an io.EOF, and a close frame of the peer, by errPeerClosed. io.EOF would mean
+// that the peer has only finished sending. An end within a message stays io.ErrUnexpectedEOF.
+func closeError(err error) error {
+	if err == nil || errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
+		return err
+	}
+	if status := websocket.CloseStatus(err); status != -1 || errors.Is(err, io.EOF) {
+		return errPeerClosed
+	}
+	return err
+}
+
+var errPeerClosed = errors.New("transport: the peer closed the connection")
+
+func (m *webSocketConn) Write(p []byte) (int, error) {
+	pieces := net.Buffers{p}
+	if err := m.WriteFrames(&pieces); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}
+
+func (m *webSocketConn) WriteFrames(pieces *net.Buffers) error {
+	m.writing.Lock()
+	defer m.writing.Unlock()
+	err := m.frame.speaks.answers.each(*pieces, m.writeMessage)
+	*pieces = nil
+	return err
+}
+
+func (m *webSocketConn) writeMessage(frame [][]byte, size int) error {
+	if len(frame) > 1 && size <= gatherMax {
+		m.scratch = m.scratch[:0]
+		for _, p := range frame {
+			m.scratch = append(m.scratch, p...)
+		}
+		frame = [][]byte{m.scratch}
+	}
+	if len(frame) == 1 && size <= fragmentMax {
+		return m.ws.Write(context.Background(), websocket.MessageBinary, frame[0])
+	}
+	w, err := m.ws.Writer(context.Background(), websocket.MessageBinary)
+	if err != nil {
+		return err
+	}
+	for _, p := range frame {
+		for len(p) > 0 {
+			n := min(len(p), fragmentMax)
+			if _, err := w.Write(p[:n]); err != nil {
+				return err
+			}
+			p = p[n:]
+		}
+	}
+	return w.Close()
+}
+
+// Drop returns false: a peer whose message is no frame is disconnected.
+func (*webSocketConn) Drop() bool { return false }
+
+func (*webSocketConn) Transport() wire.Transport { return wire.TransportWebSocket }
+
+// Close sends a close frame if this is the server and nothing is being written. It does not wait for
+// an answer.
+func (m *webSocketConn) Close() error {
+	if m.server && m.writing.TryLock() {
+		m.Conn.SetWriteDeadline(time.Now().Add(goodbyeTimeout))
+		m.Conn.Write(goodbye) // an error does not matter: the connection is closed anyway
+		m.writing.Unlock()
+	}
+	m.Conn.Close()
+	return m.ws.CloseNow()
+}

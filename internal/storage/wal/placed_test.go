@@ -1,0 +1,141 @@
+package wal
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"testing"
+
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// placed is next for an op whose body lies in a segment.
+func (p *prepares) placed(g vsr.GroupID, synced bool) Record {
+	h := p.next(g, 1000).Header
+	return Record{Kind: KindPlaced, Group: g, Header: h, Place: &Place{Generation: 2, Base: 3, Position: 1000 * uint64(h.Op), Synced: synced}}
+}
+
+func vouch(g vsr.GroupID, op vsr.Op) Record { return Record{Kind: KindVouch, Group: g, Op: op} }
+
+// wantPlaced compares what the log says of group 1 with the ops of prepares.placed that should be there.
+func wantPlaced(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
+	t.Helper()
+	var want []Placed
+	for op := vsr.Op(10); op > 0; op-- {
+		at := Place{2, 3, 1000 * uint64(op), slices.Contains(synced, op)}
+		there := at.Synced || slices.Contains(doubtful, op)
+		if there {
+			want = slices.Insert(want, 0, Placed{op, 1000, at})
+		}
+		if got, ok := l.PlaceOf(1, op); ok != there || ok && got != at {
+			t.Fatalf("%s: op %d lies at %v, %v; want %v, %v", what, op, got, ok, at, there)
+		}
+		if got := l.PlacedAbove(1, op-1); !slices.Equal(got, want) {
+			t.Fatalf("%s: placed above op %d: %v, want %v", what, op-1, got, want)
+		}
+	}
+}
+
+// The records of placed ops do not change: see TestGoldenBytes.
+func TestPlacedGoldenBytes(t *testing.T) { wantPlacedGolden(t, "placed1.hex") }
+
+func TestSealedPlacedGoldenBytes(t *testing.T) {
+	sealLogs(t)
+	wantPlacedGolden(t, "sealed_placed1.hex")
+}
+
+func wantPlacedGolden(t *testing.T, name string) {
+	d, p := memdisk.New(memdisk.Options{}), newPrepares()
+	l, _ := mustOpen(t, d)
+	recs := []Record{p.placed(1, false), vouch(1, 1), p.placed(1, true), p.placed(1, false)}
+	must(t, l.Write(recs, true))
+	records := bytes.TrimRight(d.Bytes(fileNamed(1))[blockSize:], "\x00")
+	wantBytes(t, name, records)
+	if told := bytes.Contains(records, recs[0].Header.BodySum[:]); told != (testVault == nil) {
+		t.Errorf("the header is in the clear: %v", told)
+	}
+	l, _ = mustOpen(t, d.PowerLoss(nil))
+	wantPlaced(t, name, l, []vsr.Op{1, 2}, []vsr.Op{3})
+}
+
+// The index of placed ops follows vouches, truncations, releases and resets, and a start finds the same.
+func TestIndexOfPlacedOps(t *testing.T) {
+	d, p := memdisk.New(memdisk.Options{}), newPrepares()
+	l, _ := mustOpen(t, d)
+	write := func(what string, synced, doubtful []vsr.Op, recs ...Record) {
+		t.Helper()
+		must(t, l.Write(recs, true))
+		wantPlaced(t, what, l, synced, doubtful)
+		again, _ := mustOpen(t, d.Clone().PowerLoss(nil))
+		wantPlaced(t, what+", after a start", again, synced, doubtful)
+	}
+	ops := []Record{p.placed(1, true), p.next(1, 10), p.placed(1, false), p.placed(1, false), p.placed(1, false)}
+	write("written", []vsr.Op{1}, []vsr.Op{3, 4, 5}, ops...)
+	write("a vouch of another group", []vsr.Op{1}, []vsr.Op{3, 4, 5}, p.placed(2, false), vouch(2, 5))
+	write("a vouch", []vsr.Op{1, 3, 4}, []vsr.Op{5}, vouch(1, 4))
+	write("truncated", []vsr.Op{1}, nil, Record{Kind: KindTruncate, Group: 1, Op: 2})
+	p.rewind(*ops[1].Header)
+	write("replaced behind the vouch", []vsr.Op{1}, []vsr.Op{4}, p.next(1, 10), p.placed(1, false))
+	l.Release(1, 1)
+	wantPlaced(t, "released", l, nil, []vsr.Op{4})
+	write("reset", nil, nil, newHistory().resetTo(p, 1, 9))
+}
+
+// Read fetches a placed body through Options.Bodies, whose error is no damage of the log. Header does not need it.
+func TestReadOfAPlacedOp(t *testing.T) {
+	rec, o := newPrepares().placed(1, true), testOptions()
+	var fault error
+	o.Bodies = func(h *vsr.Header, at Place) ([]byte, error) {
+		if *h != *rec.Header || at != *rec.Place {
+			t.Errorf("asked for op %d at %v", h.Op, at)
+		}
+		return []byte("body"), fault
+	}
+	d := memdisk.New(memdisk.Options{})
+	l, _, err := Open(d, testDir, o)
+	must(t, err)
+	must(t, l.Write([]Record{rec}, true))
+	if p, err := l.Read(1, 1); err != nil || p.Header != *rec.Header || string(p.Body) != "body" {
+		t.Errorf("read %q, %v", p.Body, err)
+	}
+	fault = errors.New("no segment")
+	if _, err := l.Read(1, 1); !errors.Is(err, fault) || errors.Is(err, ErrDamaged) {
+		t.Errorf("read: %v, want %v", err, fault)
+	}
+	if h, err := l.Header(1, 1); err != nil || h != *rec.Header {
+		t.Errorf("header of op %d, %v", h.Op, err)
+	}
+	l, _ = mustOpen(t, d.Kill())
+	if _, err := l.Read(1, 1); !errors.Is(err, ErrDamaged) {
+		t.Errorf("read from a log without segments: %v, want %v", err, ErrDamaged)
+	}
+}
+
+// A place with a flag of a later version is refused, not cut, even in the last record.
+func TestPlaceWithUnknownFlagsIsRefused(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	l, _ := mustOpen(t, d)
+	must(t, l.Write([]Record{newPrepares().placed(1, true)}, true))
+	for _, at := range []int{24, 31} {
+		refused(t, "flags", damaged(d, fileNamed(1), func(b []byte) {
+			r := b[blockSize:][:frameSize+vsr.HeaderSize+placeSize]
+			r[frameSize+vsr.HeaderSize+at] |= 2
+			seal(r, l.cur.salt)
+		}), ErrVersion)
+	}
+}
+
+func FuzzDecodePlace(f *testing.F) {
+	for flags := range byte(3) {
+		f.Add([]byte{0: 2, 8: 3, 16: 4, 24: flags, placeSize - 1: 0})
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var in, out [placeSize]byte // the frame has checked the length
+		copy(in[:], b)
+		p, err := decodePlace(in[:])
+		if p.put(out[:]); err == nil && out != in {
+			t.Fatalf("accepted %x, encodes to %x", in, out)
+		}
+	})
+}

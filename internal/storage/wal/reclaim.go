@@ -1,0 +1,283 @@
+package wal
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"galgo/internal/storage/disk"
+	"galgo/internal/vsr"
+)
+
+// carryBatch bounds the records in one write of Reclaim.
+const carryBatch = 1024
+
+// Reclaim frees the files below the lowest op that is not released: some become spares,
+// up to FilesSpare in all, and the rest are removed. What groups still need from these
+// files is first written again at the end of the log. Reclaim does nothing while the
+// oldest file is needed.
+//
+// After an error that is not ErrPoisoned, Reclaim can be tried again.
+func (l *Log) Reclaim() error {
+	if err := l.Retire(); err != nil {
+		return err
+	}
+	return l.Free()
+}
+
+// Retire is the part of Reclaim that belongs to the writer: after it the log durably says that
+// the files are not needed.
+func (l *Log) Retire() error {
+	l.freeing.Lock()
+	defer l.freeing.Unlock()
+	if err := l.finish(); err != nil { // or an old state would be carried behind a newer one
+		return err
+	}
+	low := l.lowest()
+	if l.oldest() >= low {
+		return nil
+	}
+	recs, forgets, err := l.carry(low)
+	if err != nil {
+		return err
+	}
+	for chunk := range slices.Chunk(recs, carryBatch) {
+		if err := l.write(chunk, false); err != nil {
+			return err
+		}
+	}
+	if err := l.Sync(); err != nil {
+		return err
+	}
+	// The carried records are synced first, so that the mark witnesses them: the only
+	// other copy of their content is about to go. neededFrom is set before the mark is
+	// written: from here on nothing below low is needed, and if this mark fails, a later
+	// one may say so.
+	l.neededFrom = low
+	if err := l.writeMark(true); err != nil {
+		return err
+	}
+	l.dropPendingForgets(forgets)
+	l.retiredBelow = low
+	return nil
+}
+
+// Free is the rest of Reclaim: it frees the files that are retired. It may run beside writes.
+func (l *Log) Free() error {
+	l.freeing.Lock()
+	defer l.freeing.Unlock()
+	for l.leftover != "" || l.oldest() < l.retiredBelow {
+		if err := l.poisoned(); err != nil {
+			return err
+		}
+		if err := l.freeOldest(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Log) oldest() uint64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.files[0].sequence
+}
+
+// lowest returns the first file with an op that is not released, or the current file if
+// there is no such op.
+func (l *Log) lowest() uint64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	low := l.files[len(l.files)-1].sequence
+	for _, g := range l.groups {
+		if len(g.entries) > 0 {
+			low = min(low, g.entries[0].at.file)
+		}
+	}
+	return low
+}
+
+// PinnedBy returns the groups, sorted, whose ops keep the oldest file from being freed.
+// There are none if that file is the current one or can be freed.
+func (l *Log) PinnedBy() []vsr.GroupID {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var ids []vsr.GroupID
+	if len(l.files) < 2 {
+		return nil
+	}
+	for id, g := range l.groups {
+		if len(g.entries) > 0 && g.entries[0].at.file == l.files[0].sequence {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// carried is what a group still needs from the files that will be freed.
+type carried struct {
+	group vsr.GroupID
+	op    vsr.Op // of the floor; 0 if none is needed
+	floor entry
+	kept  kept
+	state location // file 0 if none is needed
+}
+
+// carry makes the records that have to be written before the files below low are freed.
+// They are in the order of their groups, so that equal logs have equal bytes. forgets is
+// how many KindForget records come first.
+func (l *Log) carry(low uint64) (recs []Record, forgets int, err error) {
+	needs := l.needs(low)
+	l.mu.RLock()
+	for _, id := range l.pendingForgets {
+		recs = append(recs, Record{Kind: KindForget, Group: id})
+	}
+	l.mu.RUnlock()
+	forgets = len(recs)
+	for _, n := range needs {
+		if n.op > 0 {
+			h, err := l.floorHeader(n)
+			if err != nil {
+				return nil, 0, err
+			}
+			recs = append(recs, Record{Kind: KindFloor, Group: n.group, Header: h})
+		}
+		if n.state.file > 0 {
+			state, err := l.readState(n)
+			if err != nil {
+				return nil, 0, err
+			}
+			recs = append(recs, Record{Kind: KindState, Group: n.group, State: state})
+		}
+	}
+	return recs, forgets, nil
+}
+
+// needs lists what has to be carried, by group. It only looks at the index, so that the
+// index is not locked during reads.
+func (l *Log) needs(low uint64) []carried {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var all []carried
+	for _, id := range slices.Sorted(maps.Keys(l.groups)) {
+		g := l.groups[id]
+		n := carried{group: id, kept: g.kept}
+		if g.needsFloor(low) {
+			n.op, n.floor = g.base, entry{g.baseID, g.baseAt}
+		}
+		if g.state.file < low {
+			n.state = g.state
+		}
+		if n.op > 0 || n.state.file > 0 {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// needsFloor reports whether a new floor record must be written: without the files below
+// low the group does not begin with op 1, and no floor at its base is left to explain that.
+// A floor below the base does not help, since the ops between the two may be gone.
+func (g *group) needsFloor(low uint64) bool {
+	return g.base > 0 && g.bornFile < low && (g.floorEntry.at.file < low || g.floorOp != g.base)
+}
+
+func (l *Log) floorHeader(n carried) (*vsr.Header, error) {
+	f := l.fileOf(n.floor.at)
+	p, err := l.readAt(f, n.floor.at, true)
+	if h := n.kept.floor; err != nil && h != nil && h.Identity == n.floor.id {
+		return h, nil
+	}
+	if err == nil && p.Identity != n.floor.id {
+		err = fmt.Errorf("%w: op %d is %v, want %v", errPayload, p.Op, p.Identity, n.floor.id)
+	}
+	if err != nil {
+		return nil, readError(f, n.floor.at, n.group, n.op, err)
+	}
+	return &p.Header, nil
+}
+
+func (l *Log) readState(n carried) ([]byte, error) {
+	f := l.fileOf(n.state)
+	r, b, err := readFrame(f, n.state, n.state.size)
+	if err != nil && n.kept.state != nil {
+		return n.kept.state, nil
+	}
+	if err == nil && (r.kind != KindState || r.group != n.group) {
+		err = fmt.Errorf("%w: %v of group %d, want the state of group %d", errPayload, r.kind, r.group, n.group)
+	}
+	if err != nil {
+		return nil, readError(f, n.state, n.group, 0, err)
+	}
+	return b[frameSize:], nil
+}
+
+// dropPendingForgets drops the first n groups, which now have a KindForget record.
+func (l *Log) dropPendingForgets(n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.pendingForgets = slices.Delete(l.pendingForgets, 0, n)
+}
+
+// freeOldest recycles or removes the first file. The change of its name is durable before
+// the next file is freed, so that a crash never leaves a gap.
+func (l *Log) freeOldest() error {
+	if l.leftover != "" {
+		return l.remove(l.leftover)
+	}
+	l.mu.Lock()
+	f := l.files[0]
+	l.files = l.files[1:]
+	l.mu.Unlock()
+	f.readers.Lock() // waits for readers; new ones no longer find the file
+	defer f.readers.Unlock()
+	l.removeHeads(f.sequence)
+	if l.spareCount() < l.o.FilesSpare && f.size == l.o.FileSize {
+		return l.recycle(f)
+	}
+	if err := f.f.Close(); err != nil {
+		return l.poison(err)
+	}
+	return l.remove(f.name)
+}
+
+// remove removes a freed file durably. On btrfs even that may need room: then the next Free begins with it.
+func (l *Log) remove(name string) error {
+	l.leftover = name
+	if err := l.d.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return l.poisonUnlessFull(err)
+	}
+	l.leftover = ""
+	if err := l.d.SyncDir(l.dir); err != nil {
+		return l.poison(err)
+	}
+	return nil
+}
+
+// recycle makes a freed file the last spare. Its old records stay in it, but carry the old
+// sequence number, so that nobody takes them for records of the new file. Where that
+// takes room and there is none, the file is removed.
+func (l *Log) recycle(f *file) error {
+	l.spareMu.Lock()
+	defer l.spareMu.Unlock()
+	temp := l.fileName(f.sequence, tempSuffix) // no other file gets this name, so it may wait for its removal
+	raw, err := l.renameToTemp(f, temp)
+	if Full(err) {
+		return l.remove(f.name)
+	}
+	if err != nil {
+		return l.poison(err)
+	}
+	s, err := l.adopt(raw, temp, l.nextSequence, f.size)
+	if Full(err) {
+		return l.remove(temp) // adopt may have had no room for that either
+	}
+	if err != nil {
+		return err
+	}
+	l.spares = append(l.spares, s)
+	l.nextSequence++
+	return nil
+}

@@ -1,0 +1,380 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"galgo/internal/storage/cipher"
+	"galgo/internal/vsr"
+)
+
+// windowSize is how much of a file is read at once, in bytes. A larger record is
+// read whole.
+const windowSize = 1 << 20
+
+// window reads a file in pieces. What bytes returns is valid until the next call.
+type window struct {
+	f   *file
+	buf []byte
+	at  int64
+}
+
+// bytes returns n bytes of f at off, which are within its size.
+func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
+	if f == w.f && off >= w.at && off+n <= w.at+int64(len(w.buf)) {
+		return w.buf[off-w.at:][:n], nil
+	}
+	want := min(max(n, windowSize), f.size-off)
+	if int64(cap(w.buf)) < want {
+		w.buf = make([]byte, want)
+	}
+	w.buf = w.buf[:want]
+	w.f, w.at = f, off
+	got, err := f.f.ReadAt(w.buf, off)
+	if int64(got) < want {
+		w.f = nil
+		if err == nil || err == io.EOF {
+			err = io.ErrUnexpectedEOF
+		}
+		return nil, fmt.Errorf("wal: read %s at %d: %w", f.name, off, err)
+	}
+	f.overlay(w.buf, off)
+	return w.buf[:n], nil
+}
+
+// record is a record that verified.
+type record struct {
+	frame
+	header vsr.Header // of a prepare, reset or floor
+	place  Place      // of a placed prepare
+	number uint64     // op of a truncation or a vouch, lowest file of a mark
+	state  []byte     // valid until the next record is read
+	key    cipher.ID  // that the record is sealed under
+	closed error      // why a sealed record did not open; only a lenient scanner returns such records
+}
+
+// fault says why there is no valid record at a place. It may be the end of the log, a torn
+// write or damage: judge decides.
+type fault struct {
+	file  *file
+	at    int64
+	err   error
+	group vsr.GroupID // if hasOp
+	op    vsr.Op
+	hasOp bool
+	trace bool // remains of a record of this file are there
+}
+
+func (f *fault) position() Position { return Position{f.file.sequence, f.at} }
+
+// asError makes the refusal for a fault that is damage.
+func (f *fault) asError(reason string) *Error {
+	return &Error{
+		Kind: ErrDamaged, File: f.file.name, Offset: f.at, Group: f.group, Op: f.op, HasOp: f.hasOp,
+		Reason: fmt.Sprintf("%v, although %s", f.err, reason), Next: nextRestore,
+	}
+}
+
+// scanner reads the records of a log in order, and remembers what recovery needs to know.
+type scanner struct {
+	files   []*file
+	cluster [16]byte
+	vault   *cipher.Vault
+	lenient bool                           // go on behind a sealed record that does not open
+	visit   func(f *file, r *record) error // an error means that the record cannot follow
+	win     window
+	plain   []byte   // the decrypted payload of the last record
+	durable Position // a damaged body below it is a hole, and no fault
+	holes   []Hole
+
+	chain        uint64   // checksum of the last record
+	chained      bool     // false before the first record of a log whose beginning was freed
+	starts       []uint64 // chain before the first record of each file
+	witness      Position // the highest "synced" of the records read
+	dataEnd      Position // end of the last record that is no mark
+	neededFrom   uint64   // what the last mark says
+	neededBefore uint64   // what the last one before dataEnd says
+	tailMarks    []tailMark
+}
+
+// tailMark is a mark behind dataEnd.
+type tailMark struct {
+	end        Position
+	neededFrom uint64
+}
+
+// witnessedNeededFrom returns the lowest file that is needed, as far as it is known without
+// the marks that nothing witnesses.
+func (s *scanner) witnessedNeededFrom() uint64 {
+	low := s.neededBefore
+	for _, m := range s.tailMarks {
+		if !s.witness.Less(m.end) {
+			low = m.neededFrom
+		}
+	}
+	return max(low, 1)
+}
+
+func newScanner(files []*file, o *Options, visit func(*file, *record) error) *scanner {
+	return &scanner{
+		files: files, cluster: o.Cluster, vault: o.Vault, visit: visit,
+		chained: files[0].sequence == 1, starts: make([]uint64, len(files)),
+	}
+}
+
+// walk reads all records from the first on. It returns the index of the file and the fault
+// where they end; judge decides whether that is the end of the log. The error is one of the
+// disk, or a refusal.
+func (s *scanner) walk() (int, *fault, error) {
+	for i := 0; ; i++ {
+		s.starts[i] = s.chain
+		end, err := s.walkFile(s.files[i])
+		if err != nil {
+			return 0, nil, err
+		}
+		if i+1 == len(s.files) {
+			return i, end, nil
+		}
+		// The file ends here if the first record of the next file says so.
+		next, f, err := s.read(s.files[i+1], blockSize)
+		if err != nil || f != nil || next.synced != end.position() {
+			return i, end, err
+		}
+	}
+}
+
+// walkFile reads the records of one file and returns the fault behind the last one.
+func (s *scanner) walkFile(f *file) (*fault, error) {
+	var r record // one for all: visit makes it escape
+	for at := int64(blockSize); ; {
+		next, flt, err := s.read(f, at)
+		if flt != nil || err != nil {
+			return flt, err
+		}
+		r = next
+		if err := s.visit(f, &r); err != nil {
+			flt = &fault{file: f, at: at, err: err, trace: true}
+			flt.name(&r)
+			return flt, nil
+		}
+		s.advance(f, &r)
+		at += r.size()
+	}
+}
+
+// advance notes what a record says about the log.
+func (s *scanner) advance(f *file, r *record) {
+	s.chain, s.chained = r.sum, true
+	if s.witness.Less(r.synced) {
+		s.witness = r.synced
+	}
+	if r.kind == KindMark {
+		s.neededFrom = r.number
+		s.tailMarks = append(s.tailMarks, tailMark{Position{f.sequence, r.at + r.size()}, r.number})
+		return
+	}
+	s.neededBefore, s.tailMarks = s.neededFrom, s.tailMarks[:0]
+	s.dataEnd = Position{f.sequence, r.at + r.size()}
+}
+
+// read reads and verifies the record at an offset: bounds, file, checksum, predecessor, and
+// the payload of its kind.
+func (s *scanner) read(f *file, at int64) (record, *fault, error) {
+	r := record{}
+	flt := &fault{file: f, at: at, err: errNoFrame}
+	if f.size-at < frameSize {
+		return r, flt, nil
+	}
+	b, err := s.win.bytes(f, at, frameSize)
+	if err != nil {
+		return r, nil, err
+	}
+	flt.trace = looksLikeFrame(b, f.sequence)
+	if r.frame, flt.err = parseFrame(b, f.sequence, at, f.size); flt.err != nil {
+		return r, flt, nil
+	}
+	if b, err = s.win.bytes(f, at, frameSize+int64(r.head)); err != nil {
+		return r, nil, err
+	}
+	if flt.err = r.verify(b, f.salt); flt.err != nil {
+		return r, flt, nil
+	}
+	if s.chained && r.prev != s.chain {
+		flt.err = fmt.Errorf("%w: after %016x, want %016x", errChain, r.prev, s.chain)
+		return r, flt, nil
+	}
+	flt.err, err = s.readPayload(f, &r, b[frameSize:])
+	if err != nil {
+		return r, nil, err
+	}
+	if flt.err != nil {
+		flt.name(&r)
+		return r, flt, nil
+	}
+	return r, nil, nil
+}
+
+// name notes which op the fault hit, if that is known.
+func (flt *fault) name(r *record) {
+	switch r.kind {
+	case KindPrepare, KindPlaced, KindReset, KindFloor:
+		if r.header.Op > 0 {
+			flt.group, flt.op, flt.hasOp = r.group, r.header.Op, true
+		}
+	case KindTruncate, KindVouch:
+		flt.group, flt.op, flt.hasOp = r.group, vsr.Op(r.number), true
+	}
+}
+
+// readPayload decodes and verifies the payload. The first error is a fault. The second is
+// one of the disk, or a refusal: the record is whole, but of a later version, or sealed and
+// does not open.
+func (s *scanner) readPayload(f *file, r *record, head []byte) (error, error) {
+	if err := r.checkPayload(); err != nil {
+		return splitVersion(f, r, err)
+	}
+	switch {
+	case r.kind == KindTruncate || r.kind == KindMark || r.kind == KindVouch:
+		r.number = binary.LittleEndian.Uint64(head)
+	case r.kind == KindState:
+		r.state = head
+	case !r.kind.secret():
+	case r.sealed || s.vault != nil:
+		return s.readSealed(f, r)
+	default:
+		return s.readPrepare(f, r, head)
+	}
+	return nil, nil
+}
+
+// readPrepare decodes a header that is in the clear, and verifies the body behind it.
+func (s *scanner) readPrepare(f *file, r *record, head []byte) (error, error) {
+	if err := s.decodeHeader(r, head); err != nil || r.kind != KindPrepare {
+		return splitVersion(f, r, err)
+	}
+	body, err := s.win.bytes(f, r.at+frameSize+vsr.HeaderSize, int64(r.length)-vsr.HeaderSize)
+	if err != nil {
+		return nil, err
+	}
+	return s.passHole(f, r, r.header.CheckBody(body)), nil
+}
+
+func (s *scanner) decodeHeader(r *record, head []byte) error {
+	h, err := vsr.DecodeHeader(head)
+	if err != nil {
+		return err
+	}
+	r.header = h
+	if h.Group != r.group || h.Cluster != s.cluster {
+		return fmt.Errorf("%w: header of group %d, cluster %x", errPayload, h.Group, h.Cluster)
+	}
+	if r.kind == KindPlaced {
+		r.place, err = decodePlace(head[vsr.HeaderSize:])
+	}
+	return err
+}
+
+// readSealed does for a sealed log what readPrepare does for one in the clear. A record
+// whose checksum is right was not torn. So whatever else is wrong with it is no fault,
+// which might be cut, but a refusal.
+func (s *scanner) readSealed(f *file, r *record) (error, error) {
+	payload, err := s.win.bytes(f, r.at+frameSize, int64(r.length))
+	if err != nil {
+		return nil, err
+	}
+	if r.sealed {
+		if err := checkSealed(payload); err != nil {
+			return s.passSealedHole(f, r, payload, err), nil
+		}
+		r.key = keyOf(payload)
+	}
+	if s.plain, err = r.open(s.vault, s.plain[:0], payload); err == nil {
+		return nil, s.opened(f, r)
+	}
+	if s.lenient {
+		r.closed = sealError(f.name, r.at, err)
+		return nil, nil
+	}
+	return nil, sealError(f.name, r.at, err)
+}
+
+// opened decodes and verifies a payload that was decrypted.
+func (s *scanner) opened(f *file, r *record) error {
+	err := s.decodeHeader(r, s.plain)
+	if err == nil && r.kind == KindPrepare {
+		err = r.header.CheckBody(s.plain[vsr.HeaderSize:])
+	}
+	if fault, refusal := splitVersion(f, r, err); fault == nil {
+		return refusal
+	}
+	return &Error{Kind: ErrDamaged, File: f.name, Offset: r.at, Reason: "opens, and holds no " + r.kind.String() + ": " + err.Error(), Next: nextRestore}
+}
+
+// splitVersion turns an unknown version from a fault into a refusal. Since the frame
+// verifies, a later program wrote the record; to cut it could lose what that program
+// acknowledged.
+func splitVersion(f *file, r *record, err error) (error, error) {
+	if !errors.Is(err, ErrVersion) && !errors.Is(err, vsr.ErrHeaderVersion) {
+		return err, nil
+	}
+	return nil, &Error{Kind: ErrVersion, File: f.name, Offset: r.at, Reason: err.Error(), Next: nextUpgrade}
+}
+
+// search looks for frames from an offset on, and calls visit for each until that returns
+// false. The frames need not follow each other, and the bodies behind them are not
+// verified: what a frame says about the rest of the log is covered by its own checksum.
+func (s *scanner) search(f *file, from int64, visit func(frame) bool) error {
+	for at := from; f.size-at >= frameSize; {
+		if _, err := s.win.bytes(f, at, frameSize); err != nil {
+			return err
+		}
+		skip, found := findFrame(s.win.buf[at-s.win.at:], f.sequence) // all that was read with it
+		at += skip
+		if !found {
+			continue
+		}
+		r, ok, err := s.frameAt(f, at)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			at += alignment
+			continue
+		}
+		if !visit(r) {
+			return nil
+		}
+		at += r.size()
+	}
+	return nil
+}
+
+// findFrame returns the offset of the first bytes that look like a frame. If there are
+// none, it returns how much of b was searched.
+func findFrame(b []byte, file uint64) (int64, bool) {
+	i := 0
+	for ; i+frameSize <= len(b); i += alignment {
+		if looksLikeFrame(b[i:], file) {
+			return int64(i), true
+		}
+	}
+	return int64(i), false
+}
+
+// frameAt returns the frame at an offset; false if there is none that verifies.
+func (s *scanner) frameAt(f *file, at int64) (frame, bool, error) {
+	b, err := s.win.bytes(f, at, frameSize)
+	if err != nil {
+		return frame{}, false, err
+	}
+	r, err := parseFrame(b, f.sequence, at, f.size)
+	if err != nil {
+		return frame{}, false, nil
+	}
+	if b, err = s.win.bytes(f, at, frameSize+int64(r.head)); err != nil {
+		return frame{}, false, err
+	}
+	return r, r.verify(b, f.salt) == nil, nil
+}

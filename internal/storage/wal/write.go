@@ -1,0 +1,425 @@
+package wal
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"galgo/internal/storage/disk"
+	"galgo/internal/vsr"
+)
+
+// markRoom is how many bytes data leaves free at the end of each file, so that a mark fits.
+const markRoom = disk.Sector
+
+const _ = uint(markRoom - frameSize - 8)
+
+// batch is the working memory of one Write, reused by the next.
+type batch struct {
+	spans   []span
+	scratch []byte     // frames, headers and padding
+	bufs    [][]byte   // the bytes to write: parts of scratch, with bodies between them
+	places  []location // of each record
+	mark    [1]Record
+}
+
+// unfinished is a batch that the log has accepted, and how far it has come. It outlasts its
+// Write only on a full disk.
+type unfinished struct {
+	recs    []Record // nil if there is no such batch
+	sync    bool
+	spans   []span   // that are still to be written
+	encoded bool     // batch.bufs has the bytes of the first of them,
+	start   int64    // for this offset,
+	synced  Position // and they witness the log up to here
+}
+
+// span is the part of a batch that goes into one file.
+type span struct {
+	from, to int   // records
+	size     int64 // of the new file, if the span begins one; else 0
+}
+
+// Write appends records in order, with one vectored write, or one for each file if a file
+// ends among them. With sync it returns when the records are durable. Without sync they are
+// readable at once, and durable after the next Write with sync, Sync or Mark.
+//
+// After an ErrPoisoned it is unknown which records are durable, and the log can only be
+// closed. After ErrUnfinished the log keeps recs and what they point at: the caller must neither
+// change them nor give them again. The next Write that succeeds has written them, also one without
+// records. After any other error (disk.ErrNoSpace on a full disk) nothing of the batch was
+// written, and the log can be used. A record that does not continue its group is a bug, and panics.
+func (l *Log) Write(recs []Record, sync bool) error {
+	for i := range recs {
+		if k := recs[i].Kind; k == 0 || k > KindVouch || k.own() {
+			panic(fmt.Sprintf("wal: write a record of kind %v", k))
+		}
+	}
+	return l.write(recs, sync)
+}
+
+func (l *Log) write(recs []Record, sync bool) error {
+	if err := l.finish(); err != nil {
+		return err
+	}
+	if len(recs) == 0 {
+		return l.syncIf(sync)
+	}
+	l.stage(recs)
+	if err := l.plan(recs); err != nil {
+		l.unstage(recs)
+		return err
+	}
+	l.batch.places = l.batch.places[:0]
+	l.unfinished = unfinished{recs: recs, sync: sync, spans: l.batch.spans}
+	err := l.finish()
+	if Full(err) {
+		return fmt.Errorf("%w: %w", ErrUnfinished, err)
+	}
+	return err
+}
+
+// finish writes what is left of the accepted batch, if there is one, and shows it to readers. It comes
+// before all else that the writer does: see "A full disk" in the package documentation.
+func (l *Log) finish() error {
+	u := &l.unfinished
+	if err := l.poisoned(); err != nil || u.recs == nil {
+		return err
+	}
+	for ; len(u.spans) > 0; u.spans, u.encoded = u.spans[1:], false {
+		if err := l.writeSpan(u); err != nil {
+			return err
+		}
+	}
+	recs, sync := u.recs, u.sync
+	*u = unfinished{}
+	if err := l.syncIf(sync); err != nil {
+		return err
+	}
+	l.publish(recs)
+	return nil
+}
+
+func (l *Log) syncIf(wanted bool) error {
+	if !wanted {
+		return nil
+	}
+	return l.Sync()
+}
+
+// Sync makes everything durable that was written before it was called. It may run at the
+// same time as a Write, whose records are then left to the next Sync, as are those of an
+// unfinished one. Any failure poisons the log, also for want of room.
+func (l *Log) Sync() error {
+	l.syncing.Lock()
+	defer l.syncing.Unlock()
+	if err := l.poisoned(); err != nil { // the sync before has failed: this one would succeed, and prove nothing
+		return err
+	}
+	to, release := l.progress.beginSync()
+	if to.file == nil {
+		return nil
+	}
+	err := to.file.f.Sync()
+	release()
+	if err != nil {
+		return l.poison(err)
+	}
+	l.progress.endSync(to)
+	l.mu.Lock()
+	l.stats.Syncs++
+	l.mu.Unlock()
+	return nil
+}
+
+// Mark makes everything written durable, and adds a record that witnesses this unless there
+// is one. Its errors are those of Write.
+func (l *Log) Mark() error {
+	if err := l.Witness(); err != nil {
+		return err
+	}
+	return l.Sync()
+}
+
+// Witness is Mark without the sync of the record. Behind a Sync it does not wait for the device.
+func (l *Log) Witness() error {
+	if err := l.finish(); err != nil {
+		return err
+	}
+	if err := l.Sync(); err != nil {
+		return err
+	}
+	if !l.progress.witnessedEnd().Less(l.dataEnd) {
+		return nil
+	}
+	return l.writeMark(false)
+}
+
+func (l *Log) writeMark(sync bool) error {
+	l.batch.mark[0] = Record{Kind: KindMark, Op: vsr.Op(l.neededFrom)}
+	return l.write(l.batch.mark[:], sync)
+}
+
+// scratchKeep bounds, in bytes, the scratch that a sealed log keeps between writes. There
+// it holds whole bodies.
+const scratchKeep = 4 << 20
+
+// payloadSize returns the length of a record's payload, as it stands in the frame.
+func (l *Log) payloadSize(r *Record) int64 {
+	if l.seals(r) {
+		return r.clearSize() + sealedOverhead
+	}
+	return r.clearSize()
+}
+
+// clearSize is payloadSize for a record that is not sealed.
+func (r *Record) clearSize() int64 {
+	switch r.Kind {
+	case KindPrepare:
+		return vsr.HeaderSize + int64(len(r.Body))
+	case KindPlaced:
+		return vsr.HeaderSize + placeSize
+	case KindReset, KindFloor:
+		return vsr.HeaderSize
+	case KindTruncate, KindMark, KindVouch:
+		return 8
+	case KindState:
+		return int64(len(r.State))
+	case KindForget:
+		return 0
+	}
+	panic(fmt.Sprintf("wal: record of kind %v", r.Kind))
+}
+
+// headSize returns how much of a record's payload the checksum of its frame covers.
+func (l *Log) headSize(r *Record) int64 {
+	switch {
+	case l.seals(r):
+		return sealedHead
+	case r.Kind == KindPrepare:
+		return vsr.HeaderSize
+	}
+	return r.clearSize()
+}
+
+// inScratch returns how much of a record's payload is copied into the scratch: all of it if
+// the record is sealed, else only the head.
+func (l *Log) inScratch(r *Record) int64 {
+	if l.seals(r) {
+		return l.payloadSize(r)
+	}
+	return l.headSize(r)
+}
+
+func (l *Log) sizeOf(r *Record) int64 { return frameSize + roundUp(l.payloadSize(r), alignment) }
+
+// plan divides a batch into spans, and makes every file that the batch needs. Since nothing
+// is written yet, a full disk refuses the batch and does not poison the log.
+func (l *Log) plan(recs []Record) error {
+	b := &l.batch
+	b.spans = b.spans[:0]
+	cur := span{}
+	end, size := l.end, l.cur.size
+	for i := range recs {
+		room := int64(markRoom)
+		if recs[i].Kind == KindMark {
+			room = 0
+		}
+		n := roundUp(l.sizeOf(&recs[i]), disk.Sector)
+		if end+n+room > size || l.leaving {
+			if cur.to = i; cur.to > cur.from || cur.size > 0 {
+				b.spans = append(b.spans, cur)
+			}
+			size = max(l.o.FileSize, blockSize+n+room)
+			if err := l.reserve(rolls(b.spans), size); err != nil {
+				return err
+			}
+			cur = span{from: i, size: size}
+			end = blockSize
+		}
+		end += l.sizeOf(&recs[i])
+	}
+	cur.to = len(recs)
+	b.spans = append(b.spans, cur)
+	return nil
+}
+
+// rolls counts the spans that begin a file.
+func rolls(spans []span) int {
+	n := 0
+	for _, s := range spans {
+		if s.size > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// roll goes on to the next file. The current one is synced first: the first record of the
+// next file witnesses that it was.
+func (l *Log) roll() error {
+	if err := l.Sync(); err != nil {
+		return err
+	}
+	l.cur, l.end = l.takeSpare(), blockSize
+	l.beginHeads(l.cur)
+	l.mu.Lock()
+	l.files = append(l.files, l.cur)
+	l.mu.Unlock()
+	return nil
+}
+
+// writeSpan writes the next span. It is encoded once, so that each attempt writes the same bytes.
+func (l *Log) writeSpan(u *unfinished) error {
+	s := u.spans[0]
+	recs := u.recs[s.from:s.to]
+	if !u.encoded {
+		if s.size > 0 {
+			if err := l.roll(); err != nil {
+				return err
+			}
+		}
+		u.start, u.synced, u.encoded = l.end, l.progress.durableEnd(), true
+		l.encode(recs, u.synced)
+	}
+	if err := l.cur.f.WritevAt(l.batch.bufs, u.start); err != nil {
+		return l.poisonUnlessFull(err)
+	}
+	l.heads.flush()
+	clear(l.batch.bufs) // frees the bodies
+	if l.o.Vault != nil && cap(l.batch.scratch) > scratchKeep {
+		l.batch.scratch = nil
+	}
+	l.progress.wrote(written{file: l.cur, end: l.end, witnesses: u.synced})
+	for i := range recs {
+		if recs[i].Kind != KindMark {
+			l.dataEnd = Position{l.cur.sequence, l.end}
+		}
+	}
+	return nil
+}
+
+// encode fills scratch, bufs and places, and moves end and chain behind the records. Each
+// record says that the log was synced up to the given position. The last one is padded to
+// the end of a sector.
+func (l *Log) encode(recs []Record, synced Position) {
+	b := &l.batch
+	b.bufs = b.bufs[:0]
+	b.scratch = grown(b.scratch[:0], l.scratchBytes(recs))
+	done := 0 // bytes of scratch that are in bufs
+	for i := range recs {
+		r := &recs[i]
+		size := l.sizeOf(r)
+		if i == len(recs)-1 {
+			size = roundUp(l.end+size, disk.Sector) - l.end
+		}
+		pad := size - frameSize - l.payloadSize(r)
+		l.appendFrame(r, uint16(pad), synced)
+		if len(r.Body) > 0 && !l.seals(r) {
+			b.bufs = append(b.bufs, b.scratch[done:], r.Body)
+			done = len(b.scratch)
+		}
+		b.scratch = append(b.scratch, zeros[:pad]...)
+		b.places = append(b.places, location{l.cur.sequence, uint32(l.end / alignment), uint32(l.payloadSize(r))})
+		l.end += size
+	}
+	b.bufs = append(b.bufs, b.scratch[done:])
+}
+
+var zeros [padMax]byte
+
+// scratchBytes returns the capacity that scratch needs for these records: it must not be
+// reallocated while bufs point into it.
+func (l *Log) scratchBytes(recs []Record) int {
+	n := int64(disk.Sector)
+	for i := range recs {
+		n += frameSize + l.inScratch(&recs[i]) + alignment
+	}
+	return int(n)
+}
+
+// grown returns b, or a new buffer if b has not room for n bytes.
+func grown(b []byte, n int) []byte {
+	if cap(b) < n {
+		return make([]byte, 0, n+n/4)
+	}
+	return b
+}
+
+// appendFrame appends to scratch the frame of a record, and the part of its payload that
+// belongs there.
+func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
+	start := len(l.batch.scratch)
+	b := l.batch.scratch[:start+frameSize+int(l.inScratch(r))]
+	head := uint32(l.headSize(r))
+	f := frame{
+		kind: r.Kind, sealed: l.seals(r), pad: pad, file: l.cur.sequence, group: r.Group, synced: synced, at: l.end,
+		length: uint32(l.payloadSize(r)), head: head, prev: l.chain,
+	}
+	f.put(b[start:])
+	l.putPayload(b[start+frameSize:], r)
+	l.chain = seal(b[start:start+frameSize+int(head)], l.cur.salt)
+	l.batch.scratch = b
+	if l.o.Mend {
+		l.heads.pending = appendHead(l.heads.pending, b[start:][:f.headBytes()])
+	}
+}
+
+func (l *Log) putPayload(b []byte, r *Record) {
+	switch r.Kind {
+	case KindPrepare, KindPlaced, KindReset, KindFloor:
+		if l.seals(r) {
+			l.sealPayload(b, r)
+			return
+		}
+		r.putHeader(b)
+	case KindTruncate, KindMark, KindVouch:
+		binary.LittleEndian.PutUint64(b, uint64(r.Op))
+	case KindState:
+		copy(b, r.State)
+	}
+}
+
+// putHeader encodes the prepare header, and behind it the place if the record has one.
+func (r *Record) putHeader(b []byte) {
+	r.Header.PutHeader(b)
+	if r.Kind == KindPlaced {
+		r.Place.put(b[vsr.HeaderSize:])
+	}
+}
+
+// publish adds a batch to the index, where readers see it.
+func (l *Log) publish(recs []Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range recs {
+		l.apply(&recs[i], l.batch.places[i])
+	}
+	l.stats.Records += uint64(len(recs))
+	l.stats.Writes += uint64(len(l.batch.spans))
+}
+
+// apply adds one record to the index. It does nothing for a group that was forgotten while
+// the batch was written.
+func (l *Log) apply(r *Record, at location) {
+	g := l.groups[r.Group]
+	if g == nil {
+		return
+	}
+	switch r.Kind {
+	case KindPrepare:
+		g.push(r.Header, at)
+	case KindPlaced:
+		g.pushPlaced(r.Header, at, *r.Place)
+	case KindVouch:
+		g.vouch(r.Op)
+	case KindTruncate:
+		g.cut(r.Op)
+	case KindState:
+		g.state, g.kept.state = at, slices.Clone(r.State)
+	case KindReset:
+		g.reset(r.Header, at)
+	case KindFloor:
+		g.floor(r.Header, at)
+	}
+}
