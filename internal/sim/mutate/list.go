@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"embed"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +21,30 @@ type mutation struct {
 // edit replaces a text that stands once in a file.
 type edit struct{ file, find, put string }
 
+//go:embed mutations/*.txt
+var lists embed.FS
+
+// allMutations reads the lists of all layers.
+func allMutations() ([]mutation, error) {
+	names, err := fs.Glob(lists, "mutations/*.txt")
+	if err != nil {
+		return nil, err
+	}
+	var all []mutation
+	for _, name := range names {
+		text, err := lists.ReadFile(name)
+		if err != nil {
+			return nil, err
+		}
+		list, err := parseList(string(text))
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		all = append(all, list...)
+	}
+	return all, checkList(all)
+}
+
 // parseList reads a list of mutations:
 //
 //	mutation <name>
@@ -32,7 +58,8 @@ type edit struct{ file, find, put string }
 //	end
 //
 // with file..end as often as needed. Lines that begin with # between mutations, and
-// empty ones, are skipped.
+// empty ones, are skipped. The text after "find" must occur in its file exactly once. Where
+// another rule would hide the difference, a mutation removes both.
 func parseList(text string) (list []mutation, err error) {
 	lines := strings.Split(text, "\n")
 	for n := 0; n < len(lines); n++ {

@@ -7,7 +7,7 @@ import (
 
 // The text of each mutation is still in the sources, so that none is lost when code changes.
 func TestMutationsApply(t *testing.T) {
-	list, err := parseList(mutations)
+	list, err := allMutations()
 	if err != nil {
 		t.Fatal(err)
 	}

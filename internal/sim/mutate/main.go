@@ -1,12 +1,11 @@
 // Command mutate checks the simulator: it takes one rule after the other out of galgo
 // and expects the simulator to fail within a bounded number of seeds. It prints a table
-// of the results and fails if a mutation was not found. mutations.txt has the mutations.
+// of the results and fails if a mutation was not found. The files in mutations/ list them.
 // They are applied with an overlay, so the sources stay as they are. `make mutations`
 // runs it.
 package main
 
 import (
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -20,9 +19,6 @@ import (
 	"strings"
 	"time"
 )
-
-//go:embed mutations.txt
-var mutations string
 
 func main() {
 	var o options
@@ -65,9 +61,9 @@ type result struct {
 }
 
 func run(only string, o options, out string) error {
-	list, err := parseList(mutations)
+	list, err := allMutations()
 	if err != nil {
-		return fmt.Errorf("mutations.txt: %w", err)
+		return err
 	}
 	wanted, err := regexp.Compile(only)
 	if err != nil {
