@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/partition"
 )
 
@@ -41,7 +42,7 @@ type pollShape struct {
 var aheadPool = sync.Pool{New: func() any { return new(partition.Ahead) }}
 
 // follow is called with the messages of each poll. It reads ahead if the poll was the expected one.
-func (a *readAhead) follow(b *Broker, request *PollRequest, m *Messages) {
+func (a *readAhead) follow(b *Broker, request *backend.PollRequest, m *Messages) {
 	shape := pollShape{request.Group, m.First, request.Count, request.Bytes}
 	wasExpected := shape == a.expected
 	shape.first = m.Last + 1

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/backend"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak.
@@ -30,7 +32,7 @@ type Broker struct {
 
 // New returns a broker that answers from a backend. It panics if the options do not validate: they come from
 // configuration that was checked.
-func New(options Options, backend Backend) *Broker {
+func New(options Options, backend backend.Backend) *Broker {
 	if err := options.Validate(); err != nil {
 		panic(fmt.Sprintf("broker: new: %v", err))
 	}

@@ -2,39 +2,22 @@ package broker
 
 import (
 	"context"
-	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
 
-// Damage is what this node has found wrong in its files and its state since its start. All protocols tell it as JSON.
-type Damage struct {
-	// Scrubbed is when the scrub last came round, in the shard where that is longest ago; zero if it has not.
-	Scrubbed time.Time `json:"scrubbed_at,omitzero"`
-	Mended   uint64    `json:"mended"`
-	Lately   []Finding `json:"mended_lately"`
-	Waiting  []Finding `json:"waiting"`
-}
-
-// Finding is one damaged thing.
-type Finding struct {
-	Kind   string `json:"kind"`
-	Group  uint64 `json:"group"`
-	File   string `json:"file"`
-	Detail string `json:"detail"`
-}
-
 // Damage is told also by a node that hears nobody.
-func (c *Conn) Damage(ctx context.Context, s *Session) (Damage, galgo.Code) {
+func (c *Conn) Damage(ctx context.Context, s *Session) (backend.Damage, galgo.Code) {
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleServerInfo, 0, 0) {
-		return Damage{}, galgo.CodeUnauthorized
+		return backend.Damage{}, galgo.CodeUnauthorized
 	}
-	q := newCall[Damage](nil)
+	q := newCall[backend.Damage](nil)
 	c.broker.backend.Damage(q.done)
 	damage, ok := await(ctx, c, q)
 	if !ok {
-		return Damage{}, galgo.CodeTransientNotAccepted
+		return backend.Damage{}, galgo.CodeTransientNotAccepted
 	}
 	return damage, galgo.CodeOK
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -12,7 +13,7 @@ import (
 // detacher tells the node of sessions that have lost their connection, so that other members get their
 // partitions. It tries again until the node has accepted.
 type detacher struct {
-	backend Backend
+	backend backend.Backend
 	events  *events
 
 	mu       sync.Mutex
@@ -35,7 +36,7 @@ type farewellReply struct {
 	again bool
 }
 
-func newDetacher(backend Backend, events *events) *detacher {
+func newDetacher(backend backend.Backend, events *events) *detacher {
 	return &detacher{backend: backend, events: events, wake: make(chan struct{}, 1)}
 }
 

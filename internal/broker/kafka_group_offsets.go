@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -14,7 +15,7 @@ import (
 // keptOffsets is a Backend that knows where a consumer group has its offsets: in the metadata once
 // Kafka clients use it. So the rest of the broker, and all other protocols, know one kind of group.
 type keptOffsets struct {
-	Backend
+	backend.Backend
 
 	mu sync.Mutex
 	// writes has those of a client to a partition, in order; the first is under way. The metadata
@@ -65,10 +66,10 @@ func (k *keptOffsets) Offset(group uint64, kind galgo.ConsumerKind, key uint32, 
 	})
 }
 
-func (k *keptOffsets) Poll(req PollRequest, done func(PollReply)) {
+func (k *keptOffsets) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	if g, p := k.find(req.Group, req.Kind, req.Key); g != nil && req.Strategy.Kind == galgo.PollNext {
 		if !k.Current() {
-			done(PollReply{Code: galgo.CodeTransientNotAccepted})
+			done(backend.PollReply{Code: galgo.CodeTransientNotAccepted})
 			return
 		}
 		req.Strategy = position.After(lastRead(g, p))
@@ -167,8 +168,8 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 // reaches refuses an offset beyond the end of a partition, as the partition would.
 func (k *keptOffsets) reaches(group, next uint64) galgo.Code {
 	var plan partition.Plan
-	q := newCall[PollReply](nil)
-	k.Backend.Poll(PollRequest{Group: group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromLast(), Plan: &plan}, q.done)
+	q := newCall[backend.PollReply](nil)
+	k.Backend.Poll(backend.PollRequest{Group: group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromLast(), Plan: &plan}, q.done)
 	code := (<-q.answer).Code
 	if code == galgo.CodeOK && next > plan.End {
 		code = galgo.CodeInvalidOffset

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -15,7 +16,7 @@ import (
 // of its successor does not take them for its own.
 func (c *Conn) Coordinating() (*metadata.View, bool) {
 	view, roster := c.broker.backend.View(), c.Cluster()
-	return view, roster.Nodes[roster.Self].Role == RoleLeader && c.broker.backend.Current()
+	return view, roster.Nodes[roster.Self].Role == backend.RoleLeader && c.broker.backend.Current()
 }
 
 // MayUseKafkaGroup reports whether a user may send requests to the coordinator of a group. While the group has

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -84,7 +85,7 @@ func (c *Conn) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, 
 	if from.Kind == galgo.PollFromOffset {
 		from.Value -= min(from.Value, base)
 	}
-	e, code := c.fetch(ctx, p, PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, func(m *Messages) {
+	e, code := c.fetch(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
 			m.First, m.Last = m.First+base, m.Last+base
 			use(m)

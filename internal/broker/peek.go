@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/position"
@@ -17,7 +18,7 @@ type extent struct {
 }
 
 // fetch polls for nobody: it checks no right, takes nothing of the budget, and moves no consumer. use must not keep the messages.
-func (c *Conn) fetch(ctx context.Context, p *metadata.Partition, request PollRequest, use func(*Messages)) (extent, galgo.Code) {
+func (c *Conn) fetch(ctx context.Context, p *metadata.Partition, request backend.PollRequest, use func(*Messages)) (extent, galgo.Code) {
 	m := newMessages(c.broker, 0)
 	defer m.release()
 	request.Group, request.Kind, request.Plan = p.Group, galgo.ConsumerSingle, &m.plan
@@ -39,7 +40,7 @@ func (c *Conn) fetch(ctx context.Context, p *metadata.Partition, request PollReq
 
 // peek finds where a poll would begin. PollLast is the end. It reads a message only to look for a time, or if the spot is to have one.
 func (c *Conn) peek(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, timed bool) (s position.Spot, e extent, code galgo.Code) {
-	request := PollRequest{Strategy: from}
+	request := backend.PollRequest{Strategy: from}
 	if timed || from.Kind == galgo.PollFromTimestamp {
 		request.Count = 1
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -119,7 +120,7 @@ func (c *Conn) pollOnce(ctx context.Context, who *Caller, p *Poll, deadline time
 	if code != galgo.CodeOK {
 		return arrival{}, nil, c.missing(code)
 	}
-	request := PollRequest{Kind: p.Consumer.Kind, Key: from.key, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}
+	request := backend.PollRequest{Kind: p.Consumer.Kind, Key: from.key, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}
 	if from.group != nil {
 		request.Member = who.Member
 		request.Tenure, code = c.claim(ctx, who, view, from.group, from.partition)
@@ -164,7 +165,7 @@ func (c *Conn) pollOnce(ctx context.Context, who *Caller, p *Poll, deadline time
 }
 
 // serveMessages ends a poll that was read.
-func (c *Conn) serveMessages(ctx context.Context, who *Caller, p *Poll, request *PollRequest, from *metadata.Partition, m *Messages, err error) galgo.Code {
+func (c *Conn) serveMessages(ctx context.Context, who *Caller, p *Poll, request *backend.PollRequest, from *metadata.Partition, m *Messages, err error) galgo.Code {
 	m.Partition, m.Current = from.ID, m.plan.Current
 	if err != nil {
 		return c.unreadable(from, m, err)
@@ -253,20 +254,20 @@ func (c *Conn) findPolled(view *metadata.View, s *Session, p *Poll) (polledFrom,
 
 // polled tells the node what the poll of a member has returned. It reports whether the client may still get the
 // messages; a client that polls on its own always may.
-func (c *Conn) polled(request *PollRequest, last uint64, any bool) bool {
+func (c *Conn) polled(request *backend.PollRequest, last uint64, any bool) bool {
 	return request.Kind != galgo.ConsumerGroup || c.broker.backend.Polled(*request, last, any)
 }
 
 // readPlanned asks the node for a plan and reads the messages in it. If a file was deleted in between, it asks again,
 // pollTries times in all. If a batch is damaged, it has the node mend that first.
-func (c *Conn) readPlanned(ctx context.Context, request *PollRequest, into *Messages) (code galgo.Code, err error) {
+func (c *Conn) readPlanned(ctx context.Context, request *backend.PollRequest, into *Messages) (code galgo.Code, err error) {
 	ended := *request // for an answer that nobody waits for any more
 	request.Suspect = nil
 	for try, stale := 0, 0; try < mendTries; try++ {
 		if try > 0 {
 			c.polled(request, 0, false)
 		}
-		q := newCall(func(late PollReply) {
+		q := newCall(func(late backend.PollReply) {
 			if late.Code == galgo.CodeOK {
 				ended.Ticket = late.Ticket
 				c.polled(&ended, 0, false)
@@ -302,7 +303,7 @@ func (c *Conn) readPlanned(ctx context.Context, request *PollRequest, into *Mess
 const mendTries = 64
 
 // estimate is about how many bytes a poll will hold.
-func estimate(request *PollRequest, f *partition.Figures) int64 {
+func estimate(request *backend.PollRequest, f *partition.Figures) int64 {
 	if f.Messages == 0 {
 		return pollLeast
 	}
@@ -313,7 +314,7 @@ func estimate(request *PollRequest, f *partition.Figures) int64 {
 
 // autoCommit stores the offset of the last message before the client gets it. If that fails the messages are served all
 // the same, and will be served again. They are not served if another member has the partition by now.
-func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *PollRequest, m *Messages) galgo.Code {
+func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRequest, m *Messages) galgo.Code {
 	isMember := poll.Kind == galgo.ConsumerGroup
 	if isMember && (c.Session() != who.Own || who.isFormer(c.broker.backend.View())) {
 		// The client may be a member again, over another connection.

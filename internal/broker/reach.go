@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
 
@@ -70,11 +71,11 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 		of[[2]uint32{e.Stream.ID, e.Topic.ID}] = leaders[i]
 		partitions += int(e.Topic.Partitions)
 	}
-	groups, _ := Ask(ctx, c, func(done func([]GroupStatus)) {
+	groups, _ := Ask(ctx, c, func(done func([]backend.GroupStatus)) {
 		if partitions <= leadersAskedOneByOne {
 			c.askLeaders(topics, done)
 		} else {
-			c.broker.backend.Groups(func(_ uint8, groups []GroupStatus) { done(groups) })
+			c.broker.backend.Groups(func(_ uint8, groups []backend.GroupStatus) { done(groups) })
 		}
 	}, nil)
 	for _, g := range groups {
@@ -86,12 +87,12 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 }
 
 // askLeaders calls done with the ids and the leader of each partition of the topics.
-func (c *Conn) askLeaders(topics []Entry, done func([]GroupStatus)) {
+func (c *Conn) askLeaders(topics []Entry, done func([]backend.GroupStatus)) {
 	view := c.broker.backend.View()
-	var groups []GroupStatus
+	var groups []backend.GroupStatus
 	for _, e := range topics {
 		for p := range view.Partitions(e.Topic) {
-			groups = append(groups, GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
+			groups = append(groups, backend.GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
 		}
 	}
 	if len(groups) == 0 {

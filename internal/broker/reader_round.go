@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
 )
 
@@ -163,7 +164,7 @@ func (o *round) load(l *lane, bytes int) galgo.Code {
 	// Polls go forwards only. To go back, guess how many messages fit, and halve that until the poll reaches the mark.
 	back := min(uint64(o.count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
 	for ; ; back /= 2 {
-		request := PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
+		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
 		if o.reading.Backward {
 			n := min(max(back, 1), o.left(l))
 			request.Strategy, request.Count = galgo.FromOffset(l.Offset-n), uint32(n)

@@ -7,13 +7,14 @@ import (
 	"net/netip"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
 
 // Stats are the numbers of this node.
-func (q *Query) Stats() (Stats, galgo.Code) {
+func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
-		return Stats{}, galgo.CodeUnauthorized
+		return backend.Stats{}, galgo.CodeUnauthorized
 	}
 	counts := q.view.Counts()
 	s := q.conn.broker.backend.Host()
@@ -32,7 +33,7 @@ func (q *Query) Stats() (Stats, galgo.Code) {
 }
 
 // Cluster is the roster as this client is told of it.
-func (c *Conn) Cluster() Roster {
+func (c *Conn) Cluster() backend.Roster {
 	client, _ := netip.ParseAddrPort(c.Address) // the zero address is in no network
 	return c.broker.backend.Cluster(client.Addr())
 }
@@ -94,16 +95,16 @@ func (c *Conn) client(view *metadata.View) Client {
 
 // Groups tells how this node stands in its consensus groups. That is no matter of the committed state, so it is told
 // also by a node that hears nobody.
-func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []GroupStatus, code galgo.Code) {
+func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
 	}
 	type answer struct {
 		replica uint8
-		groups  []GroupStatus
+		groups  []backend.GroupStatus
 	}
 	q := newCall[answer](nil)
-	c.broker.backend.Groups(func(replica uint8, groups []GroupStatus) { q.done(answer{replica, groups}) })
+	c.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { q.done(answer{replica, groups}) })
 	reply, ok := await(ctx, c, q)
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted
@@ -112,14 +113,14 @@ func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []
 }
 
 // StepDown has this node give up what it leads.
-func (c *Conn) StepDown(ctx context.Context, s *Session, which StepDown) (_ []SteppedDown, code galgo.Code) {
+func (c *Conn) StepDown(ctx context.Context, s *Session, which backend.StepDown) (_ []backend.SteppedDown, code galgo.Code) {
 	defer func() {
 		c.Audit(s.Actor, "step down", code, slog.Bool("all", which.All), slog.Uint64("consensus_group", which.Group))
 	}()
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	q := newCall[[]SteppedDown](nil)
+	q := newCall[[]backend.SteppedDown](nil)
 	c.broker.backend.StepDown(which, q.done)
 	reply, ok := await(ctx, c, q)
 	if !ok {

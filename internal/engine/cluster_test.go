@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -293,7 +293,7 @@ func (c *cluster) everything(i int, group uint64) []string {
 	c.until(fmt.Sprintf("node %d can be read", i), func() bool {
 		var plan partition.Plan
 		read := false
-		c.nodes[i].engine.Poll(broker.PollRequest{Group: group, Strategy: galgo.FromOffset(0), Count: 1 << 20, Plan: &plan}, func(r broker.PollReply) {
+		c.nodes[i].engine.Poll(backend.PollRequest{Group: group, Strategy: galgo.FromOffset(0), Count: 1 << 20, Plan: &plan}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
 				payloads, err := payloadsOf(&plan, 0)
 				if err != nil {

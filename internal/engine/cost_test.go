@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -58,7 +58,7 @@ func TestAllocationsDoNotGrowWithMessages(t *testing.T) {
 		var plan partition.Plan
 		var reply partition.Reply
 		poll = testing.AllocsPerRun(runs, func() {
-			w.engine.Poll(broker.PollRequest{Group: group, Strategy: galgo.FromOffset(0), Count: uint32(messages), Plan: &plan}, func(broker.PollReply) {})
+			w.engine.Poll(backend.PollRequest{Group: group, Strategy: galgo.FromOffset(0), Count: uint32(messages), Plan: &plan}, func(backend.PollReply) {})
 			w.step()
 			if err := plan.Read(&reply); err != nil || reply.Count != uint32(messages) {
 				t.Fatalf("%d messages, %v", reply.Count, err)

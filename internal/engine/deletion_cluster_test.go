@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -183,7 +183,7 @@ func (s segmented) stepDownTo(node int) {
 		if from == node {
 			return
 		}
-		s.stepDown(from, broker.StepDown{Group: s.group})
+		s.stepDown(from, backend.StepDown{Group: s.group})
 	}
 	s.t.Fatalf("node %d does not get to lead", node)
 }

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -63,8 +63,8 @@ type Engine struct {
 	leader  atomic.Int32  // replica that leads the metadata; -1 while unknown
 	current atomic.Bool   // the metadata here may be read: see Current
 	toldOp  atomic.Uint64 // latest op of the metadata that a client of this node was told of
-	cluster func(client netip.Addr) broker.Roster
-	host    func() broker.Stats
+	cluster func(client netip.Addr) backend.Roster
+	host    func() backend.Stats
 }
 
 // Drivers lists what the loops drive: the metadata, then each data shard. That is the order in
@@ -79,7 +79,7 @@ func (e *Engine) Drivers() []Driver {
 
 // Announce sets what clients are told of the cluster, which depends on the client's address, and
 // of this process. It is called before the broker serves.
-func (e *Engine) Announce(cluster func(client netip.Addr) broker.Roster, host func() broker.Stats) {
+func (e *Engine) Announce(cluster func(client netip.Addr) backend.Roster, host func() backend.Stats) {
 	e.cluster, e.host = cluster, host
 }
 
@@ -200,21 +200,21 @@ func (e *Engine) catchUpPurges(d *shard.Data, specs []shard.GroupSpec, settled f
 	done()
 }
 
-// View implements broker.Backend.
+// View implements backend.Backend.
 func (e *Engine) View() *metadata.View { return e.view.Load() }
 
-// CommitOp implements broker.Backend.
+// CommitOp implements backend.Backend.
 func (e *Engine) CommitOp() uint64 { return e.commit.Load() }
 
-// Cluster implements broker.Backend.
-func (e *Engine) Cluster(client netip.Addr) broker.Roster {
+// Cluster implements backend.Backend.
+func (e *Engine) Cluster(client netip.Addr) backend.Roster {
 	return e.cluster(client)
 }
 
-// Host implements broker.Backend.
-func (e *Engine) Host() broker.Stats { return e.host() }
+// Host implements backend.Backend.
+func (e *Engine) Host() backend.Stats { return e.host() }
 
-// Stats implements broker.Backend.
+// Stats implements backend.Backend.
 func (e *Engine) Stats(group uint64) (partition.Figures, bool) {
 	s, ok := e.stats.Load(group)
 	if !ok {
@@ -226,12 +226,12 @@ func (e *Engine) Stats(group uint64) (partition.Figures, bool) {
 	return f, true
 }
 
-// Shown implements broker.Backend.
+// Shown implements backend.Backend.
 func (e *Engine) Shown(group uint64, done func(ok bool)) {
 	e.read(group, func(*shard.Data) { done(true) }, func() { done(false) })
 }
 
-// Metadata implements broker.Backend.
+// Metadata implements backend.Backend.
 func (e *Engine) Metadata(req metadata.Request, done func(metadata.Answer)) {
 	switch {
 	case req.Operation == schema.OperationDeleteSegments:
@@ -261,12 +261,12 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Answer)) {
 	post()
 }
 
-// Send implements broker.Backend.
+// Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	e.onData(req.Group, func(d *shard.Data) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// StoreOffset implements broker.Backend.
+// StoreOffset implements backend.Backend.
 func (e *Engine) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	e.writeOffset(req, (*shard.Data).StoreOffset, func(r partition.OffsetReply) {
 		if r.Code == galgo.CodeOK {
@@ -284,12 +284,12 @@ func (e *Engine) Stored(req partition.OffsetRequest) {
 	}
 }
 
-// Claim implements broker.Backend.
+// Claim implements backend.Backend.
 func (e *Engine) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	e.writeOffset(req, claim, done)
 }
 
-// DeleteOffset implements broker.Backend.
+// DeleteOffset implements backend.Backend.
 func (e *Engine) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	e.writeOffset(req, (*shard.Data).DeleteOffset, done)
 }
@@ -301,8 +301,8 @@ func (e *Engine) writeOffset(req partition.OffsetRequest, write offsetWrite, don
 		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// Poll implements broker.Backend.
-func (e *Engine) Poll(req broker.PollRequest, done func(broker.PollReply)) {
+// Poll implements backend.Backend.
+func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	if req.Kind == galgo.ConsumerGroup {
 		e.pollAsMember(req, done)
 		return
@@ -310,24 +310,24 @@ func (e *Engine) Poll(req broker.PollRequest, done func(broker.PollReply)) {
 	e.poll(req, done)
 }
 
-func (e *Engine) poll(req broker.PollRequest, done func(broker.PollReply)) {
+func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes}
-	refuse := func() { done(broker.PollReply{Code: galgo.CodeTransientNotAccepted}) }
+	refuse := func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) }
 	if req.Suspect != nil {
 		e.pollMended(req, r, done)
 		return
 	}
-	e.read(req.Group, func(d *shard.Data) { done(broker.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
+	e.read(req.Group, func(d *shard.Data) { done(backend.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
 }
 
-// Watch implements broker.Backend.
+// Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
 	var end func() // of the loop alone
 	e.onData(group, func(d *shard.Data) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
 	return func() { e.onData(group, func(*shard.Data) { end() }, func() {}) }
 }
 
-// Offset implements broker.Backend.
+// Offset implements backend.Backend.
 func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
 	e.read(group, func(d *shard.Data) {
 		stored, current, found, code := d.Offset(vsr.GroupID(group), kind, key)

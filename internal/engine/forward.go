@@ -24,13 +24,13 @@ func (e *Engine) MetadataLeader() (replica uint8, known bool) {
 	return uint8(l), l >= 0 && !e.meta.Waking()
 }
 
-// Current implements broker.Backend. It is false while this replica of the metadata may be out of
+// Current implements backend.Backend. It is false while this replica of the metadata may be out of
 // date, or lacks an op that a client of this node was told of.
 func (e *Engine) Current() bool {
 	return !e.meta.Waking() && e.current.Load() && e.commit.Load() >= e.toldOp.Load()
 }
 
-// Fresh implements broker.Backend for a single node, which knows everything that was acknowledged.
+// Fresh implements backend.Backend for a single node, which knows everything that was acknowledged.
 // In a cluster the router asks the leader instead.
 func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -123,10 +123,10 @@ func goesOnAsGroup(t *testing.T, w *world, k, sent int) (kept bool) {
 		t.Fatalf("power loss at disk call %d: the next message is at %d, want %d", k, r.Base, f.Messages)
 	}
 	var plan partition.Plan
-	req := broker.PollRequest{Group: group, Kind: galgo.ConsumerGroup, Member: c.admin.id, Strategy: galgo.FromNext(), Count: 100, Plan: &plan}
+	req := backend.PollRequest{Group: group, Kind: galgo.ConsumerGroup, Member: c.admin.id, Strategy: galgo.FromNext(), Count: 100, Plan: &plan}
 	code := galgo.CodeError
 	w.run(func(done func()) {
-		w.engine.Poll(req, func(r broker.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
+		w.engine.Poll(req, func(r backend.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
 	})
 	got, err := payloadsOf(&plan, next)
 	if code != galgo.CodeOK || err != nil || uint64(len(got)) != f.Messages+1-next {

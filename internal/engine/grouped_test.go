@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
@@ -84,8 +84,8 @@ func (g *grouped) wantHas(member int, want ...uint32) {
 	}
 }
 
-func (g *grouped) request(member int, partition uint32, plan *partition.Plan) broker.PollRequest {
-	return broker.PollRequest{
+func (g *grouped) request(member int, partition uint32, plan *partition.Plan) backend.PollRequest {
+	return backend.PollRequest{
 		Group: g.group("s", "t", partition), Kind: galgo.ConsumerGroup, Key: 0, Member: g.members[member].id,
 		Strategy: galgo.FromNext(), Count: 100, Plan: plan,
 	}
@@ -96,9 +96,9 @@ func (g *grouped) request(member int, partition uint32, plan *partition.Plan) br
 func (g *grouped) pollAs(member int, p uint32) (got []string, code galgo.Code) {
 	g.t.Helper()
 	var plan partition.Plan
-	var reply broker.PollReply
+	var reply backend.PollReply
 	req := g.request(member, p, &plan)
-	if !g.run(func(done func()) { g.engine.Poll(req, func(r broker.PollReply) { reply = r; done() }) }) {
+	if !g.run(func(done func()) { g.engine.Poll(req, func(r backend.PollReply) { reply = r; done() }) }) {
 		g.t.Fatal("no answer to a poll")
 	}
 	if reply.Code != galgo.CodeOK {
@@ -119,11 +119,11 @@ func (g *grouped) pollAs(member int, p uint32) (got []string, code galgo.Code) {
 }
 
 // begin starts a poll, which is under way until Polled ends it.
-func (g *grouped) begin(req *broker.PollRequest) {
+func (g *grouped) begin(req *backend.PollRequest) {
 	g.t.Helper()
 	code := galgo.CodeError
 	g.run(func(done func()) {
-		g.engine.Poll(*req, func(r broker.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
+		g.engine.Poll(*req, func(r backend.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
 	})
 	if code != galgo.CodeOK {
 		g.t.Fatalf("poll: %v", code)

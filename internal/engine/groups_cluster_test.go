@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -135,7 +135,7 @@ func TestSegmentsGoOnEveryNode(t *testing.T) {
 	var plan partition.Plan
 	c.until("it can be read", func() bool {
 		read := false
-		c.nodes[0].engine.Poll(broker.PollRequest{Group: g, Strategy: galgo.FromOffset(0), Count: 9, Plan: &plan}, func(r broker.PollReply) {
+		c.nodes[0].engine.Poll(backend.PollRequest{Group: g, Strategy: galgo.FromOffset(0), Count: 9, Plan: &plan}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
 				got, err := payloadsOf(&plan, 6)
 				read = err == nil && len(got) == 1
@@ -186,9 +186,9 @@ func TestHandOversBetweenNodes(t *testing.T) {
 	c.call(first, schema.OperationJoinConsumerGroup, namedGroup())
 	has(first, 0, 1)
 	var plan partition.Plan
-	req := broker.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: first.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
+	req := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: first.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 	c.until("the message can be polled", func() (polled bool) {
-		c.nodes[away].engine.Poll(req, func(r broker.PollReply) {
+		c.nodes[away].engine.Poll(req, func(r backend.PollReply) {
 			req.Ticket, polled = r.Ticket, r.Code == galgo.CodeOK
 		})
 		c.round()

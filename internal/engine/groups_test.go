@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -69,7 +69,7 @@ func TestJoinAndPollsAtOnce(t *testing.T) {
 	g.join(0)
 	var before, meanwhile partition.Plan
 	req := g.request(0, 1, &before)
-	g.engine.Poll(req, func(r broker.PollReply) { req.Ticket = r.Ticket })
+	g.engine.Poll(req, func(r backend.PollReply) { req.Ticket = r.Ticket })
 	g.settle()
 	g.members[1].request++
 	joined := false
@@ -78,7 +78,7 @@ func TestJoinAndPollsAtOnce(t *testing.T) {
 	}, func(metadata.Answer) { joined = true })
 	g.turn(0) // the join is in the log, and not yet decided
 	answer := galgo.CodeError
-	g.engine.Poll(g.request(0, 0, &meanwhile), func(r broker.PollReply) {
+	g.engine.Poll(g.request(0, 0, &meanwhile), func(r backend.PollReply) {
 		if !joined {
 			t.Error("a poll is answered while a join is being decided")
 		}

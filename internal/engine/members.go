@@ -2,7 +2,7 @@ package engine
 
 import (
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -132,7 +132,7 @@ func (e *Engine) consumerGroupOf(partition uint64, group uint32) (*metadata.Cons
 // mayPoll returns CodeOK if the member owns the partition, and has owned it without a break since
 // the claim that the request names. After a break another member may have committed offsets that
 // this node does not have yet.
-func (e *Engine) mayPoll(req *broker.PollRequest) (groupKey, galgo.Code) {
+func (e *Engine) mayPoll(req *backend.PollRequest) (groupKey, galgo.Code) {
 	g, p := e.consumerGroupOf(req.Group, req.Key)
 	if g == nil || !g.MayPoll(req.Member, p) {
 		return groupKey{}, galgo.CodeConsumerGroupPartitionNotOwned
@@ -145,10 +145,10 @@ func (e *Engine) mayPoll(req *broker.PollRequest) (groupKey, galgo.Code) {
 
 // pollAsMember begins the poll of a member. If the reply is CodeOK, the caller ends the poll with
 // Polled.
-func (e *Engine) pollAsMember(req broker.PollRequest, done func(broker.PollReply)) {
+func (e *Engine) pollAsMember(req backend.PollRequest, done func(backend.PollReply)) {
 	g, code := e.mayPoll(&req)
 	if code != galgo.CodeOK {
-		done(broker.PollReply{Code: code})
+		done(backend.PollReply{Code: code})
 		return
 	}
 	k := deliveryKey{req.Group, req.Key}
@@ -160,10 +160,10 @@ func (e *Engine) pollAsMember(req broker.PollRequest, done func(broker.PollReply
 	// first check.
 	if _, code := e.mayPoll(&req); code != galgo.CodeOK {
 		e.deliveries.end(k, begun, 0, false)
-		done(broker.PollReply{Code: code})
+		done(backend.PollReply{Code: code})
 		return
 	}
-	e.poll(req, func(r broker.PollReply) {
+	e.poll(req, func(r backend.PollReply) {
 		if r.Code != galgo.CodeOK {
 			e.deliveries.end(k, begun, 0, false)
 		} else {
@@ -173,8 +173,8 @@ func (e *Engine) pollAsMember(req broker.PollRequest, done func(broker.PollReply
 	})
 }
 
-// Polled implements broker.Backend.
-func (e *Engine) Polled(req broker.PollRequest, last uint64, any bool) bool {
+// Polled implements backend.Backend.
+func (e *Engine) Polled(req backend.PollRequest, last uint64, any bool) bool {
 	_, code := e.mayPoll(&req)
 	if begun, ok := req.Ticket.(*delivery); ok {
 		e.deliveries.end(deliveryKey{req.Group, req.Key}, begun, last, any && code == galgo.CodeOK)

@@ -13,8 +13,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
@@ -81,17 +81,17 @@ func (s *shelf) forge(node, n int) {
 	s.disks[node].Put(s.file, all)
 }
 
-func (s *shelf) plan(node int, req broker.PollRequest) (code galgo.Code) {
+func (s *shelf) plan(node int, req backend.PollRequest) (code galgo.Code) {
 	answered := false
 	req.Group, req.Count = s.group, 100
-	s.nodes[node].engine.Poll(req, func(r broker.PollReply) { answered, code = true, r.Code })
+	s.nodes[node].engine.Poll(req, func(r backend.PollReply) { answered, code = true, r.Code })
 	s.until("the poll is answered", func() bool { return answered })
 	return code
 }
 
 // read polls as the broker does.
 func (s *shelf) read(node int, from uint64) ([]string, error) {
-	req := broker.PollRequest{Strategy: galgo.FromOffset(from), Plan: new(partition.Plan)}
+	req := backend.PollRequest{Strategy: galgo.FromOffset(from), Plan: new(partition.Plan)}
 	s.until("the node is read", func() bool {
 		if s.plan(node, req) != galgo.CodeOK {
 			return false
@@ -215,7 +215,7 @@ func TestReplicasThatDiffer(t *testing.T) {
 	s.lost = func(m vsr.Message) bool { return m.Kind.AboutRange() } // silence is no agreement
 	s.restart(0)
 	for i := range 400 {
-		if code := s.plan(i%2, broker.PollRequest{Strategy: galgo.FromFirst(), Plan: new(partition.Plan)}); code == galgo.CodeOK {
+		if code := s.plan(i%2, backend.PollRequest{Strategy: galgo.FromFirst(), Plan: new(partition.Plan)}); code == galgo.CodeOK {
 			t.Fatalf("node %d answers without a majority", i%2)
 		}
 	}
@@ -356,10 +356,10 @@ func TestScrubWritesOtherFilesAnew(t *testing.T) {
 						s.disks[0].Put(name, b)
 					}
 				}
-				var got broker.Damage
+				var got backend.Damage
 				rounds := 0
 				s.scrubUntil("all is mended", 10*time.Second, func() bool {
-					s.nodes[0].engine.Damage(func(d broker.Damage) { got = d })
+					s.nodes[0].engine.Damage(func(d backend.Damage) { got = d })
 					rounds++
 					return rounds > 20 && got.Mended > 0 && len(got.Waiting) == 0
 				})

@@ -88,7 +88,7 @@ type Options struct {
 	Observe func(*vsr.Prepare)
 	// Refused, if set, is called on a loop for each message that no sane replica sends.
 	Refused func(from uint8, err error)
-	// Supports, if set, reports whether the operations of a level may be proposed. See broker.Levels.
+	// Supports, if set, reports whether the operations of a level may be proposed. See backend.Levels.
 	Supports func(schema.Level) bool
 	// Fail is called with the reason why the node must stop, Note with warnings for the log.
 	Fail func(error)

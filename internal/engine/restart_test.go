@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -64,8 +64,8 @@ func (w *world) next(t *testing.T, group uint64, count uint32) []string {
 		stored++
 	}
 	var plan partition.Plan
-	req := broker.PollRequest{Group: group, Strategy: galgo.FromNext(), Kind: galgo.ConsumerSingle, Key: 1, Count: count, Plan: &plan}
-	if !w.run(func(done func()) { w.engine.Poll(req, func(broker.PollReply) { done() }) }) {
+	req := backend.PollRequest{Group: group, Strategy: galgo.FromNext(), Kind: galgo.ConsumerSingle, Key: 1, Count: count, Plan: &plan}
+	if !w.run(func(done func()) { w.engine.Poll(req, func(backend.PollReply) { done() }) }) {
 		t.Fatal(w.failed)
 	}
 	got, err := payloadsOf(&plan, stored)
@@ -108,7 +108,7 @@ func TestClientTimesFarOff(t *testing.T) {
 	var plan partition.Plan
 	var reply partition.Reply
 	w.run(func(done func()) {
-		w.engine.Poll(broker.PollRequest{Group: group, Strategy: galgo.FromTimestamp(100 * hour), Count: 10, Plan: &plan}, func(broker.PollReply) { done() })
+		w.engine.Poll(backend.PollRequest{Group: group, Strategy: galgo.FromTimestamp(100 * hour), Count: 10, Plan: &plan}, func(backend.PollReply) { done() })
 	})
 	if err := plan.Read(&reply); err != nil || reply.Count != 4 {
 		t.Fatalf("%d messages by time, %v; want all 4: each was appended after the first", reply.Count, err)

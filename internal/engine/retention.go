@@ -129,7 +129,7 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	return r
 }
 
-// Consumers implements broker.Backend.
+// Consumers implements backend.Backend.
 func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
 	e.read(group, func(d *shard.Data) {
 		r := limits{e}.Rule(vsr.GroupID(group))

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
@@ -25,21 +25,21 @@ func (e *Engine) Scrub(step shard.ScrubStep) {
 }
 
 // pollMended plans a poll again when the batch at which it has failed is mended, or cannot be.
-func (e *Engine) pollMended(req broker.PollRequest, r partition.PollRequest, done func(broker.PollReply)) {
+func (e *Engine) pollMended(req backend.PollRequest, r partition.PollRequest, done func(backend.PollReply)) {
 	id := vsr.GroupID(req.Group)
 	e.read(req.Group, func(d *shard.Data) {
 		d.Mend(id, *req.Suspect, func(mended bool) {
 			r.Lenient = !mended
-			done(broker.PollReply{Code: d.Poll(id, r, req.Plan)})
+			done(backend.PollReply{Code: d.Poll(id, r, req.Plan)})
 		})
-	}, func() { done(broker.PollReply{Code: galgo.CodeTransientNotAccepted}) })
+	}, func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
 // Mended reports a file that the node has mended outside of the shards.
 func (e *Engine) Mended(f shard.Finding) { e.metaLoop.Post(func() { e.meta.Mended(f) }) }
 
-// Damage implements broker.Backend.
-func (e *Engine) Damage(done func(broker.Damage)) {
+// Damage implements backend.Backend.
+func (e *Engine) Damage(done func(backend.Damage)) {
 	figures := make([]shard.Figures, 1+len(e.data))
 	finish := countdown(len(figures), func() { done(damageOf(figures)) })
 	e.onEachLoop(func(i int) {
@@ -48,8 +48,8 @@ func (e *Engine) Damage(done func(broker.Damage)) {
 	}, finish)
 }
 
-func damageOf(figures []shard.Figures) broker.Damage {
-	d, scrubbed := broker.Damage{Lately: []broker.Finding{}, Waiting: []broker.Finding{}}, uint64(math.MaxInt64)
+func damageOf(figures []shard.Figures) backend.Damage {
+	d, scrubbed := backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
 	for i := range figures {
 		f := &figures[i].Findings
 		d.Lately, d.Waiting = appendFindings(d.Lately, f.Lately), appendFindings(d.Waiting, f.Waiting)
@@ -66,9 +66,9 @@ func damageOf(figures []shard.Figures) broker.Damage {
 	return d
 }
 
-func appendFindings(to []broker.Finding, all []shard.Finding) []broker.Finding {
+func appendFindings(to []backend.Finding, all []shard.Finding) []backend.Finding {
 	for _, f := range all {
-		to = append(to, broker.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
+		to = append(to, backend.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
 	}
 	return to
 }

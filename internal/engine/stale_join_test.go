@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -47,9 +47,9 @@ func TestJoinBehindAChangeOfTheGroup(t *testing.T) {
 	c.until("the first has both", func() bool { return may(away, stays, 1) })
 	poll := func(node int, s *session) (given int) {
 		var plan partition.Plan
-		req := broker.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: s.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
+		req := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: s.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 		code := galgo.CodeTransientNotAccepted
-		c.nodes[node].engine.Poll(req, func(r broker.PollReply) { req.Ticket, code = r.Ticket, r.Code })
+		c.nodes[node].engine.Poll(req, func(r backend.PollReply) { req.Ticket, code = r.Ticket, r.Code })
 		c.round()
 		if code != galgo.CodeOK {
 			return 0

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
@@ -34,10 +34,10 @@ func (e *Engine) Status(group vsr.GroupID) (shard.Status, bool) {
 	return e.data[e.shardOf(uint64(group))].Status(group)
 }
 
-// Groups implements broker.Backend.
-func (e *Engine) Groups(done func(replica uint8, groups []broker.GroupStatus)) {
+// Groups implements backend.Backend.
+func (e *Engine) Groups(done func(replica uint8, groups []backend.GroupStatus)) {
 	view := e.View()
-	found := make([][]broker.GroupStatus, 1+len(e.data))
+	found := make([][]backend.GroupStatus, 1+len(e.data))
 	finish := countdown(len(found), func() { done(e.replica, slices.Concat(found...)) })
 	e.onEachLoop(func(i int) {
 		for _, s := range e.Statuses(i) {
@@ -47,8 +47,8 @@ func (e *Engine) Groups(done func(replica uint8, groups []broker.GroupStatus)) {
 	}, finish)
 }
 
-func groupStatus(v *metadata.View, s shard.Status) broker.GroupStatus {
-	g := broker.GroupStatus{
+func groupStatus(v *metadata.View, s shard.Status) backend.GroupStatus {
+	g := backend.GroupStatus{
 		Group: uint64(s.Group), View: uint32(s.State.View), LogView: uint32(s.State.LogView), Head: uint64(s.Head),
 		CommitMin: uint64(s.CommitMin), CommitMax: uint64(s.CommitMax), State: uint8(s.Status), Leader: s.Leader,
 		Primary: s.Primary, Led: s.Led, Readable: s.Readable, Transferring: s.Transferring,

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
 )
 
-// StepDown implements broker.Backend.
-func (e *Engine) StepDown(req broker.StepDown, done func([]broker.SteppedDown)) {
-	found := make([][]broker.SteppedDown, 1+len(e.data))
+// StepDown implements backend.Backend.
+func (e *Engine) StepDown(req backend.StepDown, done func([]backend.SteppedDown)) {
+	found := make([][]backend.SteppedDown, 1+len(e.data))
 	finish := countdown(len(found), func() { done(slices.Concat(found...)) })
 	e.onEachLoop(func(i int) {
 		found[i] = e.stepDown(i, req)
@@ -21,7 +21,7 @@ func (e *Engine) StepDown(req broker.StepDown, done func([]broker.SteppedDown)) 
 }
 
 // stepDown gives up those of the requested groups that belong to one loop.
-func (e *Engine) stepDown(loop int, req broker.StepDown) (found []broker.SteppedDown) {
+func (e *Engine) stepDown(loop int, req backend.StepDown) (found []backend.SteppedDown) {
 	if loop == 0 {
 		if req.All && e.meta.Status().Primary || !req.All && vsr.GroupID(req.Group) == vsr.MetadataGroup {
 			to, err := e.meta.StepDown()
@@ -44,16 +44,16 @@ func (e *Engine) stepDown(loop int, req broker.StepDown) (found []broker.Stepped
 	return found
 }
 
-func steppedDown(id vsr.GroupID, to uint8, err error) broker.SteppedDown {
-	s := broker.SteppedDown{Group: uint64(id), Successor: to}
+func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
+	s := backend.SteppedDown{Group: uint64(id), Successor: to}
 	switch {
 	case err == nil:
 	case errors.Is(err, vsr.ErrNoSuccessor):
-		s.Outcome = broker.StepDownNoSuccessor
+		s.Outcome = backend.StepDownNoSuccessor
 	case errors.Is(err, shard.ErrNoGroup):
-		s.Outcome = broker.StepDownUnknown
+		s.Outcome = backend.StepDownUnknown
 	default:
-		s.Outcome = broker.StepDownNotPrimary
+		s.Outcome = backend.StepDownNotPrimary
 	}
 	return s
 }

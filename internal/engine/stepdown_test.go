@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -20,10 +20,10 @@ func (c *cluster) leads(group uint64) int {
 	return -1
 }
 
-func (c *cluster) stepDown(i int, req broker.StepDown) (reply []broker.SteppedDown) {
+func (c *cluster) stepDown(i int, req backend.StepDown) (reply []backend.SteppedDown) {
 	c.t.Helper()
 	answered := false
-	c.nodes[i].engine.StepDown(req, func(r []broker.SteppedDown) { reply, answered = r, true })
+	c.nodes[i].engine.StepDown(req, func(r []backend.SteppedDown) { reply, answered = r, true })
 	c.until("the node answers", func() bool { return answered })
 	return reply
 }
@@ -46,10 +46,10 @@ func TestStepDown(t *testing.T) {
 			c.nodes[at].engine.Send(partition.SendRequest{Group: g, Batch: batchOf(payload)}, func(r partition.SendReply) { replies[n] = r })
 		}
 		c.pass()
-		reply := c.stepDown(at, broker.StepDown{All: true})
+		reply := c.stepDown(at, backend.StepDown{All: true})
 		found := false
 		for _, s := range reply {
-			found = found || s.Group == g && s.Outcome == broker.StepDownBegun && int(s.Successor) != at
+			found = found || s.Group == g && s.Outcome == backend.StepDownBegun && int(s.Successor) != at
 		}
 		if !found {
 			t.Fatalf("node %d: %+v", at, reply)
@@ -67,10 +67,10 @@ func TestStepDown(t *testing.T) {
 		}
 	}
 	c.equal(g, want)
-	if r := c.stepDown((c.leader(g)+1)%3, broker.StepDown{Group: g}); r[0].Outcome != broker.StepDownNotPrimary {
+	if r := c.stepDown((c.leader(g)+1)%3, backend.StepDown{Group: g}); r[0].Outcome != backend.StepDownNotPrimary {
 		t.Errorf("a backup: %+v", r)
 	}
-	if r := c.stepDown(0, broker.StepDown{Group: 1 << 40}); r[0].Outcome != broker.StepDownUnknown {
+	if r := c.stepDown(0, backend.StepDown{Group: 1 << 40}); r[0].Outcome != backend.StepDownUnknown {
 		t.Errorf("no such group: %+v", r)
 	}
 }
@@ -84,7 +84,7 @@ func TestStepDownWithoutASuccessor(t *testing.T) {
 	for range 2*clusterTiming.HeartbeatTicks + 1 {
 		c.round()
 	}
-	if r := c.stepDown(at, broker.StepDown{Group: g}); r[0].Outcome != broker.StepDownNoSuccessor {
+	if r := c.stepDown(at, backend.StepDown{Group: g}); r[0].Outcome != backend.StepDownNoSuccessor {
 		t.Errorf("%+v", r)
 	}
 }
@@ -180,9 +180,9 @@ func TestGroupsOfANode(t *testing.T) {
 	c.all(g, len(want))
 	for i, w := range c.nodes {
 		var replica uint8
-		var got []broker.GroupStatus
+		var got []backend.GroupStatus
 		answered := false
-		w.engine.Groups(func(r uint8, all []broker.GroupStatus) { replica, got, answered = r, all, true })
+		w.engine.Groups(func(r uint8, all []backend.GroupStatus) { replica, got, answered = r, all, true })
 		c.until("the node answers", func() bool { return answered })
 		if replica != uint8(i) || len(got) != 2 || got[0].Group != uint64(vsr.MetadataGroup) || got[1].Group != g {
 			t.Fatalf("node %d as %d: %+v", i, replica, got)

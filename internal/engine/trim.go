@@ -5,12 +5,12 @@ import (
 	"galgo/internal/shard"
 )
 
-// Trim implements broker.Backend.
+// Trim implements backend.Backend.
 func (e *Engine) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	e.writeOffset(req, (*shard.Data).Trim, done)
 }
 
-// Confirm implements broker.Backend.
+// Confirm implements backend.Backend.
 func (e *Engine) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	e.writeOffset(req, (*shard.Data).Confirm, done)
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -191,10 +191,10 @@ func (w *world) storeForGroup(group uint64, member galgo.ClientID, key uint32, o
 // poll reads all messages of a group from an offset on.
 func (w *world) poll(group uint64, from uint64) ([]string, error) {
 	var plan partition.Plan
-	var reply broker.PollReply
+	var reply backend.PollReply
 	if !w.run(func(done func()) {
-		w.engine.Poll(broker.PollRequest{Group: group, Strategy: galgo.FromOffset(from), Count: 1 << 20, Plan: &plan},
-			func(r broker.PollReply) { reply = r; done() })
+		w.engine.Poll(backend.PollRequest{Group: group, Strategy: galgo.FromOffset(from), Count: 1 << 20, Plan: &plan},
+			func(r backend.PollReply) { reply = r; done() })
 	}) {
 		return nil, fmt.Errorf("poll did not end: %w", w.failed)
 	}

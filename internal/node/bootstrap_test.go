@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
 
 // undecided is a backend whose every answer leaves the outcome open.
 type undecided struct {
-	broker.Backend
+	backend.Backend
 	bodies [][]byte
 }
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/storage/disk"
 )
 
@@ -18,13 +18,13 @@ var processStart = time.Now()
 type host struct {
 	version string
 	data    *disk.OS // nil if the node has no directory of its own
-	fixed   broker.Stats
+	fixed   backend.Stats
 	cpu     *cpuMeter
 }
 
 func newHost(version string, data *disk.OS) *host {
 	h := &host{version: version, data: data, cpu: newCPUMeter(readCPUTimes)}
-	h.fixed = broker.Stats{
+	h.fixed = backend.Stats{
 		ProcessID: uint32(os.Getpid()), StartTime: uint64(processStart.UnixMicro()),
 		OSName: runtime.GOOS, ServerVersion: version,
 	}
@@ -33,7 +33,7 @@ func newHost(version string, data *disk.OS) *host {
 	return h
 }
 
-func (h *host) stats() broker.Stats {
+func (h *host) stats() backend.Stats {
 	s := h.fixed
 	up := time.Since(processStart).Truncate(time.Second)
 	s.RunTime = uint64(up.Microseconds())
@@ -49,7 +49,7 @@ func (h *host) stats() broker.Stats {
 }
 
 // process fills in the figures that the kernel has of this process.
-func process(s *broker.Stats) {
+func process(s *backend.Stats) {
 	status, _ := os.ReadFile("/proc/self/status")
 	s.MemoryUsage = field(status, "VmRSS:") * 1024
 	s.ThreadsCount = uint32(field(status, "Threads:"))

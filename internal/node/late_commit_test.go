@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/auth"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
@@ -16,7 +17,7 @@ import (
 
 // slowStores stands for a slow link to the primary: something else happens while each store of an offset is on its way.
 type slowStores struct {
-	broker.Backend
+	backend.Backend
 	meanwhile func()
 }
 
@@ -92,7 +93,7 @@ func TestCommitFromBeforeAPurgeSkipsNothing(t *testing.T) {
 }
 
 // signInAt signs root in at a broker of its own.
-func signInAt(t *testing.T, backend broker.Backend) (*broker.Conn, *broker.Session) {
+func signInAt(t *testing.T, backend backend.Backend) (*broker.Conn, *broker.Session) {
 	t.Helper()
 	hasher, err := auth.NewHasher(auth.HasherOptions{})
 	if err != nil {

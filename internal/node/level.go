@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -86,8 +86,8 @@ func (n *Node) raiseLevel(ctx context.Context) {
 }
 
 // levels combines the level of the metadata with what the handshakes have said of the other nodes.
-func (n *Node) levels() broker.Levels {
-	l := broker.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
+func (n *Node) levels() backend.Levels {
+	l := backend.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
 	if c := n.cluster; c != nil {
 		for replica := range c.replicas {
 			switch level := c.levelOf(replica); {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -60,9 +61,9 @@ type Node struct {
 	version string
 	owned   *disk.OS // the data directory, if the node opened it
 	engine  *engine.Engine
-	backend broker.Backend // the engine; in a cluster the router before it
-	cluster *cluster       // nil for a single node
-	loops   []*loop        // the metadata's, then one for each data shard
+	backend backend.Backend // the engine; in a cluster the router before it
+	cluster *cluster        // nil for a single node
+	loops   []*loop         // the metadata's, then one for each data shard
 	broker  *broker.Broker
 	edge    *edge.Server
 	http    *httpListener      // nil without HTTP

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo/internal/auth"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -137,7 +138,7 @@ func heartbeat(c config.Heartbeat) time.Duration {
 // announce tells clients, the current configuration file and the log where the node can be
 // reached.
 func (n *Node) announce() {
-	n.engine.Announce(func(client netip.Addr) broker.Roster { return n.roster(n.bound, client) }, newHost(n.version, n.owned).stats)
+	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.roster(n.bound, client) }, newHost(n.version, n.owned).stats)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
 		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),

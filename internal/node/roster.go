@@ -3,16 +3,16 @@ package node
 import (
 	"net/netip"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 )
 
 // roster describes the cluster to a client with this address. self is the index of this node.
-func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Roster) {
+func (n *Node) roster(bound config.Bound, client netip.Addr) (roster backend.Roster) {
 	roster.Name, roster.ID, roster.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
 	for i, m := range n.cfg.Roster(bound, client) {
-		role, status, level := broker.RoleLeader, broker.NodeHealthy, n.allowedLevel()
+		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {
 				roster.Self = i
@@ -21,7 +21,7 @@ func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Rost
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
-		roster.Nodes = append(roster.Nodes, broker.Node{
+		roster.Nodes = append(roster.Nodes, backend.Node{
 			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status, Level: level,
 		})
@@ -33,22 +33,22 @@ func (n *Node) roster(bound config.Bound, client netip.Addr) (roster broker.Rost
 }
 
 // memberState is the role and the state of a node of the roster, as far as this node knows.
-func (c *cluster) memberState(replica int) (broker.NodeRole, broker.NodeStatus) {
-	role := broker.RoleFollower
+func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus) {
+	role := backend.RoleFollower
 	if leader, known := c.node.engine.MetadataLeader(); known && int(leader) == replica {
-		role = broker.RoleLeader
+		role = backend.RoleLeader
 	}
 	if replica == int(c.self) {
 		if c.node.stopping.Load() {
-			return role, broker.NodeStopping
+			return role, backend.NodeStopping
 		}
-		return role, broker.NodeHealthy
+		return role, backend.NodeHealthy
 	}
 	switch s := c.links.Status(uint8(replica)); {
 	case !s.Connected:
-		return role, broker.NodeUnreachable
+		return role, backend.NodeUnreachable
 	case s.Phase != peer.Begun:
-		return role, broker.NodeStarting
+		return role, backend.NodeStarting
 	}
-	return role, broker.NodeHealthy
+	return role, backend.NodeHealthy
 }

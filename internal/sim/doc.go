@@ -4,9 +4,9 @@
 //
 // The simulator replaces what production code gets from outside: the loops and lanes of
 // engine.Loop, the disk (memdisk), the network between replicas (shard.Network) and the
-// clock. Everything below broker.Backend is production code: engine, shards, cores, logs,
+// clock. Everything below backend.Backend is production code: engine, shards, cores, logs,
 // superblock, snapshots, segments, machines. The broker and the real client have goroutines
-// and are left out; a client of the simulator calls broker.Backend as the broker does, and waits,
+// and are left out; a client of the simulator calls backend.Backend as the broker does, and waits,
 // retries and gives up as the real client does.
 //
 // Start with run.go (a run from beginning to end) and plan.go (what a seed draws).

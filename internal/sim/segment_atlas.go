@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/partition"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
@@ -223,9 +223,9 @@ func (a *segmentAtlas) waitsFor() string {
 func (q *pollCheck) pollAgain(suspect *partition.Spot) {
 	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
-	q.n.engine.Poll(broker.PollRequest{
+	q.n.engine.Poll(backend.PollRequest{
 		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: &again.plan, Suspect: suspect,
-	}, func(r broker.PollReply) {
+	}, func(r backend.PollReply) {
 		if again.op = q.n.commitMin(q.group); r.Code == galgo.CodeOK {
 			q.c.w.after(millisecond, again.read)
 		}

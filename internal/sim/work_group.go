@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -102,11 +102,11 @@ func (c *client) pollClaimed(g *metadata.ConsumerGroup, p *metadata.Partition) {
 	n, since := c.node, c.tenures.Since(g, c.id, p)
 	q := pollCheck{c: c, n: n, group: vsr.GroupID(p.Group), partition: p.ID, consumer: consumerKey{galgo.ConsumerGroup, g.ID}}
 	q.strategy, q.count = galgo.FromNext(), uint32(1+c.rng.IntN(1<<c.rng.IntN(6)))
-	req := broker.PollRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Member: c.id, Strategy: q.strategy, Count: q.count, Plan: &q.plan}
+	req := backend.PollRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Member: c.id, Strategy: q.strategy, Count: q.count, Plan: &q.plan}
 	given, last := false, uint64(0)
-	try(c, "poll as member", func(e *engine.Engine, done func(broker.PollReply)) {
+	try(c, "poll as member", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.life = n.life
-		e.Poll(req, func(r broker.PollReply) {
+		e.Poll(req, func(r backend.PollReply) {
 			q.op = n.commitMin(q.group)
 			if r.Code == galgo.CodeOK {
 				req.Ticket = r.Ticket
@@ -114,7 +114,7 @@ func (c *client) pollClaimed(g *metadata.ConsumerGroup, p *metadata.Partition) {
 			}
 			done(r)
 		})
-	}, func(r broker.PollReply, f fate) {
+	}, func(r backend.PollReply, f fate) {
 		c.done()
 		switch {
 		case f != answered, r.Code == galgo.CodeTransientNotAccepted:
@@ -161,7 +161,7 @@ func (c *client) goOn(g *metadata.ConsumerGroup, p *metadata.Partition) {
 
 // given reads the messages of a member's poll. Then it asks the node, as a connection does, whether
 // the member may still have them.
-func (q *pollCheck) given(e *engine.Engine, req broker.PollRequest) (given bool, last uint64) {
+func (q *pollCheck) given(e *engine.Engine, req backend.PollRequest) (given bool, last uint64) {
 	w := q.c.w
 	var reply partition.Reply
 	err := q.plan.Read(&reply)
@@ -243,7 +243,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 
 // delivered checks, on a single node, that a member gets no messages of a partition that belongs to
 // another member or is being handed over.
-func (k *checks) delivered(q *pollCheck, req broker.PollRequest) {
+func (k *checks) delivered(q *pollCheck, req backend.PollRequest) {
 	if k.w.plan.replicas > 1 {
 		return // this node may lag
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -30,18 +30,18 @@ func (c *client) pollOf(g *metadata.Partition) {
 	if oneIn(c.rng, 3) {
 		q.bytes = 1 + c.rng.IntN(20<<10)
 	}
-	try(c, "poll", func(e *engine.Engine, done func(broker.PollReply)) {
+	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.life = n.life
-		e.Poll(broker.PollRequest{
+		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Plan: &q.plan,
-		}, func(r broker.PollReply) {
+		}, func(r backend.PollReply) {
 			q.op = n.commitMin(q.group)
 			if r.Code == galgo.CodeOK {
 				w.checks.reads(n, q.group, q.op)
 			}
 			done(r)
 		})
-	}, func(r broker.PollReply, f fate) {
+	}, func(r backend.PollReply, f fate) {
 		c.done()
 		switch {
 		case f != answered:
@@ -309,7 +309,7 @@ func (q *pollCheck) readNow(group uint64) {
 	code, busy := galgo.CodeTransientNotAccepted, false
 	ask := func() {
 		busy = true
-		q.n.engine.Poll(broker.PollRequest{Group: group, Strategy: q.strategy, Count: q.count, Plan: &q.plan}, func(r broker.PollReply) {
+		q.n.engine.Poll(backend.PollRequest{Group: group, Strategy: q.strategy, Count: q.count, Plan: &q.plan}, func(r backend.PollReply) {
 			q.op, code, busy = q.n.commitMin(q.group), r.Code, false
 		})
 	}

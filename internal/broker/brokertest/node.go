@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/auth"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -27,7 +27,7 @@ var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, CheapParams)
 // on… functions, which run there too and report whether they took the request.
 type Node struct {
 	Stale      atomic.Bool
-	Others     []broker.Node // of the roster
+	Others     []backend.Node // of the roster
 	mu         sync.Mutex
 	meta       *metadata.Machine
 	op         uint64
@@ -39,12 +39,12 @@ type Node struct {
 	OnSend     func(partition.SendRequest, func(partition.SendReply)) bool
 	OnStore    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnClaim    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
-	OnPoll     func(broker.PollRequest, func(broker.PollReply)) bool
+	OnPoll     func(backend.PollRequest, func(backend.PollReply)) bool
 	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // gets the answer, and may change it
 	OnOffset   func(func(partition.OffsetReply)) bool
 	OnStats    func(group uint64) (f partition.Figures, ok, taken bool)
 
-	OnPolled func(broker.PollRequest, bool) bool
+	OnPolled func(backend.PollRequest, bool) bool
 	OnFresh  func()
 	OnShown  func() bool
 
@@ -220,31 +220,31 @@ func (n *Node) Fresh(done func(bool)) {
 	done(!n.Stale.Load())
 }
 
-// Cluster implements broker.Backend.
-func (n *Node) Cluster(netip.Addr) broker.Roster {
+// Cluster implements backend.Backend.
+func (n *Node) Cluster(netip.Addr) backend.Roster {
 	view := n.View()
-	return broker.Roster{
-		Name: "single-node", ID: view.ClusterID(), Levels: broker.Levels{Recorded: view.Level(), Lowest: schema.LevelMax, Unknown: slices.ContainsFunc(n.Others, func(o broker.Node) bool { return o.Level == 0 })},
-		Nodes: append([]broker.Node{{
+	return backend.Roster{
+		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelMax, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
+		Nodes: append([]backend.Node{{
 			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelMax,
 		}}, n.Others...),
 	}
 }
 
-// Groups implements broker.Backend.
-func (n *Node) Groups(done func(uint8, []broker.GroupStatus)) {
-	n.Post(func() { done(1, []broker.GroupStatus{{View: 3}, {Group: 7}}) })
+// Groups implements backend.Backend.
+func (n *Node) Groups(done func(uint8, []backend.GroupStatus)) {
+	n.Post(func() { done(1, []backend.GroupStatus{{View: 3}, {Group: 7}}) })
 }
 
-// StepDown implements broker.Backend.
-func (n *Node) StepDown(req broker.StepDown, done func([]broker.SteppedDown)) {
-	n.Post(func() { done([]broker.SteppedDown{{Group: req.Group, Successor: 2}}) })
+// StepDown implements backend.Backend.
+func (n *Node) StepDown(req backend.StepDown, done func([]backend.SteppedDown)) {
+	n.Post(func() { done([]backend.SteppedDown{{Group: req.Group, Successor: 2}}) })
 }
 
-// Host implements broker.Backend.
-func (n *Node) Host() broker.Stats { return broker.Stats{ProcessID: 42, Hostname: "host"} }
+// Host implements backend.Backend.
+func (n *Node) Host() backend.Stats { return backend.Stats{ProcessID: 42, Hostname: "host"} }
 
-// Watch implements broker.Backend.
+// Watch implements backend.Backend.
 func (n *Node) Watch(group, arrived uint64, wake func()) (stop func()) {
 	w := &watch{group, arrived, wake}
 	n.mu.Lock()
@@ -463,7 +463,7 @@ func (n *Node) isMember(group uint64, kind galgo.ConsumerKind, key uint32, clien
 	return ok && has(g, client, p.ID)
 }
 
-func (n *Node) Polled(req broker.PollRequest, _ uint64, any bool) bool {
+func (n *Node) Polled(req backend.PollRequest, _ uint64, any bool) bool {
 	n.mu.Lock()
 	n.Polls++
 	n.mu.Unlock()
@@ -483,13 +483,13 @@ func (n *Node) offsets(req partition.OffsetRequest, f func(*fakePartition) galgo
 	return partition.OffsetReply{Code: f(p), Op: p.op}
 }
 
-func (n *Node) Poll(req broker.PollRequest, done func(broker.PollReply)) {
+func (n *Node) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	n.Post(func() {
 		if n.OnPoll != nil && n.OnPoll(req, done) {
 			return
 		}
 		if !n.isMember(req.Group, req.Kind, req.Key, req.Member, (*metadata.ConsumerGroup).MayPoll) {
-			done(broker.PollReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
+			done(backend.PollReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
 			return
 		}
 		done(n.Read(req))
@@ -497,14 +497,14 @@ func (n *Node) Poll(req broker.PollRequest, done func(broker.PollReply)) {
 }
 
 // Read plans a poll of somebody who may poll.
-func (n *Node) Read(req broker.PollRequest) broker.PollReply {
+func (n *Node) Read(req backend.PollRequest) backend.PollReply {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p, ok := n.partitions[req.Group]
 	if !ok {
-		return broker.PollReply{Code: galgo.CodeTransientNotAccepted}
+		return backend.PollReply{Code: galgo.CodeTransientNotAccepted}
 	}
-	return broker.PollReply{Code: p.Poll(partition.PollRequest{
+	return backend.PollReply{Code: p.Poll(partition.PollRequest{
 		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key,
 	}, req.Plan)}
 }
@@ -580,7 +580,7 @@ func (n *Node) Advance(µs uint64) {
 	n.time += µs
 }
 
-// Damage implements broker.Backend.
-func (n *Node) Damage(done func(broker.Damage)) {
-	n.Post(func() { done(broker.Damage{Lately: []broker.Finding{}, Waiting: []broker.Finding{}}) })
+// Damage implements backend.Backend.
+func (n *Node) Damage(done func(backend.Damage)) {
+	n.Post(func() { done(backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}) })
 }

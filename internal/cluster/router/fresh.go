@@ -15,7 +15,7 @@ type freshness struct {
 	ok bool // the node that answers leads, and is current
 }
 
-// Fresh implements broker.Backend. It asks the leader of the metadata how far they are, and
+// Fresh implements backend.Backend. It asks the leader of the metadata how far they are, and
 // waits until this node has applied as much.
 func (r *Router) Fresh(done func(ok bool)) {
 	fwd := &request[freshness]{

@@ -38,8 +38,8 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -57,7 +57,7 @@ const (
 
 // Local is what the router needs of this node's engine.
 type Local interface {
-	broker.Backend
+	backend.Backend
 	// Reached calls done when an op of the metadata is applied here, or after a bounded time.
 	Reached(op uint64, done func(there bool))
 	// Told notes that a client was told of an op. Reads of the group wait until the op is
@@ -97,7 +97,7 @@ func New(local Local, self uint8, peers Peers) *Router {
 // Stop ends waiting: a request that nobody accepts is refused at once from now on.
 func (r *Router) Stop() { r.stopped.Store(true) }
 
-// Metadata implements broker.Backend.
+// Metadata implements backend.Backend.
 func (r *Router) Metadata(req metadata.Request, done func(metadata.Answer)) {
 	fwd := &request[metadata.Answer]{
 		router: r, lane: laneOf(len(req.Body)), subject: subjectMetadata,
@@ -142,7 +142,7 @@ func refusedMetadata(v *metadata.Answer) bool {
 	return v.Outcome == metadata.OutcomeResult && v.Code == galgo.CodeTransientNotAccepted
 }
 
-// Send implements broker.Backend.
+// Send implements backend.Backend.
 func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.SendReply]{
@@ -168,27 +168,27 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 	fwd.start()
 }
 
-// StoreOffset implements broker.Backend.
+// StoreOffset implements backend.Backend.
 func (r *Router) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	r.offset(req, subjectStoreOffset, r.Local.StoreOffset, done)
 }
 
-// DeleteOffset implements broker.Backend.
+// DeleteOffset implements backend.Backend.
 func (r *Router) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	r.offset(req, subjectDeleteOffset, r.Local.DeleteOffset, done)
 }
 
-// Claim implements broker.Backend.
+// Claim implements backend.Backend.
 func (r *Router) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	r.offset(req, subjectClaim, r.Local.Claim, done)
 }
 
-// Trim implements broker.Backend.
+// Trim implements backend.Backend.
 func (r *Router) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	r.offset(req, subjectTrim, r.Local.Trim, done)
 }
 
-// Confirm implements broker.Backend.
+// Confirm implements backend.Backend.
 func (r *Router) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	r.offset(req, subjectConfirm, r.Local.Confirm, done)
 }

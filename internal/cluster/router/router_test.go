@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -18,7 +18,7 @@ import (
 
 // fakeNode is an engine whose answers the test sets.
 type fakeNode struct {
-	broker.Backend
+	backend.Backend
 	mu      sync.Mutex
 	codes   []galgo.Code // of the next requests; the last one stays
 	leader  []int        // answers of Leader; -1: unknown; the last one stays

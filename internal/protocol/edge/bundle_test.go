@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -13,7 +13,7 @@ import (
 func TestBundlesAreOfferedWhenAllNodesApplyThem(t *testing.T) {
 	for level, want := range map[schema.Level]wire.Abilities{schema.Level2: wire.AbilityBundles, 0: 0} {
 		r := newRig(t)
-		r.node.Others = []broker.Node{{Level: schema.Level2}, {Level: level}}
+		r.node.Others = []backend.Node{{Level: schema.Level2}, {Level: level}}
 		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got != want {
 			t.Errorf("the last node has level %d; abilities %b, %v", level, got, err)
 		}

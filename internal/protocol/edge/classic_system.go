@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
@@ -19,7 +20,7 @@ func (c *classicConn) node(ctx context.Context, r *classicRequest) *broker.Query
 
 func (c *classicConn) getStats(ctx context.Context, r *classicRequest) galgo.Code {
 	s, code := c.node(ctx, r).Stats()
-	return find(c, r, s, code, func(s *broker.Stats) classic.Stats { return classic.Stats(StatsOf(s)) })
+	return find(c, r, s, code, func(s *backend.Stats) classic.Stats { return classic.Stats(StatsOf(s)) })
 }
 
 func (c *classicConn) getSnapshot(ctx context.Context, r *classicRequest, m *wire.GetSnapshotRequest) galgo.Code {
@@ -31,7 +32,7 @@ func (c *classicConn) getSnapshot(ctx context.Context, r *classicRequest, m *wir
 func (c *classicConn) getCluster(_ context.Context, r *classicRequest) galgo.Code {
 	roster := c.Cluster()
 	self := nodeOf(&roster.Nodes[roster.Self])
-	self.Role, self.Status = wire.NodeRole(broker.RoleLeader), wire.NodeStatus(broker.NodeHealthy)
+	self.Role, self.Status = wire.NodeRole(backend.RoleLeader), wire.NodeStatus(backend.NodeHealthy)
 	return c.reply(r, classic.ClusterMetadata{Name: roster.Name, Nodes: []wire.ClusterNode{self}})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -389,7 +390,7 @@ func TestServeStopsAllItStarted(t *testing.T) {
 		waiting := r.signedIn()
 		waiting.makeTopic(1)
 		r.node.OnSend = func(partition.SendRequest, func(partition.SendReply)) bool { return true }
-		r.node.OnPoll = func(broker.PollRequest, func(broker.PollReply)) bool { return true }
+		r.node.OnPoll = func(backend.PollRequest, func(backend.PollReply)) bool { return true }
 		waiting.send(waiting.header(wire.OperationSendMessages), sendBody(t, s0, t0, galgo.ToPartition(0), "x"))
 		waiting.send(waiting.commandHeader(wire.CommandPollMessages), pollBody(0, galgo.FromFirst(), 1, false))
 		r.stop()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -188,7 +188,7 @@ func TestPollThatIsOvertakenByARebalance(t *testing.T) {
 	a.makeGroup(1)
 	a.sendTo(0, "x")
 	a.join()
-	r.node.OnPolled = func(broker.PollRequest, bool) bool { return false }
+	r.node.OnPolled = func(backend.PollRequest, bool) bool { return false }
 	if got := a.poll(groupPoll(0, true)); got.PartitionID != wire.PollPartitionResync || len(got.Messages) != 0 {
 		t.Errorf("polled %+v", got)
 	}
@@ -209,7 +209,7 @@ func TestPollsOfMembersAreEnded(t *testing.T) {
 		a.sendTo(0, "x")
 		a.join()
 		var late func()
-		r.node.OnPoll = func(req broker.PollRequest, done func(broker.PollReply)) bool {
+		r.node.OnPoll = func(req backend.PollRequest, done func(backend.PollReply)) bool {
 			late = func() { done(r.node.Read(req)) }
 			return true
 		}
@@ -384,9 +384,9 @@ func TestNothingIsServedUnclaimed(t *testing.T) {
 	a.sendTo(0, "x")
 	a.join()
 	b.join()
-	r.node.OnPoll = func(req broker.PollRequest, done func(broker.PollReply)) bool {
+	r.node.OnPoll = func(req backend.PollRequest, done func(backend.PollReply)) bool {
 		t.Errorf("the node is asked for messages of partition group %d", req.Group)
-		done(broker.PollReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
+		done(backend.PollReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
 		return true
 	}
 	if got := b.poll(groupPoll(0, false)); got.PartitionID != wire.PollPartitionResync {
@@ -459,7 +459,7 @@ func TestAutoCommitThatIsOvertaken(t *testing.T) {
 			a.makeGroup(1)
 			a.sendTo(0, "x")
 			a.join()
-			r.node.OnPolled = func(broker.PollRequest, bool) bool { tt.overtake(r); return true }
+			r.node.OnPolled = func(backend.PollRequest, bool) bool { tt.overtake(r); return true }
 			r.node.OnStore = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
 				done(partition.OffsetReply{Code: tt.refusal})
 				return true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
@@ -391,11 +392,11 @@ func TestPollTroubles(t *testing.T) {
 	p.sendTo(0, "a")
 	var code galgo.Code
 	here := true
-	r.node.OnPoll = func(_ broker.PollRequest, done func(broker.PollReply)) bool {
+	r.node.OnPoll = func(_ backend.PollRequest, done func(backend.PollReply)) bool {
 		if code == 0 {
 			return false
 		}
-		done(broker.PollReply{Code: code})
+		done(backend.PollReply{Code: code})
 		return true
 	}
 	r.node.OnStats = func(uint64) (partition.Figures, bool, bool) { return partition.Figures{}, false, !here }
@@ -420,7 +421,7 @@ func TestPollTimeout(t *testing.T) {
 		p := r.signedIn()
 		p.makeTopic(1)
 		p.sendTo(0, "a")
-		r.node.OnPoll = func(broker.PollRequest, func(broker.PollReply)) bool { return true }
+		r.node.OnPoll = func(backend.PollRequest, func(backend.PollReply)) bool { return true }
 		p.wantStatus(p.ask(p.commandHeader(wire.CommandPollMessages), pollBody(0, galgo.FromFirst(), 1, false)), galgo.CodeTransientNotAccepted)
 		p.alive()
 	})
@@ -442,7 +443,7 @@ func TestUnansweredPollKeepsItsPlan(t *testing.T) {
 		p.makeTopic(1)
 		p.sendTo(0, "a")
 		var plans []*partition.Plan
-		r.node.OnPoll = func(req broker.PollRequest, _ func(broker.PollReply)) bool {
+		r.node.OnPoll = func(req backend.PollRequest, _ func(backend.PollReply)) bool {
 			plans = append(plans, req.Plan)
 			return len(plans) == 1
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -100,8 +101,8 @@ func TestWhoIsServedIsNotSilent(t *testing.T) {
 		p := r.signedIn()
 		p.makeGroup(1)
 		p.join()
-		r.node.OnPoll = func(_ broker.PollRequest, done func(broker.PollReply)) bool {
-			time.AfterFunc(20*time.Second, func() { done(broker.PollReply{Code: galgo.CodeTransientNotAccepted}) })
+		r.node.OnPoll = func(_ backend.PollRequest, done func(backend.PollReply)) bool {
+			time.AfterFunc(20*time.Second, func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) })
 			return true
 		}
 		p.send(p.commandHeader(wire.CommandPollMessages), groupPoll(0, false))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -19,7 +20,7 @@ func (a *reader) stats([]byte) galgo.Code {
 }
 
 // StatsOf is what clients are told of the numbers of a node.
-func StatsOf(s *broker.Stats) wire.Stats {
+func StatsOf(s *backend.Stats) wire.Stats {
 	return wire.Stats{
 		ProcessID: s.ProcessID, CPUUsage: s.CPUUsage, TotalCPUUsage: s.TotalCPUUsage,
 		MemoryUsage: s.MemoryUsage, TotalMemory: s.TotalMemory, AvailableMemory: s.AvailableMemory,
@@ -42,7 +43,7 @@ func (a *reader) cluster([]byte) galgo.Code {
 	return galgo.CodeOK
 }
 
-func nodeOf(n *broker.Node) wire.ClusterNode {
+func nodeOf(n *backend.Node) wire.ClusterNode {
 	return wire.ClusterNode{
 		Name: n.Name, Address: n.Address, TCP: n.TCP, QUIC: n.QUIC, HTTP: n.HTTP, WebSocket: n.WebSocket,
 		Role: wire.NodeRole(n.Role), Status: wire.NodeStatus(n.Status),
@@ -178,7 +179,7 @@ func (c *conn) getGroups(ctx context.Context, r *request) {
 	c.answerBounded(ctx, r, told.Append(nil))
 }
 
-func groupStatus(g *broker.GroupStatus) wire.GroupStatus {
+func groupStatus(g *backend.GroupStatus) wire.GroupStatus {
 	s := wire.GroupStatus{
 		Group: g.Group, Stream: g.Stream, Topic: g.Topic, Partition: g.Partition, View: g.View, LogView: g.LogView,
 		Head: g.Head, CommitMin: g.CommitMin, CommitMax: g.CommitMax, State: wire.GroupState(g.State), Leader: g.Leader,
@@ -200,7 +201,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
-	groups, code := c.StepDown(ctx, r.session, broker.StepDown(m))
+	groups, code := c.StepDown(ctx, r.session, backend.StepDown(m))
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return

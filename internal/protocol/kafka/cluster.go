@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 )
 
 // node is a node as this client reaches it. Its id is that of the replica.
@@ -33,13 +33,13 @@ func (r *request) cluster() cluster {
 		c.replicas = append(c.replicas, n.id)
 		if i == roster.Self {
 			c.self = n
-		} else if m.Status != broker.NodeHealthy {
+		} else if m.Status != backend.NodeHealthy {
 			continue
 		}
 		if c.heard = append(c.heard, n.id); port != 0 {
 			c.live = append(c.live, n)
 		}
-		if m.Role == broker.RoleLeader {
+		if m.Role == backend.RoleLeader {
 			c.primary = n.id
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/iggy/wire"
@@ -31,7 +32,7 @@ func getStats(r *httpapi.Request) error {
 	return answerOfNode(paramsOf(r), statsOf, (*broker.Query).Stats)
 }
 
-func statsOf(s broker.Stats) map[string]any {
+func statsOf(s backend.Stats) map[string]any {
 	return map[string]any{
 		"process_id": s.ProcessID, "cpu_usage": s.CPUUsage, "total_cpu_usage": s.TotalCPUUsage, "threads_count": s.ThreadsCount,
 		"memory_usage": size(s.MemoryUsage), "total_memory": size(s.TotalMemory), "available_memory": size(s.AvailableMemory),
@@ -68,7 +69,7 @@ type endpoints struct {
 
 func getCluster(r *httpapi.Request) error {
 	roster := r.Conn.Cluster()
-	return r.JSON(http.StatusOK, cluster{roster.Name, each(roster.Nodes, func(n broker.Node) clusterNode {
+	return r.JSON(http.StatusOK, cluster{roster.Name, each(roster.Nodes, func(n backend.Node) clusterNode {
 		ports := endpoints{n.TCP, n.QUIC, n.HTTP, n.WebSocket, n.WebSocket}
 		return clusterNode{n.Name, n.Address, ports, wire.NodeRole(n.Role).String(), wire.NodeStatus(n.Status).String()}
 	})})

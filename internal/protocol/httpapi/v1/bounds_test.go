@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"galgo/internal/auth"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/config"
@@ -75,7 +76,7 @@ func inRig(t *testing.T, http2 bool, test func(*rig)) {
 func (r *rig) serve(secure *tls.Config) (stop func()) {
 	r.node = brokertest.NewNode(r.T)
 	r.node.OnStats = func(uint64) (_ partition.Figures, _, _ bool) { r.looks.Add(1); return }
-	r.node.OnPoll = func(broker.PollRequest, func(broker.PollReply)) bool {
+	r.node.OnPoll = func(backend.PollRequest, func(backend.PollReply)) bool {
 		r.polls.Add(1)
 		time.Sleep(time.Duration(r.pollTime.Load()))
 		return false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/observe/logging"
 )
@@ -92,7 +93,7 @@ func getOverview(r *request) error {
 }
 
 // judge finds the problems, errors first.
-func (o *overview) judge(s *broker.Stats, warnings []logging.Warning) {
+func (o *overview) judge(s *backend.Stats, warnings []logging.Warning) {
 	o.judgeCluster()
 	o.judgeHost(s)
 	for _, g := range o.Behind {
@@ -116,7 +117,7 @@ func (o *overview) judgeCluster() {
 		o.report(severityError, "partitions_leaderless", fmt.Sprint("partitions without a leader: ", c.Leaderless), "if it lasts more than seconds: galgo cluster status --groups --unwell")
 	}
 	for _, n := range c.Nodes {
-		if n.Status != statusNames[broker.NodeHealthy] {
+		if n.Status != statusNames[backend.NodeHealthy] {
 			o.report(severityWarning, "node_"+n.Status, fmt.Sprintf("node %q is %s", n.Name, n.Status), "look at its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
 		}
 	}
@@ -128,7 +129,7 @@ func (o *overview) judgeCluster() {
 	}
 }
 
-func (o *overview) judgeHost(s *broker.Stats) {
+func (o *overview) judgeHost(s *backend.Stats) {
 	if free := 100 * s.FreeDiskSpace; free < diskLowPercent*s.TotalDiskSpace {
 		severity := severityWarning
 		if free < diskFullPercent*s.TotalDiskSpace {

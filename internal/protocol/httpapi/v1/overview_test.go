@@ -5,17 +5,18 @@ import (
 	"slices"
 	"testing"
 
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/observe/logging"
 )
 
 func TestProblems(t *testing.T) {
 	well := overview{Cluster: cluster{Quorum: true, Nodes: []node{{Status: "healthy"}}}, Behind: []group{{}, {lag: lag{Seconds: new(int64(299))}}}}
-	if well.judge(&broker.Stats{}, []logging.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
+	if well.judge(&backend.Stats{}, []logging.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
 		t.Errorf("got %+v, want no problem and one record", well)
 	}
 	ill := overview{Cluster: cluster{Quorum: true, Leaderless: 1, Behind: 1, Nodes: []node{{Status: "starting"}}}, Behind: []group{{lag: lagOf(true, 1, 1)}}}
-	ill.judge(&broker.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []logging.Warning{{Level: slog.LevelError}})
+	ill.judge(&backend.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []logging.Warning{{Level: slog.LevelError}})
 	var got []string
 	for _, p := range ill.Problems {
 		if got = append(got, p.Code); p.Next == "" {

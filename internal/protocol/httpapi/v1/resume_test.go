@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/backend"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 )
@@ -32,7 +32,7 @@ func TestResumedEventsTellWhatRemains(t *testing.T) {
 // Without an id the client would connect again at a later end.
 func TestEventsHaveAnIDBeforeTheirFirstReadFails(t *testing.T) {
 	inRig(t, false, func(r *rig) {
-		r.onPoll(func(broker.PollRequest, func(broker.PollReply)) bool { r.node.Stale.Store(true); return false })
+		r.onPoll(func(backend.PollRequest, func(backend.PollReply)) bool { r.node.Stale.Store(true); return false })
 		listen(r.T, r.open(follow, "")).want("position", "").want("end", "transient_not_accepted")
 	})
 }
@@ -41,18 +41,18 @@ func TestAReadWaitsUntilItsNodeHasAppliedAPurge(t *testing.T) {
 	inRig(t, false, func(r *rig) {
 		r.do("POST "+topic+"/purge", "")
 		r.fill(2)
-		r.onPoll(func(request broker.PollRequest, done func(broker.PollReply)) bool {
+		r.onPoll(func(request backend.PollRequest, done func(backend.PollReply)) bool {
 			r.node.OnPoll = nil
 			request.Plan.Reset()
 			request.Plan.End = 5 // as before the purge
-			done(broker.PollReply{Code: galgo.CodeOK})
+			done(backend.PollReply{Code: galgo.CodeOK})
 			return true
 		})
 		r.do("GET "+topic+"/messages?offset=1&preview=1", "", `"messages":[{"partition":0,"offset":1,`)
 	})
 }
 
-func (r *rig) onPoll(hook func(broker.PollRequest, func(broker.PollReply)) bool) {
+func (r *rig) onPoll(hook func(backend.PollRequest, func(backend.PollReply)) bool) {
 	r.node.Between(func() { r.node.OnPoll = hook })
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -26,14 +27,14 @@ func getMe(r *request) error {
 }
 
 type cluster struct {
-	Name       string        `json:"name"`
-	Version    string        `json:"version"`
-	Quorum     bool          `json:"quorum"`
-	Nodes      []node        `json:"nodes"`
-	Leaderless int           `json:"partitions_leaderless"`
-	Behind     int           `json:"partitions_behind"`
-	Lag        uint64        `json:"replication_lag"`
-	Damage     broker.Damage `json:"damage"`
+	Name       string         `json:"name"`
+	Version    string         `json:"version"`
+	Quorum     bool           `json:"quorum"`
+	Nodes      []node         `json:"nodes"`
+	Leaderless int            `json:"partitions_leaderless"`
+	Behind     int            `json:"partitions_behind"`
+	Lag        uint64         `json:"replication_lag"`
+	Damage     backend.Damage `json:"damage"`
 }
 
 type node struct {
@@ -47,7 +48,7 @@ type node struct {
 	Leads     int    `json:"partitions_led"`
 }
 
-var statusNames = [...]string{broker.NodeHealthy: "healthy", broker.NodeStarting: "starting", broker.NodeStopping: "stopping", broker.NodeUnreachable: "unreachable"}
+var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
 
 // rosterIndex is the place of a replica among the nodes.
 func (r *request) rosterIndex(replica uint8) int {
@@ -60,8 +61,8 @@ func (r *request) cluster() (cluster, error) {
 	roster, reached := r.Conn.Cluster(), 0
 	c := cluster{Name: roster.Name, Version: r.Server.Broker.Version()}
 	for i, n := range roster.Nodes {
-		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == roster.Self, n.Role == broker.RoleLeader, statusNames[n.Status], 0})
-		if n.Status != broker.NodeUnreachable {
+		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == roster.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0})
+		if n.Status != backend.NodeUnreachable {
 			reached++
 		}
 	}
@@ -105,20 +106,20 @@ func stepDown(r *request) error {
 	if err := checkIsSelf(r.Conn.Cluster(), in.Node); err != nil {
 		return err
 	}
-	groups, code := r.Conn.StepDown(r.Context(), r.Session, broker.StepDown{All: true})
+	groups, code := r.Conn.StepDown(r.Context(), r.Session, backend.StepDown{All: true})
 	if code != galgo.CodeOK {
 		return r.Refusal(code)
 	}
-	outcomes := map[broker.StepDownOutcome]int{}
+	outcomes := map[backend.StepDownOutcome]int{}
 	for _, g := range groups {
 		outcomes[g.Outcome]++
 	}
-	return r.JSON(http.StatusOK, map[string]any{"node": in.Node, "handed_over": outcomes[broker.StepDownBegun], "kept": outcomes[broker.StepDownNoSuccessor]})
+	return r.JSON(http.StatusOK, map[string]any{"node": in.Node, "handed_over": outcomes[backend.StepDownBegun], "kept": outcomes[backend.StepDownNoSuccessor]})
 }
 
-func checkIsSelf(roster broker.Roster, name string) error {
+func checkIsSelf(roster backend.Roster, name string) error {
 	self := roster.Nodes[roster.Self].Name
-	switch at := slices.IndexFunc(roster.Nodes, func(n broker.Node) bool { return n.Name == name }); {
+	switch at := slices.IndexFunc(roster.Nodes, func(n backend.Node) bool { return n.Name == name }); {
 	case at < 0:
 		return httpapi.Invalid("node", "the cluster has no node %q; this one is %q", name, self).Advise("GET /v1/cluster lists the nodes")
 	case at != roster.Self:

@@ -1,4 +1,4 @@
-package broker
+package backend
 
 import (
 	"net/netip"

@@ -1,4 +1,4 @@
-package broker
+package backend
 
 // Stats are the numbers of a node, its process and its machine. Sizes are bytes, times µs, usages percent.
 type Stats struct {

@@ -1,0 +1,33 @@
+package backend
+
+import "galgo/internal/metadata/schema"
+
+// Levels decides which operations a node may propose.
+//
+// From schema.Level3 on the metadata decides alone. Before that it records no level, and a cluster
+// may have nodes of Level1 and Level2, which are told apart by their handshakes.
+type Levels struct {
+	// Recorded is the level of the metadata.
+	Recorded schema.Level
+	// Lowest is the lowest level that a node had at its last handshake with this one.
+	Lowest schema.Level
+	// Unknown says that some node has had no handshake with this one since its start.
+	Unknown bool
+}
+
+// Current is the level at which the cluster works.
+func (l Levels) Current() schema.Level {
+	if l.Recorded >= schema.Level3 {
+		return l.Recorded
+	}
+	return min(l.Recorded, l.Lowest)
+}
+
+// Supports reports whether the operations of a level may be proposed. A node whose level is unknown
+// does not count, since clients must be served while it is down.
+func (l Levels) Supports(level schema.Level) bool { return l.Current() >= level }
+
+// Confirms is Supports for operations that can wait until the level of every node is known.
+func (l Levels) Confirms(level schema.Level) bool {
+	return l.Supports(level) && (l.Recorded >= schema.Level3 || !l.Unknown)
+}
