@@ -37,17 +37,8 @@ type Backend interface {
 	// Send stores a batch in a partition group. req.Batch is owned by the node
 	// from now on and must have passed wire validation.
 	Send(req partition.SendRequest, done func(partition.SendReply))
-	// StoreOffset and DeleteOffset write consumer offsets through the group's log.
-	StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply))
-	DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply))
-	// Claim has the offsets of a consumer group that are written for req.Member, as of
-	// req.Tenure, count and no older ones any more: once done has run with CodeOK, reads of
-	// this node have all that were. CodeResourceNotFound: another member has the partition.
-	Claim(req partition.OffsetRequest, done func(partition.OffsetReply))
-	// Trim deletes the messages below req.Offset. CodeInvalidOffset: that is beyond the end.
-	Trim(req partition.OffsetRequest, done func(partition.OffsetReply))
-	// Confirm has reads of this node include all that any node had shown of the group before the call.
-	Confirm(req partition.OffsetRequest, done func(partition.OffsetReply))
+	// Write runs an operation other than a send in the log of a partition.
+	Write(op Op, req partition.OffsetRequest, done func(partition.OffsetReply))
 	// Poll resolves a poll against committed data into req.Plan, which the caller
 	// reads, off the node's loops (partition.Plan.Read), and may use again.
 	//

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -23,7 +24,7 @@ func (c *Conn) claim(ctx context.Context, who *Caller, view *metadata.View, g *m
 	request := who.write(p.Group, galgo.ConsumerGroup, g.ID)
 	request.Member, request.Tenure = who.Member, since
 	q := newCall[partition.OffsetReply](nil)
-	c.broker.backend.Claim(request, q.done)
+	c.broker.backend.Write(backend.Fence, request, q.done)
 	reply, ok := await(ctx, c, q)
 	switch {
 	case !ok, reply.Code == galgo.CodeTransientNotCommitted:

@@ -77,35 +77,22 @@ func (k *keptOffsets) Poll(req backend.PollRequest, done func(backend.PollReply)
 	k.Backend.Poll(req, done)
 }
 
-// Claim has nothing to do where one log orders owners and offsets.
-func (k *keptOffsets) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	if g, _ := k.find(req.Group, req.Kind, req.Key); g != nil {
+func (k *keptOffsets) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	g, p := k.find(req.Group, req.Kind, req.Key)
+	switch {
+	case g == nil || op == backend.DeleteRecords || op == backend.ReadBarrier:
+		k.Backend.Write(op, req, done)
+	case op == backend.Fence: // One log orders owners and offsets, so there is nothing to fence.
 		done(partition.OffsetReply{})
-		return
-	}
-	k.Backend.Claim(req, done)
-}
-
-func (k *keptOffsets) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	if g, p := k.find(req.Group, req.Kind, req.Key); g != nil {
-		if req.HasGeneration && req.Generation < p.PurgeGeneration {
-			done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
-			return
-		}
-		k.enqueue(keptWrite{req, p.PurgeGeneration, int64(min(req.Offset, 1<<62)) + 1, done})
-		return
-	}
-	k.Backend.StoreOffset(req, done)
-}
-
-// DeleteOffset commits 0. Whoever deletes means "from the first message", and a Kafka client without
-// a commit may begin at the end.
-func (k *keptOffsets) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	if g, p := k.find(req.Group, req.Kind, req.Key); g != nil {
+	case op == backend.DeleteOffset:
+		// A deletion means "from the first message", and a Kafka client without a commit may begin
+		// at the end. So it commits 0.
 		k.enqueue(keptWrite{req, p.PurgeGeneration, 0, done})
-		return
+	case req.HasGeneration && req.Generation < p.PurgeGeneration:
+		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
+	default:
+		k.enqueue(keptWrite{req, p.PurgeGeneration, int64(min(req.Offset, 1<<62)) + 1, done})
 	}
-	k.Backend.DeleteOffset(req, done)
 }
 
 func (k *keptOffsets) enqueue(w keptWrite) {

@@ -117,7 +117,7 @@ func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Ac
 		}
 		c.Begin()
 		claim := partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Tenure: g.Generation, User: by.User, Born: by.Born}
-		if _, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) { c.broker.backend.Claim(claim, done) }); code != galgo.CodeOK {
+		if _, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.Fence, claim, done) }); code != galgo.CodeOK {
 			return a, false
 		}
 		o, found, code := c.storedAsCommit(ctx, g, p)

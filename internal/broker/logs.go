@@ -108,7 +108,7 @@ func (c *Conn) LeadsLog(ctx context.Context, l *Log) bool {
 
 // ConfirmLog has the next read include all that any node has shown of the log.
 func (c *Conn) ConfirmLog(ctx context.Context, s *Session, l *Log) galgo.Code {
-	return c.writeLog(ctx, s, l, 0, c.broker.backend.Confirm)
+	return c.writeLog(ctx, s, l, 0, backend.ReadBarrier)
 }
 
 // TrimLog deletes the messages below an offset, or with partition.TrimAll all. CodeInvalidOffset: it is beyond the
@@ -120,13 +120,13 @@ func (c *Conn) TrimLog(ctx context.Context, s *Session, l *Log, below uint64) ga
 	if below != partition.TrimAll {
 		below -= min(below, l.Base())
 	}
-	return c.writeLog(ctx, s, l, below, c.broker.backend.Trim)
+	return c.writeLog(ctx, s, l, below, backend.DeleteRecords)
 }
 
-func (c *Conn) writeLog(ctx context.Context, s *Session, l *Log, offset uint64, write func(partition.OffsetRequest, func(partition.OffsetReply))) galgo.Code {
+func (c *Conn) writeLog(ctx context.Context, s *Session, l *Log, offset uint64, op backend.Op) galgo.Code {
 	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: s.Actor.User, Born: s.Actor.Born}
 	nameGeneration(&request, c.broker.backend.View(), l.partition.PurgeGeneration)
-	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { write(request, done) }, nil)
+	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Write(op, request, done) }, nil)
 	if !ok {
 		return galgo.CodeTransientNotCommitted
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -94,19 +95,18 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 
 // StoreOffset writes an offset. Without quorum it is answered once the primary has it. done is called once, on a
 // goroutine of the node, and must not block.
-func (c *Conn) StoreOffset(to *OffsetTarget, offset uint64, ack galgo.Ack, done func(partition.OffsetReply)) {
-	to.request.Offset, to.request.NoAck = offset, ack == galgo.AckNone
+func (c *Conn) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
+	to.request.Offset = offset
 	b, group := c.broker, to.group
-	b.backend.StoreOffset(to.request, c.auditStore(to, to.consumer, func(r partition.OffsetReply) {
+	b.backend.Write(backend.StoreOffset, to.request, c.auditStore(to, to.consumer, func(r partition.OffsetReply) {
 		b.noteStore(group, r.Code)
 		done(r)
 	}))
 }
 
 // DeleteOffset forgets an offset; otherwise it is as StoreOffset.
-func (c *Conn) DeleteOffset(to *OffsetTarget, ack galgo.Ack, done func(partition.OffsetReply)) {
-	to.request.NoAck = ack == galgo.AckNone
-	c.broker.backend.DeleteOffset(to.request, c.auditOffset("delete offset", to, to.consumer, done))
+func (c *Conn) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
+	c.broker.backend.Write(backend.DeleteOffset, to.request, c.auditOffset("delete offset", to, to.consumer, done))
 }
 
 // offsetKey is the number under which a consumer's offsets are kept, and the group if it is one. The code tells of a

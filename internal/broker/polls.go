@@ -325,7 +325,7 @@ func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRe
 	request.Offset, request.Monotone = m.Last, true
 	nameGeneration(&request, c.broker.backend.View(), m.plan.Generation)
 	request.Member, request.Tenure = poll.Member, poll.Tenure
-	c.broker.backend.StoreOffset(request, q.done)
+	c.broker.backend.Write(backend.StoreOffset, request, q.done)
 	reply, ok := await(ctx, c, q)
 	switch {
 	case ok && isMember && reply.Code == galgo.CodeResourceNotFound:

@@ -105,9 +105,9 @@ func (c *Conn) move(ctx context.Context, who Caller, g schema.GroupRequest, grou
 		}
 		_, code = c.askOffset(ctx, func(done func(partition.OffsetReply)) {
 			if offset, store := position.Before(m.To); store {
-				c.StoreOffset(&target, offset, galgo.AckQuorum, done)
+				c.StoreOffset(&target, offset, done)
 			} else {
-				c.DeleteOffset(&target, galgo.AckQuorum, done)
+				c.DeleteOffset(&target, done)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -74,7 +75,7 @@ func TestDeleteWhileTheLogIsWriting(t *testing.T) {
 		},
 		"offset": func(w *world, _ *scriptClient, done func()) {
 			req := partition.OffsetRequest{Group: w.group("s", "t", 0), Kind: galgo.ConsumerSingle, Key: 1}
-			w.engine.StoreOffset(req, func(partition.OffsetReply) { done() })
+			w.engine.Write(backend.StoreOffset, req, func(partition.OffsetReply) { done() })
 		},
 		"purge": func(w *world, c *scriptClient, done func()) {
 			other, ok := w.login(galgo.ClientID{2})

@@ -266,14 +266,28 @@ func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply))
 	e.onData(req.Group, func(d *shard.Data) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// StoreOffset implements backend.Backend.
-func (e *Engine) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	e.writeOffset(req, (*shard.Data).StoreOffset, func(r partition.OffsetReply) {
-		if r.Code == galgo.CodeOK {
-			e.Stored(req)
+// Write implements backend.Backend.
+func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	reply := done
+	if op == backend.StoreOffset {
+		reply = func(r partition.OffsetReply) {
+			if r.Code == galgo.CodeOK {
+				e.Stored(req)
+			}
+			done(r)
 		}
-		done(r)
-	})
+	}
+	e.onData(req.Group, func(d *shard.Data) { writes[op](d, req, e.ownerCheck(&req), reply) },
+		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
+}
+
+// writes has the method of a shard for each operation.
+var writes = [...]func(*shard.Data, partition.OffsetRequest, shard.Allowed, func(partition.OffsetReply)){
+	backend.StoreOffset:   (*shard.Data).StoreOffset,
+	backend.DeleteOffset:  (*shard.Data).DeleteOffset,
+	backend.Fence:         claim,
+	backend.DeleteRecords: (*shard.Data).Trim,
+	backend.ReadBarrier:   (*shard.Data).Confirm,
 }
 
 // Stored notes that an offset was stored, here or at the node that leads the partition. A member
@@ -282,23 +296,6 @@ func (e *Engine) Stored(req partition.OffsetRequest) {
 	if req.Kind == galgo.ConsumerGroup {
 		e.deliveries.commit(deliveryKey{req.Group, req.Key}, req.Offset)
 	}
-}
-
-// Claim implements backend.Backend.
-func (e *Engine) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	e.writeOffset(req, claim, done)
-}
-
-// DeleteOffset implements backend.Backend.
-func (e *Engine) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	e.writeOffset(req, (*shard.Data).DeleteOffset, done)
-}
-
-type offsetWrite func(*shard.Data, partition.OffsetRequest, shard.Allowed, func(partition.OffsetReply))
-
-func (e *Engine) writeOffset(req partition.OffsetRequest, write offsetWrite, done func(partition.OffsetReply)) {
-	e.onData(req.Group, func(d *shard.Data) { write(d, req, e.ownerCheck(&req), done) },
-		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
 // Poll implements backend.Backend.

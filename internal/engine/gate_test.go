@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/partition"
 )
 
@@ -31,7 +32,7 @@ func TestWritesPassTheirGate(t *testing.T) {
 	}
 	store := func() galgo.Code {
 		reply := partition.OffsetReply{Code: unanswered}
-		c.nodes[at].engine.StoreOffset(partition.OffsetRequest{Group: g, Kind: galgo.ConsumerSingle, Key: 1, Client: galgo.ClientID{7}, Gate: shut},
+		c.nodes[at].engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerSingle, Key: 1, Client: galgo.ClientID{7}, Gate: shut},
 			func(r partition.OffsetReply) { reply = r })
 		c.until("the offset is answered", func() bool { return reply.Code != unanswered })
 		return reply.Code

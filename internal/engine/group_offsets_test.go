@@ -56,7 +56,7 @@ func TestStoreMeetsTheDeletionOfItsGroup(t *testing.T) {
 	group := g.group("s", "t", 0)
 	answered := 0
 	for range 3 {
-		g.engine.StoreOffset(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: g.members[0].id, Offset: 1}, func(partition.OffsetReply) { answered++ })
+		g.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: g.members[0].id, Offset: 1}, func(partition.OffsetReply) { answered++ })
 	}
 	g.members[0].request++
 	g.engine.Metadata(metadata.Request{
@@ -169,7 +169,7 @@ func TestDeletedOffsetIsNoCommit(t *testing.T) {
 	g.begin(&req)
 	g.engine.Polled(req, 0, true)
 	code := galgo.CodeError
-	g.engine.DeleteOffset(partition.OffsetRequest{Group: req.Group, Kind: galgo.ConsumerGroup, Member: g.members[0].id}, func(r partition.OffsetReply) { code = r.Code })
+	g.engine.Write(backend.DeleteOffset, partition.OffsetRequest{Group: req.Group, Kind: galgo.ConsumerGroup, Member: g.members[0].id}, func(r partition.OffsetReply) { code = r.Code })
 	g.settle()
 	if code != galgo.CodeOK {
 		t.Fatalf("delete: %v", code)

@@ -92,7 +92,7 @@ func TestGroupsOverManyPrimaries(t *testing.T) {
 func (c *cluster) commitAs(group uint64, member galgo.ClientID, offset uint64) {
 	c.t.Helper()
 	c.asking("a commit is answered", func(w *world, done func(bool)) {
-		w.engine.StoreOffset(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: member, Offset: offset}, func(r partition.OffsetReply) {
+		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: member, Offset: offset}, func(r partition.OffsetReply) {
 			done(r.Code == galgo.CodeOK)
 		})
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/codec"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -248,7 +249,7 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 func TestRewindMeetsADeletion(t *testing.T) {
 	back := func(g *grouped, group uint64) {
 		code := galgo.CodeError
-		g.engine.StoreOffset(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
+		g.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
 		g.retain(false)
 		g.settle()
 		if code != galgo.CodeOK {

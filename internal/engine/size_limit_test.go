@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -122,7 +123,7 @@ func TestDeletedFilesGoOnAQuietNode(t *testing.T) {
 	s, topic := galgo.NamedID("s"), galgo.NamedID("r")
 	trim := func(below uint64) func(*grouped, uint64) {
 		return func(g *grouped, group uint64) {
-			g.engine.Trim(partition.OffsetRequest{Group: group, Offset: below}, func(partition.OffsetReply) {})
+			g.engine.Write(backend.DeleteRecords, partition.OffsetRequest{Group: group, Offset: below}, func(partition.OffsetReply) {})
 		}
 	}
 	for name, tt := range map[string]struct {

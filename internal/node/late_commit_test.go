@@ -21,9 +21,11 @@ type slowStores struct {
 	meanwhile func()
 }
 
-func (b slowStores) StoreOffset(r partition.OffsetRequest, done func(partition.OffsetReply)) {
-	b.meanwhile()
-	b.Backend.StoreOffset(r, done)
+func (b slowStores) Write(op backend.Op, r partition.OffsetRequest, done func(partition.OffsetReply)) {
+	if op == backend.StoreOffset {
+		b.meanwhile()
+	}
+	b.Backend.Write(op, r, done)
 }
 
 type idleLink struct{}
@@ -52,7 +54,7 @@ func TestCommitFromBeforeAPurgeSkipsNothing(t *testing.T) {
 			if code != galgo.CodeOK {
 				t.Fatal(code)
 			}
-			broker.Ask(t.Context(), c, func(done func(partition.OffsetReply)) { c.StoreOffset(&target, 99, galgo.AckQuorum, done) }, nil)
+			broker.Ask(t.Context(), c, func(done func(partition.OffsetReply)) { c.StoreOffset(&target, 99, done) }, nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

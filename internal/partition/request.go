@@ -41,7 +41,6 @@ type OffsetRequest struct {
 	Kind     galgo.ConsumerKind
 	Key      uint32
 	Offset   uint64
-	NoAck    bool           // answer when the primary has applied it, without waiting for others
 	Monotone bool           // auto-commit: never moves back
 	Member   galgo.ClientID // of a consumer group: who has the partition
 	Tenure   uint64         // and since when, see metadata.ConsumerGroup.Tenure

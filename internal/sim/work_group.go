@@ -87,7 +87,7 @@ func (c *client) claim(e *engine.Engine, req partition.OffsetRequest, done func(
 			done(refuse)
 			return
 		}
-		leader.Claim(req, func(r partition.OffsetReply) {
+		leader.Write(backend.Fence, req, func(r partition.OffsetReply) {
 			if r.Code == galgo.CodeOK {
 				e.Told(req.Group, r.Op)
 			}
@@ -181,7 +181,7 @@ func (q *pollCheck) given(e *engine.Engine, req backend.PollRequest) (given bool
 func (c *client) commitAsMember(group uint64, key uint32, offset, since uint64, then func()) {
 	c.begun()
 	req := partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset, Monotone: oneIn(c.rng, 2), Member: c.id, Tenure: since, Client: c.id}
-	try(c, "commit as member", func(e *engine.Engine, done func(partition.OffsetReply)) { e.StoreOffset(req, done) }, func(r partition.OffsetReply, f fate) {
+	try(c, "commit as member", func(e *engine.Engine, done func(partition.OffsetReply)) { e.Write(backend.StoreOffset, req, done) }, func(r partition.OffsetReply, f fate) {
 		c.done()
 		if f != answered {
 			c.move()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/engine"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -187,7 +188,7 @@ func (p *producer) trim() {
 	g := p.w.model.group(p.group)
 	below := min(g.lowAt(g.head())+p.rng.Uint64N(40), g.next+1)
 	try(p.client, "trim", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		e.Trim(partition.OffsetRequest{Group: uint64(g.id), Offset: below}, done)
+		e.Write(backend.DeleteRecords, partition.OffsetRequest{Group: uint64(g.id), Offset: below}, done)
 	}, func(r partition.OffsetReply, f fate) {
 		if f == answered && r.Code == galgo.CodeOK && !g.forgot {
 			if low := g.lowAt(vsr.Op(r.Op)); low < below {
@@ -214,7 +215,7 @@ func (p *producer) confirm() {
 	g, n := p.w.model.group(p.group), p.node
 	shown := g.head()
 	try(p.client, "confirm", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		e.Confirm(partition.OffsetRequest{Group: uint64(g.id)}, func(r partition.OffsetReply) {
+		e.Write(backend.ReadBarrier, partition.OffsetRequest{Group: uint64(g.id)}, func(r partition.OffsetReply) {
 			if r.Code == galgo.CodeOK && p.w.plan.replicas > 1 && vsr.Op(r.Op) < shown {
 				p.w.fail("reads", "node %d confirms group %d at op %d; op %d was applied before", n.id, g.id, r.Op, shown)
 			}

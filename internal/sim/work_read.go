@@ -226,9 +226,9 @@ func (c *client) writeOffset(remove bool) {
 	req.Generation, req.HasGeneration = m.generation(), true
 	try(c, "offset", func(e *engine.Engine, done func(partition.OffsetReply)) {
 		if remove {
-			e.DeleteOffset(req, done)
+			e.Write(backend.DeleteOffset, req, done)
 		} else {
-			e.StoreOffset(req, done)
+			e.Write(backend.StoreOffset, req, done)
 		}
 	}, func(r partition.OffsetReply, f fate) {
 		c.done()

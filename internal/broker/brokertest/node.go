@@ -381,57 +381,41 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 	return partition.SendReply{Code: r.Code, Base: r.Base, Op: p.op}
 }
 
-func (n *Node) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (n *Node) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	n.Post(func() {
-		if n.OnStore != nil && n.OnStore(req, done) {
+		switch {
+		case op == backend.ReadBarrier:
+			done(partition.OffsetReply{})
 			return
-		}
-		done(n.offsets(req, func(p *fakePartition) galgo.Code {
-			if code := p.CheckStore(req.Kind, req.Key, req.Offset); code != galgo.CodeOK {
-				return code
-			}
-			body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
-			return p.apply(n, partition.Entry{Operation: partition.OpStoreOffset, Body: body}).Code
-		}))
-	})
-}
-
-func (n *Node) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Post(func() {
-		if n.OnDelete != nil {
+		case op == backend.StoreOffset && n.OnStore != nil && n.OnStore(req, done),
+			op == backend.Fence && n.OnClaim != nil && n.OnClaim(req, done):
+			return
+		case op == backend.DeleteOffset && n.OnDelete != nil:
 			done = n.OnDelete(done)
 		}
-		done(n.offsets(req, func(p *fakePartition) galgo.Code {
-			if code := p.CheckDelete(req.Kind, req.Key); code != galgo.CodeOK {
-				return code
-			}
-			body := partition.DeleteOffset{Kind: req.Kind, Key: req.Key, Tenure: req.Tenure}.Append(nil)
-			return p.apply(n, partition.Entry{Operation: partition.OpDeleteOffset, Body: body}).Code
-		}))
+		done(n.offsets(req, func(p *fakePartition) galgo.Code { return p.write(n, op, req) }))
 	})
 }
 
-func (n *Node) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Post(func() {
-		if n.OnClaim != nil && n.OnClaim(req, done) {
-			return
-		}
-		done(n.offsets(req, func(p *fakePartition) galgo.Code {
-			return p.apply(n, partition.Entry{Operation: partition.OpClaim, Body: partition.Claim{Key: req.Key, Tenure: req.Tenure}.Append(nil)}).Code
-		}))
-	})
-}
-
-func (n *Node) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Post(func() {
-		done(n.offsets(req, func(p *fakePartition) galgo.Code {
-			return p.apply(n, partition.Entry{Operation: partition.OpTrim, Body: partition.AppendTrim(nil, req.Offset)}).Code
-		}))
-	})
-}
-
-func (n *Node) Confirm(_ partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Post(func() { done(partition.OffsetReply{}) })
+func (p *fakePartition) write(n *Node, op backend.Op, req partition.OffsetRequest) (code galgo.Code) {
+	var e partition.Entry
+	switch op {
+	case backend.StoreOffset:
+		code = p.CheckStore(req.Kind, req.Key, req.Offset)
+		body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
+		e = partition.Entry{Operation: partition.OpStoreOffset, Body: body}
+	case backend.DeleteOffset:
+		code = p.CheckDelete(req.Kind, req.Key)
+		e = partition.Entry{Operation: partition.OpDeleteOffset, Body: partition.DeleteOffset{Kind: req.Kind, Key: req.Key, Tenure: req.Tenure}.Append(nil)}
+	case backend.Fence:
+		e = partition.Entry{Operation: partition.OpClaim, Body: partition.Claim{Key: req.Key, Tenure: req.Tenure}.Append(nil)}
+	case backend.DeleteRecords:
+		e = partition.Entry{Operation: partition.OpTrim, Body: partition.AppendTrim(nil, req.Offset)}
+	}
+	if code != galgo.CodeOK {
+		return code
+	}
+	return p.apply(n, e).Code
 }
 
 func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {

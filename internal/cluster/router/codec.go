@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -27,6 +28,15 @@ const (
 	subjectTrim uint8 = 16 + iota
 	subjectConfirm
 )
+
+// writeSubjects has the subject under which each operation of backend.Write is forwarded.
+var writeSubjects = [...]uint8{
+	backend.StoreOffset:   subjectStoreOffset,
+	backend.DeleteOffset:  subjectDeleteOffset,
+	backend.Fence:         subjectClaim,
+	backend.DeleteRecords: subjectTrim,
+	backend.ReadBarrier:   subjectConfirm,
+}
 
 // errMalformed: a question or an answer has a length that it cannot have.
 var errMalformed = errors.New("router: what another node sent is malformed")
@@ -73,7 +83,7 @@ const (
 )
 
 const (
-	flagNoAck = 1 << iota
+	flagNoAck = 1 << iota // Earlier releases set it. No release acts on it.
 	flagMonotone
 )
 
@@ -201,9 +211,6 @@ func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	b = le.AppendUint32(b, r.Key)
 	b = le.AppendUint64(b, r.Offset)
 	var flags byte
-	if r.NoAck {
-		flags |= flagNoAck
-	}
 	if r.Monotone {
 		flags |= flagMonotone
 	}
@@ -228,7 +235,7 @@ func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) 
 	le := binary.LittleEndian
 	r = partition.OffsetRequest{
 		Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
-		NoAck: b[21]&flagNoAck != 0, Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), Tenure: le.Uint64(b[82:]),
+		Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), Tenure: le.Uint64(b[82:]),
 	}
 	copy(r.Client[:], b[22:])
 	copy(r.Member[:], b[58:])

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -65,7 +66,7 @@ func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 		}
 		send(1, 5, 1)
 		send(1, 5, 2)
-		r.StoreOffset(partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { answered <- 3 })
+		r.Write(backend.StoreOffset, partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { answered <- 3 })
 		first, second, third := <-p.asked, <-p.asked, <-p.asked
 		for i, h := range []held{first, second, third} {
 			if h.request != uint64(i+1) || h.attempt != first.attempt || h.lane != peer.Bulk {

@@ -34,6 +34,7 @@ package router
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -168,42 +169,18 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 	fwd.start()
 }
 
-// StoreOffset implements backend.Backend.
-func (r *Router) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	r.offset(req, subjectStoreOffset, r.Local.StoreOffset, done)
-}
-
-// DeleteOffset implements backend.Backend.
-func (r *Router) DeleteOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	r.offset(req, subjectDeleteOffset, r.Local.DeleteOffset, done)
-}
-
-// Claim implements backend.Backend.
-func (r *Router) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	r.offset(req, subjectClaim, r.Local.Claim, done)
-}
-
-// Trim implements backend.Backend.
-func (r *Router) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	r.offset(req, subjectTrim, r.Local.Trim, done)
-}
-
-// Confirm implements backend.Backend.
-func (r *Router) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	r.offset(req, subjectConfirm, r.Local.Confirm, done)
-}
-
-func (r *Router) offset(req partition.OffsetRequest, subject uint8, here func(partition.OffsetRequest, func(partition.OffsetReply)), done func(partition.OffsetReply)) {
+// Write implements backend.Backend.
+func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.OffsetReply]{
-		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: subject, repeatable: subject == subjectClaim,
+		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: writeSubjects[op], repeatable: op.Idempotent(),
 		question: func(attempt uint64) (head, body []byte) {
 			return appendOffset(appendAttempt(nil, r.process, attempt), &req, seen), nil
 		},
 		here: func(gate partition.Gate, done func(partition.OffsetReply)) {
 			req := req
 			req.Gate = gate
-			here(req, done)
+			r.Local.Write(op, req, done)
 		},
 		decode:  decodeOffsetReply,
 		refused: func(v *partition.OffsetReply) bool { return v.Code == galgo.CodeTransientNotAccepted },
@@ -211,7 +188,7 @@ func (r *Router) offset(req partition.OffsetRequest, subject uint8, here func(pa
 		failure: func(code galgo.Code) partition.OffsetReply { return partition.OffsetReply{Code: code} },
 		beforeReply: func(v partition.OffsetReply, tell func(partition.OffsetReply)) {
 			r.noteTold(req.Group, v.Code, v.Op)
-			if subject == subjectStoreOffset && v.Code == galgo.CodeOK {
+			if op == backend.StoreOffset && v.Code == galgo.CodeOK {
 				r.Stored(req)
 			}
 			tell(v)
@@ -255,7 +232,10 @@ func (r *Router) Asked(from, subject uint8, question []byte, answer func([]byte)
 			})
 			return
 		}
-	case subjectSend, subjectStoreOffset, subjectDeleteOffset, subjectClaim, subjectTrim, subjectConfirm:
+	default:
+		if subject != subjectSend && !slices.Contains(writeSubjects[:], subject) {
+			break
+		}
 		if process, attempt, rest, err := cutAttempt(question); err == nil && from < vsr.ReplicasMax {
 			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt}
 			r.executeRemote(w, subject, rest, answer)
@@ -309,20 +289,7 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, question []byte, a
 		return
 	}
 	w.key, req.Gate = queueKey{req.Client, req.Group}, w
-	here, rule := r.Local.StoreOffset, metadata.RulePoll
-	switch subject {
-	case subjectDeleteOffset:
-		here = r.Local.DeleteOffset
-	case subjectClaim:
-		here = r.Local.Claim
-	case subjectConfirm:
-		here = r.Local.Confirm
-		if p, ok := r.View().PartitionOf(req.Group); ok {
-			rule = r.View().OffsetsRule(metadata.Actor{User: req.User, Born: req.Born}, p.Stream, p.Topic)
-		}
-	case subjectTrim:
-		here, rule = r.Local.Trim, metadata.RuleManageTopic
-	}
+	op := backend.Op(slices.Index(writeSubjects[:], subject))
 	reply := func(v partition.OffsetReply) {
 		if v.Code == galgo.CodeTransientNotAccepted {
 			r.refuseWrite(w, answer)
@@ -330,8 +297,22 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, question []byte, a
 			answer(appendOffsetReply(nil, &v))
 		}
 	}
-	r.ifAllowed(w, req.User, req.Born, rule, seen, answer, func() { here(req, reply) },
+	r.ifAllowed(w, req.User, req.Born, r.ruleOf(op, &req), seen, answer, func() { r.Local.Write(op, req, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
+}
+
+// ruleOf returns the right that a user needs for a write.
+func (r *Router) ruleOf(op backend.Op, req *partition.OffsetRequest) metadata.Rule {
+	switch op {
+	case backend.DeleteRecords:
+		return metadata.RuleManageTopic
+	case backend.ReadBarrier:
+		view := r.View()
+		if p, ok := view.PartitionOf(req.Group); ok {
+			return view.OffsetsRule(metadata.Actor{User: req.User, Born: req.Born}, p.Stream, p.Topic)
+		}
+	}
+	return metadata.RulePoll
 }
 
 // ifAllowed calls do if the user may write, deny if not, and refuses the write for now if

@@ -63,11 +63,15 @@ func (n *fakeNode) Send(req partition.SendRequest, done func(partition.SendReply
 	done(partition.SendReply{Code: code, Base: 70, Op: 7})
 }
 
-func (n *fakeNode) StoreOffset(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	done(partition.OffsetReply{Code: next(&n.codes), Op: req.Offset})
+func (n *fakeNode) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	switch op {
+	case backend.DeleteOffset:
+	case backend.StoreOffset:
+		done(partition.OffsetReply{Code: next(&n.codes), Op: req.Offset})
+	default:
+		done(partition.OffsetReply{Code: next(&n.codes), Op: req.Tenure})
+	}
 }
-
-func (n *fakeNode) DeleteOffset(partition.OffsetRequest, func(partition.OffsetReply)) {}
 
 func (n *fakeNode) Metadata(req metadata.Request, done func(metadata.Answer)) {
 	n.asked = append(n.asked, req)
@@ -93,10 +97,6 @@ func (n *fakeNode) Reached(op uint64, done func(bool)) {
 func (n *fakeNode) Told(group, op uint64) { n.told[group] = op }
 
 func (n *fakeNode) Stored(req partition.OffsetRequest) { n.stored = append(n.stored, req.Offset) }
-
-func (n *fakeNode) Claim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	done(partition.OffsetReply{Code: next(&n.codes), Op: req.Tenure})
-}
 
 // fakePeers asks the router of another node, or fails.
 type fakePeers struct {
@@ -251,11 +251,11 @@ func TestOffsetOnAnotherNode(t *testing.T) {
 	here, there := &fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, &fakeNode{codes: []galgo.Code{accepted}, leader: []int{-1}}
 	r, _ := twoNodes(here, there)
 	got := make(chan partition.OffsetReply, 1)
-	r.StoreOffset(partition.OffsetRequest{Group: 5, Offset: 44}, func(v partition.OffsetReply) { got <- v })
+	r.Write(backend.StoreOffset, partition.OffsetRequest{Group: 5, Offset: 44}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 44 || v.Code != accepted || here.told[5] != 44 || !slices.Equal(here.stored, []uint64{44}) {
 		t.Errorf("answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
-	r.Claim(partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, Tenure: 9}, func(v partition.OffsetReply) { got <- v })
+	r.Write(backend.Fence, partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, Tenure: 9}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 9 || v.Code != accepted || here.told[6] != 9 || len(here.stored) > 1 {
 		t.Errorf("claim: answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
@@ -306,7 +306,7 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 func FuzzQuestions(f *testing.F) {
 	f.Add(subjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
 	f.Add(subjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Numbered: true}, 9), oneMessage()...))
-	f.Add(subjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, NoAck: true, Monotone: true, Member: galgo.ClientID{5}, Tenure: 6, Born: 4}, 9))
+	f.Add(subjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, Tenure: 6, Born: 4}, 9))
 	f.Fuzz(func(t *testing.T, subject uint8, b []byte) {
 		var again []byte
 		switch subject {
@@ -321,6 +321,7 @@ func FuzzQuestions(f *testing.F) {
 		case subjectStoreOffset:
 			if r, seen, err := decodeOffset(b); err == nil {
 				again = appendOffset(nil, &r, seen)
+				again[21] |= b[21] & flagNoAck
 			}
 		}
 		if again != nil && !bytes.Equal(again, b) {
@@ -350,14 +351,6 @@ func TestReplyRoundTrips(t *testing.T) {
 	if got, err := decodeOffsetReply(appendOffsetReply(nil, &o)); err != nil || got != o {
 		t.Errorf("got %+v, %v", got, err)
 	}
-}
-
-func (n *fakeNode) Trim(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Claim(req, done)
-}
-
-func (n *fakeNode) Confirm(req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	n.Claim(req, done)
 }
 
 func TestKindsOfSendsTravel(t *testing.T) {

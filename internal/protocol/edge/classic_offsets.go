@@ -24,13 +24,13 @@ func (c *classicConn) getOffset(ctx context.Context, r *classicRequest, m *class
 
 func (c *classicConn) storeOffset(ctx context.Context, r *classicRequest, m *classic.StoreOffsetRequest) galgo.Code {
 	return c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		c.StoreOffset(to, m.Offset, galgo.AckQuorum, done)
+		c.StoreOffset(to, m.Offset, done)
 	})
 }
 
 func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
 	code := c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		c.DeleteOffset(to, galgo.AckQuorum, done)
+		c.DeleteOffset(to, done)
 	})
 	if r.open && code == galgo.CodeConsumerOffsetNotFound {
 		return galgo.CodeOK // an earlier run has deleted it

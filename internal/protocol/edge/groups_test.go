@@ -506,7 +506,7 @@ func TestLateRequestsOfAFormerSession(t *testing.T) {
 		t.Fatal("it is no member elsewhere")
 	}
 	stored := make(chan partition.OffsetReply, 1)
-	r.node.StoreOffset(partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Member: a.client, Offset: 1, Tenure: since}, func(o partition.OffsetReply) { stored <- o })
+	r.node.Write(backend.StoreOffset, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Member: a.client, Offset: 1, Tenure: since}, func(o partition.OffsetReply) { stored <- o })
 	if o := <-stored; o.Code != galgo.CodeOK {
 		t.Fatal(o.Code)
 	}

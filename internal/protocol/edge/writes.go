@@ -77,7 +77,7 @@ func (c *conn) storeOffset(r *request) galgo.Code {
 		return missingAtStore(code)
 	}
 	w := c.sends.begin(r, target.Place, mark{})
-	c.StoreOffset(&target, m.Offset, m.Ack, w.stored)
+	c.StoreOffset(&target, m.Offset, w.stored)
 	return galgo.CodeOK
 }
 
@@ -91,7 +91,7 @@ func (c *conn) deleteOffset(r *request) galgo.Code {
 		return c.missingAtDelete(code)
 	}
 	w := c.sends.begin(r, target.Place, mark{})
-	c.DeleteOffset(&target, m.Ack, w.stored)
+	c.DeleteOffset(&target, w.stored)
 	return galgo.CodeOK
 }
 

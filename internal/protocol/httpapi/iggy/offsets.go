@@ -81,14 +81,14 @@ func storeOffset(r *httpapi.Request) error {
 		if before, _ := r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
 			r.Conn.ExpectSeek()
 		}
-		r.Conn.StoreOffset(to, offset, galgo.AckQuorum, done)
+		r.Conn.StoreOffset(to, offset, done)
 	})
 }
 
 func deleteOffset(r *httpapi.Request) error {
 	p := paramsOf(r)
 	return writeOffset(p, p.cursorInURL(), func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		r.Conn.DeleteOffset(to, galgo.AckQuorum, done)
+		r.Conn.DeleteOffset(to, done)
 	})
 }
 
