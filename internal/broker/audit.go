@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"strconv"
 	"sync"
-	"time"
 
 	"galgo"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
 
@@ -17,7 +17,8 @@ const auditRefusalsMax = 1000
 
 // auditLog records who changed what, or tried to.
 type auditLog struct {
-	log *slog.Logger
+	log   *slog.Logger
+	clock clock.Clock
 
 	mu         sync.Mutex
 	minute     int64
@@ -26,8 +27,8 @@ type auditLog struct {
 }
 
 // newAuditLog marks the records with log=audit, by which the server's logger passes them at every level.
-func newAuditLog(log *slog.Logger) *auditLog {
-	return &auditLog{log: log.With("log", "audit"), refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{}}
+func newAuditLog(log *slog.Logger, c clock.Clock) *auditLog {
+	return &auditLog{clock: c, log: log.With("log", "audit"), refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{}}
 }
 
 func (a *auditLog) enabled() bool { return a.log.Enabled(context.Background(), slog.LevelInfo) }
@@ -36,7 +37,7 @@ func (a *auditLog) enabled() bool { return a.log.Enabled(context.Background(), s
 func (a *auditLog) admit(who metadata.Actor, refusal bool) (ok bool, suppressed int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now := time.Now().Unix() / 60; now != a.minute {
+	if now := a.clock.Now().Unix() / 60; now != a.minute {
 		a.minute = now
 		clear(a.refusals)
 	}

@@ -9,11 +9,14 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/clock"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak.
 type Broker struct {
 	options  Options
+	clock    clock.Clock
 	backend  *keptOffsets
 	registry *registry
 	budget   *MemoryPool         // bytes of requests, polled messages and long answers
@@ -39,20 +42,21 @@ func New(options Options, backend backend.Backend) *Broker {
 	options = options.withDefaults()
 	b := &Broker{
 		options:  options,
-		backend:  &keptOffsets{Backend: backend, writes: map[keptKey][]keptWrite{}},
+		clock:    options.Clock,
+		backend:  &keptOffsets{Backend: backend, clock: options.Clock, writes: map[keptKey][]keptWrite{}},
 		registry: newRegistry(),
 		aheads:   semaphore.NewWeighted(aheadPlaces()),
 		turns:    newTurns(),
-		wrong:    newWrongPasswords(),
-		events:   newEvents(options.Logger),
-		limits:   newLimits(options.Logger),
+		wrong:    newWrongPasswords(options.Clock),
+		events:   newEvents(options.Logger, options.Clock),
+		limits:   newLimits(options.Logger, options.Clock),
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", options.ByteBudget)
 	b.slots = newSlots(options.Connections, b.limits)
-	b.throttle = newThrottle(options.LoginsUnslowed, b.limits)
+	b.throttle = newThrottle(options.LoginsUnslowed, b.clock, b.limits)
 	b.limits.Watch(b.sampleLimits)
 	options.Hasher.Observe(hasherObserver{b.limits})
-	b.detacher = newDetacher(backend, b.events)
+	b.detacher = &detacher{propose: backend.Metadata, clock: b.clock, log: options.Logger, wake: await.NewSignal()}
 	return b
 }
 
@@ -83,7 +87,7 @@ type care struct {
 	mu      sync.Mutex
 	servers int
 	stop    context.CancelFunc
-	running sync.WaitGroup
+	running await.Tasks
 }
 
 // Serve has the broker look after sessions until done is called, by each of several servers. The last call waits
@@ -95,9 +99,9 @@ func (b *Broker) Serve() (done func()) {
 	if c.servers++; c.servers == 1 {
 		ctx, cancel := context.WithCancel(context.Background())
 		c.stop = cancel
-		b.detacher.begin()
-		c.running.Go(b.detacher.run)
-		c.running.Go(func() { b.watch(ctx) })
+		b.detacher.reset()
+		c.running.Go(b.clock, b.detacher.run)
+		c.running.Go(b.clock, func() { b.watch(ctx) })
 	}
 	return b.served
 }
@@ -109,6 +113,6 @@ func (b *Broker) served() {
 	if c.servers--; c.servers == 0 {
 		c.stop()
 		b.detacher.stop(b.options.StopGrace)
-		c.running.Wait()
+		c.running.Wait(b.clock)
 	}
 }

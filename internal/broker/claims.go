@@ -23,9 +23,7 @@ func (c *Conn) claim(ctx context.Context, who *Caller, view *metadata.View, g *m
 	}
 	request := who.write(p.Group, galgo.ConsumerGroup, g.ID)
 	request.Member, request.Tenure = who.Member, since
-	q := newCall[partition.OffsetReply](nil)
-	c.broker.backend.Write(backend.Fence, request, q.done)
-	reply, ok := await(ctx, c, q)
+	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.Fence, request, done) }, nil)
 	switch {
 	case !ok, reply.Code == galgo.CodeTransientNotCommitted:
 		return 0, galgo.CodeTransientNotAccepted // a claim that comes twice is one

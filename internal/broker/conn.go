@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/broker/await"
+	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
 )
 
@@ -54,7 +56,7 @@ type Conn struct {
 	once   bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
-	begun        time.Time // when the request came that is being served
+	waiter       *await.Waiter
 	ahead        readAhead
 	responses    *MemoryPool // nil unless a Reader holds the memory of the responses
 	seeks        seekDetector
@@ -66,13 +68,19 @@ func (b *Broker) NewID() uint32 { return b.registry.nextID() }
 
 // Connect makes a connection known, until Disconnect.
 func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Link) *Conn {
-	c := &Conn{ID: id, Transport: transport, broker: b, link: link}
+	var address string
 	if peer != nil {
-		c.Address = peer.String()
+		address = peer.String()
 	}
-	c.source = sourceOf(c.Address)
-	c.life.began = time.Now()
+	c := b.newConn(id, transport, address, link)
+	c.life.began = b.clock.Now()
 	b.registry.add(c)
+	return c
+}
+
+func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
+	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link, source: sourceOf(address)}
+	c.waiter, c.life.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
 	return c
 }
 
@@ -93,11 +101,11 @@ func (c *Conn) Disconnect() {
 
 // lost reports a session that has no connection any more.
 func (c *Conn) lost(s *Session) {
-	c.broker.detacher.add(farewell{s.Client, s.Epoch, s.Actor.User, c.farewell()})
+	c.broker.detacher.add(detachRequest{s.Client, s.Epoch, s.Actor.User, c.endOperation()})
 }
 
-// farewell is what becomes of a session whose connection is lost.
-func (c *Conn) farewell() schema.Operation {
+// endOperation is what becomes of a session whose connection is lost.
+func (c *Conn) endOperation() schema.Operation {
 	if c.once {
 		return schema.OperationLogout
 	}
@@ -109,7 +117,7 @@ func (c *Conn) Session() *Session { return c.bound.Load() }
 
 // Begin notes that a request is being served. The broker waits for the node until ReplyTimeout from now.
 func (c *Conn) Begin() {
-	c.begun = time.Now()
+	c.waiter.Begin()
 	c.spoke.Store(true)
 	c.life.serving.Store(true)
 }
@@ -118,7 +126,7 @@ func (c *Conn) Begin() {
 func (c *Conn) Done() { c.life.served() }
 
 // Begun is when the request came that is being served.
-func (c *Conn) Begun() time.Time { return c.begun }
+func (c *Conn) Begun() time.Time { return c.waiter.Begun() }
 
 // Spoke notes a request that is not served by the broker.
 func (c *Conn) Spoke() { c.spoke.Store(true) }
@@ -176,12 +184,13 @@ func (c *Conn) attrs() []slog.Attr {
 // this node, or is being written to, is never silent: other deadlines bound these times. Time is monotone, so that
 // setting the clock makes nobody silent.
 type life struct {
+	clock   clock.Clock
 	began   time.Time
 	last    atomic.Int64 // ns since began, of the last sign
 	serving atomic.Bool  // a request of it is being served
 }
 
-func (l *life) sign() { l.last.Store(int64(time.Since(l.began))) }
+func (l *life) sign() { l.last.Store(int64(l.clock.Now().Sub(l.began))) }
 
 // served notes that a request was served, until when its peer has waited for this node. The sign comes first:
 // otherwise the peer would count as silent for the whole wait between the two steps.
@@ -191,7 +200,9 @@ func (l *life) served() {
 }
 
 // silent is for how long there was no sign.
-func (l *life) silent() time.Duration { return time.Since(l.began) - time.Duration(l.last.Load()) }
+func (l *life) silent() time.Duration {
+	return l.clock.Now().Sub(l.began) - time.Duration(l.last.Load())
+}
 
 type signs struct {
 	io.Reader

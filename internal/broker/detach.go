@@ -1,150 +1,139 @@
 package broker
 
 import (
+	"context"
+	"log/slog"
 	"sync"
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
-// detacher tells the node of sessions that have lost their connection, so that other members get their
-// partitions. It tries again until the node has accepted.
+const (
+	detachInflightMax = 16
+	detachPendingMax  = 1 << 16
+	detachBackoff     = 50 * time.Millisecond
+)
+
+// detacher reports sessions that have lost their connection to the metadata group, so that other members of their
+// consumer groups get their partitions. It retries each report until it is accepted.
 type detacher struct {
-	backend backend.Backend
-	events  *events
+	propose func(metadata.Request, func(metadata.Answer))
+	clock   clock.Clock
+	log     *slog.Logger
+	wake    await.Signal
 
 	mu       sync.Mutex
-	queue    []farewell
+	queue    []detachRequest
+	inflight int
+	retryAt  time.Time // nothing is submitted before this time
 	deadline time.Time // zero until stop
-
-	wake chan struct{} // holds a token when queue or deadline changed
 }
 
-// farewell is an operation that reports the end of a session to the node.
-type farewell struct {
+// detachRequest ends a session, by schema.OperationDetach or schema.OperationLogout.
+type detachRequest struct {
 	client    galgo.ClientID
 	epoch     uint64
 	user      uint32
 	operation schema.Operation
 }
 
-type farewellReply struct {
-	farewell
-	again bool
-}
-
-func newDetacher(backend backend.Backend, events *events) *detacher {
-	return &detacher{backend: backend, events: events, wake: make(chan struct{}, 1)}
-}
-
-// begin has the next run go on until stop.
-func (d *detacher) begin() {
+// reset undoes stop, before the next run.
+func (d *detacher) reset() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.deadline = time.Time{}
 }
 
-// add queues a farewell. If more wait than there can be sessions the oldest is
-// forgotten: the client table evicts it in time.
-func (d *detacher) add(f farewell) {
+// add queues a request. A full queue drops its oldest request; the client table evicts that session eventually.
+func (d *detacher) add(r detachRequest) {
 	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.push(r)
+	d.wake.Notify()
+}
+
+func (d *detacher) push(r detachRequest) {
 	if len(d.queue) >= detachPendingMax {
 		d.queue = d.queue[1:]
 	}
-	d.queue = append(d.queue, f)
-	d.mu.Unlock()
-	d.nudge()
+	d.queue = append(d.queue, r)
 }
 
-func (d *detacher) nudge() {
-	select {
-	case d.wake <- struct{}{}:
-	default:
-	}
-}
-
-// stop has run return when all is told, or after grace.
+// stop makes run return when all requests are accepted, or after grace.
 func (d *detacher) stop(grace time.Duration) {
 	d.mu.Lock()
-	d.deadline = time.Now().Add(grace)
-	d.mu.Unlock()
-	d.nudge()
+	defer d.mu.Unlock()
+	d.deadline = d.clock.Now().Add(grace)
+	d.wake.Notify()
 }
 
-// run submits farewells, a bounded number at a time, until stop.
+// run submits the queued requests, a bounded number at a time, until stop.
 func (d *detacher) run() {
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
-	timer.Stop()
-	finished := make(chan farewellReply, detachInflightMax) // room for all: done functions never wait
-	inflight := 0
-	paused := false
 	for {
-		if !paused {
-			inflight += d.submit(detachInflightMax-inflight, finished)
+		for _, r := range d.take() {
+			request := metadata.Request{Operation: r.operation, Client: r.client, Session: r.epoch, User: r.user}
+			d.propose(request, func(a metadata.Answer) { d.finish(r, isRetriable(a)) })
 		}
-		left, stopping := d.left(inflight)
-		switch {
-		case stopping && left <= 0:
+		wakeAt, stopped := d.nextWake()
+		if stopped {
 			return
-		case stopping && !paused:
-			timer.Reset(left)
 		}
-		select {
-		case <-d.wake:
-		case reply := <-finished:
-			inflight--
-			if reply.again {
-				d.add(reply.farewell)
-				paused = true
-				timer.Reset(detachRetry)
-			}
-		case <-timer.C:
-			paused = false
-		}
+		d.clock.Wait(context.Background(), d.wake, wakeAt)
 	}
 }
 
-// left is how long run may go on once it was told to stop; nothing if all is done.
-func (d *detacher) left(inflight int) (left time.Duration, stopping bool) {
+// take returns the requests that may be submitted now.
+func (d *detacher) take() (requests []detachRequest) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.deadline.IsZero() {
-		return 0, false
+	if d.clock.Now().Before(d.retryAt) {
+		return nil
 	}
-	if len(d.queue) == 0 && inflight == 0 {
-		return 0, true
-	}
-	if left := time.Until(d.deadline); left > 0 {
-		return left, true
-	}
-	d.events.undetached(len(d.queue) + inflight)
-	return 0, true
-}
-
-// submit hands up to n farewells to the node and returns how many.
-func (d *detacher) submit(n int, finished chan<- farewellReply) int {
-	d.mu.Lock()
-	n = min(n, len(d.queue))
-	some := append([]farewell(nil), d.queue[:n]...)
-	d.queue = d.queue[n:]
+	n := min(detachInflightMax-d.inflight, len(d.queue))
+	requests, d.queue = d.queue[:n:n], d.queue[n:]
 	if len(d.queue) == 0 {
 		d.queue = nil
 	}
-	d.mu.Unlock()
-	for _, f := range some {
-		request := metadata.Request{Operation: f.operation, Client: f.client, Session: f.epoch, User: f.user}
-		d.backend.Metadata(request, func(r metadata.Answer) {
-			finished <- farewellReply{f, transient(r)}
-		})
-	}
-	return n
+	d.inflight, d.retryAt = d.inflight+n, time.Time{}
+	return requests
 }
 
-// transient reports whether the node may take the same request later.
-func transient(r metadata.Answer) bool {
-	return (r.Outcome == metadata.OutcomeResult || r.Outcome == metadata.OutcomeStatus) && r.Code.Retriable()
+func (d *detacher) finish(r detachRequest, retry bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.inflight--
+	if retry {
+		d.push(r)
+		d.retryAt = d.clock.Now().Add(detachBackoff)
+	}
+	d.wake.Notify()
+}
+
+// nextWake returns when run has to wake without a signal; zero means never.
+func (d *detacher) nextWake() (at time.Time, stopped bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	pending := len(d.queue) + d.inflight
+	switch {
+	case d.deadline.IsZero():
+		return d.retryAt, false
+	case pending == 0:
+		return time.Time{}, true
+	case !d.clock.Now().Before(d.deadline):
+		d.log.Warn("the node stopped before closed sessions were detached; their partitions are reassigned later", "sessions", pending)
+		return time.Time{}, true
+	case d.retryAt.IsZero():
+		return d.deadline, false
+	}
+	return d.retryAt, false
+}
+
+// isRetriable reports whether the same request may be accepted later.
+func isRetriable(a metadata.Answer) bool {
+	return (a.Outcome == metadata.OutcomeResult || a.Outcome == metadata.OutcomeStatus) && a.Code.Retriable()
 }

@@ -5,7 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"galgo/internal/clock"
 )
 
 // eventsPerSecond bounds the records about what peers do wrong: a hostile one must not fill the disk. What was left
@@ -16,6 +17,7 @@ const eventsPerSecond = 10
 // wrong field may be passwords.
 type events struct {
 	log   *slog.Logger
+	clock clock.Clock
 	audit *auditLog
 
 	beforeUserDeletion atomic.Pointer[func()]
@@ -26,13 +28,15 @@ type events struct {
 	suppressed int
 }
 
-func newEvents(log *slog.Logger) *events { return &events{log: log, audit: newAuditLog(log)} }
+func newEvents(log *slog.Logger, c clock.Clock) *events {
+	return &events{log: log, clock: c, audit: newAuditLog(log, c)}
+}
 
 // allowed reports whether another record about a peer's fault may be written, and how many were left out before it.
 func (e *events) allowed() (ok bool, suppressed int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if now := time.Now().Unix(); now != e.second {
+	if now := e.clock.Now().Unix(); now != e.second {
 		e.second, e.written = now, 0
 	}
 	if e.written >= eventsPerSecond {
@@ -78,10 +82,6 @@ func (e *events) login(c *Conn, s *Session, software, version string) {
 func (e *events) logout(c *Conn, s *Session) {
 	e.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed out", append(c.attrs(),
 		slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))...)
-}
-
-func (e *events) undetached(sessions int) {
-	e.log.LogAttrs(context.Background(), slog.LevelWarn, "stopped before the node took note of lost sessions", slog.Int("sessions", sessions))
 }
 
 func (e *events) badHash(user uint32, err error) {

@@ -13,7 +13,7 @@ import (
 // Host makes the guest that a connection serves from now on, and shows its user in lists of clients. The name that the
 // client gives itself is for the log.
 func (c *Conn) Host(who *Identity, name string) *Session {
-	s := Guest(who, "")
+	s := &Session{Client: c.broker.sessionlessID(who.Actor, ""), Actor: who.Actor, tenures: new(Tenures)}
 	c.guest.Store(s)
 	c.Spoke()
 	c.broker.events.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed in", append(c.attrs(),
@@ -23,7 +23,8 @@ func (c *Conn) Host(who *Identity, name string) *Session {
 
 // Request is Visit for a request of a Kafka client's connection, so that several can be under way, each with its own time.
 func (c *Conn) Request() *Conn {
-	r := &Conn{ID: c.ID, Transport: c.Transport, Address: c.Address, Kafka: true, broker: c.broker, link: noLink{}, source: c.source}
+	r := c.broker.newConn(c.ID, c.Transport, c.Address, noLink{})
+	r.Kafka = true
 	r.Begin()
 	return r
 }

@@ -6,6 +6,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -16,6 +18,7 @@ import (
 // Kafka clients use it. So the rest of the broker, and all other protocols, know one kind of group.
 type keptOffsets struct {
 	backend.Backend
+	clock clock.Clock
 
 	mu sync.Mutex
 	// writes has those of a client to a partition, in order; the first is under way. The metadata
@@ -100,7 +103,7 @@ func (k *keptOffsets) enqueue(w keptWrite) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.writes[key] = append(k.writes[key], w); len(k.writes[key]) == 1 {
-		go k.drain(key, w)
+		k.clock.Go(func() { k.drain(key, w) })
 	}
 }
 
@@ -139,9 +142,9 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 	c := metadata.MemberCommit{
 		Partition: w.Group, Purges: w.purges, Group: g.ID, Generation: g.Generation, Member: w.Member, Next: w.next, Monotone: w.Monotone,
 	}
-	q := newCall[metadata.Answer](nil)
-	k.Metadata(metadata.Request{Operation: schema.OperationMemberCommit, User: w.User, Body: c.Encode()}, q.done)
-	_, code := resultOf(<-q.answer)
+	_, code := resultOf(await.Result(k.clock, func(done func(metadata.Answer)) {
+		k.Metadata(metadata.Request{Operation: schema.OperationMemberCommit, User: w.User, Body: c.Encode()}, done)
+	}))
 	if code == metadata.KafkaOutdated {
 		code = galgo.CodeTransientNotAccepted
 	}
@@ -155,9 +158,9 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 // reaches refuses an offset beyond the end of a partition, as the partition would.
 func (k *keptOffsets) reaches(group, next uint64) galgo.Code {
 	var plan partition.Plan
-	q := newCall[backend.PollReply](nil)
-	k.Backend.Poll(backend.PollRequest{Group: group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromLast(), Plan: &plan}, q.done)
-	code := (<-q.answer).Code
+	code := await.Result(k.clock, func(done func(backend.PollReply)) {
+		k.Backend.Poll(backend.PollRequest{Group: group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromLast(), Plan: &plan}, done)
+	}).Code
 	if code == galgo.CodeOK && next > plan.End {
 		code = galgo.CodeInvalidOffset
 	}

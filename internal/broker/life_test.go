@@ -3,11 +3,13 @@ package broker
 import (
 	"testing"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 // The end of a request that was served counts as a sign of life.
 func TestServedIsASign(t *testing.T) {
-	l := life{began: time.Now().Add(-time.Hour)}
+	l := life{clock: clock.System{}, began: time.Now().Add(-time.Hour)}
 	l.serving.Store(true)
 	l.served()
 	if l.serving.Load() || l.silent() > time.Minute {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 const (
@@ -49,7 +51,8 @@ type WaitTotals struct {
 // Limits collects the usage of limits, the refusals by them, and the waits for shared resources. The log, the metrics
 // and the overview read it. Any goroutine may call its methods.
 type Limits struct {
-	log *slog.Logger
+	log   *slog.Logger
+	clock clock.Clock
 
 	mu       sync.Mutex
 	samplers []func() []Limit
@@ -62,8 +65,8 @@ type limitHistory struct {
 	warnedAt, refusalLoggedAt time.Time
 }
 
-func newLimits(log *slog.Logger) *Limits {
-	return &Limits{log: log, history: map[string]*limitHistory{}, waits: map[string]*WaitTotals{}}
+func newLimits(log *slog.Logger, c clock.Clock) *Limits {
+	return &Limits{log: log, clock: c, history: map[string]*limitHistory{}, waits: map[string]*WaitTotals{}}
 }
 
 // Limits returns the limits of this node.
@@ -81,7 +84,7 @@ func (l *Limits) Refused(name string, attrs ...slog.Attr) {
 	l.mu.Lock()
 	h := l.historyOf(name)
 	h.refusals++
-	refusals, due := h.refusals, isDue(&h.refusalLoggedAt, limitRefusalInterval)
+	refusals, due := h.refusals, l.isDue(&h.refusalLoggedAt, limitRefusalInterval)
 	l.mu.Unlock()
 	if due {
 		attrs = append([]slog.Attr{slog.String("limit", name), slog.Uint64("refusals", refusals)}, attrs...)
@@ -99,11 +102,11 @@ func (l *Limits) Wait(resource string) (done func()) {
 		l.waits[resource] = w
 	}
 	w.Count++
-	start := time.Now()
+	start := l.clock.Now()
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		w.Time += time.Since(start)
+		w.Time += l.clock.Now().Sub(start)
 	}
 }
 
@@ -144,7 +147,7 @@ func (l *Limits) Read() []Limit {
 
 // Run logs the limits that are nearly reached, until the context ends.
 func (l *Limits) Run(ctx context.Context) {
-	for sleep(ctx, limitCheckInterval) {
+	for clock.Sleep(ctx, l.clock, limitCheckInterval) {
 		for _, limit := range l.Read() {
 			if limit.NearlyReached() && l.isWarningDue(limit.Name) {
 				l.log.Warn("a limit is nearly reached", "limit", limit.Name, "used", limit.Used, "max", limit.Max)
@@ -156,7 +159,7 @@ func (l *Limits) Run(ctx context.Context) {
 func (l *Limits) isWarningDue(name string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return isDue(&l.historyOf(name).warnedAt, limitWarnInterval)
+	return l.isDue(&l.historyOf(name).warnedAt, limitWarnInterval)
 }
 
 // historyOf is called with the lock held.
@@ -168,10 +171,10 @@ func (l *Limits) historyOf(name string) *limitHistory {
 }
 
 // isDue reports whether the interval has passed since last, and then sets last to now.
-func isDue(last *time.Time, interval time.Duration) bool {
-	if !last.IsZero() && time.Since(*last) < interval {
+func (l *Limits) isDue(last *time.Time, interval time.Duration) bool {
+	if !last.IsZero() && l.clock.Now().Sub(*last) < interval {
 		return false
 	}
-	*last = time.Now()
+	*last = l.clock.Now()
 	return true
 }

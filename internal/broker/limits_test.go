@@ -10,13 +10,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 func TestLimitWarnsBeforeItIsReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var used atomic.Uint64
-		l := newLimits(slog.New(slog.NewTextHandler(&log, nil)))
+		l := newLimits(slog.New(slog.NewTextHandler(&log, nil)), clock.System{})
 		l.Watch(func() []Limit { return []Limit{{Name: "things", Used: used.Load(), Max: 100}} })
 		for _, step := range []struct {
 			used     uint64
@@ -37,7 +39,7 @@ func TestLimitWarnsBeforeItIsReached(t *testing.T) {
 func TestRefusalsAndWaitsAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		l := newLimits(slog.New(slog.NewTextHandler(&log, nil)))
+		l := newLimits(slog.New(slog.NewTextHandler(&log, nil)), clock.System{})
 		l.Watch(func() []Limit { return []Limit{{Name: "a", Used: 3, Max: 4}, {Name: "a", Used: 1, Max: 4}} })
 		for _, name := range []string{"a", "a", "b"} {
 			l.Refused(name)

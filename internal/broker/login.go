@@ -160,7 +160,7 @@ func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *Identity,
 	if code := c.leaveFormerSession(ctx, client, who.Actor); code != galgo.CodeOK {
 		return SignedIn{}, Refusal{Code: code}
 	}
-	in, no := c.openSession(ctx, client, who, c.farewell())
+	in, no := c.openSession(ctx, client, who, c.endOperation())
 	if no.Refused() {
 		return SignedIn{}, no
 	}
@@ -200,7 +200,7 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *Iden
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Answer) {
 		if late.Outcome == metadata.OutcomeReply {
-			c.broker.detacher.add(farewell{client, late.Op, request.User, end})
+			c.broker.detacher.add(detachRequest{client, late.Op, request.User, end})
 		}
 	})
 	switch {

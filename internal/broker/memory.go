@@ -102,10 +102,8 @@ func (p *MemoryPool) acquire(ctx context.Context, least, most int64) (granted in
 		return w.granted, nil
 	}
 	defer p.limits.Wait(p.name)()
-	select {
-	case <-w.ready:
+	if p.limits.clock.Wait(ctx, w.ready, time.Time{}) {
 		return w.granted, nil
-	case <-ctx.Done():
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,8 +131,8 @@ func (p *MemoryPool) enqueue(w *memoryWaiter) (waits bool) {
 	}
 	p.waits++
 	if !p.watching {
-		p.watching, p.lowestUsed, p.lowestAt = true, p.used, time.Now()
-		time.AfterFunc(pressureInterval, p.relieve)
+		p.watching, p.lowestUsed, p.lowestAt = true, p.used, p.limits.clock.Now()
+		p.limits.clock.AfterFunc(pressureInterval, p.relieve)
 	}
 	return true
 }
@@ -177,7 +175,7 @@ func (p *MemoryPool) dispatch() {
 	if len(p.waiters) == 0 {
 		return
 	}
-	bypass := time.Now().Before(p.bypassUntil)
+	bypass := p.limits.clock.Now().Before(p.bypassUntil)
 	for i := 0; i < len(p.waiters); {
 		w := p.waiters[i]
 		switch {
@@ -202,7 +200,7 @@ func (p *MemoryPool) relieve() {
 		p.mu.Unlock()
 		return
 	}
-	now := time.Now()
+	now := p.limits.clock.Now()
 	switch {
 	case p.used < p.lowestUsed || now.Before(p.bypassUntil):
 		p.lowestUsed, p.lowestAt = p.used, now
@@ -211,7 +209,7 @@ func (p *MemoryPool) relieve() {
 		p.dispatch()
 	}
 	victims := p.chooseVictims(now)
-	time.AfterFunc(pressureInterval, p.relieve)
+	p.limits.clock.AfterFunc(pressureInterval, p.relieve)
 	p.mu.Unlock()
 	for _, t := range victims {
 		t.abortIfStalled(now)

@@ -6,13 +6,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 const poolSize = 320 << 20
 
 func withPool(t *testing.T, test func(*testing.T, *MemoryPool)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(t, newLimits(slog.New(slog.DiscardHandler)).NewMemoryPool("test", poolSize))
+		test(t, newLimits(slog.New(slog.DiscardHandler), clock.System{}).NewMemoryPool("test", poolSize))
 	})
 }
 
@@ -52,7 +54,7 @@ func trickle(p *MemoryPool, n int64, interval time.Duration) func(context.Contex
 		transfer := p.NewTransfer("", cancel)
 		transfer.Begin(n, 0)
 		defer transfer.End(n)
-		for sleep(ctx, interval) {
+		for clock.Sleep(ctx, clock.System{}, interval) {
 			transfer.Moved(transferPiece)
 		}
 	}
@@ -75,7 +77,7 @@ func TestSmallRequestsPassLargeOnes(t *testing.T) {
 func TestLargeRequestIsNotStarved(t *testing.T) {
 	withPool(t, func(t *testing.T, p *MemoryPool) {
 		for i := range 10 {
-			crowd(t, p, 40, 1<<20, func(ctx context.Context) { sleep(ctx, time.Duration(40+i)*time.Millisecond) })
+			crowd(t, p, 40, 1<<20, func(ctx context.Context) { clock.Sleep(ctx, clock.System{}, time.Duration(40+i)*time.Millisecond) })
 		}
 		waitFor(t, p, 64<<20)
 	})

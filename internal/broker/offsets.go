@@ -154,9 +154,7 @@ func (c *Conn) Offset(ctx context.Context, s *Session, consumer galgo.Consumer, 
 	if !view.Allows(s.Actor, metadata.RulePoll, t.Stream, t.ID) {
 		return Offset{}, galgo.CodeUnauthorized
 	}
-	q := newCall[partition.OffsetReply](nil)
-	c.broker.backend.Offset(found.Group, consumer.Kind, key, q.done)
-	reply, ok := await(ctx, c, q)
+	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Offset(found.Group, consumer.Kind, key, done) }, nil)
 	switch {
 	case !ok:
 		return Offset{}, galgo.CodeTransientNotAccepted

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"io"
 
 	"galgo"
 	"galgo/internal/metadata"
@@ -16,7 +17,7 @@ import (
 
 // Visit makes a Conn for one request of a guest. Lists of clients do not show it, and it needs no Disconnect.
 func (b *Broker) Visit(transport Transport, address string) *Conn {
-	c := &Conn{Transport: transport, Address: address, broker: b, link: noLink{}, source: sourceOf(address)}
+	c := b.newConn(0, transport, address, noLink{})
 	c.Begin()
 	return c
 }
@@ -51,6 +52,15 @@ func guestID(actor metadata.Actor, key string) (id galgo.ClientID) {
 	return id
 }
 
+// sessionlessID is guestID with the configured source of randomness.
+func (b *Broker) sessionlessID(actor metadata.Actor, key string) galgo.ClientID {
+	id := guestID(actor, key)
+	if key == "" {
+		io.ReadFull(b.options.Random, id[len(partition.GuestMark):])
+	}
+	return id
+}
+
 // Recheck is what Destination checks, for a send that comes again and has to go to the same partition.
 func (c *Conn) Recheck(s *Session, to Place) galgo.Code {
 	if !c.broker.backend.Current() {
@@ -74,7 +84,7 @@ const onceTries = 5
 // the guest; another change with the same key gets metadata.OutcomeDrop. sum tells one from the other; of a change with
 // a secret only what it is about is compared.
 func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte, run func(*Session, Repeat) metadata.Answer) metadata.Answer {
-	client := guestID(who.Actor, key)
+	client := c.broker.sessionlessID(who.Actor, key)
 	end := schema.OperationLogout
 	if key != "" {
 		end = schema.OperationDetach // which the table remembers
@@ -90,7 +100,7 @@ func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte
 		}
 		a = run(in.Session, Repeat{Number: 1, Sum: sum, Entry: in.Born, guest: true})
 		if a.Outcome != metadata.OutcomeEvict || a.Reason != schema.EndReplaced {
-			c.broker.detacher.add(farewell{client, in.Session.Epoch, who.Actor.User, end})
+			c.broker.detacher.add(detachRequest{client, in.Session.Epoch, who.Actor.User, end})
 			return a
 		}
 	}
@@ -99,7 +109,7 @@ func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte
 
 // Forget frees the place that Once took in the client table, when the change will not come again.
 func (c *Conn) Forget(s *Session) {
-	c.broker.detacher.add(farewell{s.Client, s.Epoch, s.Actor.User, schema.OperationLogout})
+	c.broker.detacher.add(detachRequest{s.Client, s.Epoch, s.Actor.User, schema.OperationLogout})
 }
 
 // sumAbout tells changes with a secret from each other, by what is no secret in them.

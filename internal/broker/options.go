@@ -3,12 +3,15 @@ package broker
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
 	"galgo/internal/auth"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
 
@@ -19,15 +22,6 @@ const (
 	DefaultAnswerMax    = 64 << 20
 	DefaultReplyTimeout = 25 * time.Second
 	DefaultStopGrace    = 2 * time.Second
-)
-
-// Fixed bounds of the broker.
-const (
-	// detachInflightMax and detachPendingMax bound the detaching of sessions whose
-	// connection was lost.
-	detachInflightMax = 16
-	detachPendingMax  = 1 << 16
-	detachRetry       = 50 * time.Millisecond
 )
 
 // Passwords hashes and checks passwords in bounded number: *auth.Hasher. A wrong password costs the same in each function. They fail
@@ -50,6 +44,10 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Tracer is told of requests; nil: nobody is.
 	Tracer Tracer
+	// Clock is the only source of time, waiting and concurrency; nil: clock.System.
+	Clock clock.Clock
+	// Random is the source of the client ids that the broker generates; nil: crypto/rand.
+	Random io.Reader
 	// Version is what clients are told of the server, 1..255 bytes; empty: "galgo".
 	Version string
 
@@ -82,6 +80,12 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
+	}
+	if o.Clock == nil {
+		o.Clock = clock.System{}
+	}
+	if o.Random == nil {
+		o.Random = rand.Reader
 	}
 	o.Version = cmp.Or(o.Version, "galgo")
 	o.Connections = cmp.Or(o.Connections, DefaultConnections)

@@ -97,7 +97,7 @@ type polledFrom struct {
 // CodeConsumerGroupPartitionNotOwned, and has to look at its assignment again. CodeTooManyConsumerOffsets comes with
 // messages: there is no room for the offset that was to be committed, and it is the protocol's to serve them or not.
 func (c *Conn) Poll(ctx context.Context, who Caller, p *Poll) (*Messages, galgo.Code) {
-	deadline := p.Wait.deadline()
+	deadline := p.Wait.deadline(c.broker.clock)
 	for {
 		arrived, m, code := c.pollOnce(ctx, &who, p, deadline)
 		if m != nil || code != galgo.CodeOK {
@@ -267,14 +267,12 @@ func (c *Conn) readPlanned(ctx context.Context, request *backend.PollRequest, in
 		if try > 0 {
 			c.polled(request, 0, false)
 		}
-		q := newCall(func(late backend.PollReply) {
+		reply, ok := Ask(ctx, c, func(done func(backend.PollReply)) { c.broker.backend.Poll(*request, done) }, func(late backend.PollReply) {
 			if late.Code == galgo.CodeOK {
 				ended.Ticket = late.Ticket
 				c.polled(&ended, 0, false)
 			}
 		})
-		c.broker.backend.Poll(*request, q.done)
-		reply, ok := await(ctx, c, q)
 		if !ok {
 			into.lent = true
 			return galgo.CodeTransientNotAccepted, nil
@@ -320,13 +318,11 @@ func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRe
 		// The client may be a member again, over another connection.
 		return galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	q := newCall[partition.OffsetReply](nil)
 	request := who.write(poll.Group, poll.Kind, poll.Key)
 	request.Offset, request.Monotone = m.Last, true
 	nameGeneration(&request, c.broker.backend.View(), m.plan.Generation)
 	request.Member, request.Tenure = poll.Member, poll.Tenure
-	c.broker.backend.Write(backend.StoreOffset, request, q.done)
-	reply, ok := await(ctx, c, q)
+	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.StoreOffset, request, done) }, nil)
 	switch {
 	case ok && isMember && reply.Code == galgo.CodeResourceNotFound:
 		return galgo.CodeConsumerGroupPartitionNotOwned

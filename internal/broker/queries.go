@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -80,7 +81,7 @@ func (q *Query) figures(p *metadata.Partition) partition.Figures {
 // not make the client wait for others.
 func (q *Query) shown(group uint64) bool {
 	if !q.late {
-		q.late = !q.conn.awaitShown(q.ctx, group)
+		q.late = !await.True(q.ctx, q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.Shown(group, done) })
 	}
 	return !q.late
 }

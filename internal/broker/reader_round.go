@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/batch"
+	"galgo/internal/broker/await"
 )
 
 const (
@@ -66,7 +67,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	if code := r.follow(ctx, r.all.broker.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.lanes, r.hasNews) {
 		return code
 	}
-	ctx, cancel := context.WithTimeout(ctx, insistFor)
+	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)
 	defer cancel()
 	code := galgo.CodeTransientNotAccepted
 	run := func() {

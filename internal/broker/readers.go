@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/clock"
 )
 
 const (
@@ -62,10 +64,10 @@ func (rs *Readers) paced(ctx context.Context, round func()) {
 		}
 	}
 	defer rs.turn.Release(1)
-	if !sleep(ctx, time.Until(rs.rested)) {
+	if !clock.Sleep(ctx, rs.broker.clock, rs.rested.Sub(rs.broker.clock.Now())) {
 		return
 	}
-	begun := time.Now()
+	begun := rs.broker.clock.Now()
 	round()
-	rs.rested = time.Now().Add(min(searchRest*time.Since(begun), searchRestMax))
+	rs.rested = rs.broker.clock.Now().Add(min(searchRest*rs.broker.clock.Now().Sub(begun), searchRestMax))
 }

@@ -130,7 +130,7 @@ func (r *registry) count() uint32 {
 
 // endSilent ends the oldest connection that has not sent a request for as long as it is
 // open, if it has been open for so long.
-func (r *registry) endSilent(open time.Duration) {
+func (r *registry) endSilent(now time.Time, open time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var oldest *Conn
@@ -139,7 +139,7 @@ func (r *registry) endSilent(open time.Duration) {
 			oldest = c
 		}
 	}
-	if oldest != nil && time.Since(oldest.life.began) >= open {
+	if oldest != nil && now.Sub(oldest.life.began) >= open {
 		oldest.link.Close()
 	}
 }

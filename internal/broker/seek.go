@@ -55,7 +55,7 @@ func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (
 	step := func(run func() galgo.Code) galgo.Code { c.Begin(); return c.Insist(ctx, run) }
 	var s *Session
 	if code = step(func() galgo.Code {
-		in, no := c.openSession(ctx, guestID(who.Actor, ""), who, schema.OperationLogout)
+		in, no := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, schema.OperationLogout)
 		if s = in.Session; no.End != 0 {
 			return galgo.CodeUnauthenticated
 		}
@@ -123,7 +123,7 @@ func (c *Conn) move(ctx context.Context, who Caller, g schema.GroupRequest, grou
 // leave waits for the logout, so that the next seek finds no member. If that fails it is repeated in the background.
 func (c *Conn) leave(ctx context.Context, s *Session) {
 	c.Begin()
-	if a, ok := c.propose(ctx, logoutRequest(s, Repeat{}), nil); !ok || transient(a) {
+	if a, ok := c.propose(ctx, logoutRequest(s, Repeat{}), nil); !ok || isRetriable(a) {
 		c.Forget(s)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
 )
 
@@ -18,14 +19,7 @@ func (b *Broker) watch(ctx context.Context) {
 	if interval <= 0 {
 		return
 	}
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for clock.Sleep(ctx, b.clock, interval) {
 		b.endSilent(Silence(interval))
 	}
 }

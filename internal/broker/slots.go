@@ -58,14 +58,14 @@ func newSlots(max int, limits *Limits) *slots {
 // and must not block. Admit returns nil if there is no slot. Then one connection that has not sent a request for as
 // long as patience is closed, which makes room for the next.
 func (b *Broker) Admit(address string, patience time.Duration, close func()) *Slot {
-	slot := &Slot{slots: b.slots, address: address, since: time.Now(), close: close}
+	slot := &Slot{slots: b.slots, address: address, since: b.clock.Now(), close: close}
 	victim, ok := b.slots.add(slot)
 	b.slots.evict(victim, "it had not signed in, and made room for another")
 	if ok {
 		return slot
 	}
 	b.limits.Refused(LimitConnections, slog.String("address", address), slog.String("setting", "limits.connections"))
-	b.registry.endSilent(patience)
+	b.registry.endSilent(slot.since, patience)
 	return nil
 }
 
@@ -134,7 +134,7 @@ func (s *slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
 			count, oldest = count+1, slot
 		}
 	}
-	if count < least || time.Since(oldest.since) < age {
+	if count < least || s.limits.clock.Now().Sub(oldest.since) < age {
 		return nil
 	}
 	return oldest

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
 
@@ -21,8 +22,8 @@ type lobby struct {
 
 func withLobby(t *testing.T, test func(*testing.T, *lobby)) {
 	synctest.Test(t, func(t *testing.T) {
-		limits := newLimits(slog.New(slog.DiscardHandler))
-		test(t, &lobby{broker: &Broker{limits: limits, registry: newRegistry(), slots: newSlots(testSlots, limits)}, open: map[string]int{}})
+		limits := newLimits(slog.New(slog.DiscardHandler), clock.System{})
+		test(t, &lobby{broker: &Broker{options: Options{}.withDefaults(), clock: clock.System{}, limits: limits, registry: newRegistry(), slots: newSlots(testSlots, limits)}, open: map[string]int{}})
 	})
 }
 

@@ -103,9 +103,9 @@ func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []
 		replica uint8
 		groups  []backend.GroupStatus
 	}
-	q := newCall[answer](nil)
-	c.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { q.done(answer{replica, groups}) })
-	reply, ok := await(ctx, c, q)
+	reply, ok := Ask(ctx, c, func(done func(answer)) {
+		c.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(answer{replica, groups}) })
+	}, nil)
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
@@ -120,9 +120,7 @@ func (c *Conn) StepDown(ctx context.Context, s *Session, which backend.StepDown)
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	q := newCall[[]backend.SteppedDown](nil)
-	c.broker.backend.StepDown(which, q.done)
-	reply, ok := await(ctx, c, q)
+	reply, ok := Ask(ctx, c, func(done func([]backend.SteppedDown)) { c.broker.backend.StepDown(which, done) }, nil)
 	if !ok {
 		return nil, galgo.CodeTransientNotCommitted
 	}

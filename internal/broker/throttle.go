@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
-
 	"sync"
 	"time"
 
 	"galgo"
+	"galgo/internal/clock"
 )
 
 // Bounds of the throttle. The first refusals have no consequence, since people mistype. After that attempts are spaced
@@ -40,6 +40,7 @@ const (
 // before and has no refusals now.
 type throttle struct {
 	off       bool
+	clock     clock.Clock
 	limits    *Limits
 	strangers chan struct{} // holds a token for each attempt of an untrusted login that is being checked
 
@@ -75,9 +76,9 @@ type attempts struct {
 	present int                 // attempts that are under way or wait for that
 }
 
-func newThrottle(off bool, limits *Limits) *throttle {
+func newThrottle(off bool, c clock.Clock, limits *Limits) *throttle {
 	return &throttle{
-		off: off, limits: limits, strangers: make(chan struct{}, strangersMax),
+		off: off, clock: c, limits: limits, strangers: newTokens(strangersMax),
 		scopes: map[scope]*attempts{}, trusted: recent[login, struct{}]{max: trustedMax},
 	}
 }
@@ -121,7 +122,7 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 	if t.off || !l.source.IsValid() {
 		return func(bool) {}, true
 	}
-	deadline := time.Now().Add(throttleWaitMax)
+	deadline := t.clock.Now().Add(throttleWaitMax)
 	var turns []turn
 	take := func(s scope) bool {
 		next, ok := t.takeTurn(ctx, s, deadline)
@@ -148,10 +149,10 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 	}
 	return func(refused bool) {
 		if stranger {
-			<-t.strangers
+			t.strangers <- struct{}{}
 		}
 		if refused {
-			t.refuse(l, time.Now())
+			t.refuse(l, t.clock.Now())
 		}
 		t.end(turns, refused)
 	}, true
@@ -174,35 +175,37 @@ func (t *throttle) trust(l login) {
 }
 
 func (t *throttle) takeTurn(ctx context.Context, s scope, deadline time.Time) (turn, bool) {
-	mine := turn{scope: s, attempts: t.arrive(s, time.Now())}
+	mine := turn{scope: s, attempts: t.arrive(s, t.clock.Now())}
 	if !t.takePlace(ctx, mine.attempts.places, deadline) {
 		t.depart(s, mine.attempts)
 		return turn{}, false
 	}
-	if !t.reserve(&mine, time.Now(), deadline) || !t.pause(ctx, time.Until(mine.at)) {
-		<-mine.attempts.places
+	if !t.reserve(&mine, t.clock.Now(), deadline) || !t.pause(ctx, mine.at.Sub(t.clock.Now())) {
+		mine.attempts.places <- struct{}{}
 		t.depart(s, mine.attempts)
 		return turn{}, false
 	}
 	return mine, true
 }
 
-// takePlace waits until there is room for a token.
-func (t *throttle) takePlace(ctx context.Context, places chan struct{}, deadline time.Time) bool {
+// newTokens returns a semaphore: receiving from it acquires a token, and sending releases one.
+func newTokens(n int) chan struct{} {
+	tokens := make(chan struct{}, n)
+	for range n {
+		tokens <- struct{}{}
+	}
+	return tokens
+}
+
+// takePlace waits for a token.
+func (t *throttle) takePlace(ctx context.Context, tokens chan struct{}, deadline time.Time) bool {
 	select {
-	case places <- struct{}{}:
+	case <-tokens:
 		return true
 	default:
 	}
 	defer t.limits.Wait(limitLoginAttempts)()
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	select {
-	case places <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return t.clock.Wait(ctx, tokens, deadline)
 }
 
 // pause reports false if the context ended first.
@@ -211,7 +214,7 @@ func (t *throttle) pause(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 	defer t.limits.Wait(limitLoginAttempts)()
-	return sleep(ctx, d)
+	return clock.Sleep(ctx, t.clock, d)
 }
 
 // end gives the places back. Only a refusal makes the next attempt wait, unless that has its turn already.
@@ -222,7 +225,7 @@ func (t *throttle) end(turns []turn, refused bool) {
 			mine.attempts.next = mine.at
 		}
 		t.mu.Unlock()
-		<-mine.attempts.places
+		mine.attempts.places <- struct{}{}
 		t.depart(mine.scope, mine.attempts)
 	}
 }
@@ -242,7 +245,7 @@ func (t *throttle) attemptsOf(s scope, now time.Time) *attempts {
 		if len(t.scopes) >= throttleScopes {
 			t.forgetOne()
 		}
-		a = &attempts{since: now, places: make(chan struct{}, throttleFree)}
+		a = &attempts{since: now, places: newTokens(throttleFree)}
 		t.scopes[s] = a
 	}
 	return a
@@ -253,7 +256,7 @@ func (t *throttle) depart(s scope, a *attempts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a.present--
-	if a.present == 0 && a.refusals() == 0 && !time.Now().Before(a.next) {
+	if a.present == 0 && a.refusals() == 0 && !t.clock.Now().Before(a.next) {
 		delete(t.scopes, s)
 	}
 }

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 func TestSourcesAreNotSlowed(t *testing.T) {
-	th := newThrottle(true, nil)
+	th := newThrottle(true, clock.System{}, nil)
 	for range 3 * throttleRefusals {
 		leave, ok := th.enter(t.Context(), newLogin(sourceOf("192.0.2.1:1"), "ann"))
 		if !ok {
@@ -37,7 +39,7 @@ func TestSourceOf(t *testing.T) {
 
 // Many sources take bounded memory, and one that goes on is not forgotten for others.
 func TestThrottleIsBounded(t *testing.T) {
-	th, now := newThrottle(false, nil), time.Unix(1_000_000, 0)
+	th, now := newThrottle(false, clock.System{}, nil), time.Unix(1_000_000, 0)
 	worst := scope{login: newLogin(sourceOf("192.0.2.1:1"), "ann")}
 	busy := scope{login: newLogin(sourceOf("192.0.2.2:1"), "ann")}
 	th.arrive(busy, now)

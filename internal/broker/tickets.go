@@ -117,7 +117,7 @@ func (c *Conn) Revoke(ctx context.Context, who *Identity, t *Ticket) galgo.Code 
 func (c *Conn) mark(ctx context.Context, who *Identity, id galgo.ClientID) galgo.Code {
 	in, no := c.openSession(ctx, id, who, schema.OperationDetach)
 	if !no.Refused() {
-		c.broker.detacher.add(farewell{in.Session.Client, in.Session.Epoch, who.Actor.User, schema.OperationDetach})
+		c.broker.detacher.add(detachRequest{in.Session.Client, in.Session.Epoch, who.Actor.User, schema.OperationDetach})
 	}
 	return no.Code // with no.End the ticket has ended in another way
 }

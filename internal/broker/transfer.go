@@ -61,7 +61,7 @@ func (t *Transfer) Begin(bytes int64, slack int) {
 	t.mu.Lock()
 	t.bytes += bytes
 	t.grace = stallGrace + transferTime(slack)
-	t.due, t.aborted = time.Now().Add(t.grace), false
+	t.due, t.aborted = t.pool.limits.clock.Now().Add(t.grace), false
 	t.mu.Unlock()
 	t.pool.mu.Lock()
 	defer t.pool.mu.Unlock()
@@ -73,7 +73,7 @@ func (t *Transfer) Moved(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.due.IsZero() {
-		now := time.Now()
+		now := t.pool.limits.clock.Now()
 		t.due = now.Add(min(max(t.due.Sub(now), -stallGrace)+transferTime(n), t.grace))
 	}
 }

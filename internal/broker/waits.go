@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 // Wait has a poll wait for messages. It is woken by commits: a partition in which nothing happens costs nothing.
@@ -12,11 +14,11 @@ type Wait struct {
 }
 
 // deadline is when a poll that begins now serves what there is; zero if it does not wait.
-func (w Wait) deadline() time.Time {
+func (w Wait) deadline(c clock.Clock) time.Time {
 	if w.For <= 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(w.For)
+	return c.Now().Add(w.For)
 }
 
 // enough reports whether a poll for so many messages need not wait for more. It has no room for more if it does not end
@@ -38,13 +40,5 @@ func (c *Conn) awaitMore(ctx context.Context, more arrival, deadline time.Time) 
 	defer stop()
 	defer c.Begin() // what follows has its own time
 	c.link.Flush()
-	timeout := time.NewTimer(time.Until(deadline))
-	defer timeout.Stop()
-	select {
-	case <-woken:
-		return true
-	case <-timeout.C:
-	case <-ctx.Done():
-	}
-	return false
+	return c.broker.clock.Wait(ctx, woken, deadline)
 }

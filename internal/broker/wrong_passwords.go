@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
 
@@ -23,7 +24,8 @@ const (
 //
 // It keeps MACs under a key that never leaves the process.
 type wrongPasswords struct {
-	key [32]byte
+	clock clock.Clock
+	key   [32]byte
 
 	mu      sync.Mutex
 	refused recent[passwordMAC, wrongPassword]
@@ -37,8 +39,8 @@ type wrongPassword struct {
 	last    time.Time
 }
 
-func newWrongPasswords() *wrongPasswords {
-	w := &wrongPasswords{refused: recent[passwordMAC, wrongPassword]{max: wrongPasswordsMax}}
+func newWrongPasswords(c clock.Clock) *wrongPasswords {
+	w := &wrongPasswords{clock: c, refused: recent[passwordMAC, wrongPassword]{max: wrongPasswordsMax}}
 	rand.Read(w.key[:]) // never fails: the runtime ends the process instead
 	return w
 }
@@ -64,7 +66,7 @@ func (w *wrongPasswords) repeat(mac passwordMAC) (_ Refusal, delay time.Duration
 	if !known {
 		return Refusal{}, 0
 	}
-	w.refused.put(mac, wrongPassword{p.refusal, p.count + 1, time.Now()})
+	w.refused.put(mac, wrongPassword{p.refusal, p.count + 1, w.clock.Now()})
 	return p.refusal, gapAfter(p.count - 1)
 }
 
@@ -74,12 +76,12 @@ func (w *wrongPasswords) add(mac passwordMAC, refusal Refusal) (isNew bool) {
 	defer w.mu.Unlock()
 	_, known := w.find(mac)
 	if !known {
-		w.refused.put(mac, wrongPassword{refusal, 1, time.Now()})
+		w.refused.put(mac, wrongPassword{refusal, 1, w.clock.Now()})
 	}
 	return !known
 }
 
 func (w *wrongPasswords) find(mac passwordMAC) (wrongPassword, bool) {
 	p, known := w.refused.get(mac)
-	return p, known && time.Since(p.last) < wrongPasswordLife
+	return p, known && w.clock.Now().Sub(p.last) < wrongPasswordLife
 }

@@ -1,0 +1,140 @@
+// Package await turns the callbacks of the backend into blocking calls with a timeout, and retries requests for clients
+// that do not retry. It waits only through a clock.Clock, so the simulator can run everything that is built on it.
+package await
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/clock"
+)
+
+// RetryTimeout is how long after the start of a request Retry gives up.
+const RetryTimeout = 10 * time.Second
+
+const (
+	backoffMin = 5 * time.Millisecond
+	backoffMax = 200 * time.Millisecond
+)
+
+// Flusher sends the responses that a connection has buffered.
+type Flusher interface{ Flush() }
+
+// Waiter holds the deadline of the request that a goroutine is serving. Only that goroutine may use it.
+type Waiter struct {
+	clock   clock.Clock
+	timeout time.Duration
+	output  Flusher
+	begun   time.Time
+}
+
+// NewWaiter returns a waiter whose calls time out that long after Begin. output, which may be nil, is flushed before
+// each wait, so that a slow request does not delay the responses to earlier ones.
+func NewWaiter(c clock.Clock, timeout time.Duration, output Flusher) *Waiter {
+	return &Waiter{clock: c, timeout: timeout, output: output}
+}
+
+// Begin restarts the timeout, for a new request or for the next step of a long one.
+func (w *Waiter) Begin() { w.begun = w.clock.Now() }
+
+// Begun returns the time of the last Begin.
+func (w *Waiter) Begun() time.Time { return w.begun }
+
+// Flush sends the buffered responses. Call it before any wait or slow computation that does not go through Call.
+func (w *Waiter) Flush() {
+	if w.output != nil {
+		w.output.Flush()
+	}
+}
+
+// Retry calls run, with exponential backoff, while it returns a retriable code. It gives up after RetryTimeout or when
+// ctx ends. run must be idempotent, for example by using the same request number each time.
+//
+// The result is CodeTransientNotAccepted only if no attempt had any effect. If one attempt had an unknown outcome, the
+// result is CodeTransientNotCommitted, whatever the later attempts returned.
+func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
+	unknown := false
+	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+		code := run()
+		if !code.Retriable() {
+			return code
+		}
+		unknown = unknown || code == galgo.CodeTransientNotCommitted
+		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && clock.Sleep(ctx, w.clock, backoff) {
+			continue
+		}
+		if unknown {
+			return galgo.CodeTransientNotCommitted
+		}
+		return code
+	}
+}
+
+// Call starts an asynchronous operation and waits for its result. It returns false if the request times out or ctx ends
+// first; the outcome is then unknown, and late, unless it is nil, gets the result when it arrives.
+func Call[T any](ctx context.Context, w *Waiter, start func(done func(T)), late func(T)) (result T, ok bool) {
+	c := &call[T]{ready: make(chan struct{}), late: late}
+	start(c.complete)
+	select {
+	case <-c.ready:
+		return c.result, true
+	default:
+	}
+	w.Flush()
+	if w.clock.Wait(ctx, c.ready, w.begun.Add(w.timeout)) {
+		return c.result, true
+	}
+	return c.abandon()
+}
+
+// True is Call for an operation that reports success. A timeout counts as failure.
+func True(ctx context.Context, w *Waiter, start func(done func(ok bool))) bool {
+	ok, _ := Call(ctx, w, start, nil)
+	return ok
+}
+
+// Result starts an asynchronous operation and waits for its result without a timeout.
+func Result[T any](c clock.Clock, start func(done func(T))) T {
+	op := &call[T]{ready: make(chan struct{})}
+	start(op.complete)
+	c.Wait(context.Background(), op.ready, time.Time{})
+	return op.result
+}
+
+// call hands a result either to the waiting goroutine or to late, never to both.
+type call[T any] struct {
+	ready  chan struct{} // closed when result is set
+	result T
+	late   func(T)
+
+	mu        sync.Mutex
+	abandoned bool
+}
+
+func (c *call[T]) complete(result T) {
+	c.mu.Lock()
+	abandoned := c.abandoned
+	if !abandoned {
+		c.result = result
+		close(c.ready)
+	}
+	c.mu.Unlock()
+	if abandoned && c.late != nil {
+		c.late(result)
+	}
+}
+
+// abandon ends the wait. It returns a result that arrived at the same time as the timeout.
+func (c *call[T]) abandon() (result T, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	select {
+	case <-c.ready:
+		return c.result, true
+	default:
+		c.abandoned = true
+		return result, false
+	}
+}
