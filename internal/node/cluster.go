@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
@@ -362,7 +364,7 @@ func (n *Node) beginStop() {
 // connect routes the messages and questions of other nodes to the engine. It returns the backend
 // for the edge.
 func (c *cluster) connect(e *engine.Engine) *router.Router {
-	r := router.New(e, c.self, c.links)
+	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64})
 	c.engine.Store(e)
 	c.router.Store(r)
 	return r

@@ -11,52 +11,53 @@ import (
 	"galgo/internal/partition"
 )
 
-// Subjects of the questions between nodes. The bytes are little-endian, and belong to
-// the version of the links (internal/cluster/peer).
+// A subject identifies the type of a request between nodes. All integers are little-endian, and the
+// encodings are part of the version of the peer protocol (internal/cluster/peer).
 const (
 	subjectMetadata uint8 = 1 + iota
 	subjectSend
 	subjectStoreOffset
 	subjectDeleteOffset
 	subjectFresh
-	subjectClaim
+	subjectFence
 	subjectSurvey
 )
 
-// Subjects that nodes with links of version 1 do not know.
+// Nodes that speak version 1 of the peer protocol do not know these subjects.
 const (
-	subjectTrim uint8 = 16 + iota
-	subjectConfirm
+	subjectDeleteRecords uint8 = 16 + iota
+	subjectReadBarrier
 )
 
 // writeSubjects has the subject under which each operation of backend.Write is forwarded.
 var writeSubjects = [...]uint8{
 	backend.StoreOffset:   subjectStoreOffset,
 	backend.DeleteOffset:  subjectDeleteOffset,
-	backend.Fence:         subjectClaim,
-	backend.DeleteRecords: subjectTrim,
-	backend.ReadBarrier:   subjectConfirm,
+	backend.Fence:         subjectFence,
+	backend.DeleteRecords: subjectDeleteRecords,
+	backend.ReadBarrier:   subjectReadBarrier,
 }
 
-// errMalformed: a question or an answer has a length that it cannot have.
-var errMalformed = errors.New("router: what another node sent is malformed")
+// errMalformed means that a request or response from another node has an impossible length or
+// value.
+var errMalformed = errors.New("router: another node sent a malformed request or response")
 
-// refusalSize is the length of an answer that gives the reason why nothing was done. There is
-// one reason, reasonBusy: the node leads, and has too much to do. An empty answer gives none.
+// refusalSize is the length of a response that says why a request was not executed. The only reason
+// is reasonBusy: the node is the primary, and its queue is full. An empty response gives no reason.
 const refusalSize = 1
 
 const reasonBusy = 1
 
-// refusalOf reads an answer of at most refusalSize bytes.
-func refusalOf(answer []byte) outcome {
-	if len(answer) == refusalSize && answer[0] == reasonBusy {
+// refusalOf decodes a response of at most refusalSize bytes.
+func refusalOf(response []byte) outcome {
+	if len(response) == refusalSize && response[0] == reasonBusy {
 		return outcomeBusy
 	}
 	return outcomeNotLeader
 }
 
-// attemptSize is the length of what precedes each forwarded write and keeps their order:
-// 8 process of the node that forwards, 8 attempt.
+// attemptSize is the length of the header that keeps forwarded writes in order: 8 bytes identify
+// the forwarding process, and 8 the attempt.
 const attemptSize = 16
 
 func appendAttempt(b []byte, process, attempt uint64) []byte {
@@ -64,7 +65,7 @@ func appendAttempt(b []byte, process, attempt uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, attempt)
 }
 
-// cutAttempt returns what appendAttempt has put in front, and the rest.
+// cutAttempt decodes the header of appendAttempt and returns the rest.
 func cutAttempt(b []byte) (process, attempt uint64, rest []byte, err error) {
 	if len(b) < attemptSize {
 		return 0, 0, nil, errMalformed
@@ -87,8 +88,8 @@ const (
 	flagMonotone
 )
 
-// appendMetadata encodes all but the body, which goes behind:
-// 1 operation, 16 client, 8 session, 8 request, 16 request checksum, 4 user.
+// appendMetadata encodes a request without its body, which follows on the wire. The fields and
+// their bytes: 1 operation, 16 client, 8 session, 8 request, 16 request checksum, 4 user.
 func appendMetadata(b []byte, r *metadata.Request) []byte {
 	le := binary.LittleEndian
 	b = append(b, byte(r.Operation))
@@ -135,9 +136,9 @@ func decodeMetadataReply(b []byte) (r metadata.Answer, err error) {
 	}, nil
 }
 
-// appendSend encodes all but the batch, which goes behind:
-// 8 group, 16 client, 8 request, 4 user, 4 zero, 8 born, 8 op up to which the forwarding
-// node had the metadata, 1 kind.
+// appendSend encodes a send without its batch, which follows on the wire. The fields and their
+// bytes: 8 group, 16 client, 8 request, 4 user, 4 zero, 8 op that created the user, 8 last metadata
+// op applied by the forwarding node, 1 kind.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
@@ -150,10 +151,10 @@ func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	return append(b, kindOf(r))
 }
 
-// Kinds of sends. A release that would not check sequences refuses the last two.
+// The kinds of sends. A release that does not check sequence numbers refuses the last two.
 const (
 	sendPlain = iota
-	sendNumbered
+	sendIdempotent
 	sendSequenced
 	sendFollowing
 )
@@ -163,7 +164,7 @@ func kindOf(r *partition.SendRequest) byte {
 	case !r.Numbered:
 		return sendPlain
 	case !partition.IsSequenced(r.Client):
-		return sendNumbered
+		return sendIdempotent
 	case r.Follows:
 		return sendFollowing
 	}
@@ -202,9 +203,10 @@ func decodeSendReply(b []byte) (r partition.SendReply, err error) {
 	return partition.SendReply{Code: galgo.Code(le.Uint32(b)), Base: le.Uint64(b[4:]), Op: le.Uint64(b[12:])}, nil
 }
 
-// appendOffset: 8 group, 1 kind, 4 key, 8 offset, 1 flags, 16 client, 8 request, 4 user,
-// 8 born, 16 member, 8 op up to which the forwarding node had the metadata, 8 tenure. From level 3 on
-// 8 more may follow: the generation.
+// appendOffset encodes a write. The fields and their bytes: 8 group, 1 kind, 4 key, 8 offset, 1
+// flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last metadata op
+// applied by the forwarding node, 8 owner epoch. From level 3 on, 8 bytes of purge generation may
+// follow.
 func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))

@@ -9,39 +9,40 @@ import (
 	"galgo/internal/vsr"
 )
 
-// freshness is the op up to which the leader of the metadata has applied them.
+// freshness is the last op that the primary of the metadata has applied.
 type freshness struct {
 	op uint64
-	ok bool // the node that answers leads, and is current
+	ok bool // The responding node is the primary, and its metadata is current.
 }
 
-// Fresh implements backend.Backend. It asks the leader of the metadata how far they are, and
-// waits until this node has applied as much.
+// Fresh implements backend.Backend. It requests the last applied op from the primary of the
+// metadata, and waits until this node has applied that op too.
 func (r *Router) Fresh(done func(ok bool)) {
 	fwd := &request[freshness]{
 		router: r, group: uint64(vsr.MetadataGroup), lane: peer.Control, subject: subjectFresh,
-		question: func(uint64) (head, body []byte) { return nil, nil },
-		here:     func(_ partition.Gate, done func(freshness)) { r.freshHere(done) },
-		decode:   decodeFreshness,
-		refused:  func(v *freshness) bool { return !v.ok },
-		pending:  func(*freshness) bool { return false },
-		failure:  func(galgo.Code) freshness { return freshness{} },
-		beforeReply: func(v freshness, tell func(freshness)) {
-			r.Reached(v.op, func(there bool) { tell(freshness{v.op, there}) })
+		encode:  func(uint64) (head, body []byte) { return nil, nil },
+		execute: func(_ partition.Gate, done func(freshness)) { r.localFreshness(done) },
+		decode:  decodeFreshness,
+		refused: func(v *freshness) bool { return !v.ok },
+		pending: func(*freshness) bool { return false },
+		failure: func(galgo.Code) freshness { return freshness{} },
+		beforeResponse: func(v freshness, respond func(freshness)) {
+			r.Reached(v.op, func(there bool) { respond(freshness{v.op, there}) })
 		},
 		done: func(v freshness) { done(v.ok) },
 	}
 	fwd.start()
 }
 
-// freshHere answers for this node. It is ok if this node leads the metadata and is current.
-func (r *Router) freshHere(done func(freshness)) {
+// localFreshness reports this node's last applied op. The result is ok only on a primary whose metadata
+// is current.
+func (r *Router) localFreshness(done func(freshness)) {
 	r.Leader(uint64(vsr.MetadataGroup), func(leader uint8, known bool) {
 		done(freshness{r.View().Op(), known && leader == r.self && r.Current()})
 	})
 }
 
-// appendFreshness encodes the op; nothing if this node does not lead.
+// appendFreshness encodes the op. A node that is not the primary sends an empty response.
 func appendFreshness(b []byte, v *freshness) []byte {
 	if !v.ok {
 		return b

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -9,7 +8,7 @@ import (
 	"galgo"
 )
 
-// queueKey names a queue: a client and the group that it writes to.
+// queueKey identifies a queue by the client and the consensus group that it writes to.
 type queueKey struct {
 	client galgo.ClientID
 	group  uint64
@@ -19,21 +18,21 @@ type queueKey struct {
 type outcome uint8
 
 const (
-	outcomeDone        outcome = iota // the client has its answer
-	outcomeRefusedHere                // this node does not lead, or has too much to do
-	outcomeNotSent                    // no connection to the leader, or too much waits for it
-	outcomeNotLeader                  // the other node does not lead, or cannot judge the request yet
-	outcomeBusy                       // the other node leads, and has too much to do
-	outcomeLost                       // it was sent, and nobody knows whether it was executed
+	outcomeDone        outcome = iota // The client has its response.
+	outcomeRefusedHere                // This node is not the primary, or its queue is full.
+	outcomeNotSent                    // There is no connection to the primary, or its send queue is full.
+	outcomeNotLeader                  // The other node is not the primary, or cannot check permissions yet.
+	outcomeBusy                       // The other node is the primary, and its queue is full.
+	outcomeLost                       // The request was sent, and its outcome is unknown.
 )
 
 const (
 	// inFlightMax bounds the requests of a queue that are in flight.
 	inFlightMax = 256
 	pauseMin    = 5 * time.Millisecond
-	pauseMax    = 100 * time.Millisecond // between two looks at who leads
-	// A node that refused is asked again after a pause that doubles up to these bounds. A
-	// request may be long, and a busy node must not spend its time on refusing it.
+	pauseMax    = 100 * time.Millisecond // The longest backoff between two lookups of the primary.
+	// The backoff after a refusal doubles up to these limits. Requests can be large, and a busy
+	// node must not spend its time on receiving and refusing them.
 	refusedPauseMax = 250 * time.Millisecond
 	busyPauseMin    = 20 * time.Millisecond
 	busyPauseMax    = time.Second
@@ -41,38 +40,38 @@ const (
 
 // queuedRequest is a request in a queue.
 type queuedRequest interface {
-	send(to uint8, attempt uint64) // asks a node, and later calls queue.finished
-	fail()                         // gives up, and tells the client
-	number() uint64                // in the order of arrival
-	deadline() *time.Time          // zero until the first refusal
+	send(to uint8, attempt uint64) // Sends to a node, and later calls queue.finished.
+	fail()                         // Gives up and responds to the client.
+	number() uint64                // Increases in the order of arrival.
+	deadline() *time.Time          // Zero until the first refusal.
 }
 
-// queue holds the requests of one client to one group in the order in which they came.
+// queue holds the requests of one client to one consensus group, in the order of arrival.
 //
-// It sends them in attempts. In an attempt all requests go to one node, in order, without
-// waiting for answers. When one is refused, that node refuses all later ones of the attempt
-// too (Gate, remoteOrder). When nothing is in flight any more, the refused requests go again,
-// in order, in a new attempt, to the node that leads then.
+// It sends them in attempts. In an attempt all requests go to one node, in order, without waiting
+// for responses. A node that refuses one request refuses the later ones of the same attempt too
+// (partition.Gate, remoteOrder). Once nothing is in flight, a new attempt sends the refused
+// requests, in order, to the current primary.
 type queue struct {
 	router *Router
 	key    queueKey
-	shard  *queueShard // nil: a queue for one request, which no other joins
+	shard  *queueShard // Nil if the queue belongs to a single request.
 
 	mu       *sync.Mutex
 	waiting  []queuedRequest // in order
 	inFlight int
 	refused  []queuedRequest // in this attempt, in order
-	reason   outcome         // of the first refusal; outcomeDone: there was none
+	reason   outcome         // The outcome of the first refusal, or outcomeDone if there was none.
 	attempt  uint64
-	to       uint8 // node that the attempt goes to
-	window   int   // bounds inFlight
-	sending  bool  // sendWaiting runs, on another goroutine or further up this stack
-	paused   bool  // the leader is being looked for, or a timer runs
+	to       uint8 // The node that this attempt goes to.
+	window   int   // The limit of inFlight.
+	sending  bool  // sendWaiting is running, on another goroutine or further up the stack.
+	paused   bool  // A lookup of the primary or a backoff is in progress.
 
-	refusedBy    uint8 // this node is not asked again before notBefore
-	notBefore    time.Time
-	refusedPause time.Duration // the last one
-	lookPause    time.Duration // between the last two looks at who leads
+	refusedBy      uint8 // This node gets no request before notBefore.
+	notBefore      time.Time
+	refusalBackoff time.Duration // The last backoff after a refusal.
+	lookupBackoff  time.Duration // The last backoff between lookups of the primary.
 }
 
 // queueShards is the number of locks that the queues share.
@@ -90,8 +89,8 @@ func (r *Router) newQueue(key queueKey, shard *queueShard, mu *sync.Mutex) *queu
 	}
 }
 
-// enqueue puts a request at the end of the queue of its key. It sets *in to that queue while
-// it holds the lock, as another goroutine may send the request right after.
+// enqueue appends a request to the queue of its key. It sets *in to that queue while it holds the
+// lock, because another goroutine may send the request as soon as the lock is released.
 func (r *Router) enqueue(key queueKey, v queuedRequest, in **queue) {
 	s := &r.queues[(key.client[0]^byte(key.group))%queueShards]
 	s.mu.Lock()
@@ -108,15 +107,15 @@ func (r *Router) enqueue(key queueKey, v queuedRequest, in **queue) {
 	*in = q
 }
 
-// queueOfOne returns a queue for one request whose order among others does not matter.
+// queueOfOne returns a queue for a single request that needs no order.
 func (r *Router) queueOfOne(group uint64, v queuedRequest) *queue {
 	q := r.newQueue(queueKey{group: group}, nil, new(sync.Mutex))
 	q.waiting = append(q.waiting, v)
 	return q
 }
 
-// sendWaiting sends what may be sent now. Only one goroutine at a time does so, which keeps
-// the order. It also sends what others add meanwhile.
+// sendWaiting sends the waiting requests that the window allows, including those that are added
+// meanwhile. Only one goroutine sends at a time, which keeps the order.
 func (q *queue) sendWaiting() {
 	q.mu.Lock()
 	if q.sending {
@@ -140,7 +139,7 @@ func (q *queue) sendWaiting() {
 	case q.inFlight > 0 || q.paused:
 	case q.reason != outcomeDone:
 		next = q.nextAttempt()
-	case len(q.waiting) == 0 && q.shard != nil && q.shard.all[q.key] == q: // else another has its place already
+	case len(q.waiting) == 0 && q.shard != nil && q.shard.all[q.key] == q: // A new queue may have replaced this one.
 		delete(q.shard.all, q.key)
 	}
 	q.mu.Unlock()
@@ -157,20 +156,20 @@ func (q *queue) nothingRefused() bool {
 	return q.reason == outcomeDone
 }
 
-// finished takes the outcome of a request that was in flight.
+// finished records the outcome of a request that was in flight, and sends the next ones.
 func (q *queue) finished(v queuedRequest, o outcome) {
 	q.record(v, o)
 	q.sendWaiting()
 }
 
-// record notes an outcome. On this node that has to happen before the group's loop looks at
-// the next write, which asks nothingRefused.
+// record stores an outcome. For a local write it must run before the shard takes the next write,
+// because the shard then calls nothingRefused.
 func (q *queue) record(v queuedRequest, o outcome) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.inFlight--
 	if o == outcomeDone {
-		q.window, q.lookPause = min(2*q.window, inFlightMax), 0
+		q.window, q.lookupBackoff = min(2*q.window, inFlightMax), 0
 		return
 	}
 	if q.reason == outcomeDone {
@@ -185,16 +184,16 @@ func (q *queue) record(v queuedRequest, o outcome) {
 	q.refused = slices.Insert(q.refused, at, v)
 }
 
-// nextAttempt puts the refused requests back to the front. It returns what to do next, to be
-// called without the lock.
+// nextAttempt moves the refused requests back to the front of the queue. The caller runs the
+// returned function after it has released the lock.
 func (q *queue) nextAttempt() func() {
-	now := time.Now()
+	now := q.router.clock.Now()
 	reason := q.reason
 	q.waiting, q.refused, q.reason = append(q.refused, q.waiting...), nil, outcomeDone
 	q.attempt, q.paused = q.router.attempts.Add(1), true
 	for _, v := range q.waiting {
 		if d := v.deadline(); d.IsZero() {
-			*d = now.Add(patience)
+			*d = now.Add(retryTimeout)
 		}
 	}
 	if reason == outcomeRefusedHere {
@@ -211,34 +210,38 @@ func (q *queue) nextAttempt() func() {
 		q.window = 1
 	}
 	if q.refusedBy != q.to {
-		q.refusedBy, q.refusedPause = q.to, 0
+		q.refusedBy, q.refusalBackoff = q.to, 0
 	}
-	q.refusedPause = min(max(2*q.refusedPause, least), most)
-	q.notBefore = now.Add(jittered(q.refusedPause))
+	q.refusalBackoff = min(max(2*q.refusalBackoff, least), most)
+	q.notBefore = now.Add(q.jittered(q.refusalBackoff))
 	return func() { q.pauseThen(func() { q.findLeader(false) }) }
 }
 
-func jittered(d time.Duration) time.Duration { return d/2 + rand.N(d) }
-
-// pauseThen runs next after a pause, on another goroutine. The queue stays paused meanwhile:
-// nobody else sends from it.
-func (q *queue) pauseThen(next func()) {
-	q.lookPause = min(max(2*q.lookPause, pauseMin), pauseMax)
-	time.AfterFunc(jittered(q.lookPause), next)
+// jittered returns a random duration between half and one and a half times d.
+func (q *queue) jittered(d time.Duration) time.Duration {
+	return d/2 + time.Duration(q.router.random()%uint64(d))
 }
 
-// findLeader asks this node who leads the group.
+// pauseThen runs next after a backoff. The queue stays paused until then, so no other goroutine
+// sends from it.
+func (q *queue) pauseThen(next func()) {
+	q.lookupBackoff = min(max(2*q.lookupBackoff, pauseMin), pauseMax)
+	q.router.clock.AfterFunc(q.jittered(q.lookupBackoff), next)
+}
+
+// findLeader looks up the primary of the group in this node's state.
 func (q *queue) findLeader(refusedHere bool) {
 	q.router.Leader(q.key.group, func(leader uint8, known bool) { q.leaderIs(leader, known, refusedHere) })
 }
 
-// leaderIs goes on with the leader, looks again after a pause, or gives up.
+// leaderIs takes the result of findLeader. It resumes sending, schedules another lookup, or gives
+// up.
 func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
-	now := time.Now()
+	now := q.router.clock.Now()
 	q.mu.Lock()
 	self := known && leader == q.router.self
 	switch {
-	case self && refusedHere: // it has too much to do, or will lead in a moment
+	case self && refusedHere: // The local queue is full, or the view change is not finished.
 		q.failAll()
 		return
 	case q.router.stopped.Load() || now.After(*q.waiting[0].deadline()):
@@ -257,7 +260,7 @@ func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
 	q.resume(leader)
 }
 
-// resume ends the pause and sends to this node.
+// resume ends the pause and sends the waiting requests to the given node.
 func (q *queue) resume(to uint8) {
 	q.mu.Lock()
 	q.to, q.paused = to, false
@@ -265,8 +268,8 @@ func (q *queue) resume(to uint8) {
 	q.sendWaiting()
 }
 
-// failAll gives up on all that waits. If only the first request failed, the others would
-// overtake it. It is called with the lock, and unlocks.
+// failAll fails every waiting request. If only the first one failed, the others would overtake its
+// retry. The caller holds the lock, and failAll releases it.
 func (q *queue) failAll() {
 	all := q.waiting
 	q.waiting, q.paused = nil, false

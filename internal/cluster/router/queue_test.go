@@ -48,7 +48,7 @@ func (p *heldPeers) Ask(to uint8, lane peer.Lane, subject uint8, head, body []by
 func withHeldPeers(leader ...int) (*Router, *heldPeers, *fakeNode) {
 	p := &heldPeers{asked: make(chan held, 1000)}
 	n := &fakeNode{codes: []galgo.Code{refused}, leader: leader, told: map[uint64]uint64{}}
-	return New(n, 0, p), p, n
+	return newRouter(n, 0, p), p, n
 }
 
 var stored = appendSendReply(nil, &partition.SendReply{Op: 1})
@@ -60,13 +60,13 @@ var stored = appendSendReply(nil, &partition.SendReply{Op: 1})
 func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, p, _ := withHeldPeers(1)
-		answered := make(chan uint64, 10)
+		onResponse := make(chan uint64, 10)
 		send := func(client byte, group, request uint64) {
-			r.Send(partition.SendRequest{Client: galgo.ClientID{client}, Group: group, Request: request}, func(partition.SendReply) { answered <- request })
+			r.Send(partition.SendRequest{Client: galgo.ClientID{client}, Group: group, Request: request}, func(partition.SendReply) { onResponse <- request })
 		}
 		send(1, 5, 1)
 		send(1, 5, 2)
-		r.Write(backend.StoreOffset, partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { answered <- 3 })
+		r.Write(backend.StoreOffset, partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { onResponse <- 3 })
 		first, second, third := <-p.asked, <-p.asked, <-p.asked
 		for i, h := range []held{first, second, third} {
 			if h.request != uint64(i+1) || h.attempt != first.attempt || h.lane != peer.Bulk {
@@ -98,7 +98,7 @@ func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 			t.Errorf("asked again: %+v", again)
 		}
 		for want := uint64(1); want <= 4; want++ {
-			if got := <-answered; got != want {
+			if got := <-onResponse; got != want {
 				t.Errorf("%d was answered, want %d", got, want)
 			}
 		}
@@ -118,12 +118,12 @@ func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 func TestBusyLeaderIsSpared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, p, n := withHeldPeers(1)
-		var answered atomic.Uint32
-		code := func() galgo.Code { return galgo.Code(answered.Load()) }
+		var onResponse atomic.Uint32
+		code := func() galgo.Code { return galgo.Code(onResponse.Load()) }
 		asks := 0
 		ask := func(answer []byte, until func() bool) {
-			answered.Store(99)
-			r.Send(partition.SendRequest{Client: galgo.ClientID{1}, Group: 5}, func(v partition.SendReply) { answered.Store(uint32(v.Code)) })
+			onResponse.Store(99)
+			r.Send(partition.SendRequest{Client: galgo.ClientID{1}, Group: 5}, func(v partition.SendReply) { onResponse.Store(uint32(v.Code)) })
 			for asks = 0; !until(); {
 				select {
 				case h := <-p.asked:
@@ -135,7 +135,7 @@ func TestBusyLeaderIsSpared(t *testing.T) {
 		}
 		began := time.Now()
 		ask([]byte{reasonBusy}, func() bool { return code() != 99 })
-		if took := time.Since(began); code() != refused || asks < 5 || asks > 20 || took < patience || took > patience+time.Second {
+		if took := time.Since(began); code() != refused || asks < 5 || asks > 20 || took < retryTimeout || took > retryTimeout+time.Second {
 			t.Errorf("code %d after %d sends and %v", code(), asks, took)
 		}
 		ask(nil, func() bool { return code() != 99 })
@@ -165,7 +165,7 @@ func TestBusyLeaderIsSpared(t *testing.T) {
 func TestRefusalsSayWhy(t *testing.T) {
 	for leader, want := range map[int]outcome{1: outcomeBusy, 0: outcomeNotLeader, -1: outcomeNotLeader} {
 		n := &fakeNode{codes: []galgo.Code{refused}, leader: []int{leader}}
-		b := New(n, 1, nil)
+		b := newRouter(n, 1, nil)
 		var got []outcome
 		answer := func(a []byte) { got = append(got, refusalOf(a)) }
 		b.Asked(0, subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
@@ -393,7 +393,7 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 			c := &lossy{rng: rand.New(rand.NewPCG(seed, 1)), leader: int(seed % 3), known: map[uint64]bool{}}
 			for i := range c.nodes {
 				n := &lossyNode{fakeNode: &fakeNode{told: map[uint64]uint64{}}, net: c, self: i}
-				n.router = New(n, uint8(i), &peersOf{c, i})
+				n.router = newRouter(n, uint8(i), &peersOf{c, i})
 				c.nodes[i] = n
 			}
 			for i := range c.wires {
@@ -403,8 +403,8 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 			}
 			const each = 30
 			sent := [2]uint64{}
-			var answered, failed atomic.Int64
-			for deadline := time.Now().Add(patience / 2); answered.Load() < 2*each && time.Now().Before(deadline); {
+			var onResponse, failed atomic.Int64
+			for deadline := time.Now().Add(retryTimeout / 2); onResponse.Load() < 2*each && time.Now().Before(deadline); {
 				for client := range uint64(2) {
 					if sent[client] < each && c.draw(4) == 0 {
 						sent[client]++
@@ -412,7 +412,7 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 						c.nodes[client].router.Send(partition.SendRequest{
 							Client: galgo.ClientID{byte(client + 1)}, Group: 5, Request: id, Numbered: true, Batch: oneMessage(),
 						}, func(v partition.SendReply) {
-							answered.Add(1)
+							onResponse.Add(1)
 							if v.Code != accepted && v.Code != refused && v.Code != open {
 								failed.Add(1)
 							}
@@ -427,7 +427,7 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 					synctest.Wait()
 				}
 			}
-			if n := answered.Load(); n < 2*each {
+			if n := onResponse.Load(); n < 2*each {
 				t.Errorf("seed %d: %d of %d are answered", seed, n, 2*each)
 			}
 			if n := failed.Load(); n > 0 {
@@ -462,13 +462,13 @@ func TestWhoGivesUpIsNotOvertaken(t *testing.T) {
 		}
 		send()
 		second := false
-		for time.Since(began) < 2*patience {
+		for time.Since(began) < 2*retryTimeout {
 			select {
 			case h := <-p.asked:
 				h.answer([]byte{reasonBusy}, nil)
 			case <-time.After(time.Millisecond):
 			}
-			if !second && time.Since(began) > patience/2 {
+			if !second && time.Since(began) > retryTimeout/2 {
 				second = true
 				send()
 			}
@@ -502,7 +502,7 @@ func (p *slowPeers) Ask(_ uint8, _ peer.Lane, _ uint8, head, body []byte, done f
 // One goroutine at a time sends from a queue. Two would reorder the requests.
 func TestOneAsksForALine(t *testing.T) {
 	p := &slowPeers{entered: make(chan struct{}), release: make(chan struct{})}
-	r := New(&fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, 0, p)
+	r := newRouter(&fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, 0, p)
 	send := func(request uint64) {
 		r.Send(partition.SendRequest{Client: galgo.ClientID{1}, Group: 5, Request: request}, func(partition.SendReply) {})
 	}
@@ -533,7 +533,7 @@ func (r *openRequest) deadline() *time.Time { return &r.until }
 // and a new one takes its place. The second goroutine must not remove the new one: a third
 // queue would begin beside it, and writes would overtake each other.
 func TestForgottenLineForgetsNoOther(t *testing.T) {
-	r := New(&fakeNode{leader: []int{1}}, 0, nil)
+	r := newRouter(&fakeNode{leader: []int{1}}, 0, nil)
 	key := queueKey{galgo.ClientID{1}, 5}
 	var first, second, third *queue
 	a, b, c, d := &openRequest{n: 1}, &openRequest{n: 2}, &openRequest{n: 3}, &openRequest{n: 4}

@@ -6,24 +6,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// refusedMax bounds the queues of one other node that are remembered as refused.
+// refusedMax limits how many refused queues are remembered for each other node.
 const refusedMax = 4096
 
-// remoteOrder keeps the order of the writes that other nodes forward to this one. When a
-// write of a queue is refused, the later ones of the same attempt are refused too: they
-// would overtake it. The other node begins the next attempt when it has all answers.
+// remoteOrder keeps the writes that other nodes forward to this one in order. After it refuses a
+// write, it refuses the later writes of the same queue and attempt, which would overtake the retry.
+// The other node begins the next attempt once it has all responses.
 type remoteOrder struct {
 	mu    sync.Mutex
 	nodes [vsr.ReplicasMax]nodeOrder
 }
 
-// nodeOrder is what is remembered of one other node.
+// nodeOrder is the state of remoteOrder for one other node.
 type nodeOrder struct {
-	process uint64              // of that node; another process begins anew
-	refused map[queueKey]uint64 // latest attempt in which a write was refused
-	highest uint64              // attempt that was seen
-	// floor: all attempts up to this one are refused. It is raised when too many queues
-	// would have to be remembered; the other node then begins new attempts.
+	process uint64              // A restart of that node changes it, and resets the state.
+	refused map[queueKey]uint64 // The last attempt in which a write was refused.
+	highest uint64              // The highest attempt seen.
+	// All attempts up to floor are refused. It is raised when refused reaches refusedMax, so that
+	// the map can be cleared. The other node then begins new attempts.
 	floor uint64
 }
 
@@ -31,13 +31,12 @@ type nodeOrder struct {
 type remoteWrite struct {
 	order   *remoteOrder
 	from    uint8
-	process uint64 // of the node that forwarded it
+	process uint64 // Identifies the process that forwarded the write.
 	key     queueKey
 	attempt uint64
 }
 
-// node returns what is remembered of the process that forwarded the write. It is called
-// under the lock.
+// node returns the state for the process that forwarded the write. The caller holds the lock.
 func (w *remoteWrite) node() *nodeOrder {
 	n := &w.order.nodes[w.from]
 	if n.process != w.process {
@@ -60,7 +59,7 @@ func (w *remoteWrite) Admit() bool {
 	return true
 }
 
-// refuse notes that the write was refused.
+// refuse records that the write was refused.
 func (w *remoteWrite) refuse() {
 	w.order.mu.Lock()
 	defer w.order.mu.Unlock()

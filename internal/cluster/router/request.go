@@ -10,31 +10,30 @@ import (
 	"galgo/internal/partition"
 )
 
-// request is a request of a client of this node. This node executes it, or forwards it to
-// the node that leads the group. T is its reply.
+// request is a request from a client of this node. This node executes it, or forwards it to the
+// primary of the group. T is the type of its response.
 type request[T any] struct {
 	router *Router
 	group  uint64
-	client galgo.ClientID // its writes to the group keep their order; zero: the order does not matter
+	client galgo.ClientID // Writes of one client keep their order. Zero if no order is needed.
 
-	here        func(gate partition.Gate, done func(T)) // has this node execute it
-	lane        peer.Lane
-	subject     uint8
-	question    func(attempt uint64) (head, body []byte) // for another node
-	decode      func([]byte) (T, error)
-	refused     func(*T) bool           // nothing was executed
-	pending     func(*T) bool           // that node does not know the outcome yet
-	failure     func(galgo.Code) T      // makes a reply of a code
-	beforeReply func(v T, tell func(T)) // takes the reply of another node before the client does
-	done        func(T)
-	// repeatable: the log recognises the request when it comes again, so it is sent again
-	// when its answer was lost.
-	repeatable bool
+	execute        func(gate partition.Gate, done func(T)) // Executes the request on this node.
+	lane           peer.Lane
+	subject        uint8
+	encode         func(attempt uint64) (head, body []byte) // Encodes the request for another node.
+	decode         func([]byte) (T, error)
+	refused        func(*T) bool              // Reports whether the request was not executed.
+	pending        func(*T) bool              // Reports whether the other node does not know the outcome yet.
+	failure        func(galgo.Code) T         // Makes a response from an error code.
+	beforeResponse func(v T, respond func(T)) // Handles the response of another node before the client gets it.
+	done           func(T)
+	// An idempotent request is deduplicated by the log, so it is retried if its response is lost.
+	idempotent bool
 
-	queue     *queue
-	arrival   uint64
-	until     time.Time
-	uncertain bool // it was sent, and nobody knows whether it was executed
+	queue          *queue
+	arrival        uint64
+	until          time.Time
+	unknownOutcome bool // It was sent, and its outcome is unknown.
 }
 
 // start puts the request into its queue.
@@ -56,23 +55,22 @@ func (req *request[T]) Admit() bool { return req.queue.nothingRefused() }
 
 func (req *request[T]) send(to uint8, attempt uint64) {
 	if to == req.router.self {
-		req.here(req, req.answeredHere)
+		req.execute(req, req.onLocalResponse)
 	} else {
-		req.ask(to, attempt)
+		req.forward(to, attempt)
 	}
 }
 
-// fail tells the client that nobody has accepted the request, or that its outcome is
-// unknown.
+// fail responds that no node has accepted the request, or that its outcome is unknown.
 func (req *request[T]) fail() {
-	if req.uncertain {
+	if req.unknownOutcome {
 		req.done(req.failure(galgo.CodeTransientNotCommitted))
 	} else {
 		req.done(req.failure(galgo.CodeTransientNotAccepted))
 	}
 }
 
-func (req *request[T]) answeredHere(v T) {
+func (req *request[T]) onLocalResponse(v T) {
 	if req.refused(&v) {
 		req.queue.finished(req, outcomeRefusedHere)
 		return
@@ -81,63 +79,64 @@ func (req *request[T]) answeredHere(v T) {
 	req.queue.finished(req, outcomeDone)
 }
 
-// ask asks another node. When no answer comes in time, the outcome is unknown.
-func (req *request[T]) ask(to uint8, attempt uint64) {
+// forward sends the request to another node. If no response arrives in time, the outcome is
+// unknown.
+func (req *request[T]) forward(to uint8, attempt uint64) {
 	var over atomic.Bool
 	var cancel atomic.Pointer[func()]
-	timer := time.AfterFunc(answerMax, func() {
+	timer := req.router.clock.AfterFunc(responseTimeout, func() {
 		if !over.CompareAndSwap(false, true) {
 			return
 		}
 		if forget := cancel.Load(); forget != nil {
 			(*forget)()
 		}
-		req.endUncertain()
+		req.failUnknown()
 	})
-	head, body := req.question(attempt)
-	forget := req.router.peers.Ask(to, req.lane, req.subject, head, body, func(answer []byte, err error) {
+	head, body := req.encode(attempt)
+	forget := req.router.peers.Ask(to, req.lane, req.subject, head, body, func(response []byte, err error) {
 		if over.CompareAndSwap(false, true) {
 			timer.Stop()
-			req.answered(answer, err)
+			req.onResponse(response, err)
 		}
 	})
 	cancel.Store(&forget)
 }
 
-func (req *request[T]) answered(answer []byte, err error) {
+func (req *request[T]) onResponse(response []byte, err error) {
 	switch {
 	case errors.Is(err, peer.ErrNotAsked):
 		req.queue.finished(req, outcomeNotSent)
 		return
 	case err != nil:
-		req.uncertain = true
-		if req.repeatable {
+		req.unknownOutcome = true
+		if req.idempotent {
 			req.queue.finished(req, outcomeLost)
 		} else {
-			req.endUncertain()
+			req.failUnknown()
 		}
 		return
-	case len(answer) <= refusalSize:
-		req.queue.finished(req, refusalOf(answer))
+	case len(response) <= refusalSize:
+		req.queue.finished(req, refusalOf(response))
 		return
 	}
-	v, err := req.decode(answer)
+	v, err := req.decode(response)
 	if err != nil {
-		req.endUncertain()
+		req.failUnknown()
 		return
 	}
-	if req.uncertain && req.pending(&v) { // it was sent twice, and the first one is under way there
+	if req.unknownOutcome && req.pending(&v) { // This was a retry, and the first attempt is still in progress.
 		req.queue.finished(req, outcomeLost)
 		return
 	}
-	req.beforeReply(v, func(v T) {
+	req.beforeResponse(v, func(v T) {
 		req.done(v)
 		req.queue.finished(req, outcomeDone)
 	})
 }
 
-// endUncertain tells the client that the outcome is unknown.
-func (req *request[T]) endUncertain() {
+// failUnknown responds that the outcome is unknown.
+func (req *request[T]) failUnknown() {
 	req.done(req.failure(galgo.CodeTransientNotCommitted))
 	req.queue.finished(req, outcomeDone)
 }

@@ -13,14 +13,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// subjectApplied asks a node to answer once it has applied an op of the metadata. A node of an earlier release answers
-// at once, as for any subject that it does not know.
+// subjectApplied is a request to respond once an op of the metadata is applied. A node of an
+// earlier release responds at once, as to any unknown subject.
 const subjectApplied uint8 = 32
 
-// revocationWait bounds how long a node that is connected and does not answer delays a response.
+// revocationWait limits how long a connected but unresponsive node can delay a response.
 const revocationWait = time.Second
 
-// revokes reports whether an operation can take access away from a client. A bundle has none of them.
+// revokes reports whether an operation can take access away from a client. Bundles never contain
+// such operations.
 func revokes(op schema.Operation) bool {
 	switch op {
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword,
@@ -30,8 +31,9 @@ func revokes(op schema.Operation) bool {
 	return false
 }
 
-// awaitRevocation delays the response to such an operation until the other nodes have applied it. Each node checks
-// requests against its own copy of the metadata, and asking the primary for each of them would slow down every send.
+// awaitRevocation delays the response to an operation that revokes access until the other nodes
+// have applied it. Each node checks requests against its own copy of the metadata, because a check
+// at the primary would slow down every send.
 func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Answer)) func(metadata.Answer) {
 	if !revokes(op) {
 		return done
@@ -43,31 +45,31 @@ func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Answer)
 			return
 		}
 		r.TellCommit()
-		tell := sync.OnceFunc(func() { done(v) })
-		timeout := time.AfterFunc(revocationWait, tell)
-		var answers atomic.Int32
-		for replica := range uint8(vsr.ReplicasMax) { // A question to this node, or to one that does not exist, fails at once.
+		respond := sync.OnceFunc(func() { done(v) })
+		timeout := r.clock.AfterFunc(revocationWait, respond)
+		var responses atomic.Int32
+		for replica := range uint8(vsr.ReplicasMax) { // A request to this node, or to one that does not exist, fails at once.
 			r.peers.Ask(replica, peer.Control, subjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
-				if answers.Add(1) == vsr.ReplicasMax {
+				if responses.Add(1) == vsr.ReplicasMax {
 					timeout.Stop()
-					tell()
+					respond()
 				}
 			})
 		}
 	}
 }
 
-// answerApplied answers a question of subjectApplied.
-func (r *Router) answerApplied(question []byte, answer func([]byte)) {
-	if len(question) != 8 {
-		answer(nil)
+// serveApplied serves a request with subjectApplied.
+func (r *Router) serveApplied(body []byte, respond func([]byte)) {
+	if len(body) != 8 {
+		respond(nil)
 		return
 	}
-	op := binary.LittleEndian.Uint64(question)
+	op := binary.LittleEndian.Uint64(body)
 	r.Reached(op, func(there bool) {
 		if !there {
-			r.Told(0, op) // This node serves nobody until it has the op.
+			r.Told(0, op) // This node serves no client until it has applied the op.
 		}
-		answer(nil)
+		respond(nil)
 	})
 }

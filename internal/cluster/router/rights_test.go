@@ -56,7 +56,7 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 		who   metadata.Actor
 		stale bool
 		seen  uint64
-		want  judgement
+		want  permission
 	}{
 		{"who may", user, false, view.Op(), allowed},
 		{"who is gone", metadata.Actor{User: 9, Born: 1}, false, 0, denied},
@@ -65,10 +65,10 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 		{"by a node that has not seen as much", user, false, view.Op() + 1, unknown},
 	} {
 		n := &fakeNode{view: view, stale: c.stale, codes: []galgo.Code{accepted}}
-		r := New(n, 1, nil)
+		r := newRouter(n, 1, nil)
 		send := partition.SendRequest{Group: group, Batch: oneMessage(), User: c.who.User, Born: c.who.Born}
 		offset := partition.OffsetRequest{Group: group, User: c.who.User, Born: c.who.Born}
-		got := map[uint8]judgement{}
+		got := map[uint8]permission{}
 		judged := func(subject uint8, code func([]byte) (galgo.Code, error)) func([]byte) {
 			return func(b []byte) {
 				switch code, err := code(b); {

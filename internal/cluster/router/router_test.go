@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/batch"
+	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -136,8 +138,8 @@ func twoNodes(here, there *fakeNode, fail ...error) (*Router, *fakePeers) {
 		n.told = map[uint64]uint64{}
 	}
 	p := &fakePeers{others: map[uint8]*Router{}, fail: fail}
-	p.others[1] = New(there, 1, p)
-	return New(here, 0, p), p
+	p.others[1] = newRouter(there, 1, p)
+	return newRouter(here, 0, p), p
 }
 
 const (
@@ -277,7 +279,7 @@ func TestStop(t *testing.T) {
 // wrong.
 func TestQuestionsThatMakeNoSense(t *testing.T) {
 	n := &fakeNode{codes: []galgo.Code{accepted}}
-	r := New(n, 0, nil)
+	r := newRouter(n, 0, nil)
 	damaged := oneMessage()
 	damaged[len(damaged)-1]++
 	for _, q := range []struct {
@@ -364,3 +366,7 @@ func TestKindsOfSendsTravel(t *testing.T) {
 }
 
 func (*fakeNode) TellCommit() {}
+
+func newRouter(local Local, self uint8, peers Peers) *Router {
+	return New(local, Options{Self: self, Peers: peers, Clock: clock.System{}, Random: rand.Uint64})
+}

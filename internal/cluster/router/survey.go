@@ -28,14 +28,14 @@ func (s SurveyResponse) Append(b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64(b, s.Clock), uint8(s.Level))
 }
 
-// Survey asks a node for its clock and its level. ok is false if the node cannot be reached, is of
-// Level1, or has not responded when ctx ends.
+// Survey requests the clock and the level of a node. ok is false if the node cannot be reached, is
+// of Level1, or has not responded when ctx ends.
 func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
-	answered := make(chan []byte, 1)
-	cancel := links.Ask(replica, peer.Control, subjectSurvey, nil, nil, func(answer []byte, _ error) { answered <- answer })
+	onResponse := make(chan []byte, 1)
+	cancel := links.Ask(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
 	select {
-	case answer := <-answered:
-		return decodeSurvey(answer)
+	case response := <-onResponse:
+		return decodeSurvey(response)
 	case <-ctx.Done():
 		cancel()
 		return SurveyResponse{}, false

@@ -1,0 +1,160 @@
+package router
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/batch"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// Asked executes or refuses a request that a peer has forwarded, and never forwards it again. An
+// empty response means that the request was not executed.
+func (r *Router) Asked(from, subject uint8, body []byte, respond func([]byte)) {
+	switch subject {
+	case subjectMetadata:
+		if req, err := decodeMetadata(body); err == nil {
+			r.Local.Metadata(req, func(v metadata.Answer) {
+				if refusedMetadata(&v) {
+					r.refuse(0, respond)
+				} else {
+					r.TellCommit()
+					respond(appendMetadataReply(nil, &v))
+				}
+			})
+			return
+		}
+	case subjectApplied:
+		r.serveApplied(body, respond)
+		return
+	case subjectFresh:
+		if len(body) == 0 {
+			r.localFreshness(func(v freshness) {
+				r.TellCommit()
+				respond(appendFreshness(nil, &v))
+			})
+			return
+		}
+	default:
+		if subject != subjectSend && !slices.Contains(writeSubjects[:], subject) {
+			break
+		}
+		if process, attempt, rest, err := cutAttempt(body); err == nil && from < vsr.ReplicasMax {
+			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt}
+			r.executeRemote(w, subject, rest, respond)
+			return
+		}
+	}
+	respond(nil)
+}
+
+// refuse responds that the request was not executed. On the primary the response says that it is
+// busy, so that the sender backs off. Otherwise the sender looks up the primary again.
+func (r *Router) refuse(group uint64, respond func([]byte)) {
+	r.Leader(group, func(leader uint8, known bool) {
+		if known && leader == r.self {
+			respond([]byte{reasonBusy})
+		} else {
+			respond(nil)
+		}
+	})
+}
+
+// refuseWrite refuses a forwarded write, and with it all later ones of its attempt.
+func (r *Router) refuseWrite(w *remoteWrite, respond func([]byte)) {
+	w.refuse()
+	r.refuse(w.key.group, respond)
+}
+
+// executeRemote executes a write that another node has forwarded, or refuses it.
+func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respond func([]byte)) {
+	if subject == subjectSend {
+		req, seen, err := decodeSend(body)
+		if err != nil || batch.Batch(req.Batch).ValidateProduced() != nil {
+			respond(nil)
+			return
+		}
+		w.key, req.Gate = queueKey{req.Client, req.Group}, w
+		reply := func(v partition.SendReply) {
+			if v.Code == galgo.CodeTransientNotAccepted {
+				r.refuseWrite(w, respond)
+			} else {
+				respond(appendSendReply(nil, &v))
+			}
+		}
+		r.ifAllowed(w, req.User, req.Born, metadata.RuleSend, seen, respond, func() { r.Local.Send(req, reply) },
+			func() { reply(partition.SendReply{Code: galgo.CodeUnauthorized}) })
+		return
+	}
+	req, seen, err := decodeOffset(body)
+	if err != nil {
+		respond(nil)
+		return
+	}
+	w.key, req.Gate = queueKey{req.Client, req.Group}, w
+	op := backend.Op(slices.Index(writeSubjects[:], subject))
+	reply := func(v partition.OffsetReply) {
+		if v.Code == galgo.CodeTransientNotAccepted {
+			r.refuseWrite(w, respond)
+		} else {
+			respond(appendOffsetReply(nil, &v))
+		}
+	}
+	r.ifAllowed(w, req.User, req.Born, r.ruleOf(op, &req), seen, respond, func() { r.Local.Write(op, req, reply) },
+		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
+}
+
+// ruleOf returns the right that a user needs for a write.
+func (r *Router) ruleOf(op backend.Op, req *partition.OffsetRequest) metadata.Rule {
+	switch op {
+	case backend.DeleteRecords:
+		return metadata.RuleManageTopic
+	case backend.ReadBarrier:
+		view := r.View()
+		if p, ok := view.PartitionOf(req.Group); ok {
+			return view.OffsetsRule(metadata.Actor{User: req.User, Born: req.Born}, p.Stream, p.Topic)
+		}
+	}
+	return metadata.RulePoll
+}
+
+// ifAllowed calls do if the user may write, and deny if not. It sends a retriable refusal if the
+// metadata of this node is too old to decide.
+func (r *Router) ifAllowed(w *remoteWrite, user uint32, born uint64, rule metadata.Rule, seen uint64, respond func([]byte), do, deny func()) {
+	switch r.authorize(w.key.group, metadata.Actor{User: user, Born: born}, rule, seen) {
+	case allowed:
+		do()
+	case denied:
+		deny()
+	default:
+		w.refuse()
+		respond(nil)
+	}
+}
+
+// permission is the result of the primary's permission check of a forwarded write.
+type permission uint8
+
+const (
+	unknown permission = iota // The metadata of this node may be out of date.
+	allowed
+	denied
+)
+
+// authorize checks the permissions of a write again, because the forwarding node may not have
+// applied their revocation yet. This node must have applied the metadata up to seen, as the
+// forwarding node had, because those ops may have granted the permission. If the partition does not
+// exist, the engine refuses the write.
+func (r *Router) authorize(group uint64, who metadata.Actor, rule metadata.Rule, seen uint64) permission {
+	view := r.View()
+	if !r.Current() || view.Op() < seen {
+		return unknown
+	}
+	if p, ok := view.PartitionOf(group); ok && !view.Allows(who, rule, p.Stream, p.Topic) {
+		return denied
+	}
+	return allowed
+}
