@@ -21,7 +21,7 @@ func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 	k.afterSilence(n, group, op)
 	if patience := k.staleness(); patience > 0 {
 		if due := k.w.model.group(group).answeredBefore(k.w.now - patience); op < due {
-			k.w.fail("reads", "node %d answers from op %d of group %d; op %d was answered to a client more than %s s ago", n.id, op, group, due, clock(patience))
+			k.w.fail("reads", "node %d answers from op %d of group %d; op %d was answered to a client more than %s s ago", n.id, op, group, due, seconds(patience))
 		}
 		k.w.cover.ReadsTimed++
 	}

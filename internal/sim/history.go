@@ -134,7 +134,7 @@ func listing(ops []porcupine.Operation) string {
 	var b strings.Builder
 	for _, op := range ops[max(0, len(ops)-60):] {
 		in, out := op.Input.(changeInput), op.Output.(changeOutput)
-		fmt.Fprintf(&b, "  client %d  %s to %s  %v %s %s %d: %+v\n", op.ClientId, clock(op.Call), clock(op.Return), in.kind, in.topic, in.other, in.count, out)
+		fmt.Fprintf(&b, "  client %d  %s to %s  %v %s %s %d: %+v\n", op.ClientId, seconds(op.Call), seconds(op.Return), in.kind, in.topic, in.other, in.count, out)
 	}
 	return b.String()
 }

@@ -285,5 +285,5 @@ func (p *plan) String() string {
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them sealed, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; written once from %v; faults every %s s: %s",
 		p.replicas, p.sealed, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
-		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, clock(p.every), strings.Join(on, " "))
+		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, seconds(p.every), strings.Join(on, " "))
 }

@@ -55,7 +55,7 @@ func (w *world) say(format string, args ...any) {
 	if !t.on {
 		return
 	}
-	line := fmt.Sprintf("%8d %s  %s", w.steps, clock(w.now), fmt.Sprintf(format, args...))
+	line := fmt.Sprintf("%8d %s  %s", w.steps, seconds(w.now), fmt.Sprintf(format, args...))
 	if t.out != nil {
 		fmt.Fprintln(t.out, line)
 	}

@@ -100,7 +100,7 @@ type Failure struct {
 }
 
 func (f *Failure) Error() string {
-	return fmt.Sprintf("step %d at %s: %s: %s", f.Step, clock(f.Time), f.Check, f.Detail)
+	return fmt.Sprintf("step %d at %s: %s: %s", f.Step, seconds(f.Time), f.Check, f.Detail)
 }
 
 // fail keeps the first failure.
@@ -112,5 +112,5 @@ func (w *world) fail(check, format string, args ...any) {
 	w.say("FAILED %s: %s", check, w.failure.Detail)
 }
 
-// clock writes a time in seconds.
-func clock(µs int64) string { return fmt.Sprintf("%d.%06d", µs/second, µs%second) }
+// seconds writes a time in seconds.
+func seconds(µs int64) string { return fmt.Sprintf("%d.%06d", µs/second, µs%second) }
