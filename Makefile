@@ -28,7 +28,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
 # Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/broker ./internal/storage/disk/... ./internal/protocol/edge ./internal/protocol/httpapi/... ./internal/protocol/kafka ./internal/observe/metrics ./internal/observe/tracing ./internal/node ./internal/cluster/peer ./internal/cluster/router ./internal/shard ./internal/observe/logging ./internal/protocol/transport
+RACE := ./client/... ./internal/auth ./internal/broker ./internal/storage/disk/... ./internal/protocol/iggy ./internal/protocol/httpapi/... ./internal/protocol/kafka ./internal/observe/metrics ./internal/observe/tracing ./internal/node ./internal/cluster/peer ./internal/cluster/router ./internal/shard ./internal/observe/logging ./internal/protocol/transport
 
 .PHONY: help
 help: ## list the targets

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
-	"galgo/internal/protocol/httpapi/iggy"
+	"galgo/internal/protocol/httpapi/iggyapi"
 	"galgo/internal/protocol/httpapi/mcp"
 	"galgo/internal/protocol/httpapi/v1"
 )
@@ -69,7 +69,7 @@ func (n *Node) listenHTTP() error {
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
 	s.Handle(console.Routes(s)...)
-	s.Handle(iggy.Routes()...)
+	s.Handle(iggyapi.Routes()...)
 	s.Handle(mcp.Routes(n.version)...)
 	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), &n.warnings)...)
 	return n.addMetricsRoute(s)

@@ -48,7 +48,7 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	}
 	s := kafka.New(n.broker, &n.cfg, n.log)
 	defer s.Coordinate()()
-	return n.edge.ServeWith(ctx, n.kafka, s.Serve)
+	return n.iggy.ServeWith(ctx, n.kafka, s.Serve)
 }
 
 // kafkaDisplay is the bound address as the log shows it.

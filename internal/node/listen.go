@@ -126,7 +126,7 @@ func (n *Node) secured(setting string, t config.TLS, address string) (*tls.Confi
 func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for _, l := range listeners {
-		all.Go(func() error { return n.edge.Serve(ctx, l) })
+		all.Go(func() error { return n.iggy.Serve(ctx, l) })
 	}
 	all.Go(func() error { return n.serveHTTP(ctx) })
 	all.Go(func() error { return n.serveKafka(ctx) })

@@ -20,7 +20,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/observe/logging"
 	"galgo/internal/observe/metrics"
-	"galgo/internal/protocol/edge"
+	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/transport"
 	"galgo/internal/storage/disk"
 )
@@ -65,7 +65,7 @@ type Node struct {
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // the metadata's, then one for each data shard
 	broker  *broker.Broker
-	edge    *edge.Server
+	iggy    *iggy.Server
 	http    *httpListener      // nil without HTTP
 	kafka   transport.Listener // nil without Kafka's protocol
 	addr    net.Addr           // address of the first listener

@@ -14,7 +14,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/protocol/edge"
+	"galgo/internal/protocol/iggy"
 	"galgo/internal/storage/disk"
 )
 
@@ -120,7 +120,7 @@ func (n *Node) makeBroker() error {
 		LoginsUnslowed: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax,
 	}, n.backend)
-	n.edge = edge.New(edge.Options{
+	n.iggy = iggy.New(iggy.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,
 		InflightSends: l.RequestsPerConnection, InflightBytes: int64(l.BytesPerConnection),
 	}, n.broker)

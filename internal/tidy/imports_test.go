@@ -71,13 +71,13 @@ var table = map[string]row{
 		why: "what a login, a send or a poll means, for every protocol; it reaches the shards through an interface that it declares, and knows the views and read plans of the machines, since reads do not pass a shard's loop"},
 	"internal/broker/brokertest": {internal: []string{".", "internal/batch", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/broker", "internal/storage/disk/memdisk", "internal/metadata", "internal/partition", "internal/metadata/schema"},
 		why: "the two machines as a node, for tests of whatever stands above the broker"},
-	"internal/protocol/edge": {internal: []string{".", "internal/batch", "internal/protocol/iggy/classic", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/broker", "internal/metadata", "internal/partition", "internal/protocol/transport", "internal/metadata/schema"}, external: []string{xxh3, xsync},
+	"internal/protocol/iggy": {internal: []string{".", "internal/batch", "internal/protocol/iggy/classic", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/broker", "internal/metadata", "internal/partition", "internal/protocol/transport", "internal/metadata/schema"}, external: []string{xxh3, xsync},
 		why: "sessions run over whatever carries frames, and reach the shards through an interface they declare; of the machines they know the immutable views and read plans, since reads do not pass a shard's loop"},
 	"internal/cluster/router": {internal: []string{".", "internal/batch", "internal/broker", "internal/cluster/peer", "internal/metadata", "internal/partition", "internal/vsr", "internal/metadata/schema"},
 		why: "it stands between the edge and the engine, whose interface it declares, and asks peers"},
 	"internal/protocol/httpapi": {internal: aboveBroker, external: []string{xxh3, xsync, jose, cors},
 		why: "as the edge, in another language; what it needs of the node is asked through interfaces that it declares"},
-	"internal/protocol/httpapi/iggy": {internal: append([]string{"internal/protocol/httpapi"}, aboveBroker...), external: []string{"github.com/go-faster/jx", "github.com/segmentio/asm"},
+	"internal/protocol/httpapi/iggyapi": {internal: append([]string{"internal/protocol/httpapi"}, aboveBroker...), external: []string{"github.com/go-faster/jx", "github.com/segmentio/asm"},
 		why: "routes; messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
 	"internal/protocol/httpapi/mcp": {internal: []string{"internal/protocol/httpapi"}, external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
 		why: "tools for assistants are a client of /v1, and know no broker"},
@@ -129,10 +129,10 @@ var table = map[string]row{
 var aboveBroker = []string{"internal/record", ".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/protocol/iggy/wire"}
 
 // routes are the packages that the node puts on its HTTP listener.
-var routes = []string{"internal/observe/metrics", "internal/protocol/httpapi/console", "internal/protocol/httpapi/iggy", "internal/protocol/httpapi/mcp", "internal/protocol/httpapi/v1"}
+var routes = []string{"internal/observe/metrics", "internal/protocol/httpapi/console", "internal/protocol/httpapi/iggyapi", "internal/protocol/httpapi/mcp", "internal/protocol/httpapi/v1"}
 
 // below is everything a node is made of.
-var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/storage/cipher", "internal/codec", "internal/config", "internal/storage/disk", "internal/protocol/edge", "internal/engine", "internal/protocol/httpapi", "internal/protocol/kafka", "internal/storage/layout", "internal/metadata", "internal/metadata/schema",
+var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/storage/cipher", "internal/codec", "internal/config", "internal/storage/disk", "internal/protocol/iggy", "internal/engine", "internal/protocol/httpapi", "internal/protocol/kafka", "internal/storage/layout", "internal/metadata", "internal/metadata/schema",
 	"internal/partition", "internal/cluster/peer", "internal/cluster/router", "internal/shard", "internal/storage/snapshot", "internal/storage/superblock", "internal/observe/logging",
 	"internal/protocol/transport", "internal/vsr", "internal/storage/wal", "internal/protocol/iggy/wire"}
 
@@ -223,8 +223,8 @@ func TestImportRulesRefuse(t *testing.T) {
 		{"internal/protocol/iggy/wire", "galgo/internal/metadata", false, false},
 		{"internal/storage/disk/memdisk", "galgo/internal/storage/disk", false, true},
 		{"internal/storage/disk", "galgo/internal/storage/disk/memdisk", false, false},
-		{"internal/protocol/edge", "galgo/internal/shard", false, false},
-		{"internal/protocol/edge", "galgo/internal/node", true, false},
+		{"internal/protocol/iggy", "galgo/internal/shard", false, false},
+		{"internal/protocol/iggy", "galgo/internal/node", true, false},
 		{"client", "galgo/internal/node", false, false},
 		{"client", "galgo/internal/node", true, true},
 		{"cmd/galgo", "galgo/internal/node", false, false},

@@ -26,7 +26,7 @@ import (
 	"galgo/internal/observe/logging"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/protocol/httpapi/iggy"
+	"galgo/internal/protocol/httpapi/iggyapi"
 	"galgo/internal/protocol/httpapi/v1"
 )
 
@@ -87,7 +87,7 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 	c.HTTP.JWT.Expiry = 120e6
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, AnswerMax: budget}, r.node)
 	r.server = httpapi.New(b, &c, log)
-	r.server.Handle(append(iggy.Routes(), v1.Routes(b, b.NewLagMeter(), new(logging.Recent))...)...)
+	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, b.NewLagMeter(), new(logging.Recent))...)...)
 	l, err := network.Host("localhost").Listen("tcp", ":1")
 	must(r.T, err)
 	r.transport.DialContext = network.Host("client").Dial

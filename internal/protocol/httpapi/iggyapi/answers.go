@@ -1,0 +1,115 @@
+package iggyapi
+
+import (
+	"encoding/json"
+	"iter"
+	"net/http"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/httpapi"
+)
+
+const jsonType = "application/json"
+
+// change runs a change unless the request has a fault.
+func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error) {
+	if p.err != nil {
+		return nil, p.err
+	}
+	return p.r.Change(op, fields)
+}
+
+// changeBy is change for those that the broker has a function for.
+func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Answer) ([]byte, error) {
+	if p.err != nil {
+		return nil, p.err
+	}
+	return p.r.ChangeBy(run)
+}
+
+// changing is the route for a change that has no answer.
+func changing(op schema.Operation, fields func(*params) schema.Body) handler {
+	return func(r *httpapi.Request) error {
+		p := paramsOf(r)
+		if _, err := p.change(op, fields(p)); err != nil {
+			return err
+		}
+		return r.NoContent()
+	}
+}
+
+// creating is the route for a change that answers with what it has made.
+func creating[T, J any](op schema.Operation, fields func(*params) schema.Body, decode func([]byte) (T, error), as func(T) J) handler {
+	return func(r *httpapi.Request) error {
+		p := paramsOf(r)
+		payload, err := p.change(op, fields(p))
+		if err != nil {
+			return err
+		}
+		return answerMade(r, payload, decode, as)
+	}
+}
+
+func answerMade[T, J any](r *httpapi.Request, payload []byte, decode func([]byte) (T, error), as func(T) J) error {
+	made, err := decode(payload)
+	if err != nil {
+		return err
+	}
+	return r.JSON(http.StatusOK, as(made))
+}
+
+// lookUp reads the metadata unless the request has a fault.
+func lookUp[T any](p *params, find func(*broker.Query) (T, galgo.Code)) (found T, err error) {
+	if p.err != nil {
+		return found, p.err
+	}
+	q, err := p.r.Query()
+	if err != nil {
+		return found, err
+	}
+	found, code := find(q)
+	return found, p.r.Refusal(code)
+}
+
+func answerOne[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
+	found, err := lookUp(p, find)
+	if err != nil {
+		return err
+	}
+	return p.r.JSON(http.StatusOK, as(found))
+}
+
+// answerList writes an array while it reads it: the API has no pages.
+func answerList[T, J any](p *params, as func(T) J, find func(*broker.Query) (iter.Seq[T], galgo.Code)) error {
+	all, err := lookUp(p, find)
+	if err != nil {
+		return err
+	}
+	return answerInPieces(p.r, func(w *pieces) {
+		w.text("[")
+		comma := ""
+		for v := range all {
+			var item []byte
+			if item, w.err = json.Marshal(as(v)); w.err != nil {
+				return
+			}
+			w.b, comma = append(append(w.b, comma...), item...), ","
+			if w.spill(); w.err != nil {
+				return
+			}
+		}
+		w.text("]\n")
+	})
+}
+
+// each converts a slice. The result is never nil: clients refuse null for an array.
+func each[T, J any](all []T, as func(T) J) []J {
+	told := make([]J, len(all))
+	for i := range all {
+		told[i] = as(all[i])
+	}
+	return told
+}

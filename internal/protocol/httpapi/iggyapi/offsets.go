@@ -1,0 +1,120 @@
+package iggyapi
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/codec"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/httpapi"
+)
+
+// cursor is a consumer in a partition.
+type cursor struct {
+	stream, topic galgo.Identifier
+	partition     broker.Chosen
+	consumer      galgo.Consumer
+}
+
+// cursor is never that of a group, whose members are connections. To pass over the kind would move a single consumer's offset.
+func (p *params) cursor(kind, consumer string, partition uint32) cursor {
+	p.oneOf("consumer_kind", cmp.Or(kind, "consumer"), "consumer")
+	id, err := galgo.ParseIdentifier(cmp.Or(consumer, "1"))
+	if err != nil {
+		p.fail(httpapi.Invalid("consumer_id", "consumer_id is neither a number nor a name of 1 to %d bytes of UTF-8", galgo.NameMax))
+	}
+	return cursor{p.id("stream"), p.id("topic"), codec.Partition(partition), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}}
+}
+
+func (p *params) cursorInURL() cursor {
+	return p.cursor(p.query.Get("consumer_kind"), cmp.Or(p.r.PathValue("consumer"), p.query.Get("consumer_id")), p.queryNumber("partition_id", "0"))
+}
+
+// refusal is the error for a code; nil for CodeOK.
+func (c *cursor) refusal(r *httpapi.Request, code galgo.Code) error {
+	if code == galgo.CodeConsumerOffsetNotFound {
+		return galgo.Errorf(code, "partition %d has no offset of consumer %q", c.partition.ID, c.consumer.ID)
+	}
+	return namePartition(r.Refusal(code), c.partition.ID)
+}
+
+type offset struct {
+	PartitionID uint32 `json:"partition_id"`
+	Current     uint64 `json:"current_offset"`
+	Stored      uint64 `json:"stored_offset"`
+}
+
+func getOffset(r *httpapi.Request) error {
+	p := paramsOf(r)
+	c := p.cursorInURL()
+	if p.err != nil {
+		return p.err
+	}
+	var o broker.Offset
+	code := r.Try(func() (code galgo.Code) {
+		o, code = r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition)
+		return code
+	})
+	if code != galgo.CodeOK || !o.Found {
+		return c.refusal(r, cmp.Or(code, galgo.CodeConsumerOffsetNotFound))
+	}
+	return r.JSON(http.StatusOK, offset{o.Partition, o.Current, o.Stored})
+}
+
+func storeOffset(r *httpapi.Request) error {
+	var in struct {
+		Kind        string          `json:"consumer_kind"`
+		Consumer    json.RawMessage `json:"consumer_id"`
+		PartitionID uint32          `json:"partition_id"`
+		Offset      *uint64         `json:"offset"`
+	}
+	p := paramsOf(r)
+	p.body(&in)
+	consumer, _ := p.scalar("consumer_id", in.Consumer)
+	offset := required(p, "offset", in.Offset)
+	c := p.cursor(in.Kind, consumer, in.PartitionID)
+	return writeOffset(p, c, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+		// A consumer's commit follows its poll, and goes forward. Anything else is recorded as a seek.
+		if before, _ := r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
+			r.Conn.ExpectSeek()
+		}
+		r.Conn.StoreOffset(to, offset, done)
+	})
+}
+
+func deleteOffset(r *httpapi.Request) error {
+	p := paramsOf(r)
+	return writeOffset(p, p.cursorInURL(), func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+		r.Conn.DeleteOffset(to, done)
+	})
+}
+
+// writeOffset need not recognise a repeat: the same write leaves the same offset.
+func writeOffset(p *params, c cursor, write func(*broker.OffsetTarget, func(partition.OffsetReply))) error {
+	if p.err != nil {
+		return p.err
+	}
+	r, open := p.r, false
+	code := r.Try(func() galgo.Code {
+		to, code := r.Conn.OffsetTarget(r.Session.Caller(1), c.consumer, c.stream, c.topic, c.partition)
+		if code != galgo.CodeOK {
+			return code
+		}
+		reply, ok := broker.Ask(r.Context(), r.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
+		switch {
+		case !ok || reply.Code == galgo.CodeTransientNotCommitted:
+			open = true
+			return galgo.CodeTransientNotCommitted
+		case open && reply.Code == galgo.CodeConsumerOffsetNotFound:
+			return galgo.CodeOK // an earlier try has deleted it
+		}
+		return reply.Code
+	})
+	if code != galgo.CodeOK {
+		return c.refusal(r, code)
+	}
+	return r.NoContent()
+}

@@ -1,0 +1,93 @@
+package iggyapi
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/protocol/httpapi"
+)
+
+// option is an option in an answer. Clients fail on a whole list of topics if one value is empty or not a string.
+type option struct {
+	Value    string `json:"value"`
+	Kind     string `json:"kind"`
+	Explicit bool   `json:"explicit"`
+}
+
+func optionsOf(explicit, derived codec.Options) map[string]option {
+	all := map[string]option{}
+	for i, block := range []codec.Options{explicit, derived} {
+		entries, _ := block.Entries() // the state has only blocks that decode
+		for _, e := range entries {
+			all[string(e.Key.Data)] = option{e.Value.String(), e.Value.Kind.String(), i == 0}
+		}
+	}
+	return all
+}
+
+// sentOptions are the options of a request.
+type sentOptions map[string]json.RawMessage
+
+func (p *params) noOptions(sent sentOptions) {
+	if len(sent) > 0 {
+		p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "streams and users have no options").Advise("leave them out"))
+	}
+}
+
+// options adds those that were sent to values, and encodes all. They are sorted, so that a repeat has the same bytes.
+func (p *params) options(values map[string]galgo.Value, sent sentOptions) codec.Options {
+	catalogue := galgo.TopicOptionCatalogue()
+	for key, member := range sent {
+		at := slices.IndexFunc(catalogue, func(o galgo.TopicOption) bool { return o.Key == key })
+		if at < 0 {
+			p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "topics have no option %q", key).Advise("GET /options/topic lists the options"))
+			return nil
+		}
+		if text, ok := p.scalar(key, member); ok {
+			values[key] = p.optionValue(&catalogue[at], text)
+		}
+	}
+	block, err := codec.NewOptions(each(slices.Sorted(maps.Keys(values)), func(key string) galgo.Header {
+		return galgo.Header{Key: galgo.StringValue(key), Value: values[key]}
+	}))
+	p.fail(err)
+	return block
+}
+
+func (p *params) optionValue(o *galgo.TopicOption, text string) galgo.Value {
+	if len(text) < galgo.ValueMin || len(text) > galgo.ValueMax {
+		p.fail(refuseField(o.Key, galgo.CodeInvalidOptionValue, "option %q has %d bytes, want %d to %d", o.Key, len(text), galgo.ValueMin, galgo.ValueMax))
+	}
+	// Answers have an expiry as digits, which as text would lack a unit.
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil && o.Default.Kind == galgo.KindUint64 {
+		return galgo.Uint64Value(n)
+	}
+	return galgo.StringValue(text)
+}
+
+type optionSpec struct {
+	Key         string `json:"key"`
+	Kind        string `json:"kind"`
+	Default     []int  `json:"default_value"` // bytes, not as base64
+	Description string `json:"description"`
+	Updatable   bool   `json:"updatable"`
+}
+
+func describeOptions(r *httpapi.Request) error {
+	p := paramsOf(r)
+	var all []galgo.TopicOption
+	if p.oneOf("scope", r.PathValue("scope"), "topic", "stream", "user") == "topic" {
+		all = galgo.TopicOptionCatalogue()
+	}
+	if p.err != nil {
+		return p.err
+	}
+	return r.JSON(http.StatusOK, each(all, func(o galgo.TopicOption) optionSpec {
+		return optionSpec{o.Key, o.Default.Kind.String(), each(o.Default.Data, func(b byte) int { return int(b) }), o.Description, o.Updatable}
+	}))
+}

@@ -1,0 +1,89 @@
+package iggyapi
+
+import (
+	"net/http"
+	"sync"
+
+	"github.com/go-faster/jx"
+)
+
+// How much of a long answer is in memory at a time. Each piece costs two system calls and wakes the client twice, so a few
+// polls at a time get large ones: they take a quarter less time.
+const (
+	pieceSize      = 128 << 10
+	largePieceSize = 2 << 20
+	largePiecesMax = 8
+)
+
+// answerer is what pieces needs of an httpapi.Request.
+type answerer interface {
+	Begin(status int, contentType string)
+	Write([]byte) (int, error)
+	Bytes(status int, contentType string, body []byte) error
+}
+
+// pieces gathers JSON and writes it piece by piece.
+type pieces struct {
+	to    answerer
+	size  int
+	b     []byte
+	begun bool
+	err   error // nothing is written after it
+
+	ahead  payloadsAhead
+	shared sharedMembers
+	quoter jx.Writer // a local one would be allocated for each use
+}
+
+var (
+	smallPieces = sync.Pool{New: func() any { return &pieces{size: pieceSize} }}
+	largePieces = sync.Pool{New: func() any { return &pieces{size: largePieceSize} }}
+	largeInUse  = make(chan struct{}, largePiecesMax)
+)
+
+func answerInPieces(to answerer, fill func(*pieces)) error { return answerFrom(&smallPieces, to, fill) }
+
+// answerInLargePieces takes small ones while all large ones are in use.
+func answerInLargePieces(to answerer, fill func(*pieces)) error {
+	select {
+	case largeInUse <- struct{}{}:
+		defer func() { <-largeInUse }()
+		return answerFrom(&largePieces, to, fill)
+	default:
+		return answerInPieces(to, fill)
+	}
+}
+
+func answerFrom(pool *sync.Pool, to answerer, fill func(*pieces)) error {
+	w := pool.Get().(*pieces)
+	defer func() {
+		w.to, w.b, w.begun, w.err, w.ahead.left = nil, w.b[:0], false, nil, nil
+		pool.Put(w)
+	}()
+	w.to = to
+	switch fill(w); {
+	case w.err != nil:
+		return w.err
+	case !w.begun:
+		return to.Bytes(http.StatusOK, jsonType, w.b)
+	}
+	_, err := to.Write(w.b)
+	return err
+}
+
+func (w *pieces) text(s string) { w.b = append(w.b, s...) }
+
+// spill writes what has gathered if it makes a piece.
+func (w *pieces) spill() {
+	if len(w.b) < w.size {
+		return
+	}
+	if !w.begun {
+		w.to.Begin(http.StatusOK, jsonType)
+		w.begun = true
+	}
+	if w.err == nil {
+		_, w.err = w.to.Write(w.b)
+	}
+	w.b = w.b[:0]
+}

@@ -1,0 +1,85 @@
+package iggyapi
+
+import (
+	"slices"
+
+	"github.com/segmentio/asm/base64"
+
+	"galgo/internal/batch"
+	"galgo/internal/broker"
+)
+
+func (w *pieces) polled(m *broker.Messages, forms headerForms) {
+	w.number(`{"partition_id":`, uint64(m.Partition))
+	w.number(`,"current_offset":`, m.Current)
+	w.number(`,"count":`, uint64(m.Count))
+	w.text(`,"messages":[`)
+	comma := ""
+	for chunks := m.Chunks; len(chunks) > 0 && w.err == nil; {
+		header, frames, rest := batch.CutChunks(chunks)
+		for it := batch.FramesIn(frames); it.Next(); comma = "," {
+			w.text(comma)
+			w.message(header, &it, forms)
+			w.spill()
+		}
+		chunks = rest
+	}
+	w.text("]}\n")
+}
+
+func (w *pieces) message(of batch.Batch, at *batch.FrameIterator, forms headerForms) {
+	f := at.Frame()
+	form, headersLength := forms.choose(f.UserHeaders())
+	// Not by w.number: the compiler copies a constant without a call.
+	b := appendUint(append(w.b, `{"header":{"checksum":`...), f.Checksum())
+	b = appendID(append(b, `,"id":`...), f.ID())
+	b = appendUint(append(b, `,"offset":`...), of.BaseOffset()+uint64(f.OffsetDelta()))
+	w.b = append(b, w.shared.text(sharedValues{of.BaseTimestamp(), of.OriginTimestamp() + uint64(f.TimestampDelta()), headersLength})...)
+	w.b = append(appendUint(w.b, uint64(len(f.Payload()))), `,"reserved":0},"payload":`...)
+	w.payload(at)
+	if form != nil {
+		w.text(`,"user_headers":`)
+		form(w, f.UserHeaders())
+	}
+	w.text("}")
+}
+
+// sharedMembers are those of a header that a message often has in common with the one before.
+type sharedMembers struct {
+	of sharedValues
+	b  []byte
+}
+
+type sharedValues struct {
+	timestamp, origin uint64
+	headersLength     int
+}
+
+func (s *sharedMembers) text(v sharedValues) []byte {
+	if s.b == nil || v != s.of {
+		b := appendUint(append(s.b[:0], `,"timestamp":`...), v.timestamp)
+		b = appendUint(append(b, `,"origin_timestamp":`...), v.origin)
+		b = appendUint(append(b, `,"user_headers_length":`...), uint64(v.headersLength))
+		s.of, s.b = v, append(b, `,"payload_length":`...)
+	}
+	return s.b
+}
+
+func (w *pieces) number(before string, n uint64) {
+	w.b = appendUint(append(w.b, before...), n)
+}
+
+// base64 writes a string in steps, so that a long payload needs no memory of its size.
+func (w *pieces) base64(data []byte) {
+	const step = 3 * pieceSize / 16 // a multiple of 3, which needs no padding
+	w.text(`"`)
+	for len(data) > 0 {
+		some := data[:min(len(data), step)]
+		at, n := len(w.b), base64.StdEncoding.EncodedLen(len(some))
+		w.b = slices.Grow(w.b, n)[:at+n]
+		base64.StdEncoding.Encode(w.b[at:], some)
+		w.spill()
+		data = data[len(some):]
+	}
+	w.text(`"`)
+}

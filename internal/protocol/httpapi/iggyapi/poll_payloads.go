@@ -1,0 +1,48 @@
+package iggyapi
+
+import (
+	"github.com/segmentio/asm/base64"
+
+	"galgo/internal/batch"
+)
+
+// aheadMax is how many bytes of payloads are encoded in one call; a multiple of 3 that fits the first cache with its base64.
+const aheadMax = 9 << 10
+
+// payloadsAhead has the base64 of the next short payloads of a batch. To begin a call of the vector code takes longer than to
+// encode 1 KiB, so they are copied together and encoded at once.
+type payloadsAhead struct {
+	raw     [aheadMax]byte // each payload is filled up with zeros to a multiple of 3
+	encoded [aheadMax / 3 * 4]byte
+	left    []byte // of encoded
+}
+
+// fill encodes the payloads from that of the iterator on, as far as they fit.
+func (a *payloadsAhead) fill(it batch.FrameIterator) {
+	raw := a.raw[:0]
+	for more := true; more && len(raw)+len(it.Frame().Payload()) <= aheadMax; more = it.Next() {
+		for raw = append(raw, it.Frame().Payload()...); len(raw)%3 != 0; {
+			raw = append(raw, 0)
+		}
+	}
+	a.left = a.encoded[:len(raw)/3*4]
+	base64.StdEncoding.Encode(a.left, raw)
+}
+
+// payload writes that of the iterator's frame. It must be called for each frame in turn.
+func (w *pieces) payload(at *batch.FrameIterator) {
+	data, a := at.Frame().Payload(), &w.ahead
+	if len(data) == 0 || len(data) > aheadMax {
+		w.base64(data)
+		return
+	}
+	if len(a.left) == 0 {
+		a.fill(*at)
+	}
+	groups := (len(data) + 2) / 3
+	b := append(append(w.b, '"'), a.left[:4*groups]...)
+	for padding := range 3*groups - len(data) {
+		b[len(b)-1-padding] = '='
+	}
+	w.b, a.left = append(b, '"'), a.left[4*groups:]
+}

@@ -1,0 +1,58 @@
+package iggyapi
+
+import (
+	"net/http"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/httpapi"
+)
+
+type token struct {
+	Name     string  `json:"name"`
+	ExpiryAt *uint64 `json:"expiry_at"`
+}
+
+func tokenOf(t broker.Token) token {
+	if t.ExpiresAt == 0 {
+		return token{Name: t.Name}
+	}
+	return token{t.Name, &t.ExpiresAt}
+}
+
+func listTokens(r *httpapi.Request) error {
+	return answerList(paramsOf(r), tokenOf, (*broker.Query).Tokens)
+}
+
+func deleteToken(r *httpapi.Request) error {
+	p := paramsOf(r)
+	req := schema.DeleteTokenRequest{Name: p.name(r.PathValue("token"), galgo.CodeInvalidPersonalAccessTokenName)}
+	if p.err != nil {
+		return p.err
+	}
+	if err := r.DeleteToken(req); err != nil {
+		return err
+	}
+	return r.NoContent()
+}
+
+func createToken(r *httpapi.Request) error {
+	var in struct {
+		Name   string `json:"name"`
+		Expiry uint64 `json:"expiry"`
+	}
+	p := paramsOf(r)
+	p.body(&in)
+	p.name(in.Name, galgo.CodeInvalidPersonalAccessTokenName)
+	var made tokenBody
+	_, err := p.changeBy(func(s *broker.Session, once broker.Repeat) (a metadata.Answer) {
+		a, made.Token = r.Conn.CreateToken(r.Context(), s, once, in.Name, in.Expiry)
+		return a
+	})
+	if err != nil {
+		return err // also for a repeat: nobody keeps a token, so the log says that the name is taken
+	}
+	return r.JSON(http.StatusOK, made)
+}

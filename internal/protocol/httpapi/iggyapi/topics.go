@@ -1,0 +1,117 @@
+package iggyapi
+
+import (
+	"iter"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/codec"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/httpapi"
+)
+
+type topic struct {
+	ID                uint32            `json:"id"`
+	CreatedAt         uint64            `json:"created_at"`
+	Name              string            `json:"name"`
+	Size              size              `json:"size"`
+	MessageExpiry     uint64            `json:"message_expiry"`
+	Compression       string            `json:"compression_algorithm"`
+	MaxTopicSize      uint64            `json:"max_topic_size"`
+	ReplicationFactor uint8             `json:"replication_factor"` // 1, as in the binary protocol of the clients that need it
+	MessagesCount     uint64            `json:"messages_count"`
+	PartitionsCount   uint32            `json:"partitions_count"`
+	Options           map[string]option `json:"options"`
+}
+
+type topicDetails struct {
+	topic
+	Partitions []partitionInfo `json:"partitions"`
+}
+
+func topicOf(t schema.TopicInfo) topic {
+	return topic{
+		ID: t.ID, CreatedAt: t.CreatedAt, Name: t.Name, Size: size(t.Size), MessageExpiry: t.MessageExpiry, Compression: t.Compression.String(),
+		MaxTopicSize: t.MaxTopicSize, ReplicationFactor: 1, MessagesCount: t.MessagesCount, PartitionsCount: t.PartitionsCount,
+		Options: optionsOf(t.Options, t.DerivedOptions),
+	}
+}
+
+func topicDetailsOf(t schema.TopicDetails) topicDetails {
+	return topicDetails{topicOf(t.TopicInfo), each(t.Partitions, partitionOf)}
+}
+
+func listTopics(r *httpapi.Request) error {
+	p := paramsOf(r)
+	stream := p.id("stream")
+	return answerList(p, topicOf, func(q *broker.Query) (iter.Seq[schema.TopicInfo], galgo.Code) {
+		_, all, code := q.Topics(stream)
+		return all, code
+	})
+}
+
+func getTopic(r *httpapi.Request) error {
+	p := paramsOf(r)
+	stream, topic := p.id("stream"), p.id("topic")
+	return answerOne(p, topicDetailsOf, func(q *broker.Query) (schema.TopicDetails, galgo.Code) { return q.Topic(stream, topic) })
+}
+
+func topicInPath(p *params) schema.Body {
+	return schema.TopicRequest{Stream: p.id("stream"), Topic: p.id("topic")}
+}
+
+// topicBody creates or updates a topic. A zero sets nothing: most clients send one wherever their program said nothing.
+type topicBody struct {
+	Name              string      `json:"name"`
+	PartitionsCount   *uint32     `json:"partitions_count"`
+	Compression       string      `json:"compression_algorithm"`
+	MessageExpiry     uint64      `json:"message_expiry"`
+	MaxTopicSize      uint64      `json:"max_topic_size"`
+	ReplicationFactor uint64      `json:"replication_factor"`
+	Options           sentOptions `json:"options"`
+}
+
+func readTopicBody(p *params) (in topicBody) {
+	p.body(&in)
+	p.name(in.Name, galgo.CodeInvalidTopicName)
+	if nodes := len(p.r.Conn.Cluster().Nodes); in.ReplicationFactor > uint64(nodes) {
+		p.fail(refuseField("replication_factor", galgo.CodeInvalidReplicationFactor,
+			"replication_factor %d is above the number of nodes, %d", in.ReplicationFactor, nodes).Advise("leave it out: every node has every topic"))
+	}
+	return in
+}
+
+func (in *topicBody) options(p *params) codec.Options {
+	fields := map[string]galgo.Value{}
+	if in.Compression != "" {
+		fields[galgo.OptionCompressionAlgorithm] = galgo.StringValue(p.oneOf(galgo.OptionCompressionAlgorithm, in.Compression, "none", "gzip"))
+	}
+	if in.MessageExpiry != galgo.ServerDefault {
+		fields[galgo.OptionMessageExpiry] = galgo.Uint64Value(in.MessageExpiry)
+	}
+	if in.MaxTopicSize != galgo.ServerDefault {
+		fields[galgo.OptionMaxTopicSize] = galgo.Uint64Value(in.MaxTopicSize)
+	}
+	return p.options(fields, in.Options)
+}
+
+func newTopic(p *params) schema.Body {
+	in := readTopicBody(p)
+	if in.Compression == galgo.CompressionNone.String() {
+		in.Compression = "" // the default, which is not to show as explicit
+	}
+	t := schema.CreateTopicRequest{
+		Stream: p.id("stream"), Name: in.Name, Options: in.options(p),
+		Partitions: p.partitionsCount(required(p, "partitions_count", in.PartitionsCount), 0),
+	}
+	_, err := schema.ParseTopicOptions(t.Options, t.Partitions) // as the primary will, whose refusal does not name the option
+	p.fail(err)
+	return t
+}
+
+func topicUpdate(p *params) schema.Body {
+	in := readTopicBody(p)
+	t := schema.UpdateTopicRequest{Stream: p.id("stream"), Topic: p.id("topic"), Name: in.Name, Options: in.options(p)}
+	p.fail(schema.CheckTopicUpdate(t.Options))
+	return t
+}

@@ -1,0 +1,99 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// serveChange has the broker change the metadata and waits for it, as the next request of the connection may depend on
+// it.
+func (c *conn) serveChange(ctx context.Context, r *request) {
+	if detached, ended := c.EndDetached(r.session); detached {
+		if ended {
+			c.refuseSession(r, c.transportID(), wire.EvictionStaleClient)
+		}
+		return
+	}
+	answer, ok := c.change(ctx, r)
+	if !ok {
+		return
+	}
+	switch answer.Outcome {
+	case metadata.OutcomeReply:
+		c.answerCommitted(r, &answer)
+	case metadata.OutcomeStatus:
+		c.refuse(r, answer.Code)
+	case metadata.OutcomeResult:
+		c.reject(r, answer.Code)
+	case metadata.OutcomeEvict:
+		c.refuseSession(r, r.session.Client, wire.EvictionReason(answer.Reason))
+	case metadata.OutcomeDrop:
+		c.drop("request contradicts one with the same number, or its session was never given out")
+	}
+}
+
+// change translates a request to one of the broker. It reports false if the request was refused before that.
+func (c *conn) change(ctx context.Context, r *request) (answer metadata.Answer, ok bool) {
+	repeat := broker.Repeat{Number: r.Request, Sum: r.RequestChecksum}
+	switch r.Operation {
+	case wire.OperationCreateUser:
+		m, err := wire.DecodeCreateUserRequest(r.body)
+		switch {
+		case err != nil:
+			return c.undecodable(r)
+		case len(m.Options) > 0:
+			c.refuse(r, galgo.CodeUnsupportedOptionKey)
+			return answer, false
+		}
+		return c.CreateUser(ctx, r.session, repeat, broker.NewUser{
+			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions,
+		}), true
+	case wire.OperationChangePassword:
+		m, err := wire.DecodeChangePasswordRequest(r.body)
+		if err != nil {
+			return c.undecodable(r)
+		}
+		return c.ChangePassword(ctx, r.session, repeat, m.User, m.Current, m.New), true
+	case wire.OperationUpdatePermissions:
+		m, err := wire.DecodeUpdatePermissionsRequest(r.body)
+		if err != nil {
+			return c.undecodable(r)
+		}
+		return c.SetPermissions(ctx, r.session, repeat, m.User, m.Permissions), true
+	case wire.OperationCreateToken:
+		m, err := wire.DecodeCreateTokenRequest(r.body)
+		if err != nil {
+			return c.undecodable(r)
+		}
+		answer, token := c.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
+		if token != "" {
+			answer.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
+		}
+		return answer, true
+	}
+	// The body is passed on as it is: the log has the layouts of this protocol.
+	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
+}
+
+func (c *conn) undecodable(r *request) (metadata.Answer, bool) {
+	c.refuse(r, galgo.CodeInvalidCommand)
+	return metadata.Answer{}, false
+}
+
+func (c *conn) answerCommitted(r *request, answer *metadata.Answer) {
+	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
+	if answer.Operation != 0 {
+		h.Operation = wire.OperationInReply(wire.Operation(answer.Operation))
+	}
+	h.Client = r.session.Client
+	h.Op, h.Commit, h.Timestamp = answer.Op, answer.Op, answer.Timestamp
+	if code, _, err := schema.SplitResult(answer.Body); err == nil {
+		r.code = code
+	}
+	c.push(&h, answer.Body, nil, nil)
+}

@@ -1,0 +1,128 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/classic"
+)
+
+// change runs a change and waits for it.
+func (c *classicConn) change(ctx context.Context, r *classicRequest, change broker.Change) (payload []byte, code galgo.Code) {
+	return c.decided(r, func(once broker.Repeat) metadata.Answer { return c.Change(ctx, r.session, once, change) })
+}
+
+// decided runs a change of any kind, at most once for each request, and returns what the log says.
+func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadata.Answer) (payload []byte, code galgo.Code) {
+	if detached, _ := c.EndDetached(r.session); detached {
+		return nil, galgo.CodeStaleClient
+	}
+	switch a := run(broker.Repeat{Number: r.number}); a.Outcome {
+	case metadata.OutcomeReply:
+		code, payload, err := schema.SplitResult(a.Body)
+		if err != nil {
+			return nil, galgo.CodeError
+		}
+		return payload, code
+	case metadata.OutcomeEvict:
+		return nil, galgo.CodeStaleClient
+	case metadata.OutcomeDrop:
+		return nil, galgo.CodeError
+	default:
+		return nil, a.Code
+	}
+}
+
+// tell answers a change that made something with what the log tells of it.
+func tell[T any, R classic.Reply](c *classicConn, r *classicRequest, payload []byte, code galgo.Code, decode func([]byte) (T, error), as func(*T) R) galgo.Code {
+	if code != galgo.CodeOK {
+		return code
+	}
+	made, err := decode(payload)
+	if err != nil {
+		return galgo.CodeError
+	}
+	return c.reply(r, as(&made))
+}
+
+func (c *classicConn) createStream(ctx context.Context, r *classicRequest, m *classic.CreateStreamRequest) galgo.Code {
+	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateStream, schema.CreateStreamRequest{Name: m.Name}))
+	return tell(c, r, payload, code, schema.DecodeStreamDetails, classicStream)
+}
+
+func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *classic.CreateTopicRequest) galgo.Code {
+	var o topicOptions
+	o.add(m.Compression != galgo.CompressionNone, galgo.OptionCompressionAlgorithm, galgo.StringValue(m.Compression.String()))
+	o.add(m.MessageExpiry != galgo.ServerDefault, galgo.OptionMessageExpiry, galgo.Uint64Value(m.MessageExpiry))
+	o.add(m.MaxTopicSize != galgo.ServerDefault, galgo.OptionMaxTopicSize, galgo.Uint64Value(m.MaxTopicSize))
+	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateTopic, schema.CreateTopicRequest{
+		Stream: m.Stream, Partitions: m.Partitions, Name: m.Name, Options: codec.Options(o),
+	}))
+	return tell(c, r, payload, code, schema.DecodeTopicDetails, func(t *schema.TopicDetails) classic.TopicDetails {
+		for i := range t.Partitions {
+			t.Partitions[i].SegmentsCount = 1 // as everywhere else; the log counts none yet
+		}
+		return classicTopic(t)
+	})
+}
+
+func (c *classicConn) createGroup(ctx context.Context, r *classicRequest, m *classic.CreateGroupRequest) galgo.Code {
+	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateConsumerGroup, schema.CreateGroupRequest(*m)))
+	return tell(c, r, payload, code, schema.DecodeConsumerGroupDetails, classicGroup)
+}
+
+// topicOptions is a block of options.
+type topicOptions []byte
+
+func (o *topicOptions) add(isSet bool, key string, value galgo.Value) {
+	if isSet {
+		*o = codec.AppendField(codec.AppendField(*o, galgo.StringValue(key)), value)
+	}
+}
+
+// loggedTopicUpdate replaces all settings. Those that ask for the default get its value: the log would leave them as they
+// are.
+func loggedTopicUpdate(m *classic.UpdateTopicRequest) schema.Body {
+	defaults := schema.DefaultTopicOptions()
+	if m.MessageExpiry == galgo.ServerDefault {
+		m.MessageExpiry = defaults.MessageExpiry
+	}
+	if m.MaxTopicSize == galgo.ServerDefault {
+		m.MaxTopicSize = defaults.MaxTopicSize
+	}
+	var o topicOptions
+	o.add(true, galgo.OptionCompressionAlgorithm, galgo.StringValue(m.Compression.String()))
+	o.add(true, galgo.OptionMessageExpiry, galgo.Uint64Value(m.MessageExpiry))
+	o.add(true, galgo.OptionMaxTopicSize, galgo.Uint64Value(m.MaxTopicSize))
+	return schema.UpdateTopicRequest{Stream: m.Stream, Topic: m.Topic, Name: m.Name, Options: codec.Options(o)}
+}
+
+// What follows says a request in the words of the log.
+
+func loggedStream(m *classic.StreamRequest) schema.Body { return schema.StreamRequest(*m) }
+
+func loggedStreamUpdate(m *classic.UpdateStreamRequest) schema.Body {
+	return schema.UpdateStreamRequest{Stream: m.Stream, Name: m.Name}
+}
+
+func loggedTopic(m *classic.TopicRequest) schema.Body { return schema.TopicRequest(*m) }
+
+func loggedPartitions(m *classic.PartitionsRequest) schema.Body { return schema.PartitionsRequest(*m) }
+
+func loggedSegments(m *classic.DeleteSegmentsRequest) schema.Body {
+	return schema.DeleteSegmentsRequest(*m)
+}
+
+func loggedGroup(m *classic.GroupRequest) schema.Body { return schema.GroupRequest(*m) }
+
+func loggedUser(m *classic.UserRequest) schema.Body { return schema.UserRequest(*m) }
+
+func loggedUserUpdate(m *classic.UpdateUserRequest) schema.Body {
+	return schema.UpdateUserRequest{User: m.User, Username: m.Username, Status: m.Status}
+}
+
+func loggedToken(m *classic.DeleteTokenRequest) schema.Body { return schema.DeleteTokenRequest(*m) }

@@ -1,0 +1,105 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/classic"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// classicServe serves a request. With CodeOK the request has its answer, or the answer has no body. If the code asks for a
+// repetition, the function is called again with the same request.
+type classicServe func(*classicConn, context.Context, *classicRequest) galgo.Code
+
+// classicCommand is a command of this dialect.
+type classicCommand struct {
+	kind  broker.Kind
+	serve classicServe
+	guest bool // also for who is not signed in
+}
+
+// classicCommands are all there are. What clients of the other dialect have besides is unknown here.
+var classicCommands = map[wire.Command]classicCommand{
+	wire.CommandPing:              {broker.KindRead, func(*classicConn, context.Context, *classicRequest) galgo.Code { return galgo.CodeOK }, true},
+	classic.CommandLogin:          {broker.KindLogin, taking(classic.DecodeLoginRequest, (*classicConn).login), true},
+	classic.CommandLoginWithToken: {broker.KindLogin, taking(classic.DecodeTokenLoginRequest, (*classicConn).loginWithToken), true},
+	wire.CommandLogout:            {broker.KindLogout, (*classicConn).logout, false},
+
+	wire.CommandSendMessages:         {broker.KindSend, taking(classic.DecodeSendRequest, (*classicConn).send), false},
+	wire.CommandPollMessages:         {broker.KindPoll, taking(classic.DecodePollRequest, (*classicConn).poll), false},
+	wire.CommandFlushUnsavedBuffer:   {broker.KindRead, taking(classic.DecodeFlushRequest, (*classicConn).flush), false},
+	wire.CommandGetConsumerOffset:    {broker.KindOffset, taking(classic.DecodeOffsetRequest, (*classicConn).getOffset), false},
+	wire.CommandStoreConsumerOffset:  {broker.KindOffset, taking(classic.DecodeStoreOffsetRequest, (*classicConn).storeOffset), false},
+	wire.CommandDeleteConsumerOffset: {broker.KindOffset, taking(classic.DecodeOffsetRequest, (*classicConn).deleteOffset), false},
+
+	wire.CommandGetStats:           {broker.KindRead, (*classicConn).getStats, false},
+	wire.CommandGetSnapshot:        {broker.KindRead, taking(classic.DecodeSnapshotRequest, (*classicConn).getSnapshot), false},
+	wire.CommandGetClusterMetadata: {broker.KindRead, (*classicConn).getCluster, false},
+	wire.CommandGetMe:              {broker.KindRead, (*classicConn).getMe, false},
+	wire.CommandGetClient:          {broker.KindRead, taking(classic.DecodeClientRequest, (*classicConn).getClient), false},
+	wire.CommandGetClients:         {broker.KindRead, (*classicConn).getClients, false},
+
+	wire.CommandGetUser:           {broker.KindRead, readingOf(classic.DecodeUserRequest, (*classicConn).getUser), false},
+	wire.CommandGetUsers:          {broker.KindRead, reading((*classicConn).getUsers), false},
+	wire.CommandCreateUser:        {broker.KindChange, taking(classic.DecodeCreateUserRequest, (*classicConn).createUser), false},
+	wire.CommandDeleteUser:        changing(schema.OperationDeleteUser, classic.DecodeUserRequest, loggedUser),
+	wire.CommandUpdateUser:        changing(schema.OperationUpdateUser, classic.DecodeUpdateUserRequest, loggedUserUpdate),
+	wire.CommandUpdatePermissions: {broker.KindChange, taking(classic.DecodeUpdatePermissionsRequest, (*classicConn).updatePermissions), false},
+	wire.CommandChangePassword:    {broker.KindChange, taking(classic.DecodeChangePasswordRequest, (*classicConn).changePassword), false},
+	wire.CommandGetTokens:         {broker.KindRead, reading((*classicConn).getTokens), false},
+	wire.CommandCreateToken:       {broker.KindChange, taking(classic.DecodeCreateTokenRequest, (*classicConn).createToken), false},
+	wire.CommandDeleteToken:       changing(schema.OperationDeleteToken, classic.DecodeDeleteTokenRequest, loggedToken),
+
+	wire.CommandGetStream:        {broker.KindRead, readingOf(classic.DecodeStreamRequest, (*classicConn).getStream), false},
+	wire.CommandGetStreams:       {broker.KindRead, reading((*classicConn).getStreams), false},
+	wire.CommandCreateStream:     {broker.KindChange, taking(classic.DecodeCreateStreamRequest, (*classicConn).createStream), false},
+	wire.CommandDeleteStream:     changing(schema.OperationDeleteStream, classic.DecodeStreamRequest, loggedStream),
+	wire.CommandUpdateStream:     changing(schema.OperationUpdateStream, classic.DecodeUpdateStreamRequest, loggedStreamUpdate),
+	wire.CommandPurgeStream:      changing(schema.OperationPurgeStream, classic.DecodeStreamRequest, loggedStream),
+	wire.CommandGetTopic:         {broker.KindRead, readingOf(classic.DecodeTopicRequest, (*classicConn).getTopic), false},
+	wire.CommandGetTopics:        {broker.KindRead, readingOf(classic.DecodeStreamRequest, (*classicConn).getTopics), false},
+	wire.CommandCreateTopic:      {broker.KindChange, taking(classic.DecodeCreateTopicRequest, (*classicConn).createTopic), false},
+	wire.CommandDeleteTopic:      changing(schema.OperationDeleteTopic, classic.DecodeTopicRequest, loggedTopic),
+	wire.CommandUpdateTopic:      changing(schema.OperationUpdateTopic, classic.DecodeUpdateTopicRequest, loggedTopicUpdate),
+	wire.CommandPurgeTopic:       changing(schema.OperationPurgeTopic, classic.DecodeTopicRequest, loggedTopic),
+	wire.CommandCreatePartitions: changing(schema.OperationCreatePartitions, classic.DecodePartitionsRequest, loggedPartitions),
+	wire.CommandDeletePartitions: changing(schema.OperationDeletePartitions, classic.DecodePartitionsRequest, loggedPartitions),
+	wire.CommandDeleteSegments:   changing(schema.OperationDeleteSegments, classic.DecodeDeleteSegmentsRequest, loggedSegments),
+
+	wire.CommandGetConsumerGroup:    {broker.KindRead, readingOf(classic.DecodeGroupRequest, (*classicConn).getGroup), false},
+	wire.CommandGetConsumerGroups:   {broker.KindRead, readingOf(classic.DecodeTopicRequest, (*classicConn).getGroups), false},
+	wire.CommandCreateConsumerGroup: {broker.KindChange, taking(classic.DecodeCreateGroupRequest, (*classicConn).createGroup), false},
+	wire.CommandDeleteConsumerGroup: changing(schema.OperationDeleteConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
+	wire.CommandJoinConsumerGroup:   changing(schema.OperationJoinConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
+	wire.CommandLeaveConsumerGroup:  changing(schema.OperationLeaveConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
+}
+
+// classicCommandOf is a command by its code. One that is unknown has no function.
+func classicCommandOf(code wire.Command) classicCommand {
+	if c, known := classicCommands[code]; known {
+		return c
+	}
+	return classicCommand{kind: broker.KindRead}
+}
+
+// taking makes a function of one that wants the fields of the request.
+func taking[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, context.Context, *classicRequest, *T) galgo.Code) classicServe {
+	return func(c *classicConn, ctx context.Context, r *classicRequest) galgo.Code {
+		m, err := decode(r.generation, r.body)
+		if err != nil {
+			return galgo.CodeInvalidCommand
+		}
+		return serve(c, ctx, r, &m)
+	}
+}
+
+// changing is a command that asks for a change in about the words of the log, and is answered without a body.
+func changing[T any](op schema.Operation, decode func(classic.Generation, []byte) (T, error), body func(*T) schema.Body) classicCommand {
+	return classicCommand{kind: broker.KindChange, serve: taking(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
+		_, code := c.change(ctx, r, broker.ChangeOf(op, body(m)))
+		return code
+	})}
+}

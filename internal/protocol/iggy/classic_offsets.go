@@ -1,0 +1,85 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/codec"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/iggy/classic"
+)
+
+// getOffset tells the stored offset of a consumer. If nothing is stored, or anything does not exist, the answer has no
+// body.
+func (c *classicConn) getOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
+	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
+	if code == galgo.CodeOK && !o.Found {
+		return galgo.CodeOK
+	}
+	return find(c, r, o, code, func(o *broker.Offset) classic.ConsumerOffset {
+		return classic.ConsumerOffset{PartitionID: o.Partition, CurrentOffset: o.Current, StoredOffset: o.Stored}
+	})
+}
+
+func (c *classicConn) storeOffset(ctx context.Context, r *classicRequest, m *classic.StoreOffsetRequest) galgo.Code {
+	return c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+		c.StoreOffset(to, m.Offset, done)
+	})
+}
+
+func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
+	code := c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+		c.DeleteOffset(to, done)
+	})
+	if r.open && code == galgo.CodeConsumerOffsetNotFound {
+		return galgo.CodeOK // an earlier run has deleted it
+	}
+	return code
+}
+
+// writeOffset finds the offset of a consumer, and writes it.
+func (c *classicConn) writeOffset(
+	ctx context.Context, r *classicRequest, m *classic.ConsumerTarget, write func(*broker.OffsetTarget, func(partition.OffsetReply)),
+) galgo.Code {
+	p, code := c.partitionOf(r, m)
+	if code != galgo.CodeOK {
+		return code
+	}
+	to, code := c.OffsetTarget(r.session.Caller(r.number), m.Consumer, m.Stream, m.Topic, p)
+	if code != galgo.CodeOK {
+		return ownedElsewhere(code)
+	}
+	reply, ok := broker.Ask(ctx, c.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
+	if !ok {
+		return galgo.CodeTransientNotCommitted
+	}
+	return ownedElsewhere(reply.Code)
+}
+
+// partitionOf is the partition whose offset is meant if a client names none: the first one, or for a member of a group that
+// which it has polled last.
+func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) (broker.Chosen, galgo.Code) {
+	if m.Consumer.Kind != galgo.ConsumerGroup {
+		return codec.Partition(m.Partition.ID), galgo.CodeOK // 0 if absent
+	}
+	share, code := c.share(r, m.Stream, m.Topic, m.Consumer.ID)
+	if code != galgo.CodeOK || m.Partition.Present {
+		return m.Partition, code
+	}
+	if last, ok := c.turns[share.Of]; ok {
+		return codec.Partition(last), galgo.CodeOK
+	}
+	if p := c.next(&share); p.Present {
+		return p, galgo.CodeOK
+	}
+	return broker.Chosen{}, galgo.CodeNotResolvedConsumer
+}
+
+// ownedElsewhere is the code for a member whose partition is another's.
+func ownedElsewhere(code galgo.Code) galgo.Code {
+	if code == galgo.CodeResourceNotFound {
+		return galgo.CodeNotResolvedConsumer
+	}
+	return code
+}

@@ -1,0 +1,151 @@
+package iggy
+
+import (
+	"context"
+	"crypto/rand"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/classic"
+)
+
+// tokenNameMin and tokenNameMax bound the names of access tokens, in bytes, as clients of this dialect know them.
+const (
+	tokenNameMin = 3
+	tokenNameMax = 30
+)
+
+// login signs in with a password. Clients are told whether a name or a password can be one at all.
+func (c *classicConn) login(ctx context.Context, r *classicRequest, m *classic.LoginRequest) galgo.Code {
+	if code := checkSecrets(&m.Username, m.Password); code != galgo.CodeOK {
+		return code
+	}
+	by := broker.Credentials{Password: &broker.NameAndPassword{Name: m.Username, Password: m.Password}}
+	return c.signIn(ctx, r, by, m.Version)
+}
+
+func (c *classicConn) loginWithToken(ctx context.Context, r *classicRequest, m *classic.TokenLoginRequest) galgo.Code {
+	return c.signIn(ctx, r, broker.Credentials{Token: &m.Token}, "")
+}
+
+// checkSecrets tells by codes of their own what is wrong with a name or a password.
+func checkSecrets(name *string, password string) galgo.Code {
+	if name != nil && schema.ValidateUsername(*name) != nil {
+		return galgo.CodeInvalidUsername
+	}
+	if schema.ValidatePassword(password) != nil {
+		return galgo.CodeInvalidPassword
+	}
+	return galgo.CodeOK
+}
+
+// signIn opens a session of its own for the connection. It takes the place of a former one, and its groups.
+func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.Credentials, version string) galgo.Code {
+	who, no := c.Authenticate(ctx, by)
+	if !no.Refused() {
+		// A former session may be gone already if an earlier login did not get further than that.
+		if former := c.Session(); former != nil && c.IsAlive(former) {
+			c.rejoin = c.QueryNode(ctx, former).Me().Groups
+		}
+		var client galgo.ClientID
+		rand.Read(client[:]) // never fails: the runtime ends the process instead
+		_, no = c.SignIn(ctx, client, &who, "classic "+r.generation.String(), printable(version))
+	}
+	if no.Refused() {
+		return classicRefusal(no)
+	}
+	r.session = c.Session()
+	clear(c.turns)
+	c.joinAgain(ctx, r)
+	return c.reply(r, classic.LoggedIn{UserID: who.Actor.User})
+}
+
+// classicRefusal is the code with which a login is refused. One whose outcome is open may come again without harm.
+func classicRefusal(no broker.Refusal) galgo.Code {
+	switch {
+	case no.Code != galgo.CodeOK:
+		return galgo.CodeTransientNotAccepted
+	case no.Cause != galgo.CodeOK:
+		return no.Cause
+	}
+	switch no.End {
+	case schema.EndInvalidCredentials:
+		return galgo.CodeInvalidCredentials
+	case schema.EndInvalidToken:
+		return galgo.CodeResourceNotFound
+	case schema.EndUserInactive:
+		return galgo.CodeUserInactive
+	}
+	return galgo.CodeUnauthenticated
+}
+
+// joinAgain makes a new session a member of the groups of the one before. Those that its user may not see are left.
+func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
+	for _, g := range c.rejoin {
+		body := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NumericID(g.Group)}
+		c.number++
+		again := &classicRequest{number: c.number, session: r.session}
+		c.Insist(ctx, func() galgo.Code {
+			_, code := c.change(ctx, again, broker.ChangeOf(schema.OperationJoinConsumerGroup, body))
+			return code
+		})
+	}
+	c.rejoin = nil
+}
+
+// logout ends the session. The connection stays open. If the node cannot decide that now, it does later.
+func (c *classicConn) logout(ctx context.Context, r *classicRequest) galgo.Code {
+	if _, code := c.SignOut(ctx, r.session, broker.Repeat{Number: r.number}); code != galgo.CodeOK {
+		c.EndSession(r.session)
+	}
+	c.rejoin = nil
+	return galgo.CodeOK
+}
+
+func (c *classicConn) createUser(ctx context.Context, r *classicRequest, m *classic.CreateUserRequest) galgo.Code {
+	if code := checkSecrets(&m.Username, m.Password); code != galgo.CodeOK {
+		return code
+	}
+	user := broker.NewUser{Name: m.Username, Password: m.Password, Active: m.Status == galgo.UserActive, Permissions: m.Permissions}
+	payload, code := c.decided(r, func(once broker.Repeat) metadata.Answer { return c.CreateUser(ctx, r.session, once, user) })
+	return tell(c, r, payload, code, schema.DecodeUserDetails, classicUser)
+}
+
+func (c *classicConn) updatePermissions(ctx context.Context, r *classicRequest, m *classic.UpdatePermissionsRequest) galgo.Code {
+	_, code := c.decided(r, func(once broker.Repeat) metadata.Answer {
+		return c.SetPermissions(ctx, r.session, once, m.User, m.Permissions)
+	})
+	return code
+}
+
+func (c *classicConn) changePassword(ctx context.Context, r *classicRequest, m *classic.ChangePasswordRequest) galgo.Code {
+	if code := checkSecrets(nil, m.New); code != galgo.CodeOK {
+		return code
+	}
+	_, code := c.decided(r, func(once broker.Repeat) metadata.Answer {
+		return c.ChangePassword(ctx, r.session, once, m.User, m.Current, m.New)
+	})
+	return code
+}
+
+func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *classic.CreateTokenRequest) galgo.Code {
+	if len(m.Name) < tokenNameMin || len(m.Name) > tokenNameMax {
+		return galgo.CodeInvalidPersonalAccessTokenName
+	}
+	var token string
+	_, code := c.decided(r, func(once broker.Repeat) (a metadata.Answer) {
+		a, token = c.CreateToken(ctx, r.session, once, m.Name, m.Expiry)
+		return a
+	})
+	switch {
+	case code == galgo.CodeTransientNotCommitted:
+		return galgo.CodeError // a repetition would make another token, or be told that there is one
+	case code == galgo.CodeOK && token == "":
+		return galgo.CodeError // it was made before, and nobody knows it
+	case code != galgo.CodeOK:
+		return code
+	}
+	return c.reply(r, classic.CreatedToken{Token: token})
+}

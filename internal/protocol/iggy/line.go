@@ -1,0 +1,224 @@
+package iggy
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
+)
+
+// line is the connection of a client, whichever dialect it speaks: the bytes that come, the answers that leave, and
+// the deadlines of both. Two goroutines belong to it: the reader, which takes one request after the other and does
+// all that may wait, and the writer, which sends what the node hands over meanwhile.
+type line struct {
+	*broker.Conn
+	server *Server
+	socket transport.Conn
+	in     *bufio.Reader
+	out    *outbox
+	body   *broker.Transfer // the body that is being read
+	freed  chan struct{}    // holds a token when queues got shorter
+	end    context.CancelFunc
+	began  time.Time
+	// answerMax is how many bytes of an answer a client reads, header included, unless its user has set more.
+	answerMax int
+	speaks    dialect // nil until the first bytes have come; before there is a session
+}
+
+// quicAnswerMax is the most bytes that clients read of an answer over QUIC, unless they are told otherwise.
+const quicAnswerMax = 10_000_000
+
+// What ends a connection.
+var (
+	errPeerTooSlow = errors.New("iggy: frame took too long to arrive")
+	errStopped     = errors.New("iggy: server stops")
+)
+
+func newLine(s *Server, id uint32, socket transport.Conn, fail context.CancelFunc) *line {
+	l := &line{
+		server: s, socket: socket, freed: make(chan struct{}, 1), end: fail, began: time.Now(), answerMax: int(s.options.FrameMax),
+	}
+	if socket.Transport() == wire.TransportQUIC {
+		l.answerMax = min(l.answerMax, quicAnswerMax)
+	}
+	l.out = newOutbox(socket, s.options.WriteTimeout, fail, l.taken)
+	l.Conn = s.broker.Connect(id, broker.Transport(socket.Transport()), socket.RemoteAddr(), l)
+	l.body = s.broker.Memory().NewTransfer(l.Address, fail)
+	l.out.transfer = l.NewResponseTransfer(fail)
+	l.in = bufio.NewReaderSize(l.Reader(socket), readBufferSize)
+	return l
+}
+
+// Flush implements broker.Link.
+func (l *line) Flush() { l.out.flush() }
+
+// Writing implements broker.Link.
+func (l *line) Writing() bool { return l.out.busy() }
+
+// Close implements broker.Link.
+func (l *line) Close() { l.end() }
+
+// SessionEnded implements broker.Link.
+func (l *line) SessionEnded(why schema.SessionEnd) { l.speaks.sessionEnded(why) }
+
+// run serves the connection until it ends, and closes the socket.
+func (l *line) run(ctx context.Context, cancel context.CancelFunc) {
+	closed := context.AfterFunc(ctx, func() { l.socket.Close() })
+	defer closed()
+	var writer sync.WaitGroup
+	writer.Go(func() { l.out.run(ctx) })
+	err := l.read(ctx)
+	if errors.Is(err, io.EOF) && l.speaks != nil {
+		// The peer has said all it had to say. It may still listen for what it asked, which the writer may be sending.
+		l.waitUntil(ctx, func() bool { return l.speaks.idle() && l.out.backlog() == 0 })
+	}
+	l.out.flush()
+	if ctx.Err() == nil {
+		l.Ended(err)
+	}
+	cancel()
+	l.out.close()
+	l.socket.Close()
+	writer.Wait()
+}
+
+// read serves frame after frame. The error is io.EOF when the peer ended the
+// stream between two frames.
+func (l *line) read(ctx context.Context) error {
+	for {
+		err := l.readFrame(ctx)
+		switch {
+		case err == nil:
+		case ctx.Err() != nil, err == io.EOF, !l.socket.Drop():
+			return err
+		default:
+			l.ignored(err.Error())
+			l.in.Reset(l.Reader(l.socket))
+		}
+	}
+}
+
+func (l *line) readFrame(ctx context.Context) error {
+	if l.speaks == nil {
+		if err := l.findDialect(); err != nil {
+			return err
+		}
+	}
+	return l.speaks.readFrame(ctx)
+}
+
+// taken is called when the peer has taken answers.
+func (l *line) taken() {
+	l.Taken()
+	l.notify()
+}
+
+// notify tells the reader that queues got shorter.
+func (l *line) notify() {
+	select {
+	case l.freed <- struct{}{}:
+	default:
+	}
+}
+
+// waitUntil blocks the reader until a condition that notify announces holds. It
+// reports false if the connection ended first.
+func (l *line) waitUntil(ctx context.Context, holds func() bool) bool {
+	for !holds() {
+		l.out.flush()
+		if holds() {
+			return true
+		}
+		select {
+		case <-l.freed:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+func (l *line) ignored(why string) { l.Fault("frame ignored", slog.String("reason", why)) }
+
+// waitForFrame waits for the next frame and fills its header; a connection may be quiet for ever, but not within a
+// header. While more requests are at hand, their answers join in one write.
+func (l *line) waitForFrame(header []byte) error {
+	if l.in.Buffered() < len(header) {
+		l.out.flush()
+	}
+	if _, err := l.in.Peek(1); err != nil {
+		return err
+	}
+	return l.fill(header, len(header))
+}
+
+// fill reads the first bytes of a body of size bytes.
+func (l *line) fill(b []byte, size int) error {
+	if len(b) == 0 {
+		return nil
+	}
+	return l.within(size, func() error {
+		_, err := io.ReadFull(l.in, b)
+		return err
+	})
+}
+
+// fillCharged is fill for a body that holds charge bytes of the byte budget.
+func (l *line) fillCharged(b []byte, size int, charge int64) error {
+	if charge == 0 || l.in.Buffered() >= len(b) {
+		return l.fill(b, size)
+	}
+	// The body counts as stalled during the flush too, which waits for a client that does not read.
+	l.body.Begin(charge, 0)
+	l.out.flush()
+	l.body.End(charge)
+	return l.within(size, func() error { return l.body.ReadFull(l.in, b, charge) })
+}
+
+// discard reads past a body.
+func (l *line) discard(size int64) error {
+	if size == 0 {
+		return nil
+	}
+	return l.within(int(size), func() error {
+		_, err := io.CopyN(io.Discard, l.in, size)
+		return err
+	})
+}
+
+// within runs a read of n bytes under the deadline of a frame that has begun. A
+// peer that keeps one back would hold memory for ever.
+func (l *line) within(n int, read func() error) error {
+	if l.in.Buffered() >= n {
+		return read()
+	}
+	l.out.flush()
+	deadline := time.Now().Add(allowance(l.server.options.FrameTimeout, int64(n)))
+	if err := l.socket.SetReadDeadline(deadline); err != nil {
+		return err
+	}
+	transport.Hurry(l.socket)
+	switch err := read(); {
+	case errors.Is(err, io.EOF):
+		return io.ErrUnexpectedEOF
+	case isTimeout(err):
+		return errPeerTooSlow
+	case err != nil:
+		return err
+	}
+	return l.socket.SetReadDeadline(time.Time{})
+}
+
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
+}

@@ -1,0 +1,30 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// getOffset tells the stored offset of a consumer, or of a group to anybody who
+// may read the topic. Nothing stored is an empty body.
+func (c *conn) getOffset(ctx context.Context, r *request) {
+	m, err := wire.DecodeGetOffsetRequest(r.body)
+	if err != nil {
+		c.answer(r, nil)
+		return
+	}
+	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
+	if isGroupMissing(code) || isPlaceMissing(code) && code != galgo.CodePartitionNotFound {
+		code = c.missingAtGet(code)
+	}
+	switch {
+	case code != galgo.CodeOK:
+		c.refuse(r, code)
+	case !o.Found:
+		c.answer(r, nil)
+	default:
+		c.answer(r, wire.ConsumerOffset{PartitionID: o.Partition, CurrentOffset: o.Current, StoredOffset: o.Stored}.Append(nil))
+	}
+}

@@ -1,0 +1,66 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// poll serves messages. A poll for a consumer group is one of who.Member.
+func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
+	m, err := wire.DecodePollMessagesRequest(r.body)
+	isMember := m.Consumer.Kind == galgo.ConsumerGroup
+	if err != nil || isMember && !m.Partition.Present {
+		c.answerEmptyPoll(r, 0, 0)
+		return
+	}
+	p := c.pollOf(&m)
+	messages, code := c.Poll(ctx, who, &p)
+	if code == galgo.CodeTooManyConsumerOffsets && !c.stable {
+		code = galgo.CodeOK // the client does not know that code, and gets the messages again
+	}
+	switch {
+	case code != galgo.CodeOK:
+		if messages != nil {
+			messages.Release()
+		}
+		c.refusePoll(r, isMember, code)
+	case messages.Count == 0:
+		c.answerEmptyPoll(r, messages.Partition, messages.Current)
+		messages.Release()
+	default:
+		var prefix [wire.PollPrefixSize]byte
+		wire.PollPrefix{PartitionID: messages.Partition, CurrentOffset: messages.Current, Count: messages.Count}.Put(prefix[:])
+		c.answerLong(r, prefix[:], messages.Chunks, messages.Release)
+	}
+}
+
+func (c *conn) pollOf(m *wire.PollMessagesRequest) broker.Poll {
+	return broker.Poll{
+		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
+		Bytes: c.answerMax - wire.HeaderSize - wire.PollPrefixSize, Commit: m.AutoCommit,
+	}
+}
+
+// refusePoll answers a poll that fails. A member that does not have the partition is told to ask for its assignment
+// again, also if anything does not exist.
+func (c *conn) refusePoll(r *request, isMember bool, code galgo.Code) {
+	if isMember && isAssignmentOld(code) {
+		r.code = code
+		c.answerEmptyPoll(r, wire.PollPartitionResync, 0)
+		return
+	}
+	c.refuse(r, code)
+}
+
+func isAssignmentOld(code galgo.Code) bool {
+	return code == galgo.CodeConsumerGroupPartitionNotOwned || isPlaceMissing(code) || isGroupMissing(code)
+}
+
+func (c *conn) answerEmptyPoll(r *request, id uint32, current uint64) {
+	var prefix [wire.PollPrefixSize]byte
+	wire.PollPrefix{PartitionID: id, CurrentOffset: current}.Put(prefix[:])
+	c.answer(r, prefix[:])
+}

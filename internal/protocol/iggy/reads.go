@@ -1,0 +1,298 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// serveLocal answers a command that is not replicated, from the committed state
+// of this node.
+func (c *conn) serveLocal(ctx context.Context, r *request) {
+	switch r.Command {
+	case wire.CommandPing:
+		c.answer(r, nil)
+	case wire.CommandPollMessages:
+		who := r.session.Caller(r.Request)
+		who.Member = r.Client
+		c.poll(ctx, r, who)
+	case wire.CommandPollOnPrimary:
+		c.pollOnPrimary(ctx, r)
+	case wire.CommandGetPollRouting:
+		c.getPollRouting(r)
+	case wire.CommandGetOffsetRouting:
+		c.getOffsetRouting(r)
+	case wire.CommandAttachSession:
+		c.attachSession(ctx, r)
+	case wire.CommandGetConsumerOffset:
+		c.getOffset(ctx, r)
+	case wire.CommandGetGroups:
+		c.getGroups(ctx, r)
+	case wire.CommandGetLevel:
+		c.getLevel(ctx, r)
+	case wire.CommandGetDamage:
+		c.getDamage(ctx, r)
+	case wire.CommandGetAbilities:
+		c.getAbilities(r)
+	case wire.CommandStepDown:
+		c.stepDown(ctx, r)
+	case wire.CommandLegacyLogin, wire.CommandLegacyTokenLogin:
+		c.EndSession(r.session)
+		c.refuseSession(r, r.Client, wire.EvictionMalformedLogin)
+	case wire.CommandLogout, wire.CommandLoginRegister, wire.CommandLoginRegisterWithToken:
+		// They have operations of their own; sent like this they do nothing.
+		c.answer(r, nil)
+	default:
+		c.serveRead(ctx, r)
+	}
+}
+
+// reads are the commands that need no more than one look at what the node knows. What is missing here is refused by
+// refusal.
+var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
+	wire.CommandGetStats:           (*reader).stats,
+	wire.CommandGetSnapshot:        (*reader).snapshot,
+	wire.CommandGetClusterMetadata: (*reader).cluster,
+	wire.CommandDescribeOptions:    (*reader).describeOptions,
+	wire.CommandGetMe:              (*reader).me,
+	wire.CommandGetClient:          (*reader).client,
+	wire.CommandGetClients:         (*reader).clients,
+	wire.CommandGetUser:            (*reader).user,
+	wire.CommandGetUsers:           (*reader).users,
+	wire.CommandGetTokens:          (*reader).tokens,
+	wire.CommandGetStream:          (*reader).stream,
+	wire.CommandGetStreams:         (*reader).streams,
+	wire.CommandGetTopic:           (*reader).topic,
+	wire.CommandGetTopics:          (*reader).topics,
+	wire.CommandGetConsumerGroup:   (*reader).group,
+	wire.CommandGetConsumerGroups:  (*reader).groups,
+	wire.CommandSyncConsumerGroup:  (*reader).syncGroup,
+	wire.CommandGetRetention:       (*reader).retention,
+	wire.CommandGetOffsets:         (*reader).offsets,
+	wire.CommandGetUncommitted:     (*reader).uncommitted,
+}
+
+// timeless are the reads that may be answered from any state: they tell of this node, or
+// help to find another one.
+var timeless = map[wire.Command]bool{
+	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
+	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
+}
+
+// refusal is the status of a command that no read answers.
+func refusal(command wire.Command) galgo.Code {
+	if command.Known() {
+		// Known, but not offered this way: it has an operation of its own, it is
+		// never done (flush), or it comes with a later release.
+		return galgo.CodeFeatureUnavailable
+	}
+	return galgo.CodeInvalidCommand
+}
+
+// codeReplyTooLong is the status in place of a reply that would pass the largest
+// frame.
+const codeReplyTooLong = galgo.CodeInvalidSizeBytes
+
+// reader makes the body of an answer from what the broker tells. No body is the answer about what does not exist.
+type reader struct {
+	*broker.Query
+	conn    *conn
+	request *request
+	body    []byte
+}
+
+func (c *conn) serveRead(ctx context.Context, r *request) {
+	read, ok := reads[r.Command]
+	if !ok {
+		c.refuse(r, refusal(r.Command))
+		return
+	}
+	q, code := c.QueryNode(ctx, r.session), galgo.CodeOK
+	if !timeless[r.Command] {
+		q, code = c.Query(ctx, r.session)
+	}
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+		return
+	}
+	answer := reader{Query: q, conn: c, request: r}
+	if code := read(&answer, r.body); code != galgo.CodeOK {
+		c.refuse(r, code)
+		q.Done()
+		return
+	}
+	c.answerQuery(r, q, answer.body)
+}
+
+// longReply is the length in bytes from which a body is not copied. A shorter one gives back at once what was reserved
+// for it, which may be far more.
+const longReply = 16 << 10
+
+// answerQuery answers with a body that may be long; one that passes the largest frame is refused.
+func (c *conn) answerQuery(r *request, q *broker.Query, body []byte) {
+	switch {
+	case wire.HeaderSize+len(body) > int(c.server.options.FrameMax):
+		c.refuse(r, codeReplyTooLong)
+	case len(body) < longReply:
+		c.answer(r, body)
+	default:
+		c.answerLong(r, nil, [][]byte{body}, q.Done)
+		return
+	}
+	q.Done()
+}
+
+// full reports whether the body has passed the largest frame, so that building it
+// can end.
+func (a *reader) full() bool { return len(a.body) > int(a.conn.server.options.FrameMax) }
+
+// orNothing answers about what does not exist as if there were nothing to say.
+func orNothing(code, missing galgo.Code) galgo.Code {
+	if code == missing {
+		return galgo.CodeOK
+	}
+	return code
+}
+
+func (a *reader) user(body []byte) galgo.Code {
+	m, err := schema.DecodeUserRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	u, code := a.User(m.User)
+	if code == galgo.CodeOK {
+		a.body = u.Append(nil)
+	}
+	return orNothing(code, galgo.CodeResourceNotFound)
+}
+
+func (a *reader) users([]byte) galgo.Code {
+	all, code := a.Users()
+	if code != galgo.CodeOK {
+		return code
+	}
+	for u := range all {
+		if a.body = schema.AppendUsers(a.body, []schema.UserInfo{u}); a.full() {
+			break
+		}
+	}
+	return galgo.CodeOK
+}
+
+func (a *reader) tokens([]byte) galgo.Code {
+	all, code := a.Tokens()
+	if code != galgo.CodeOK {
+		return code
+	}
+	for t := range all {
+		a.body = wire.AppendTokens(a.body, []wire.TokenInfo{wire.TokenInfo(t)})
+	}
+	return galgo.CodeOK
+}
+
+func (a *reader) stream(body []byte) galgo.Code {
+	m, err := schema.DecodeStreamRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	s, code := a.Stream(m.Stream)
+	if code == galgo.CodeOK {
+		a.body = s.Append(nil)
+	}
+	return orNothing(code, galgo.CodeStreamIDNotFound)
+}
+
+func (a *reader) streams([]byte) galgo.Code {
+	all, code := a.Streams()
+	if code != galgo.CodeOK {
+		return code
+	}
+	for s := range all {
+		if a.body = s.Append(a.body); a.full() {
+			break
+		}
+	}
+	return galgo.CodeOK
+}
+
+func (a *reader) topic(body []byte) galgo.Code {
+	m, err := schema.DecodeTopicRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	t, code := a.Topic(m.Stream, m.Topic)
+	if isPlaceMissing(code) {
+		return galgo.CodeOK
+	}
+	if code == galgo.CodeOK {
+		a.body = t.Append(nil)
+	}
+	return code
+}
+
+func (a *reader) topics(body []byte) galgo.Code {
+	m, err := schema.DecodeStreamRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	count, all, code := a.Topics(m.Stream)
+	if code == galgo.CodeStreamIDNotFound {
+		a.body = schema.AppendTopics(nil, nil)
+		return galgo.CodeOK
+	}
+	if code != galgo.CodeOK {
+		return code
+	}
+	list := make([]schema.TopicInfo, 0, count)
+	for t := range all {
+		list = append(list, t)
+	}
+	a.body = schema.AppendTopics(nil, list)
+	return galgo.CodeOK
+}
+
+func (a *reader) group(body []byte) galgo.Code {
+	m, err := schema.DecodeGroupRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	g, code := a.Group(m.Stream, m.Topic, m.Group)
+	if code == galgo.CodeOK {
+		a.body = g.Append(nil)
+	}
+	return orNothing(code, galgo.CodeConsumerGroupIDNotFound)
+}
+
+func (a *reader) groups(body []byte) galgo.Code {
+	m, err := schema.DecodeTopicRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	all, code := a.Groups(m.Stream, m.Topic)
+	if code != galgo.CodeOK {
+		return code
+	}
+	for g := range all {
+		if a.body = schema.AppendGroups(a.body, []schema.GroupInfo{g}); a.full() {
+			break
+		}
+	}
+	return galgo.CodeOK
+}
+
+// syncGroup tells a member its partitions, under the client id that the header names.
+// An empty body says that it is none, whatever is missing.
+func (a *reader) syncGroup(body []byte) galgo.Code {
+	m, err := schema.DecodeGroupRequest(body)
+	if err != nil {
+		return galgo.CodeOK
+	}
+	assigned, code := a.Assignment(a.request.Client, m.Stream, m.Topic, m.Group)
+	if code == galgo.CodeOK {
+		a.body = assigned.Append(nil)
+	}
+	return orNothing(code, galgo.CodeConsumerGroupMemberNotFound)
+}

@@ -1,0 +1,118 @@
+package iggy
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// serve answers a request, or hands it to the node. It returns an error only when
+// the connection has to end. What the request holds of the byte budget is given
+// back here, unless a write took it over.
+func (c *conn) serve(ctx context.Context, r *request) error {
+	if r.session != nil {
+		// It may have been bound elsewhere while the body came.
+		r.session = c.Session()
+	}
+	c.Begin()
+	c.dispatch(ctx, r)
+	c.Done()
+	if !r.handed {
+		c.Served(broker.Served{Kind: r.kind(), Begun: c.Begun(), Code: r.code})
+	}
+	if r.charge > 0 {
+		c.Release(r.charge)
+		r.charge = 0
+	}
+	if ctx.Err() != nil {
+		return errStopped
+	}
+	return nil
+}
+
+func (c *conn) dispatch(ctx context.Context, r *request) {
+	switch {
+	case r.Operation == wire.OperationRegister:
+		c.register(ctx, r)
+	case r.session == nil:
+		c.serveUnbound(r)
+	case !c.Holds(r.session):
+		// The user was deleted, made inactive or given another password, which ended its sessions.
+		c.refuseSession(r, r.session.Client, wire.EvictionNoSession)
+	case r.Operation.IsInternal():
+		c.EndSession(r.session)
+		c.refuseSession(r, r.session.Client, wire.EvictionInvalidRequestOperation)
+	case !r.whole && r.Operation != wire.OperationNonReplicated:
+		c.refuse(r, galgo.CodeInvalidCommand) // too long, and thrown away
+	case r.RequestChecksum != [16]byte{} && (!r.whole || !r.ChecksumMatches(r.body)):
+		c.refuse(r, galgo.CodeInvalidFormat)
+	case r.Operation == wire.OperationLogout:
+		c.logout(ctx, r)
+	case r.Operation == wire.OperationNonReplicated:
+		c.serveLocal(ctx, r)
+	case r.Operation == wire.OperationDeleteSegments && !decodes(r.body, schema.DecodeDeleteSegmentsRequest):
+		c.answerUnframed(r)
+	case r.Operation.IsMetadata():
+		c.serveChange(ctx, r)
+	default:
+		c.serveWrite(r)
+	}
+}
+
+// kind is what the request is counted as.
+func (r *request) kind() broker.Kind {
+	switch {
+	case r.Operation == wire.OperationRegister:
+		return broker.KindLogin
+	case r.Operation == wire.OperationLogout:
+		return broker.KindLogout
+	case r.Operation == wire.OperationSendMessages:
+		return broker.KindSend
+	case r.Operation.IsPartition():
+		return broker.KindOffset
+	case r.Operation.IsMetadata():
+		return broker.KindChange
+	}
+	switch r.Command {
+	case wire.CommandPollMessages, wire.CommandPollOnPrimary:
+		return broker.KindPoll
+	case wire.CommandGetConsumerOffset:
+		return broker.KindOffset
+	}
+	return broker.KindRead
+}
+
+// answerUnframed answers a DeleteSegments that does not decode with an empty success, as clients expect. A
+// reply under this operation has no result section, so it cannot hold a code.
+func (c *conn) answerUnframed(r *request) {
+	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
+	h.Operation, h.Client, h.Commit = r.Operation, c.transportID(), c.server.broker.CommitOp()
+	c.push(&h, nil, nil, nil)
+}
+
+// decodes reports whether a body can be read.
+func decodes[T any](body []byte, decode func([]byte) (T, error)) bool {
+	_, err := decode(body)
+	return err == nil
+}
+
+// serveUnbound answers a connection that is not signed in. Besides signing in, it may ping and sign out; all
+// else is refused. The body was thrown away, since no answer depends on it.
+func (c *conn) serveUnbound(r *request) {
+	switch {
+	case r.Operation == wire.OperationLogout:
+		c.answerLogout(r, nil, 0)
+	case r.Operation != wire.OperationNonReplicated:
+		c.refuseSession(r, c.transportID(), wire.EvictionNoSession)
+	case r.Command == wire.CommandPing:
+		h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
+		c.push(&h, nil, nil, nil)
+	case r.Command == wire.CommandLegacyLogin || r.Command == wire.CommandLegacyTokenLogin:
+		c.refuseSession(r, r.Client, wire.EvictionMalformedLogin)
+	default:
+		c.refuse(r, galgo.CodeUnauthenticated)
+	}
+}

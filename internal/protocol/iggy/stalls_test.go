@@ -1,0 +1,60 @@
+package iggy
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// Each bad client takes as much of the budget as it can, and then neither sends nor reads.
+func TestStalledClientsDelayNobody(t *testing.T) {
+	const large = 4 << 20
+	for name, stall := range map[string]func(*edgeRig){
+		"announced send": func(r *edgeRig) {
+			p := r.signedIn()
+			h := p.header(wire.OperationSendMessages)
+			go p.conn.Write(h.AppendFrame(nil, make([]byte, large))[:wire.HeaderSize+1])
+		},
+		"announced classic send": func(r *edgeRig) {
+			go r.classicSignedIn().conn.Write(classicFrame(wire.CommandSendMessages, make([]byte, large))[:100])
+		},
+		"unread poll": func(r *edgeRig) {
+			p := r.signedIn()
+			p.send(p.commandHeader(wire.CommandPollMessages), pollBody(0, galgo.FromFirst(), 1000, false))
+		},
+		"unread classic poll": func(r *edgeRig) {
+			by := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
+			body := classicPoll(by, broker.Chosen{Present: true}, galgo.FromFirst(), 1000, false)
+			r.classicSignedIn().write(classicFrame(wire.CommandPollMessages, body))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t, func(o *rigOptions) { o.FrameMax = 2 * large; o.ByteBudget = 8 * large })
+				good, payload := r.signedIn(), strings.Repeat("x", 100<<10)
+				good.makeTopic(2)
+				for range 40 {
+					good.sendTo(0, payload)
+				}
+				start := time.Now()
+				for range 12 {
+					stall(r)
+					synctest.Wait()
+				}
+				good.sendTo(1, payload)
+				if got := payloads(good.poll(pollBody(1, galgo.FromFirst(), 10, false))); len(got) != 1 || time.Since(start) > 0 {
+					t.Errorf("%d messages after %v", len(got), time.Since(start))
+				}
+				good.sendTo(1, strings.Repeat("x", large))
+				if waited := time.Since(start); waited > 2*time.Second {
+					t.Errorf("a large send waited for %v", waited)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package iggy
+
+import (
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// serveWrite hands a send or an offset write to the broker. It is answered when the node is done; meanwhile
+// the connection serves the next request.
+func (c *conn) serveWrite(r *request) {
+	code := galgo.CodeInvalidCommand
+	switch r.Operation {
+	case wire.OperationSendMessages:
+		code = c.send(r)
+	case wire.OperationStoreConsumerOffset:
+		code = c.storeOffset(r)
+	case wire.OperationDeleteConsumerOffset:
+		code = c.deleteOffset(r)
+	}
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+	}
+}
+
+// send checks a batch and hands it on. Clients rely on the order of the checks: first the target, then the
+// right, then the batch.
+func (c *conn) send(r *request) galgo.Code {
+	m, err := wire.DecodeSendMessagesRequest(r.body)
+	if err != nil {
+		return galgo.CodeResourceNotFound
+	}
+	to, code := c.Destination(r.session, m.Stream, m.Topic, m.Partitioning)
+	if code != galgo.CodeOK {
+		return missingPlace(code)
+	}
+	numbered := r.RequestChecksum != [16]byte{}
+	if numbered && r.Client != r.session.Client {
+		// The number would be remembered under an id that is not this session's.
+		return galgo.CodeInvalidCommand
+	}
+	if err := m.CheckBatch(); err != nil {
+		return codeOf(err, galgo.CodeInvalidFormat)
+	}
+	var seen mark
+	if !numbered {
+		// A send whose outcome this connection was told to be open may come again in the same bytes.
+		seen = markOf(r, m.Batch)
+		if c.sends.repeated(r, seen) {
+			return galgo.CodeOK
+		}
+	}
+	place, code := to.Choose(m.Partitioning)
+	if code != galgo.CodeOK {
+		return missingPlace(code)
+	}
+	w := c.sends.begin(r, place, seen)
+	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Once: numbered}, w.sent)
+	return galgo.CodeOK
+}
+
+func codeOf(err error, otherwise galgo.Code) galgo.Code {
+	if code, ok := galgo.CodeOf(err); ok {
+		return code
+	}
+	return otherwise
+}
+
+// storeOffset and deleteOffset hand an offset write on.
+func (c *conn) storeOffset(r *request) galgo.Code {
+	m, err := wire.DecodeStoreOffsetRequest(r.body)
+	if err != nil {
+		return galgo.CodeResourceNotFound
+	}
+	target, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)
+	if code != galgo.CodeOK {
+		return missingAtStore(code)
+	}
+	w := c.sends.begin(r, target.Place, mark{})
+	c.StoreOffset(&target, m.Offset, w.stored)
+	return galgo.CodeOK
+}
+
+func (c *conn) deleteOffset(r *request) galgo.Code {
+	m, err := wire.DecodeDeleteOffsetRequest(r.body)
+	if err != nil {
+		return galgo.CodeResourceNotFound
+	}
+	target, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)
+	if code != galgo.CodeOK {
+		return c.missingAtDelete(code)
+	}
+	w := c.sends.begin(r, target.Place, mark{})
+	c.DeleteOffset(&target, w.stored)
+	return galgo.CodeOK
+}
+
+func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic galgo.Identifier, p broker.Chosen) (broker.OffsetTarget, galgo.Code) {
+	who, alive := c.caller(r)
+	if !alive {
+		return broker.OffsetTarget{}, galgo.CodeTransientNotAccepted
+	}
+	target, code := c.OffsetTarget(who, consumer, stream, topic, p)
+	return target, missingPlace(code)
+}
