@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"galgo/internal/protocol/kafka"
+	"galgo/internal/protocol/listener"
 	"galgo/internal/protocol/transport"
 )
 
@@ -48,7 +49,7 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	}
 	s := kafka.New(n.broker, &n.cfg, n.log)
 	defer s.Coordinate()()
-	return n.iggy.ServeWith(ctx, n.kafka, s.Serve)
+	return listener.Serve(ctx, n.kafka, n.broker, n.cfg.MessageBus.HandshakeGrace, s.Serve)
 }
 
 // kafkaDisplay is the bound address as the log shows it.

@@ -1,11 +1,12 @@
 package httpapi
 
 import (
-	"log/slog"
 	"net"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/protocol/listener"
 )
 
 // limited is a listener with a limited number of open connections. Further connections are closed at once, so that they do
@@ -31,10 +32,8 @@ func (l *limited) Accept() (net.Conn, error) {
 
 // enter takes one of the slots that all protocols share.
 func (s *Server) enter(c net.Conn) (leave func()) {
-	address := c.RemoteAddr().String()
-	slot := s.Broker.Admit(address, s.Config.MessageBus.HandshakeGrace, func() { c.Close() })
+	slot := listener.Admit(s.Broker, c.RemoteAddr().String(), s.Config.MessageBus.HandshakeGrace, func() { c.Close() })
 	if slot == nil {
-		s.Broker.Fault("connection refused: as many are open as may be", slog.String("address", address), slog.Int("limit", s.Broker.Connections()))
 		return nil
 	}
 	s.open.Add(1)

@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/codec"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/listener"
 )
 
 // Defaults of Options.
@@ -17,8 +18,6 @@ const (
 	DefaultReplyQueueBytes = 1 << 20
 	DefaultFrameTimeout    = 30 * time.Second
 	DefaultWriteTimeout    = 30 * time.Second
-
-	DefaultHandshakeTimeout = 10 * time.Second
 )
 
 // Fixed bounds of the edge.
@@ -41,9 +40,6 @@ const (
 	// openSendsMax bounds the sends of a connection whose outcome a client was
 	// told to be open, and which it may therefore send again.
 	openSendsMax = 64
-	// acceptRetryMin and acceptRetryMax bound the pause after a failed accept.
-	acceptRetryMin = 5 * time.Millisecond
-	acceptRetryMax = time.Second
 )
 
 // Options bound the connections of clients. Everything has a default.
@@ -75,7 +71,7 @@ func (o Options) withDefaults() Options {
 	o.ReplyQueueBytes = cmp.Or(o.ReplyQueueBytes, DefaultReplyQueueBytes)
 	o.FrameTimeout = cmp.Or(o.FrameTimeout, DefaultFrameTimeout)
 	o.WriteTimeout = cmp.Or(o.WriteTimeout, DefaultWriteTimeout)
-	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, DefaultHandshakeTimeout)
+	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, listener.DefaultHandshakeTimeout)
 	return o
 }
 

@@ -32,9 +32,9 @@ var advices = []advice{
 	{"nothing: this node catches up with the others", false,
 		[]string{"ops of the log are missing here", "the missing ops have come", "a checkpoint is taken from", "the transfer of a checkpoint"}},
 	{"raise limits.connections and the limit of open files, or find the client that keeps so many: galgo client list", false,
-		[]string{"connection refused: as many", "fewer connections than configured"}},
+		[]string{"connection refused: limits.connections", "fewer connections than configured"}},
 	{"check the port, the TLS settings and the credentials of the client at this address", false,
-		[]string{"connection not opened", "connection closed: the peer is no client", "session refused or ended"}},
+		[]string{"connection closed: the TLS or WebSocket handshake failed", "connection closed: the peer is no client", "session refused or ended"}},
 	{"before other machines can reach this server: galgo user password", false, []string{"root user made with the well-known"}},
 	{"check the time service", false, []string{"the clock"}},
 }
