@@ -32,7 +32,7 @@ type Backend interface {
 	// carry a secret, which come as metadata.NewUser, NewPassword and NewToken;
 	// 1 Register (User authenticated by the broker, Body a metadata.Credential),
 	// 3 Logout and 98 Detach.
-	Metadata(req metadata.Request, done func(metadata.Answer))
+	Metadata(req metadata.Request, done func(metadata.Response))
 
 	// Send stores a batch in a partition group. req.Batch is owned by the node
 	// from now on and must have passed wire validation.

@@ -50,7 +50,7 @@ func (c *Conn) auditChange(s *Session, r Repeat, change *Change) (a auditedChang
 }
 
 // finish writes the records with the outcomes that the answer has.
-func (a auditedChange) finish(answer metadata.Answer) {
+func (a auditedChange) finish(answer metadata.Response) {
 	if len(a.records) == 0 {
 		return
 	}
@@ -137,7 +137,7 @@ func (n names) of(fields schema.Body) []slog.Attr {
 	case schema.UpdateTopicRequest:
 		return append(n.topic(f.Stream, f.Topic), slog.String("new_name", f.Name), listOf("options", topicOptions(f.Options)))
 	case metadata.TopicAlteration:
-		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Kafka))))
+		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs))))
 	case schema.TopicRequest:
 		return n.topic(f.Stream, f.Topic)
 	case schema.PartitionsRequest:

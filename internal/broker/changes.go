@@ -36,7 +36,7 @@ type Repeat struct {
 }
 
 // Change runs a change for a session, at most once, and waits for it.
-func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Answer {
+func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Response {
 	if notify := c.broker.events.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
 		(*notify)()
 	}
@@ -47,7 +47,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) 
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,
 	}, audited.finish)
 	if !ok {
-		reply = metadata.Answer{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
+		reply = metadata.Response{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
 	}
 	audited.finish(reply)
 	c.reportLimits(&reply)
@@ -64,17 +64,17 @@ func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) 
 
 // refused is the answer to a change that does not reach the node: one that may be accepted later, or one that was
 // wrong.
-func refused(op schema.Operation, code galgo.Code) metadata.Answer {
+func refused(op schema.Operation, code galgo.Code) metadata.Response {
 	outcome := metadata.OutcomeStatus
 	if code.Retriable() {
 		outcome = metadata.OutcomeResult
 	}
-	return metadata.Answer{Outcome: outcome, Operation: op, Code: code}
+	return metadata.Response{Outcome: outcome, Operation: op, Code: code}
 }
 
 // tellNewTopics is the body of an answer, with all that clients are told of the topics that it made: the state keeps
 // a shorter answer.
-func tellNewTopics(reply *metadata.Answer) []byte {
+func tellNewTopics(reply *metadata.Response) []byte {
 	switch reply.Operation {
 	case schema.OperationBundle:
 		return schema.WithNewTopics(reply.Body, tellNewTopic)
@@ -91,6 +91,6 @@ func tellNewTopic(payload []byte) []byte {
 	if err != nil {
 		return payload
 	}
-	details.TellDurability()
+	details.AddDurabilityOptions()
 	return details.Append(nil)
 }

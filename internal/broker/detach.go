@@ -22,7 +22,7 @@ const (
 // detacher reports sessions that have lost their connection to the metadata group, so that other members of their
 // consumer groups get their partitions. It retries each report until it is accepted.
 type detacher struct {
-	propose func(metadata.Request, func(metadata.Answer))
+	propose func(metadata.Request, func(metadata.Response))
 	clock   clock.Clock
 	log     *slog.Logger
 	wake    await.Signal
@@ -77,7 +77,7 @@ func (d *detacher) run() {
 	for {
 		for _, r := range d.take() {
 			request := metadata.Request{Operation: r.operation, Client: r.client, Session: r.epoch, User: r.user}
-			d.propose(request, func(a metadata.Answer) { d.finish(r, isRetriable(a)) })
+			d.propose(request, func(a metadata.Response) { d.finish(r, isRetriable(a)) })
 		}
 		wakeAt, stopped := d.nextWake()
 		if stopped {
@@ -134,6 +134,6 @@ func (d *detacher) nextWake() (at time.Time, stopped bool) {
 }
 
 // isRetriable reports whether the same request may be accepted later.
-func isRetriable(a metadata.Answer) bool {
+func isRetriable(a metadata.Response) bool {
 	return (a.Outcome == metadata.OutcomeResult || a.Outcome == metadata.OutcomeStatus) && a.Code.Retriable()
 }

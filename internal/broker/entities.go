@@ -156,7 +156,7 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	info := metadata.TopicInfo(t)
 	info.Size, info.MessagesCount = q.sumOfTopic(t)
-	info.TellDurability()
+	info.AddDurabilityOptions()
 	return info
 }
 

@@ -15,9 +15,9 @@ import (
 func TestOnceWithSecrets(t *testing.T) {
 	r := newRig(t)
 	who := r.root()
-	create := func(key string, sum byte, name string) metadata.Answer {
+	create := func(key string, sum byte, name string) metadata.Response {
 		c, _ := r.connect()
-		return c.Once(t.Context(), &who, key, [16]byte{sum}, func(s *broker.Session, r broker.Repeat) metadata.Answer {
+		return c.Once(t.Context(), &who, key, [16]byte{sum}, func(s *broker.Session, r broker.Repeat) metadata.Response {
 			return c.CreateUser(t.Context(), s, r, broker.NewUser{Name: name, Password: "secret", Active: true})
 		})
 	}
@@ -46,7 +46,7 @@ func TestOnceThatIsGivenUp(t *testing.T) {
 	ctx, give := context.WithCancel(t.Context())
 	held := make(chan func(), 1)
 	r.node.Between(func() {
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if req.Operation != schema.OperationRegister {
 				return false
 			}

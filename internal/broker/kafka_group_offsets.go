@@ -54,7 +54,7 @@ func (k *keptOffsets) find(group uint64, kind galgo.ConsumerKind, key uint32) (*
 
 // lastRead is a commit as the offset of the last message that was read.
 func lastRead(g *metadata.ConsumerGroup, p *metadata.Partition) (offset uint64, stored bool) {
-	o, _ := g.Kafka.Offset(p.ID)
+	o, _ := g.Subscription.Offset(p.ID)
 	return position.Before(uint64(max(o.Next, 0)))
 }
 
@@ -133,7 +133,7 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 	if g == nil {
 		return partition.OffsetReply{Code: galgo.CodeResourceNotFound}
 	}
-	if since, owns := g.Tenure(w.Member, p.ID); !owns || since != w.Tenure {
+	if since, owns := g.OwnerEpoch(w.Member, p.ID); !owns || since != w.Tenure {
 		return partition.OffsetReply{Code: galgo.CodeResourceNotFound}
 	}
 	if code := k.reaches(w.Group, uint64(w.next)); code != galgo.CodeOK {
@@ -142,10 +142,10 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 	c := metadata.MemberCommit{
 		Partition: w.Group, Purges: w.purges, Group: g.ID, Generation: g.Generation, Member: w.Member, Next: w.next, Monotone: w.Monotone,
 	}
-	_, code := resultOf(await.Result(k.clock, func(done func(metadata.Answer)) {
+	_, code := resultOf(await.Result(k.clock, func(done func(metadata.Response)) {
 		k.Metadata(metadata.Request{Operation: schema.OperationMemberCommit, User: w.User, Body: c.Encode()}, done)
 	}))
-	if code == metadata.KafkaOutdated {
+	if code == metadata.GroupOutdated {
 		code = galgo.CodeTransientNotAccepted
 	}
 	// A node that hands partitions over waits for the commits of their owners.
@@ -169,7 +169,7 @@ func (k *keptOffsets) reaches(group, next uint64) galgo.Code {
 }
 
 // resultOf reads the answer to an operation that belongs to no session.
-func resultOf(a metadata.Answer) (payload []byte, _ galgo.Code) {
+func resultOf(a metadata.Response) (payload []byte, _ galgo.Code) {
 	if a.Outcome != metadata.OutcomeReply {
 		return nil, cmp.Or(a.Code, galgo.CodeError)
 	}
@@ -184,7 +184,7 @@ func resultOf(a metadata.Answer) (payload []byte, _ galgo.Code) {
 func keptActivity(view *metadata.View, t *metadata.Topic) (sum uint64) {
 	for g := range view.ConsumerGroups(t) {
 		if g.KeepsOffsets() {
-			sum += g.Kafka.Used
+			sum += g.Subscription.Used
 		}
 	}
 	return sum

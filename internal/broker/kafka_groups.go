@@ -22,22 +22,22 @@ func (c *Conn) Coordinating() (*metadata.View, bool) {
 // MayUseKafkaGroup reports whether a user may send requests to the coordinator of a group. While the group has
 // members, that takes the right to use it in all topics that they read. Members that read no topic, such as the
 // workers of Kafka Connect, admit their own user and those who may see every topic. An empty group is open to all
-// who may poll something: what it holds in a topic is protected there, by metadata.View.MayUseGroupAsKafka.
+// who may poll something: what it holds in a topic is protected there, by metadata.View.MayUseCoordinatedGroup.
 func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	shares, read := view.KafkaShares(name), false
+	shares, read := view.Subscriptions(name), false
 	if view.Level() < schema.Level3 && !usesAny(view, who, shares) { // its user could not reclaim it
 		return false
 	}
 	for _, g := range shares {
-		if len(g.KafkaMembers()) == 0 {
+		if len(g.Subscribers()) == 0 {
 			continue
 		}
-		if !view.MayUseGroupAsKafka(who, g) {
+		if !view.MayUseCoordinatedGroup(who, g) {
 			return false
 		}
 		read = true
 	}
-	if k, ok := view.KafkaGroup(name); ok && k.Members > 0 && !read && k.By != who {
+	if k, ok := view.CoordinatedGroup(name); ok && k.Members > 0 && !read && k.By != who {
 		return view.AllowsEverywhere(who, metadata.RuleGetTopic)
 	}
 	return read || view.AllowsSomewhere(who, metadata.RulePoll)
@@ -45,29 +45,29 @@ func MayUseKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool
 
 // MaySeeKafkaGroup reports whether a group is listed and described to a user.
 func MaySeeKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	return MayUseKafkaGroup(view, who, name) && usesAny(view, who, view.KafkaShares(name))
+	return MayUseKafkaGroup(view, who, name) && usesAny(view, who, view.Subscriptions(name))
 }
 
 // MayJoinKafkaGroup reports whether a user may use a group, or may end its members to do so.
 func MayJoinKafkaGroup(view *metadata.View, who metadata.Actor, name string) bool {
-	return MayUseKafkaGroup(view, who, name) || view.MayReclaimKafkaGroup(who, name)
+	return MayUseKafkaGroup(view, who, name) || view.MayReclaimGroup(who, name)
 }
 
 // usesAny reports whether a user may use one of the shares of a group, or there is none.
 func usesAny(view *metadata.View, who metadata.Actor, shares []*metadata.ConsumerGroup) bool {
-	return len(shares) == 0 || slices.ContainsFunc(shares, func(g *metadata.ConsumerGroup) bool { return view.MayUseGroupAsKafka(who, g) })
+	return len(shares) == 0 || slices.ContainsFunc(shares, func(g *metadata.ConsumerGroup) bool { return view.MayUseCoordinatedGroup(who, g) })
 }
 
 // KafkaWritten is what a write of a Kafka group has done.
 type KafkaWritten struct {
 	Version  uint64
-	Outcomes []metadata.KafkaOutcome // of its commits
+	Outcomes []metadata.CommitResult // of its commits
 }
 
 // WriteKafkaGroup runs a write, with the adoptions that its commits need. The caller has checked that
 // those who asked may poll the topics; by is one of them. CodeFeatureUnavailable says that a node of
 // the cluster would stop at the operation.
-func (c *Conn) WriteKafkaGroup(ctx context.Context, by metadata.Actor, w metadata.KafkaWrite) (KafkaWritten, galgo.Code) {
+func (c *Conn) WriteKafkaGroup(ctx context.Context, by metadata.Actor, w metadata.GroupWrite) (KafkaWritten, galgo.Code) {
 	if !c.Cluster().Levels.Supports(schema.Level2) {
 		return KafkaWritten{}, galgo.CodeFeatureUnavailable
 	}
@@ -78,20 +78,20 @@ func (c *Conn) WriteKafkaGroup(ctx context.Context, by metadata.Actor, w metadat
 		}
 	}
 	c.Begin()
-	a, ok := c.propose(ctx, metadata.Request{Operation: schema.OperationKafkaWrite, User: by.User, Body: w.Encode()}, nil)
+	a, ok := c.propose(ctx, metadata.Request{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}, nil)
 	if !ok {
 		return KafkaWritten{}, galgo.CodeTransientNotCommitted
 	}
 	payload, code := resultOf(a)
 	written := KafkaWritten{Version: a.Op}
 	for _, b := range payload {
-		written.Outcomes = append(written.Outcomes, metadata.KafkaOutcome(b))
+		written.Outcomes = append(written.Outcomes, metadata.CommitResult(b))
 	}
 	return written, code
 }
 
 // unadopted lists the consumer groups without members that a write commits in, and whose partitions have their offsets.
-func unadopted(view *metadata.View, w *metadata.KafkaWrite) (list []*metadata.ConsumerGroup) {
+func unadopted(view *metadata.View, w *metadata.GroupWrite) (list []*metadata.ConsumerGroup) {
 	for _, commit := range w.Commits {
 		if p, ok := view.PartitionOf(commit.Group); ok {
 			if g := groupNamed(view, p, w.Name); g != nil && !g.KeepsOffsets() && len(g.Members) == 0 && !slices.Contains(list, g) {
@@ -109,8 +109,8 @@ func groupNamed(view *metadata.View, p *metadata.Partition, name string) *metada
 }
 
 // adoption reads the offsets of a group behind a claim of each partition: former members cannot store any more.
-func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Actor, g *metadata.ConsumerGroup) (metadata.KafkaAdoption, bool) {
-	a := metadata.KafkaAdoption{Group: g.ID, Generation: g.Generation}
+func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Actor, g *metadata.ConsumerGroup) (metadata.Adoption, bool) {
+	a := metadata.Adoption{Group: g.ID, Generation: g.Generation}
 	for p := range view.Partitions(view.TopicOfGroup(g)) {
 		if p.ID == 0 {
 			a.Topic, a.Purges = p.Group, p.PurgeGeneration
@@ -131,23 +131,23 @@ func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Ac
 	return a, true
 }
 
-func (c *Conn) storedAsCommit(ctx context.Context, g *metadata.ConsumerGroup, p *metadata.Partition) (metadata.KafkaOffset, bool, galgo.Code) {
+func (c *Conn) storedAsCommit(ctx context.Context, g *metadata.ConsumerGroup, p *metadata.Partition) (metadata.CommittedOffset, bool, galgo.Code) {
 	// The peek fails until the last purge has reached the partition, and has dropped its offsets.
 	if _, _, code := c.peek(ctx, p, galgo.FromLast(), false); code != galgo.CodeOK {
-		return metadata.KafkaOffset{}, false, code
+		return metadata.CommittedOffset{}, false, code
 	}
 	r, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) {
 		c.broker.backend.Offset(p.Group, galgo.ConsumerGroup, g.ID, done)
 	})
-	return metadata.KafkaOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, code
+	return metadata.CommittedOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, code
 }
 
-// KafkaOffset tells where the consumer group of a name goes on in a partition of the view, whichever
+// CommittedOffset tells where the consumer group of a name goes on in a partition of the view, whichever
 // protocol has stored that.
-func (c *Conn) KafkaOffset(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ metadata.KafkaOffset, found bool, _ galgo.Code) {
+func (c *Conn) KafkaOffset(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ metadata.CommittedOffset, found bool, _ galgo.Code) {
 	g := groupNamed(view, p, name)
 	if g == nil {
-		return metadata.KafkaOffset{}, false, galgo.CodeOK
+		return metadata.CommittedOffset{}, false, galgo.CodeOK
 	}
 	if !g.KeepsOffsets() {
 		o, found, code := c.storedAsCommit(ctx, g, p)
@@ -162,6 +162,6 @@ func (c *Conn) KafkaOffset(ctx context.Context, view *metadata.View, name string
 			return o, false, galgo.CodeOK
 		}
 	}
-	o, found := g.Kafka.Offset(p.ID)
+	o, found := g.Subscription.Offset(p.ID)
 	return o, found, galgo.CodeOK
 }

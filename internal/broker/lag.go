@@ -91,7 +91,7 @@ func Abandoned(g *metadata.ConsumerGroup) bool { return g.Abandoned(uint64(time.
 // itself has an offset of the group.
 func lacksCommit(g *metadata.ConsumerGroup, p *metadata.Partition, stored bool) bool {
 	if g.KeepsOffsets() {
-		o, committed := g.Kafka.Offset(p.ID)
+		o, committed := g.Subscription.Offset(p.ID)
 		stored = committed && o.Next >= 0
 	}
 	return g.ChoosesStart() && !stored

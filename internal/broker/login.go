@@ -198,7 +198,7 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *Iden
 	by.Home = c.broker.options.Home
 	token := tokenOf(c.broker.backend.View(), who) // if it is gone already, the login is refused
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
-	reply, ok := c.propose(ctx, request, func(late metadata.Answer) {
+	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
 		if late.Outcome == metadata.OutcomeReply {
 			c.broker.detacher.add(detachRequest{client, late.Op, request.User, end})
 		}

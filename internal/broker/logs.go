@@ -13,7 +13,7 @@ import (
 
 // Log is a partition for a client that keeps its own offsets, and asks about many partitions at a time. Such a
 // client would not notice that offsets begin at 0 again. So all offsets of a Log, also those in its figures, count
-// from metadata.Partition.KafkaBase.
+// from metadata.Partition.EpochBase.
 type Log struct {
 	partition *metadata.Partition
 	// Figures are those of this node when the log was opened. They may be out of date; a read is not.
@@ -37,8 +37,8 @@ func (c *Conn) OpenLog(s *Session, t *metadata.Topic, id uint32, rule metadata.R
 		return Log{}, galgo.CodeUnauthorized
 	}
 	figures, _ := c.broker.backend.Stats(p.Group)
-	figures.FirstOffset += p.KafkaBase()
-	figures.CurrentOffset += p.KafkaBase()
+	figures.FirstOffset += p.EpochBase()
+	figures.CurrentOffset += p.EpochBase()
 	figures.Behind = figures.Behind || figures.Generation != p.PurgeGeneration
 	return Log{p, figures}, galgo.CodeOK
 }
@@ -49,7 +49,7 @@ func (c *Conn) OffsetsRule(s *Session, t *metadata.Topic) metadata.Rule {
 }
 
 // Base is the offset of the first message that the log has had since its last purge.
-func (l *Log) Base() uint64 { return l.partition.KafkaBase() }
+func (l *Log) Base() uint64 { return l.partition.EpochBase() }
 
 // Resume returns the offset at which a client goes on that asks for one. From an offset of before a purge, or of a partition
 // that was removed, it goes on at the base: an error would send most clients to the end, past all that was sent since. Only
@@ -60,7 +60,7 @@ func (l *Log) Resume(offset int64) int64 {
 		return offset
 	}
 	if purged := l.Figures.Purged; purged != nil && offset > 0 {
-		if base, ok := l.partition.KafkaBaseBefore(purged.Generation); ok && uint64(offset) < base+purged.End {
+		if base, ok := l.partition.EpochBaseAt(purged.Generation); ok && uint64(offset) < base+purged.End {
 			return offset
 		}
 	}

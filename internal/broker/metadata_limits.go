@@ -21,7 +21,7 @@ func (b *Broker) metadataLimits() (limits []Limit) {
 }
 
 // reportLimits counts and logs the changes in an answer that a limit has refused.
-func (c *Conn) reportLimits(answer *metadata.Answer) {
+func (c *Conn) reportLimits(answer *metadata.Response) {
 	results := schema.Bundle{{Operation: answer.Operation, Code: answer.Code}}
 	if answer.Outcome == metadata.OutcomeReply {
 		code, payload, _ := schema.SplitResult(answer.Body)

@@ -83,20 +83,20 @@ const onceTries = 5
 // With a key, a change that comes again gets the answer of the first one, for as long as the client table remembers
 // the guest; another change with the same key gets metadata.OutcomeDrop. sum tells one from the other; of a change with
 // a secret only what it is about is compared.
-func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte, run func(*Session, Repeat) metadata.Answer) metadata.Answer {
+func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte, run func(*Session, Repeat) metadata.Response) metadata.Response {
 	client := c.broker.sessionlessID(who.Actor, key)
 	end := schema.OperationLogout
 	if key != "" {
 		end = schema.OperationDetach // which the table remembers
 	}
-	var a metadata.Answer
+	var a metadata.Response
 	for range onceTries {
 		in, no := c.openSession(ctx, client, who, end)
 		switch {
 		case no.End != 0:
-			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: no.End}
+			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: no.End}
 		case no.Refused():
-			return metadata.Answer{Outcome: metadata.OutcomeResult, Code: no.Code}
+			return metadata.Response{Outcome: metadata.OutcomeResult, Code: no.Code}
 		}
 		a = run(in.Session, Repeat{Number: 1, Sum: sum, Entry: in.Born, guest: true})
 		if a.Outcome != metadata.OutcomeEvict || a.Reason != schema.EndReplaced {
@@ -104,7 +104,7 @@ func (c *Conn) Once(ctx context.Context, who *Identity, key string, sum [16]byte
 			return a
 		}
 	}
-	return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: a.Operation, Code: galgo.CodeTransientNotAccepted}
+	return metadata.Response{Outcome: metadata.OutcomeResult, Operation: a.Operation, Code: galgo.CodeTransientNotAccepted}
 }
 
 // Forget frees the place that Once took in the client table, when the change will not come again.

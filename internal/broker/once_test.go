@@ -14,13 +14,13 @@ const deleteTopic = schema.OperationDeleteTopic
 
 var topicBody = schema.TopicRequest{Stream: stream, Topic: topic}
 
-func createStream(c *broker.Conn, t *testing.T, name string) func(*broker.Session, broker.Repeat) metadata.Answer {
-	return func(s *broker.Session, r broker.Repeat) metadata.Answer {
+func createStream(c *broker.Conn, t *testing.T, name string) func(*broker.Session, broker.Repeat) metadata.Response {
+	return func(s *broker.Session, r broker.Repeat) metadata.Response {
 		return c.Change(t.Context(), s, r, broker.ChangeOf(schema.OperationCreateStream, schema.CreateStreamRequest{Name: name}))
 	}
 }
 
-func codeOf(t *testing.T, a metadata.Answer) galgo.Code {
+func codeOf(t *testing.T, a metadata.Response) galgo.Code {
 	t.Helper()
 	if a.Outcome != metadata.OutcomeReply {
 		return a.Code
@@ -36,7 +36,7 @@ func codeOf(t *testing.T, a metadata.Answer) galgo.Code {
 func TestOnce(t *testing.T) {
 	r := newRig(t)
 	who := r.root()
-	once := func(key string, sum byte, name string) metadata.Answer {
+	once := func(key string, sum byte, name string) metadata.Response {
 		c, _ := r.connect()
 		return c.Once(t.Context(), &who, key, [16]byte{sum}, createStream(c, t, name))
 	}

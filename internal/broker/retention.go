@@ -78,7 +78,7 @@ type StoredOffsets struct {
 // Retention explains what a topic keeps that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t)}
-	configs := t.Options.Kafka
+	configs := t.Options.Configs
 	for name, value := range configs.All {
 		r.KafkaConfigs = append(r.KafkaConfigs, KafkaConfig{name, value, configs.HasEffect(name)})
 	}

@@ -42,8 +42,8 @@ func TestAbandonedGroupIsNotMeasured(t *testing.T) {
 	r.makeTopic(1)
 	commit := func(group string) {
 		for p := range r.node.View().AllPartitions() {
-			w := metadata.KafkaWrite{Name: group, Commits: []metadata.KafkaCommit{metadata.CommitIn(p, 0, 0, "")}}
-			r.node.Apply(metadata.Input{Operation: schema.OperationKafkaWrite, Body: w.Encode()})
+			w := metadata.GroupWrite{Name: group, Commits: []metadata.Commit{metadata.CommitIn(p, 0, 0, "")}}
+			r.node.Apply(metadata.Input{Operation: schema.OperationGroupWrite, Body: w.Encode()})
 		}
 	}
 	commit("abandoned") // the node's clock is years behind

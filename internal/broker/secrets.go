@@ -29,7 +29,7 @@ type NewUser struct {
 }
 
 // CreateUser makes a user. The answer to a success has schema.UserDetails.
-func (c *Conn) CreateUser(ctx context.Context, s *Session, r Repeat, u NewUser) metadata.Answer {
+func (c *Conn) CreateUser(ctx context.Context, s *Session, r Repeat, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
 	user := metadata.NewUser{Username: u.Name, Active: u.Active}
 	view := c.broker.backend.View()
@@ -49,7 +49,7 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r Repeat, u NewUser) 
 
 // sealed runs a change that had a secret. about is the user or the token that it is about. A guest's request needs a
 // sum, since its number is that of any other request with the same key.
-func (c *Conn) sealed(ctx context.Context, s *Session, r Repeat, op schema.Operation, about []byte, fields schema.Body) metadata.Answer {
+func (c *Conn) sealed(ctx context.Context, s *Session, r Repeat, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
 	public := Repeat{Number: r.Number}
 	if r.guest {
 		public.Sum = sumAbout(op, about)
@@ -67,7 +67,7 @@ func repeated(view *metadata.View, s *Session, r Repeat) bool {
 
 // SetPermissions replaces what a user may do; nil takes every right away. Only the permissions of those who may
 // change them go on to the node.
-func (c *Conn) SetPermissions(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, to *galgo.Permissions) metadata.Answer {
+func (c *Conn) SetPermissions(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
 	view := c.broker.backend.View()
 	change := metadata.NewPermissions{User: user}
 	switch _, known := view.User(user); {
@@ -83,7 +83,7 @@ func (c *Conn) SetPermissions(ctx context.Context, s *Session, r Repeat, user ga
 
 // ChangePassword replaces a password. It compares the current one, which replicas cannot do. A refusal goes into
 // the log with the change, so that it is answered and remembered like any other.
-func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, current, next string) metadata.Answer {
+func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, current, next string) metadata.Response {
 	const op = schema.OperationChangePassword
 	view := c.broker.backend.View()
 	password := metadata.NewPassword{User: user}
@@ -132,7 +132,7 @@ func (c *Conn) rehash(ctx context.Context, u *metadata.User, current, next strin
 // CreateToken makes an access token of the caller. It expires so many µs from now; 0 and galgo.Never mean that it
 // does not. The token is returned if it was made, this once: neither a refusal has one, nor the answer to an
 // earlier request that had the same number.
-func (c *Conn) CreateToken(ctx context.Context, s *Session, r Repeat, name string, expiry uint64) (a metadata.Answer, token string) {
+func (c *Conn) CreateToken(ctx context.Context, s *Session, r Repeat, name string, expiry uint64) (a metadata.Response, token string) {
 	token = auth.NewToken()
 	a = c.sealed(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})
 	var ok [4]byte

@@ -36,7 +36,7 @@ func (t *Tenures) Unclaimed(g *metadata.ConsumerGroup, member galgo.ClientID, p 
 	if !g.MayPoll(member, p.ID) {
 		return 0, false
 	}
-	since, _ = g.Tenure(member, p.ID)
+	since, _ = g.OwnerEpoch(member, p.ID)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	claimed, ok := t.of[tenantOf(g, member)][p.Group]
@@ -67,7 +67,7 @@ func (t *Tenures) Since(g *metadata.ConsumerGroup, member galgo.ClientID, p *met
 	if claimed, ok := t.of[tenantOf(g, member)][p.Group]; ok {
 		return claimed
 	}
-	since, _ := g.Tenure(member, p.ID)
+	since, _ := g.OwnerEpoch(member, p.ID)
 	return since
 }
 

@@ -24,6 +24,6 @@ func (c *Conn) Refresh(ctx context.Context) bool {
 }
 
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.
-func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Answer)) (metadata.Answer, bool) {
-	return Ask(ctx, c, func(done func(metadata.Answer)) { c.broker.backend.Metadata(request, done) }, late)
+func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Response)) (metadata.Response, bool) {
+	return Ask(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)
 }

@@ -160,7 +160,7 @@ func TestRetryAfterRestartGetsTheFirstAnswer(t *testing.T) {
 	w.bootstrap()
 	s, _ := w.login(galgo.ClientID{3})
 	var requests []metadata.Request
-	var first []metadata.Answer
+	var first []metadata.Response
 	for i := range 8 {
 		req := metadata.Request{
 			Operation: schema.OperationCreateStream, Client: s.id, Session: s.epoch, Request: uint64(i + 1),

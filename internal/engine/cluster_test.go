@@ -201,10 +201,10 @@ func (c *cluster) asking(what string, ask func(w *world, done func(ok bool))) {
 }
 
 // metadata runs a metadata operation, at whichever node takes it, and returns the answer.
-func (c *cluster) metadata(req metadata.Request) (reply metadata.Answer) {
+func (c *cluster) metadata(req metadata.Request) (reply metadata.Response) {
 	c.t.Helper()
 	c.asking(fmt.Sprintf("operation %v is answered", req.Operation), func(w *world, done func(bool)) {
-		w.engine.Metadata(req, func(r metadata.Answer) { reply = r; done(r.Outcome == metadata.OutcomeReply) })
+		w.engine.Metadata(req, func(r metadata.Response) { reply = r; done(r.Outcome == metadata.OutcomeReply) })
 	})
 	return reply
 }
@@ -255,7 +255,7 @@ func (c *cluster) begin() (admin *session, group func(topic string, partition ui
 	}
 }
 
-func (c *cluster) call(s *session, op schema.Operation, body []byte) metadata.Answer {
+func (c *cluster) call(s *session, op schema.Operation, body []byte) metadata.Response {
 	s.request++
 	return c.metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: body})
 }

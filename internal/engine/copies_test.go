@@ -110,7 +110,7 @@ func rotOnEveryNode(t *testing.T) {
 
 // downgrade does what a galgo without copies does before it takes part.
 func downgrade(t *testing.T, d *memdisk.Disk) {
-	if err := disk.Replace(d, "LIFE", [][]byte{superblock.Life{Number: 7}.Append(nil)}); err != nil {
+	if err := disk.Replace(d, "LIFE", [][]byte{superblock.Boot{Number: 7}.Append(nil)}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -127,7 +127,7 @@ func TestCopiesThatProveNothingAreNotUsed(t *testing.T) {
 			{"both damaged", func(d *memdisk.Disk) { flipLast(d, name+".copy") }, file.damaged},
 			{"no copy", func(d *memdisk.Disk) { d.Delete(name + ".copy") }, file.damaged},
 			{"an earlier release ran", func(d *memdisk.Disk) { downgrade(t, d) }, file.damaged},
-			{"an earlier release was killed", func(d *memdisk.Disk) { d.Put("LIFE.tmp", superblock.Life{}.Append(nil)) }, file.damaged},
+			{"an earlier release was killed", func(d *memdisk.Disk) { d.Put("LIFE.tmp", superblock.Boot{}.Append(nil)) }, file.damaged},
 			{"later version", func(d *memdisk.Disk) { d.FlipBit(name, file.version, 4) }, file.later},
 		} {
 			d := b.disks[0].Clone()

@@ -103,7 +103,7 @@ func TestOperationsThatWaitShareASync(t *testing.T) {
 		w.engine.Metadata(metadata.Request{
 			Operation: schema.OperationCreateStream, Client: s.id, Session: s.epoch, Request: s.request,
 			Body: schema.CreateStreamRequest{Name: fmt.Sprint("s", i)}.Append(nil),
-		}, func(r metadata.Answer) {
+		}, func(r metadata.Response) {
 			if r.Outcome == metadata.OutcomeReply {
 				answered++
 			}
@@ -130,7 +130,7 @@ func TestMetadataRequestsThatWaitAreBounded(t *testing.T) {
 	answered, refused := 0, 0
 	w.loops[0].Post(func() {
 		for range asked {
-			w.engine.meta.Submit(metadata.Request{Operation: schema.OperationSweepTokens}, func(r metadata.Answer) {
+			w.engine.meta.Submit(metadata.Request{Operation: schema.OperationSweepTokens}, func(r metadata.Response) {
 				switch {
 				case r.Outcome == metadata.OutcomeReply:
 					answered++
@@ -166,7 +166,7 @@ func TestMetadataRequestsThatLeaveMakeRoom(t *testing.T) {
 		answered := 0
 		w.loops[0].Post(func() {
 			for range 2 {
-				w.engine.meta.Submit(metadata.Request{Operation: schema.OperationSweepTokens, Body: body}, func(r metadata.Answer) {
+				w.engine.meta.Submit(metadata.Request{Operation: schema.OperationSweepTokens, Body: body}, func(r metadata.Response) {
 					if r.Outcome != metadata.OutcomeReply {
 						t.Errorf("after %d times: %+v", n, r)
 					}

@@ -122,7 +122,7 @@ func TestPartitionThatLagsAfterAStartHoldsBackOnlyDeletions(t *testing.T) {
 func (s segmented) repeats(node int, op schema.Operation, body []byte) (answered bool) {
 	for range 50 {
 		req := metadata.Request{Operation: op, Client: s.admin.id, Session: s.admin.epoch, Request: s.admin.request, Body: body}
-		s.nodes[node].engine.Metadata(req, func(a metadata.Answer) { answered = answered || a.Outcome == metadata.OutcomeReply })
+		s.nodes[node].engine.Metadata(req, func(a metadata.Response) { answered = answered || a.Outcome == metadata.OutcomeReply })
 		s.round()
 	}
 	return answered

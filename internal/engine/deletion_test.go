@@ -84,7 +84,7 @@ func TestDeleteWhileTheLogIsWriting(t *testing.T) {
 			}
 			w.engine.Metadata(metadata.Request{
 				Operation: schema.OperationPurgeTopic, Client: other.id, Session: other.epoch, Request: 1, Body: topicBody("t"),
-			}, func(metadata.Answer) { done() })
+			}, func(metadata.Response) { done() })
 			for len(w.loops[1].posts) == 0 { // until the purge is committed
 				w.turn(0)
 				w.work(0, shard.LaneLog)
@@ -251,7 +251,7 @@ func TestPurgeIsNotAnsweredAgainBeforeItHappens(t *testing.T) {
 	group := w.group("s", "t", 0)
 	body := schema.TopicRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t")}.Append(nil)
 	purge := metadata.Request{Operation: schema.OperationPurgeTopic, Client: c.admin.id, Session: c.admin.epoch, Request: c.admin.request + 1, Body: body}
-	w.engine.Metadata(purge, func(metadata.Answer) { t.Error("answered although the partition's loop stands still") })
+	w.engine.Metadata(purge, func(metadata.Response) { t.Error("answered although the partition's loop stands still") })
 	w.metadataAlone()
 	if p, ok := w.engine.View().PartitionOf(group); !ok || p.PurgeGeneration != 1 {
 		t.Fatalf("the metadata has %+v", p)
@@ -263,7 +263,7 @@ func TestPurgeIsNotAnsweredAgainBeforeItHappens(t *testing.T) {
 	}
 	answers := 0
 	ask := func() {
-		w.engine.Metadata(purge, func(r metadata.Answer) {
+		w.engine.Metadata(purge, func(r metadata.Response) {
 			if r.Outcome == metadata.OutcomeResult && r.Code == galgo.CodeTransientNotCommitted {
 				return
 			}

@@ -33,7 +33,7 @@ func newShared(t *testing.T, heartbeat time.Duration) shared {
 // join signs a client in at a node, in that node's present life, and makes it a member.
 func (s shared) join(client byte, node int) {
 	s.t.Helper()
-	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: uint8(node), Life: s.lives[node]}}
+	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: uint8(node), Boot: s.lives[node]}}
 	id := galgo.ClientID{client}
 	epoch := s.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: by.Append(nil)}).Op
 	s.metadata(metadata.Request{Operation: schema.OperationJoinConsumerGroup, Client: id, Session: epoch, Request: epoch, Body: namedGroup()})

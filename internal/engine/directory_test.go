@@ -120,7 +120,7 @@ func TestPartsOfDifferentTimes(t *testing.T) {
 			})
 		}, shard.ErrLogGap, []string{"metadata/wal", "checkpoint", "restore"}},
 		{"another operation in the log at the op of the checkpoint", func(t *testing.T, l times) {
-			reheaded(t, l.atEnd, func(_ *snapshot.Header, head *vsr.Prepare) { head.Timestamp++; head.Seal() })
+			reheaded(t, l.atEnd, func(_ *snapshot.Header, head *vsr.Prepare) { head.Timestamp++; head.Finalize() })
 		}, shard.ErrLogForks, []string{"metadata/wal", "in the log", "in the checkpoint"}},
 		{"snapshot of another cluster", func(t *testing.T, l times) {
 			reheaded(t, l.atEnd, func(h *snapshot.Header, _ *vsr.Prepare) { h.Cluster[0] ^= 1 })

@@ -163,23 +163,23 @@ func TestRepeatedRequestWaitsForTheShards(t *testing.T) {
 	if !sending(0, "old")(w, c) {
 		t.Fatal(w.failed)
 	}
-	answers := map[string]metadata.Answer{}
+	answers := map[string]metadata.Response{}
 	c.admin.request++
 	purge := metadata.Request{
 		Operation: schema.OperationPurgeTopic, Client: c.admin.id, Session: c.admin.epoch, Request: c.admin.request, Body: topicBody("t"),
 	}
-	w.engine.Metadata(purge, func(r metadata.Answer) { answers["first"] = r })
+	w.engine.Metadata(purge, func(r metadata.Response) { answers["first"] = r })
 	for len(w.loops[1].posts) == 0 { // until the operation is committed
 		w.turn(0)
 		w.work(0, shard.LaneLog)
 	}
-	w.engine.Metadata(purge, func(r metadata.Answer) { answers["repeated"] = r })
+	w.engine.Metadata(purge, func(r metadata.Response) { answers["repeated"] = r })
 	w.turn(0)
 	if r := answers["repeated"]; len(answers) != 1 || r.Outcome != metadata.OutcomeResult || r.Code != galgo.CodeTransientNotCommitted {
 		t.Errorf("answers before the purge: %+v", answers)
 	}
 	w.settle()
-	w.engine.Metadata(purge, func(r metadata.Answer) { answers["again"] = r })
+	w.engine.Metadata(purge, func(r metadata.Response) { answers["again"] = r })
 	w.settle()
 	for _, when := range []string{"first", "again"} {
 		if r := answers[when]; r.Outcome != metadata.OutcomeReply || r.Op != answers["first"].Op {

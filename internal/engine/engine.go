@@ -232,19 +232,19 @@ func (e *Engine) Shown(group uint64, done func(ok bool)) {
 }
 
 // Metadata implements backend.Backend.
-func (e *Engine) Metadata(req metadata.Request, done func(metadata.Answer)) {
+func (e *Engine) Metadata(req metadata.Request, done func(metadata.Response)) {
 	switch {
 	case req.Operation == schema.OperationDeleteSegments:
 		e.resolveSegments(req, func(req metadata.Request) { e.submit(req, done) }, done)
 	case req.Operation == schema.OperationBundle && e.supports != nil && !e.supports(schema.Level2):
-		done(metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
+		done(metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
 	default:
 		e.submit(req, done)
 	}
 }
 
-func (e *Engine) submit(req metadata.Request, done func(metadata.Answer)) {
-	lost := metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted}
+func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
+	lost := metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted}
 	var run func()
 	post := func() {
 		if !e.metaLoop.Post(run) {
@@ -256,7 +256,7 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Answer)) {
 		if !ok {
 			return
 		}
-		e.meta.Submit(req, func(r metadata.Answer) { release(); done(r) })
+		e.meta.Submit(req, func(r metadata.Response) { release(); done(r) })
 	}
 	post()
 }

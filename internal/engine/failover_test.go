@@ -79,10 +79,10 @@ func TestDeposedPrimaryAnswersWhatWaits(t *testing.T) {
 	}
 	old = c.leader(0)
 	c.lost = isolated(old)
-	meta := metadata.Answer{Code: unanswered}
+	meta := metadata.Response{Code: unanswered}
 	c.nodes[old].engine.Metadata(metadata.Request{
 		Operation: schema.OperationCreateStream, Client: admin.id, Session: admin.epoch, Request: admin.request + 1, Body: schema.CreateStreamRequest{Name: "late"}.Append(nil),
-	}, func(r metadata.Answer) { meta = r })
+	}, func(r metadata.Response) { meta = r })
 	c.until("the metadata has another primary", func() bool {
 		return c.status((old+1)%3, 0).Primary || c.status((old+2)%3, 0).Primary
 	})
@@ -169,8 +169,8 @@ func TestBackupsDecideNothing(t *testing.T) {
 			"a new request":      {Operation: schema.OperationCreateStream, Client: admin.id, Session: admin.epoch, Request: admin.request + 1},
 			"a repeated request": {Operation: schema.OperationCreateTopic, Client: admin.id, Session: admin.epoch, Request: admin.request},
 		} {
-			got := metadata.Answer{Code: unanswered}
-			w.engine.Metadata(req, func(r metadata.Answer) { got = r })
+			got := metadata.Response{Code: unanswered}
+			w.engine.Metadata(req, func(r metadata.Response) { got = r })
 			c.round()
 			if got.Outcome != metadata.OutcomeResult || got.Code != galgo.CodeTransientNotAccepted {
 				t.Errorf("node %d, %s: outcome %v, code %v", i, name, got.Outcome, got.Code)
@@ -197,8 +197,8 @@ func TestPrimaryRefusesNothingThatIsNewToIt(t *testing.T) {
 		"a session":  {Operation: schema.OperationCreateStream, Client: admin.id, Session: ahead, Request: 1},
 		"a password": {Operation: schema.OperationRegister, Client: galgo.ClientID{8}, Body: by.Append(nil)},
 	} {
-		got := metadata.Answer{Code: unanswered}
-		w.engine.Metadata(req, func(r metadata.Answer) { got = r })
+		got := metadata.Response{Code: unanswered}
+		w.engine.Metadata(req, func(r metadata.Response) { got = r })
 		c.round()
 		if got.Outcome != metadata.OutcomeResult || got.Code != galgo.CodeTransientNotAccepted {
 			t.Errorf("%s: outcome %v, code %v", name, got.Outcome, got.Code)

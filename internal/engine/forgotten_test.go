@@ -19,7 +19,7 @@ func TestForgottenRefusalIsNotToldApplied(t *testing.T) {
 	}
 	w.bootstrap()
 	s, _ := w.login(galgo.ClientID{3})
-	create := func(number uint64, name string) metadata.Answer {
+	create := func(number uint64, name string) metadata.Response {
 		r, _ := w.metadata(metadata.Request{
 			Operation: schema.OperationCreateStream, Client: s.id, Session: s.epoch, Request: number,
 			Body: schema.CreateStreamRequest{Name: name}.Append(nil),

@@ -21,7 +21,7 @@ func TestGroupOffsetsOutliveMembersNotTheGroup(t *testing.T) {
 	g.commit(1, 1, 0)
 	g.must(0, schema.OperationLeaveConsumerGroup, namedGroup())
 	g.run(func(done func()) {
-		g.engine.Metadata(metadata.Request{Operation: schema.OperationDetach, Client: g.members[1].id, Session: g.members[1].epoch}, func(metadata.Answer) { done() })
+		g.engine.Metadata(metadata.Request{Operation: schema.OperationDetach, Client: g.members[1].id, Session: g.members[1].epoch}, func(metadata.Response) { done() })
 	})
 	w, err := open(t, d.Kill(), worldConfig(), 2, 2_000_000)
 	if err != nil {
@@ -61,7 +61,7 @@ func TestStoreMeetsTheDeletionOfItsGroup(t *testing.T) {
 	g.members[0].request++
 	g.engine.Metadata(metadata.Request{
 		Operation: schema.OperationDeleteConsumerGroup, Client: g.members[0].id, Session: g.members[0].epoch, Request: g.members[0].request, Body: namedGroup(),
-	}, func(metadata.Answer) { answered++ })
+	}, func(metadata.Response) { answered++ })
 	g.metadataAlone() // the group is deleted while the stores wait for the loop of the partition
 	if _, ok := g.engine.View().ConsumerGroupAt(0, 0, 0); ok {
 		t.Fatal("the group is still there")
@@ -142,7 +142,7 @@ func TestGroupOffsetsGoAtStartWhereACrashCameBetween(t *testing.T) {
 	g.members[0].request++
 	g.engine.Metadata(metadata.Request{
 		Operation: schema.OperationDeleteConsumerGroup, Client: g.members[0].id, Session: g.members[0].epoch, Request: g.members[0].request, Body: namedGroup(),
-	}, func(metadata.Answer) { t.Error("answered although the partition's loop stands still") })
+	}, func(metadata.Response) { t.Error("answered although the partition's loop stands still") })
 	g.metadataAlone()
 	group := g.group("s", "t", 0)
 	w, err := open(t, d.Kill(), worldConfig(), 2, 2_000_000)

@@ -163,7 +163,7 @@ func (c *cluster) signInAt(client byte, node int) *session {
 func TestHandOversBetweenNodes(t *testing.T) {
 	c := newCluster(t, 3, worldConfig())
 	for i, w := range c.nodes {
-		w.engine.home = metadata.Home{Replica: uint8(i), Life: c.lives[i]}
+		w.engine.home = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
 	}
 	admin, group := c.begin()
 	c.call(admin, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 2}.Append(nil))

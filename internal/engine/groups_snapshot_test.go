@@ -44,7 +44,7 @@ func TestDeletionOfAGroupThatComesWithASnapshot(t *testing.T) {
 	admin.request++
 	c.nodes[decides].engine.Metadata(metadata.Request{
 		Operation: schema.OperationDeleteConsumerGroup, Client: admin.id, Session: admin.epoch, Request: admin.request, Body: namedGroup(),
-	}, func(r metadata.Answer) { answered = r.Outcome == metadata.OutcomeReply })
+	}, func(r metadata.Response) { answered = r.Outcome == metadata.OutcomeReply })
 	c.until("the group is deleted", func() bool {
 		_, ok := c.nodes[decides].engine.View().ConsumerGroupAt(0, 0, 0)
 		return !ok

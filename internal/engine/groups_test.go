@@ -75,7 +75,7 @@ func TestJoinAndPollsAtOnce(t *testing.T) {
 	joined := false
 	g.engine.Metadata(metadata.Request{
 		Operation: schema.OperationJoinConsumerGroup, Client: g.members[1].id, Session: g.members[1].epoch, Request: g.members[1].request, Body: namedGroup(),
-	}, func(metadata.Answer) { joined = true })
+	}, func(metadata.Response) { joined = true })
 	g.turn(0) // the join is in the log, and not yet decided
 	answer := galgo.CodeError
 	g.engine.Poll(g.request(0, 0, &meanwhile), func(r backend.PollReply) {
@@ -141,7 +141,7 @@ func TestWhoseJoinsHoldPolls(t *testing.T) {
 		s.request++
 		g.engine.Metadata(metadata.Request{
 			Operation: schema.OperationJoinConsumerGroup, Client: s.id, Session: s.epoch, Request: s.request, Body: namedGroup(),
-		}, func(metadata.Answer) {})
+		}, func(metadata.Response) {})
 		g.turn(0)
 		if got := len(g.engine.deliveries.joining) == 1; got != holds {
 			t.Errorf("the join of client %d holds polls: %t, want %t", member, got, holds)

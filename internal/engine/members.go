@@ -137,7 +137,7 @@ func (e *Engine) mayPoll(req *backend.PollRequest) (groupKey, galgo.Code) {
 	if g == nil || !g.MayPoll(req.Member, p) {
 		return groupKey{}, galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	if since, _ := g.Tenure(req.Member, p); req.Tenure != 0 && req.Tenure != since {
+	if since, _ := g.OwnerEpoch(req.Member, p); req.Tenure != 0 && req.Tenure != since {
 		return groupKey{}, galgo.CodeConsumerGroupPartitionNotOwned
 	}
 	return keyOf(g), galgo.CodeOK

@@ -382,7 +382,7 @@ func TestRepairOfStoppedNodes(t *testing.T) {
 	var sources []verify.Source
 	for i := range 3 {
 		s.kill(i)
-		if err := superblock.WriteLife(s.disks[i], superblock.Life{Number: s.lives[i]}); err != nil {
+		if err := superblock.WriteBoot(s.disks[i], superblock.Boot{Number: s.lives[i]}); err != nil {
 			t.Fatal(err)
 		}
 		sources = append(sources, verify.Source{Name: fmt.Sprint(i), Disk: s.disks[i], Keys: keysOf(i)})

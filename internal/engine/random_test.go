@@ -382,7 +382,7 @@ func (l *lives) change(kind string) {
 	done := l.once(kind)
 	l.admin.request++
 	l.w.engine.Metadata(metadata.Request{Operation: op, Client: l.admin.id, Session: l.admin.epoch, Request: l.admin.request, Body: body},
-		func(r metadata.Answer) { done(); l.changed(p, r) })
+		func(r metadata.Response) { done(); l.changed(p, r) })
 }
 
 func (l *lives) topicBody(p *lifeChange) []byte {
@@ -397,7 +397,7 @@ func (l *lives) topicBody(p *lifeChange) []byte {
 	return schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Partitions: 1 + uint32(l.rng.IntN(3)), Name: p.topic, Options: options}.Append(nil)
 }
 
-func (l *lives) changed(p *lifeChange, r metadata.Answer) {
+func (l *lives) changed(p *lifeChange, r metadata.Response) {
 	l.pending, p.answered = nil, l.now()
 	if r.Outcome == metadata.OutcomeResult && r.Code == galgo.CodeTransientNotAccepted {
 		for _, t := range l.topics {

@@ -171,7 +171,7 @@ func logRefusals() []refusal {
 			}
 			last, id := log.Last(vsr.MetadataGroup)
 			p := vsr.Prepare{Header: vsr.Header{Cluster: ClusterID(worldConfig().Cluster.Name), Op: last + 1, Parent: id, Timestamp: 9_000_000, Operation: 127}}
-			p.Seal()
+			p.Finalize()
 			if err := log.Write([]wal.Record{{Kind: wal.KindPrepare, Header: &p.Header}}, true); err != nil {
 				t.Fatal(err)
 			}

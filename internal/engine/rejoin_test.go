@@ -164,12 +164,12 @@ func TestPurgeDuringATransfer(t *testing.T) {
 	b.lost = func(m vsr.Message) bool { return m.Kind == vsr.MessageChunk && uint64(m.Group) == b.group }
 	b.start(2, false)
 	b.untilGathering()
-	var purged metadata.Answer
+	var purged metadata.Response
 	b.admin.request++
 	w := b.nodes[b.leader(0)]
 	w.engine.Metadata(metadata.Request{
 		Operation: schema.OperationPurgeTopic, Client: b.admin.id, Session: b.admin.epoch, Request: b.admin.request, Body: topicBody("t"),
-	}, func(r metadata.Answer) { purged = r })
+	}, func(r metadata.Response) { purged = r })
 	b.until("the purge is answered", func() bool { return purged.Op > 0 })
 	b.sent = nil
 	b.more(2)

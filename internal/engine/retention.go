@@ -94,9 +94,9 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 // means what it means in Kafka: the size is the least that stays, and consumers hold nothing.
 func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	o := &t.Options
-	kafkaExpiry, kafkaSize := o.KafkaRetention(t.Partitions)
+	kafkaExpiry, kafkaSize := o.ConfiguredRetention(t.Partitions)
 	holds := func(setByKafka bool) bool {
-		if asked := o.Kafka.Get(schema.KafkaKeepUnread); asked != "" {
+		if asked := o.Configs.Get(schema.ConfigKeepUnread); asked != "" {
 			return asked == "true"
 		}
 		return hold && !setByKafka
@@ -104,11 +104,11 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	if o.MessageExpiry != galgo.Never && o.MessageExpiry != 0 {
 		r.Expiry, r.HoldExpiry = o.MessageExpiry, holds(o.MessageExpiry == kafkaExpiry)
 	}
-	r.RollBytes = o.Kafka.Scaled(schema.KafkaSegmentBytes, 1)
+	r.RollBytes = o.Configs.Scaled(schema.ConfigSegmentBytes, 1)
 	switch o.MaxTopicSize {
 	case galgo.Never, 0:
 	case kafkaSize:
-		r.Keep, r.HoldBytes = o.Kafka.Scaled(schema.KafkaRetentionBytes, 1), holds(true)
+		r.Keep, r.HoldBytes = o.Configs.Scaled(schema.ConfigRetentionBytes, 1), holds(true)
 		r.Bytes = max(r.Keep, 1)
 	default:
 		r.Bytes, r.HoldBytes = max(o.MaxTopicSize/uint64(t.Partitions), shareMin), holds(false)
@@ -119,11 +119,11 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	if r.RollBytes >= o.SegmentSize {
 		r.RollBytes = 0
 	}
-	switch age := o.Kafka.Scaled(schema.KafkaSegmentMs, 1000); {
+	switch age := o.Configs.Scaled(schema.ConfigSegmentMs, 1000); {
 	case r.Expiry|r.Bytes == 0:
 	case age != galgo.Never:
 		r.RollAge = age
-	case r.Expiry == kafkaExpiry && o.Kafka.Get(schema.KafkaSegmentMs) == "":
+	case r.Expiry == kafkaExpiry && o.Configs.Get(schema.ConfigSegmentMs) == "":
 		r.RollAge = kafkaSegmentAge
 	}
 	return r
@@ -148,7 +148,7 @@ func committedConsumers(view *metadata.View, group, now uint64) (consumers []par
 		if !g.KeepsOffsets() {
 			continue
 		}
-		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 {
+		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 {
 			consumers = append(consumers, partition.Consumer{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: uint64(o.Next - 1), Abandoned: g.Abandoned(now)})
 		}
 	}
@@ -157,7 +157,7 @@ func committedConsumers(view *metadata.View, group, now uint64) (consumers []par
 
 // resolveSegments turns a number of segments to delete into a range of offsets, and passes the
 // request on to run.
-func (e *Engine) resolveSegments(req metadata.Request, run func(metadata.Request), done func(metadata.Answer)) {
+func (e *Engine) resolveSegments(req metadata.Request, run func(metadata.Request), done func(metadata.Response)) {
 	m, err := schema.DecodeDeleteSegmentsRequest(req.Body)
 	if err != nil {
 		run(req)
@@ -180,7 +180,7 @@ func (e *Engine) resolveSegments(req metadata.Request, run func(metadata.Request
 		return
 	}
 	refuse := func() {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: schema.Logged(req.Operation), Code: galgo.CodeTransientNotAccepted})
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: schema.Logged(req.Operation), Code: galgo.CodeTransientNotAccepted})
 	}
 	e.onData(p.Group, func(d *shard.Data) {
 		generation, bound, ok := d.Oldest(vsr.GroupID(p.Group), int(min(m.Segments, segmentsAtOnce)))

@@ -123,7 +123,7 @@ func TestTruncationCutShortIsDoneAtStart(t *testing.T) {
 		return metadata.Request{Operation: schema.OperationDeleteSegments, Client: g.members[0].id, Session: g.members[0].epoch, Request: g.members[0].request, Body: body}
 	}
 	answered := false
-	g.engine.submit(request(2), func(metadata.Answer) {
+	g.engine.submit(request(2), func(metadata.Response) {
 		if answered = true; g.first(group) != 2 {
 			t.Errorf("answered, and the first offset is %d, want 2", g.first(group))
 		}
@@ -132,7 +132,7 @@ func TestTruncationCutShortIsDoneAtStart(t *testing.T) {
 	if !answered {
 		t.Fatal("no answer")
 	}
-	g.engine.submit(request(4), func(metadata.Answer) { t.Error("answered although the partition's loop stands still") })
+	g.engine.submit(request(4), func(metadata.Response) { t.Error("answered although the partition's loop stands still") })
 	g.metadataAlone()
 	if p, _ := g.engine.View().PartitionOf(group); p.DeletedBelow != 4 || g.first(group) != 2 {
 		t.Fatalf("the metadata has %+v, the partition begins at %d", p, g.first(group))
@@ -211,7 +211,7 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 	w.engine.Metadata(metadata.Request{
 		Operation: schema.OperationDeleteSegments, Client: k.admin.id, Session: k.admin.epoch, Request: k.admin.request,
 		Body: schema.DeleteSegmentsRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Segments: 9}.Append(nil),
-	}, func(metadata.Answer) { deleted = true })
+	}, func(metadata.Response) { deleted = true })
 	until("delete segments", &deleted)
 	if f, _ := w.engine.Stats(group); f.FirstOffset != 8 {
 		t.Fatalf("the partition begins at %d, want 8", f.FirstOffset)
@@ -270,7 +270,7 @@ func TestRewindMeetsADeletion(t *testing.T) {
 		g.engine.Metadata(metadata.Request{
 			Operation: schema.OperationDeleteSegments, Client: g.members[0].id, Session: g.members[0].epoch, Request: g.members[0].request,
 			Body: schema.DeleteSegmentsRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Segments: 9}.Append(nil),
-		}, func(metadata.Answer) { answered = true })
+		}, func(metadata.Response) { answered = true })
 		back(g, group)
 		begins(g, group, 0)
 		if !answered {
@@ -298,6 +298,6 @@ func TestRewindMeetsADeletion(t *testing.T) {
 // commitAsKafka commits in the topic "r", and adopts its consumer group if that has the name.
 func (g *grouped) commitAsKafka(name string, next int64) {
 	p, _ := g.engine.View().PartitionOf(g.group("s", "r", 0))
-	w := metadata.KafkaWrite{Name: name, Adoptions: []metadata.KafkaAdoption{{Topic: p.Group}}, Commits: []metadata.KafkaCommit{metadata.CommitIn(p, next, 0, "")}}
-	g.metadata(metadata.Request{Operation: schema.OperationKafkaWrite, Body: w.Encode()})
+	w := metadata.GroupWrite{Name: name, Adoptions: []metadata.Adoption{{Topic: p.Group}}, Commits: []metadata.Commit{metadata.CommitIn(p, next, 0, "")}}
+	g.metadata(metadata.Request{Operation: schema.OperationGroupWrite, Body: w.Encode()})
 }

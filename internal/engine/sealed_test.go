@@ -223,7 +223,7 @@ func TestSealedDirectoryRefusals(t *testing.T) {
 	}{
 		{"no key", ciphertest.Ring(1), nil, cipher.ErrKeyMissing, "system.encryption.enabled"},
 		{"another key", ciphertest.Ring(1), ciphertest.Ring(2), cipher.ErrKeyUnknown, "system.encryption.older_keys"},
-		{"a key for what is clear", nil, ciphertest.Ring(1), cipher.ErrClear, "into an empty directory"},
+		{"a key for what is clear", nil, ciphertest.Ring(1), cipher.ErrNotEncrypted, "into an empty directory"},
 	} {
 		worldKeys = c.made
 		d := stoppedDisk(t)

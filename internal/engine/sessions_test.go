@@ -124,11 +124,11 @@ func TestOneMetadataRequestOfAClient(t *testing.T) {
 	}
 	w.bootstrap()
 	s, _ := w.login(galgo.ClientID{1})
-	var answers []metadata.Answer
+	var answers []metadata.Response
 	for n := range uint64(2) {
 		w.engine.Metadata(metadata.Request{
 			Operation: schema.OperationCreateStream, Client: s.id, Session: s.epoch, Request: n + 1, Body: schema.CreateStreamRequest{Name: fmt.Sprint(n)}.Append(nil),
-		}, func(r metadata.Answer) { answers = append(answers, r) })
+		}, func(r metadata.Response) { answers = append(answers, r) })
 	}
 	w.settle()
 	if len(answers) != 2 || answers[0].Code != galgo.CodeTransientNotCommitted || answers[1].Outcome != metadata.OutcomeReply {
@@ -148,7 +148,7 @@ func TestAnswersComeAfterWhatTheySay(t *testing.T) {
 	answered := 0
 	ask := func(op schema.Operation, body []byte, check func() bool) {
 		s.request++
-		w.engine.Metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: body}, func(r metadata.Answer) {
+		w.engine.Metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: body}, func(r metadata.Response) {
 			answered++
 			if !check() {
 				t.Errorf("operation %v is answered before it shows", op)

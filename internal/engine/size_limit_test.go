@@ -37,7 +37,7 @@ func (g *grouped) topicR(partitions uint32, options ...galgo.Header) uint64 {
 // kafkaTopicR makes the topic s/r with one partition, as Kafka's protocol does.
 func (g *grouped) kafkaTopicR(configs map[string]string, expiry, size uint64) uint64 {
 	o := schema.DefaultTopicOptions()
-	o.Kafka, o.MessageExpiry, o.MaxTopicSize = schema.NewKafkaConfigs(configs), expiry, size
+	o.Configs, o.MessageExpiry, o.MaxTopicSize = schema.NewTopicConfigs(configs), expiry, size
 	g.must(0, schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: galgo.NamedID("s"), Partitions: 1, Name: "r", Options: o}.Append(nil))
 	return g.group("s", "r", 0)
 }

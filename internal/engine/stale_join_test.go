@@ -38,12 +38,12 @@ func TestJoinBehindAChangeOfTheGroup(t *testing.T) {
 		return m.Group == vsr.MetadataGroup && m.Prepare != nil && uint64(m.Prepare.Op) > before+1
 	}
 	joined := false
-	ask := func(s *session, op schema.Operation, then func(metadata.Answer)) {
+	ask := func(s *session, op schema.Operation, then func(metadata.Response)) {
 		s.request++
 		c.nodes[leader].engine.Metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: namedGroup()}, then)
 	}
-	ask(leaves, schema.OperationLeaveConsumerGroup, func(metadata.Answer) {})
-	ask(joins, schema.OperationJoinConsumerGroup, func(r metadata.Answer) { joined = r.Outcome == metadata.OutcomeReply })
+	ask(leaves, schema.OperationLeaveConsumerGroup, func(metadata.Response) {})
+	ask(joins, schema.OperationJoinConsumerGroup, func(r metadata.Response) { joined = r.Outcome == metadata.OutcomeReply })
 	c.until("the first has both", func() bool { return may(away, stays, 1) })
 	poll := func(node int, s *session) (given int) {
 		var plan partition.Plan

@@ -17,7 +17,7 @@ func twoShared(t *testing.T) (c *cluster, g uint64) {
 	t.Helper()
 	c = newCluster(t, 3, worldConfig())
 	for i, w := range c.nodes {
-		w.engine.home = metadata.Home{Replica: uint8(i), Life: c.lives[i]}
+		w.engine.home = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
 	}
 	admin, group := c.begin()
 	c.call(admin, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 2}.Append(nil))
@@ -35,7 +35,7 @@ func TestPollAsOfAnEarlierTenure(t *testing.T) {
 	slow, other := c.signInAt(20, away), c.signInAt(21, c.leader(g))
 	tenure := func(node int, s *session) uint64 {
 		cg, _ := c.nodes[node].engine.View().ConsumerGroupAt(0, 0, 0)
-		since, _ := cg.Tenure(s.id, 1)
+		since, _ := cg.OwnerEpoch(s.id, 1)
 		return since
 	}
 	c.send(g, "x")

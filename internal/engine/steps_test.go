@@ -100,6 +100,6 @@ func (w *world) submit(s *session, op schema.Operation, body []byte) (answered *
 	answered = new(bool)
 	s.request++
 	w.engine.Metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: body},
-		func(r metadata.Answer) { *answered = r.Outcome == metadata.OutcomeReply })
+		func(r metadata.Response) { *answered = r.Outcome == metadata.OutcomeReply })
 	return answered
 }

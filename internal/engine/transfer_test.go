@@ -176,7 +176,7 @@ func TestPurgeThatComesWithACheckpoint(t *testing.T) {
 	admin.request++
 	c.nodes[0].engine.Metadata(metadata.Request{
 		Operation: schema.OperationPurgeTopic, Client: admin.id, Session: admin.epoch, Request: admin.request, Body: topicBody("t"),
-	}, func(r metadata.Answer) { answered = r.Outcome == metadata.OutcomeReply })
+	}, func(r metadata.Response) { answered = r.Outcome == metadata.OutcomeReply })
 	c.until("the others have purged", func() bool {
 		f, ok := c.nodes[1].engine.Stats(g)
 		return ok && f.Messages == 0

@@ -28,7 +28,7 @@ import (
 func withLives(t *testing.T, disks []*memdisk.Disk) {
 	t.Helper()
 	for _, d := range disks {
-		if err := superblock.WriteLife(d, superblock.Life{Number: 1}); err != nil {
+		if err := superblock.WriteBoot(d, superblock.Boot{Number: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -442,7 +442,7 @@ func TestVerifyFindsASendThatIsStoredTwice(t *testing.T) {
 	p.Body = bytes.Clone(p.Body)
 	p.Op, p.Parent, p.Offset, p.Timestamp = last+1, parent, 1, p.Timestamp+1
 	batch.Batch(p.Body).Stamp(0, p.Offset, p.Timestamp)
-	p.Seal()
+	p.Finalize()
 	if err := errors.Join(log.Write([]wal.Record{{Kind: wal.KindPrepare, Group: p.Group, Header: &p.Header, Body: p.Body}}, true), log.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -154,9 +154,9 @@ func (w *world) run(call func(done func())) bool {
 	return finished
 }
 
-func (w *world) metadata(req metadata.Request) (r metadata.Answer, ok bool) {
+func (w *world) metadata(req metadata.Request) (r metadata.Response, ok bool) {
 	ok = w.run(func(done func()) {
-		w.engine.Metadata(req, func(got metadata.Answer) { r = got; done() })
+		w.engine.Metadata(req, func(got metadata.Response) { r = got; done() })
 	})
 	return r, ok
 }
@@ -248,7 +248,7 @@ func (w *world) login(id galgo.ClientID) (*session, bool) {
 }
 
 // call runs a numbered metadata operation.
-func (w *world) call(s *session, op schema.Operation, body []byte) (metadata.Answer, bool) {
+func (w *world) call(s *session, op schema.Operation, body []byte) (metadata.Response, bool) {
 	s.request++
 	return w.metadata(metadata.Request{Operation: op, Client: s.id, Session: s.epoch, Request: s.request, Body: body})
 }

@@ -206,7 +206,7 @@ func TestTenuresGrowWithOwners(t *testing.T) {
 					for at, g := range witnesses {
 						for i := range g.Members {
 							client := g.Members[i].Client
-							since, owns := g.Tenure(client, p)
+							since, owns := g.OwnerEpoch(client, p)
 							if !owns {
 								continue
 							}

@@ -13,7 +13,7 @@ func TestAlterationOfATopicAsItWasSeen(t *testing.T) {
 	r := newRig(t)
 	stream, name := galgo.NamedID("s"), galgo.NamedID("t")
 	compact := schema.DefaultTopicOptions()
-	compact.Kafka = "cleanup.policy=compact\n"
+	compact.Configs = "cleanup.policy=compact\n"
 	create := ConfiguredTopic{Stream: stream, Partitions: 1, Name: "t", Options: compact}.Append(nil)
 	topic := func() *Topic { found, _ := restored(t, r.m).View().Topic(stream, name); return found }
 	r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"}.Append(nil))
@@ -30,7 +30,7 @@ func TestAlterationOfATopicAsItWasSeen(t *testing.T) {
 		r.must(schema.OperationAlterTopic, body)
 		r.wantCode(galgo.CodeTransientNotAccepted, schema.OperationAlterTopic, body)
 	}
-	if got := topic(); got.Partitions != 3 || got.Options.Kafka != "" {
+	if got := topic(); got.Partitions != 3 || got.Options.Configs != "" {
 		t.Fatalf("%+v", got)
 	}
 	r.must(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: name}.Append(nil))
@@ -42,7 +42,7 @@ func FuzzTopicAlteration(f *testing.F) {
 	const options = " 010000 00040000 ffffffffffffffff ffffffffffffffff 0000004000000000 0000100000000000 00000000 "
 	const golden = "01 01000000 02000000 0300000000000000 04000000 05000000 01" + options + "02" + options + "04000000 613d620a"
 	a := TopicAlteration{1, 2, 3, 4, 5, schema.DefaultTopicOptions(), schema.DefaultTopicOptions()}
-	a.To.Kafka = "a=b\n"
+	a.To.Configs = "a=b\n"
 	if got := hex.EncodeToString(a.Append(nil)); got != strings.ReplaceAll(golden, " ", "") {
 		f.Fatalf("the format has changed: %s", got)
 	}

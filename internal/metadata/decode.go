@@ -234,7 +234,7 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 	most := uint64(ConsumerGroupsAtOnceMax)
 	if s.level >= schema.Level3 {
-		most += KafkaGroupsMax
+		most += CoordinatedGroupsMax
 	}
 	t.ConsumerGroups = r.count(most, groupSizeMin)
 	var before uint32

@@ -11,16 +11,16 @@ import (
 // each restart. A node without a cluster does not number its lives: its Home is zero.
 type Home struct {
 	Replica uint8
-	Life    uint64
+	Boot    uint64
 }
 
-func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, h.Replica), h.Life) }
+func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, h.Replica), h.Boot) }
 
-func (r *reader) home() Home { return Home{Replica: r.u8(), Life: r.u64()} }
+func (r *reader) home() Home { return Home{Replica: r.u8(), Boot: r.u64()} }
 
 // key orders homes by replica, then life.
 func (h Home) key() string {
-	return string(binary.BigEndian.AppendUint64([]byte{h.Replica}, h.Life))
+	return string(binary.BigEndian.AppendUint64([]byte{h.Replica}, h.Boot))
 }
 
 // attachedKey orders sessions by home, then slot.
@@ -72,7 +72,7 @@ func (m *Machine) onDepart(in *Input) Output {
 // departing returns the sessions that a departure detaches, by life and slot.
 func (s *state) departing(d Departure) (list []*Client) {
 	memberships := 0
-	s.attachedAt(d.Replica, d.Life, func(c *Client) bool {
+	s.attachedAt(d.Replica, d.Boot, func(c *Client) bool {
 		if c.Epoch > d.Seen {
 			return true
 		}

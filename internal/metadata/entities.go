@@ -46,7 +46,7 @@ type Partition struct {
 	CreatedRevision uint64
 	// PurgeGeneration counts its purges.
 	PurgeGeneration uint64
-	// OffsetEpoch grows whenever the offsets of the partition with this id begin at 0 again: see KafkaBase.
+	// OffsetEpoch grows whenever the offsets of the partition with this id begin at 0 again: see EpochBase.
 	OffsetEpoch uint32
 	// DeletedBelow and DeletedUntil say which segments clients have deleted since the last purge:
 	// those that end below this offset and whose last batch is no younger than this time, in µs.
@@ -66,8 +66,8 @@ type ConsumerGroup struct {
 	Generation uint64
 	// Members are in the order of their ids.
 	Members []Member
-	// Kafka is nil unless Kafka clients use the group.
-	Kafka *KafkaShare
+	// Subscription is nil unless Kafka clients use the group.
+	Subscription *Subscription
 
 	// By partition; set by index when the group is stored, empty without members.
 	owners  []owner

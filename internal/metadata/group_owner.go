@@ -15,9 +15,9 @@ func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
 	return v.s.exists(who) && v.s.mayUseGroup(who.User, g)
 }
 
-// MayUseGroupAsKafka is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
+// MayUseCoordinatedGroup is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
 // may poll can use the groups that Kafka's clients have made.
-func (v *View) MayUseGroupAsKafka(who Actor, g *ConsumerGroup) bool {
+func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
 	if v.s.level < schema.Level3 && g.madeByKafka() {
 		return v.Allows(who, RulePoll, g.Stream, g.Topic)
 	}
@@ -31,16 +31,18 @@ func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 	if s.level < schema.Level3 || !g.madeByKafka() || !s.allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
-	return g.Kafka.Owner.User == user || !s.hasOwner(g)
+	return g.Subscription.Owner.User == user || !s.hasOwner(g)
 }
 
-func (g *ConsumerGroup) madeByKafka() bool { return g.Kafka != nil && g.Kafka.Origin == KafkaMade }
+func (g *ConsumerGroup) madeByKafka() bool {
+	return g.Subscription != nil && g.Subscription.Origin == OriginCoordinator
+}
 
 // hasOwner reports whether the owner of a group still keeps other users out. It does not once it was
 // deleted or has lost the right to poll, or the group is abandoned: a name is never taken for good.
 func (s *state) hasOwner(g *ConsumerGroup) bool {
-	u, ok := s.users.get(g.Kafka.Owner.User)
-	return ok && u.Born == g.Kafka.Owner.Born && s.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
+	u, ok := s.users.get(g.Subscription.Owner.User)
+	return ok && u.Born == g.Subscription.Owner.Born && s.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
 }
 
 // actorOf is the zero Actor if there is no such user.
@@ -54,7 +56,7 @@ func (s *state) actorOf(user uint32) Actor {
 // claim makes a user the owner of a group that has none.
 func (e *shareEdit) claim(g *ConsumerGroup, by Actor) {
 	k := e.of(g)
-	if e.s.level >= schema.Level3 && k.Origin == KafkaMade && (k.Owner == Actor{} || g.Kafka != nil && !e.s.hasOwner(g)) {
+	if e.s.level >= schema.Level3 && k.Origin == OriginCoordinator && (k.Owner == Actor{} || g.Subscription != nil && !e.s.hasOwner(g)) {
 		k.Owner = by
 	}
 }
@@ -62,27 +64,27 @@ func (e *shareEdit) claim(g *ConsumerGroup, by Actor) {
 // claimByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
 // become its owner, which would lock the group's own program out.
 func (e *shareEdit) claimByCommit(g *ConsumerGroup, by Actor) {
-	if g.Kafka == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
+	if g.Subscription == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
 		e.claim(g, by)
 	}
 }
 
-// MayReclaimKafkaGroup reports whether a user may end the members of a group in order to join it. An idle group is open
+// MayReclaimGroup reports whether a user may end the members of a group in order to join it. An idle group is open
 // to users of other topics, so that nobody takes a name for good. They must not lock out the user who made the group,
 // whose program may only have been restarting.
-func (v *View) MayReclaimKafkaGroup(who Actor, name string) bool {
+func (v *View) MayReclaimGroup(who Actor, name string) bool {
 	k, ok := v.s.kafkaGroups.get(name)
 	if !ok || v.s.level < schema.Level3 {
 		return false
 	}
 	return slices.ContainsFunc(v.s.sharesOf(name), func(g *ConsumerGroup) bool {
-		first := k.account.creator == who.Born || k.account.creator == 0 && g.Kafka.Owner == Actor{}
-		return first && len(g.Kafka.Members) == 0 && v.MayUseGroup(who, g) && !v.MayUseGroup(k.By, g)
+		first := k.account.creator == who.Born || k.account.creator == 0 && g.Subscription.Owner == Actor{}
+		return first && len(g.Subscription.Members) == 0 && v.MayUseGroup(who, g) && !v.MayUseGroup(k.By, g)
 	})
 }
 
 // recordCreator notes who makes a group. Of a group that is older than Level3 it is the first user who may use all of it.
-func (s *state) recordCreator(k *KafkaGroup, by Actor) {
+func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 	if s.level < schema.Level3 || k.account.creator != 0 {
 		return
 	}
@@ -93,18 +95,18 @@ func (s *state) recordCreator(k *KafkaGroup, by Actor) {
 
 // isUseOfGroup reports whether a write comes from a program that consumes. A round without members does not, and a
 // commit by a user who may see the topic may be an operator's reset.
-func (s *state) isUseOfGroup(w *KafkaWrite, by Actor) bool {
-	return w.Round != nil && w.Round.Members > 0 || slices.ContainsFunc(w.Commits, func(c KafkaCommit) bool {
+func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
+	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
 		p, ok := s.partitionOf(c.Group)
 		return ok && !s.allows(by.User, RuleGetTopic, p.Stream, p.Topic)
 	})
 }
 
 // recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
-func (s *state) recordOwners(k *KafkaGroup) {
+func (s *state) recordOwners(k *CoordinatedGroup) {
 	for _, g := range s.sharesOf(k.Name) {
-		if g.madeByKafka() && len(g.Kafka.Members) > 0 {
-			share := *g.Kafka
+		if g.madeByKafka() && len(g.Subscription.Members) > 0 {
+			share := *g.Subscription
 			share.Owner = k.By
 			s.putShare(g, &share)
 		}

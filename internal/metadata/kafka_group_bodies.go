@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// KafkaWrite is the body of schema.OperationKafkaWrite: what a coordinator has decided about a
+// GroupWrite is the body of schema.OperationGroupWrite: what a coordinator has decided about a
 // group. It names a partition by its consensus group, and a topic by that of its first partition,
 // since those are never reused.
 //
@@ -32,95 +32,95 @@ import (
 //	   8    purges      of the partition
 //	   1    forget      0 or 1
 //	18+n    offset      as appendKafkaOffset says
-type KafkaWrite struct {
+type GroupWrite struct {
 	Name string
 	// After is the Version by which the coordinator has decided. With another one nothing is done.
 	After uint64
 	// Delete removes the group and its offsets. The fields below do not count then.
 	Delete bool
-	// Round, unless it is nil, replaces the group's, and Readers replace the members of all shares.
-	Round     *KafkaRound
-	Readers   []KafkaReaders
-	Adoptions []KafkaAdoption
-	Commits   []KafkaCommit
+	// Rebalance, unless it is nil, replaces the group's, and Readers replace the members of all shares.
+	Rebalance   *Rebalance
+	Subscribers []TopicSubscribers
+	Adoptions   []Adoption
+	Commits     []Commit
 }
 
-// KafkaReaders are the members that read a topic.
-type KafkaReaders struct {
+// TopicSubscribers are the members that read a topic.
+type TopicSubscribers struct {
 	Topic   uint64
-	Members []KafkaMember
+	Members []Subscriber
 }
 
-// KafkaAdoption moves the offsets of a consumer group out of its partitions. It counts only if
+// Adoption moves the offsets of a consumer group out of its partitions. It counts only if
 // nothing has happened since they were read: no member has come, and the topic was not purged.
-type KafkaAdoption struct {
+type Adoption struct {
 	Topic, Purges uint64
 	Group         uint32
 	Generation    uint64
-	Offsets       []KafkaOffset
+	Offsets       []CommittedOffset
 }
 
-// KafkaCommit stores an offset, or forgets one.
-type KafkaCommit struct {
+// Commit stores an offset, or forgets one.
+type Commit struct {
 	Group, Purges uint64 // of the partition
 	Forget        bool
-	KafkaOffset
+	CommittedOffset
 }
 
 // CommitIn returns a commit in a partition as it is now.
-func CommitIn(p *Partition, next int64, epoch int32, text string) KafkaCommit {
-	return KafkaCommit{Group: p.Group, Purges: p.PurgeGeneration, KafkaOffset: KafkaOffset{p.ID, next, epoch, text}}
+func CommitIn(p *Partition, next int64, epoch int32, text string) Commit {
+	return Commit{Group: p.Group, Purges: p.PurgeGeneration, CommittedOffset: CommittedOffset{p.ID, next, epoch, text}}
 }
 
-// KafkaOutcome is what became of a KafkaCommit. The answer to a KafkaWrite has one byte for each.
-type KafkaOutcome uint8
+// CommitResult is what became of a Commit. The answer to a GroupWrite has one byte for each.
+type CommitResult uint8
 
 // The outcomes.
 const (
-	KafkaDone      KafkaOutcome = iota
-	KafkaGone                   // the partition was deleted or purged
-	KafkaOccupied               // the consumer group has members that are no Kafka clients
-	KafkaUnadopted              // its offsets are still in the partitions
-	KafkaNoRoom                 // the topic has too many consumer groups
+	CommitDone          CommitResult = iota
+	CommitPartitionGone              // the partition was deleted or purged
+	CommitGroupOccupied              // the consumer group has members that are no Kafka clients
+	CommitNotAdopted                 // its offsets are still in the partitions
+	CommitTooManyGroups              // the topic has too many consumer groups
 )
 
 // Encode returns the body.
-func (w *KafkaWrite) Encode() []byte {
+func (w *GroupWrite) Encode() []byte {
 	b := le.AppendUint64(appendName([]byte{internalVersion}, w.Name), w.After)
-	b = appendBool(appendBool(b, w.Delete), w.Round != nil)
-	if w.Round != nil {
-		b = appendList(appendKafkaRound(b, w.Round), w.Readers, func(b []byte, r KafkaReaders) []byte {
+	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
+	if w.Rebalance != nil {
+		b = appendList(appendKafkaRound(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
 			return appendKafkaMembers(le.AppendUint64(b, r.Topic), r.Members)
 		})
 	}
-	b = appendList(b, w.Adoptions, func(b []byte, a KafkaAdoption) []byte {
+	b = appendList(b, w.Adoptions, func(b []byte, a Adoption) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, a.Topic), a.Purges)
 		b = le.AppendUint64(le.AppendUint32(b, a.Group), a.Generation)
 		return appendList(b, a.Offsets, appendKafkaOffset)
 	})
-	return appendList(b, w.Commits, func(b []byte, c KafkaCommit) []byte {
+	return appendList(b, w.Commits, func(b []byte, c Commit) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, c.Group), c.Purges)
-		return appendKafkaOffset(appendBool(b, c.Forget), c.KafkaOffset)
+		return appendKafkaOffset(appendBool(b, c.Forget), c.CommittedOffset)
 	})
 }
 
-// DecodeKafkaWrite reads the body of schema.OperationKafkaWrite.
-func DecodeKafkaWrite(body []byte) (KafkaWrite, error) {
+// DecodeGroupWrite reads the body of schema.OperationGroupWrite.
+func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	r := &reader{part: "write of a Kafka group", b: body}
-	if len(body) > KafkaWriteMax {
-		r.fail(ErrCorrupt, "%d bytes, limit %d", len(body), KafkaWriteMax)
+	if len(body) > GroupWriteMax {
+		r.fail(ErrCorrupt, "%d bytes, limit %d", len(body), GroupWriteMax)
 	}
 	r.version(internalVersion)
-	w := KafkaWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
+	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
 	if r.bool() {
-		w.Round = new(r.kafkaRound())
-		w.Readers = readList(r, math.MaxUint32, 8+4, func() KafkaReaders { return KafkaReaders{r.u64(), r.kafkaMembers()} })
+		w.Rebalance = new(r.kafkaRound())
+		w.Subscribers = readList(r, math.MaxUint32, 8+4, func() TopicSubscribers { return TopicSubscribers{r.u64(), r.kafkaMembers()} })
 	}
-	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() KafkaAdoption {
-		return KafkaAdoption{r.u64(), r.u64(), r.u32(), r.u64(), r.kafkaOffsets(PartitionsMax)}
+	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() Adoption {
+		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.kafkaOffsets(PartitionsMax)}
 	})
-	w.Commits = readList(r, math.MaxUint32, 8+8+1+kafkaOffsetSizeMin, func() KafkaCommit {
-		return KafkaCommit{r.u64(), r.u64(), r.bool(), r.kafkaOffset()}
+	w.Commits = readList(r, math.MaxUint32, 8+8+1+kafkaOffsetSizeMin, func() Commit {
+		return Commit{r.u64(), r.u64(), r.bool(), r.kafkaOffset()}
 	})
 	return w, r.end()
 }
@@ -161,11 +161,11 @@ func DecodeMemberCommit(body []byte) (MemberCommit, error) {
 	return c, r.end()
 }
 
-// AdmitKafka reports whether Apply can read the body of one of the two operations.
-func AdmitKafka(op schema.Operation, body []byte) bool {
+// AdmitGroupOperation reports whether Apply can read the body of one of the two operations.
+func AdmitGroupOperation(op schema.Operation, body []byte) bool {
 	var err error
-	if op == schema.OperationKafkaWrite {
-		_, err = DecodeKafkaWrite(body)
+	if op == schema.OperationGroupWrite {
+		_, err = DecodeGroupWrite(body)
 	} else {
 		_, err = DecodeMemberCommit(body)
 	}

@@ -44,9 +44,9 @@ const kafkaShareSizeLevel3 = 12 - 8 + 12
 //	   4      offsets  count; each, ascending, as appendKafkaOffset says
 func (s *state) appendKafkaGroups(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.kafkaGroups.len()))
-	s.kafkaGroups.all(func(name string, k *KafkaGroup) bool {
+	s.kafkaGroups.all(func(name string, k *CoordinatedGroup) bool {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
-		b = appendKafkaRound(b, &k.KafkaRound)
+		b = appendKafkaRound(b, &k.Rebalance)
 		if s.level >= schema.Level3 {
 			b = le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.payer)
 			b = append(le.AppendUint64(b, k.account.charge), uint8(k.account.expiry))
@@ -62,10 +62,10 @@ func (s *state) appendShare(b []byte, g *ConsumerGroup) []byte {
 		b = le.AppendUint64(b, uint64(g.Stream)<<44|uint64(g.Topic)<<32|uint64(g.ID))
 	} else {
 		b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, g.Stream), g.Topic), g.ID)
-		b = le.AppendUint64(le.AppendUint32(b, g.Kafka.Owner.User), g.Kafka.Owner.Born)
+		b = le.AppendUint64(le.AppendUint32(b, g.Subscription.Owner.User), g.Subscription.Owner.Born)
 	}
-	b = le.AppendUint64(append(b, uint8(g.Kafka.Origin)), g.Kafka.Used)
-	return appendList(appendKafkaMembers(b, g.Kafka.Members), g.Kafka.Offsets, appendKafkaOffset)
+	b = le.AppendUint64(append(b, uint8(g.Subscription.Origin)), g.Subscription.Used)
+	return appendList(appendKafkaMembers(b, g.Subscription.Members), g.Subscription.Offsets, appendKafkaOffset)
 }
 
 func (s *state) decodeKafkaGroups(r *reader) {
@@ -74,7 +74,7 @@ func (s *state) decodeKafkaGroups(r *reader) {
 		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionKafka)
 	}
 	for range n {
-		k := &KafkaGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), KafkaRound: r.kafkaRound()}
+		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.kafkaRound()}
 		if s.level >= schema.Level3 {
 			k.account = r.kafkaAccount()
 		}
@@ -117,8 +117,8 @@ func (s *state) decodeShares(r *reader, name string) {
 		if s.level < schema.Level3 {
 			partitions = s.topicOfGroup(g).Partitions
 		}
-		k := &KafkaShare{KafkaOrigin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(partitions), owner}
-		if k.Origin > KafkaMade || k.Origin == KafkaBorrowed && len(k.Offsets) > 0 {
+		k := &Subscription{Origin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(partitions), owner}
+		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}
 		s.putShare(g, k)
@@ -134,14 +134,14 @@ func (s *state) decodeShares(r *reader, name string) {
 //	   4  user        of the oldest member
 //	   8  born        of that user
 //	 4+n  memo
-func appendKafkaRound(b []byte, k *KafkaRound) []byte {
+func appendKafkaRound(b []byte, k *Rebalance) []byte {
 	b = le.AppendUint32(le.AppendUint32(b, k.Generation), k.Members)
 	b = le.AppendUint64(le.AppendUint32(b, k.By.User), k.By.Born)
-	return append(le.AppendUint32(b, uint32(len(k.Memo))), k.Memo...)
+	return append(le.AppendUint32(b, uint32(len(k.CoordinatorState))), k.CoordinatorState...)
 }
 
-func (r *reader) kafkaRound() KafkaRound {
-	return KafkaRound{r.u32(), r.u32(), Actor{r.u32(), r.u64()}, slices.Clone(r.bytes(uint64(r.count(KafkaMemoMax, 1))))}
+func (r *reader) kafkaRound() Rebalance {
+	return Rebalance{r.u32(), r.u32(), Actor{r.u32(), r.u64()}, slices.Clone(r.bytes(uint64(r.count(CoordinatorStateMax, 1))))}
 }
 
 // appendKafkaMembers appends
@@ -151,15 +151,15 @@ func (r *reader) kafkaRound() KafkaRound {
 //	 1+n    client
 //	 1+n    address
 //	   4    partitions  count; each u32
-func appendKafkaMembers(b []byte, members []KafkaMember) []byte {
-	return appendList(b, members, func(b []byte, m KafkaMember) []byte {
+func appendKafkaMembers(b []byte, members []Subscriber) []byte {
+	return appendList(b, members, func(b []byte, m Subscriber) []byte {
 		return appendList(appendName(appendName(b, m.Client), m.Address), m.Partitions, le.AppendUint32)
 	})
 }
 
-func (r *reader) kafkaMembers() []KafkaMember {
-	return readList(r, KafkaMembersMax, kafkaMemberSizeMin, func() KafkaMember {
-		return KafkaMember{r.name(0, NameMax), r.name(0, NameMax), r.numbers(PartitionsMax)}
+func (r *reader) kafkaMembers() []Subscriber {
+	return readList(r, SubscribersMax, kafkaMemberSizeMin, func() Subscriber {
+		return Subscriber{r.name(0, NameMax), r.name(0, NameMax), r.numbers(PartitionsMax)}
 	})
 }
 
@@ -170,21 +170,21 @@ func (r *reader) kafkaMembers() []KafkaMember {
 //	   8  next       signed
 //	   4  epoch      signed
 //	 2+n  text
-func appendKafkaOffset(b []byte, o KafkaOffset) []byte {
+func appendKafkaOffset(b []byte, o CommittedOffset) []byte {
 	b = le.AppendUint64(le.AppendUint32(b, o.Partition), uint64(o.Next))
 	b = le.AppendUint16(le.AppendUint32(b, uint32(o.Epoch)), uint16(len(o.Text)))
 	return append(b, o.Text...)
 }
 
-func (r *reader) kafkaOffset() KafkaOffset {
-	o := KafkaOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
-	if len(o.Text) > KafkaTextMax {
-		r.fail(ErrCorrupt, "text of %d bytes, limit %d", len(o.Text), KafkaTextMax)
+func (r *reader) kafkaOffset() CommittedOffset {
+	o := CommittedOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
+	if len(o.Text) > CommitTextMax {
+		r.fail(ErrCorrupt, "text of %d bytes, limit %d", len(o.Text), CommitTextMax)
 	}
 	return o
 }
 
-func (r *reader) kafkaOffsets(partitions uint32) []KafkaOffset {
+func (r *reader) kafkaOffsets(partitions uint32) []CommittedOffset {
 	list := readList(r, uint64(partitions), kafkaOffsetSizeMin, r.kafkaOffset)
 	for i, o := range list {
 		if o.Partition >= partitions || i > 0 && o.Partition <= list[i-1].Partition {
@@ -217,9 +217,11 @@ func (s *state) kafkaSize() int {
 	return 4 + s.kafkaGroups.bytes
 }
 
-func (k *KafkaGroup) size() int { return kafkaGroupSizeMin + len(k.Name) + len(k.Memo) }
+func (k *CoordinatedGroup) size() int {
+	return kafkaGroupSizeMin + len(k.Name) + len(k.CoordinatorState)
+}
 
-func (k *KafkaShare) size() int {
+func (k *Subscription) size() int {
 	if k == nil {
 		return 0
 	}

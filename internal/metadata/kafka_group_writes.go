@@ -8,22 +8,22 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Codes with which a KafkaWrite is refused as a whole.
+// Codes with which a GroupWrite is refused as a whole.
 const (
-	// KafkaOutdated: the group is not the one by which the coordinator has decided.
-	KafkaOutdated = galgo.CodeStaleClient
-	// KafkaFull: there is no room in the state.
-	KafkaFull = galgo.CodeTooManyConsumerOffsets
-	// KafkaInUse: a group with members is not deleted, and its consumer groups take no members of
+	// GroupOutdated: the group is not the one by which the coordinator has decided.
+	GroupOutdated = galgo.CodeStaleClient
+	// GroupStateFull: there is no room in the state.
+	GroupStateFull = galgo.CodeTooManyConsumerOffsets
+	// GroupInUse: a group with members is not deleted, and its consumer groups take no members of
 	// another protocol.
-	KafkaInUse = galgo.CodeConsumerGroupPartitionNotOwned
+	GroupInUse = galgo.CodeConsumerGroupPartitionNotOwned
 )
 
 // onKafkaWrite and onMemberCommit check no rights: the broker has, as for other offsets.
 func (m *Machine) onKafkaWrite(in *Input) Output {
-	w := decoded(in, DecodeKafkaWrite)
+	w := decoded(in, DecodeGroupWrite)
 	bound := kafkaStateMax
-	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c KafkaCommit) bool { return c.Text != "" }) {
+	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
 		bound += kafkaReserve
 	}
 	s := &m.s
@@ -47,43 +47,43 @@ func (m *Machine) runKafka(bound int, withinQuota func() bool, run func() result
 	res := run()
 	for s.kafkaGroups.len() > s.limits().kafkaGroups || s.size() > max(bound, before.size()) || !withinQuota() {
 		if !s.evictKafkaGroup() {
-			m.s, res = before, rejected(KafkaFull)
+			m.s, res = before, rejected(GroupStateFull)
 			break
 		}
 	}
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
-func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
-	k := KafkaGroup{Name: w.Name}
+func (s *state) writeKafkaGroup(w *GroupWrite, by Actor) result {
+	k := CoordinatedGroup{Name: w.Name}
 	old, exists := s.kafkaGroups.get(w.Name)
 	if exists {
 		k = *old
 	}
 	switch {
 	case w.After != k.Version:
-		return rejected(KafkaOutdated)
+		return rejected(GroupOutdated)
 	case w.Delete && s.hasMembers(&k):
-		return rejected(KafkaInUse)
+		return rejected(GroupInUse)
 	case w.Delete:
 		s.removeKafkaGroup(k.Name)
 		return result{}
-	case w.Round != nil && w.Round.Generation < k.Generation:
-		return rejected(KafkaOutdated)
+	case w.Rebalance != nil && w.Rebalance.Generation < k.Generation:
+		return rejected(GroupOutdated)
 	case !exists && s.level < schema.Level3:
 		s.sweepKafkaGroups()
 	}
 	writer := by
-	if w.Round != nil && w.Round.Members > 0 && len(w.Commits) == 0 {
-		writer = w.Round.By
+	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
+		writer = w.Rebalance.By
 	}
 	if !exists || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
 	}
-	e := shareEdit{s, w.Name, map[groupKey]*KafkaShare{}}
-	if w.Round != nil {
-		k.KafkaRound = *w.Round
-		e.seat(w.Readers, w.Round.By)
+	e := shareEdit{s, w.Name, map[groupKey]*Subscription{}}
+	if w.Rebalance != nil {
+		k.Rebalance = *w.Rebalance
+		e.seat(w.Subscribers, w.Rebalance.By)
 	}
 	var res result
 	for i := range w.Adoptions {
@@ -103,14 +103,14 @@ func (s *state) writeKafkaGroup(w *KafkaWrite, by Actor) result {
 type shareEdit struct {
 	s      *state
 	name   string
-	shares map[groupKey]*KafkaShare
+	shares map[groupKey]*Subscription
 }
 
-func (e *shareEdit) of(g *ConsumerGroup) *KafkaShare {
+func (e *shareEdit) of(g *ConsumerGroup) *Subscription {
 	k := e.shares[g.key()]
 	if k == nil {
-		if k = new(KafkaShare); g.Kafka != nil {
-			k = g.Kafka.copied()
+		if k = new(Subscription); g.Subscription != nil {
+			k = g.Subscription.copied()
 		}
 		e.shares[g.key()], k.Used = k, e.s.timestamp
 	}
@@ -123,14 +123,14 @@ func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
 	g, ok := e.s.consumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
 		g = e.s.addConsumerGroup(t, e.name)
-		e.of(g).Origin = KafkaMade
+		e.of(g).Origin = OriginCoordinator
 	}
 	return g
 }
 
-func (e *shareEdit) seat(readers []KafkaReaders, oldest Actor) {
+func (e *shareEdit) seat(readers []TopicSubscribers, oldest Actor) {
 	for _, g := range e.s.sharesOf(e.name) {
-		if len(g.Kafka.Members) > 0 {
+		if len(g.Subscription.Members) > 0 {
 			e.of(g).Members = nil
 		}
 	}
@@ -144,41 +144,41 @@ func (e *shareEdit) seat(readers []KafkaReaders, oldest Actor) {
 	}
 }
 
-func (e *shareEdit) adopt(a *KafkaAdoption, changes []Change) []Change {
+func (e *shareEdit) adopt(a *Adoption, changes []Change) []Change {
 	p, ok := e.s.partitionOf(a.Topic)
 	if !ok || p.PurgeGeneration != a.Purges {
 		return changes
 	}
 	g, ok := e.s.groups.get(keyOfTopic(p.Stream, p.Topic).group(a.Group))
-	if !ok || g.Name != e.name || g.Generation != a.Generation || len(g.Members) > 0 || e.of(g).Origin != KafkaBorrowed {
+	if !ok || g.Name != e.name || g.Generation != a.Generation || len(g.Members) > 0 || e.of(g).Origin != OriginExisting {
 		return changes
 	}
 	k := e.of(g)
-	k.Origin, k.Offsets = KafkaAdopted, a.Offsets
+	k.Origin, k.Offsets = OriginAdopted, a.Offsets
 	*k = *k.within(e.s.topicOfGroup(g).Partitions)
 	// What stays in the partitions would hold retention for ever.
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
-func (e *shareEdit) commit(c KafkaCommit, by Actor) KafkaOutcome {
+func (e *shareEdit) commit(c Commit, by Actor) CommitResult {
 	p, ok := e.s.partitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
-		return KafkaGone
+		return CommitPartitionGone
 	}
 	switch g := e.groupIn(p); {
 	case g == nil:
-		return KafkaNoRoom
+		return CommitTooManyGroups
 	case len(g.Members) > 0:
-		return KafkaOccupied
-	case e.of(g).Origin == KafkaBorrowed:
-		return KafkaUnadopted
+		return CommitGroupOccupied
+	case e.of(g).Origin == OriginExisting:
+		return CommitNotAdopted
 	case c.Forget:
 		e.of(g).forget(p.ID)
 	default:
-		e.of(g).store(c.KafkaOffset)
+		e.of(g).store(c.CommittedOffset)
 		e.claimByCommit(g, by)
 	}
-	return KafkaDone
+	return CommitDone
 }
 
 func (e *shareEdit) finish() {
@@ -186,9 +186,9 @@ func (e *shareEdit) finish() {
 		g, _ := e.s.groups.get(key)
 		k := e.shares[key]
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
-		case empty && k.Origin == KafkaBorrowed:
+		case empty && k.Origin == OriginExisting:
 			e.s.putShare(g, nil)
-		case empty && k.Origin == KafkaMade && len(g.Members) == 0:
+		case empty && k.Origin == OriginCoordinator && len(g.Members) == 0:
 			e.s.dropConsumerGroup(g)
 		default:
 			e.s.putShare(g, k)
@@ -199,20 +199,20 @@ func (e *shareEdit) finish() {
 // endKafkaMembers empties a group, and fences its coordinator. The members join again, and ask where to go on.
 func (s *state) endKafkaMembers(name string) {
 	k, _ := s.kafkaGroups.get(name)
-	e := shareEdit{s, name, map[groupKey]*KafkaShare{}}
+	e := shareEdit{s, name, map[groupKey]*Subscription{}}
 	e.seat(nil, Actor{})
 	e.finish()
-	s.putKafkaGroup(&KafkaGroup{name, s.applied, s.timestamp, KafkaRound{Generation: k.Generation}, k.account})
+	s.putKafkaGroup(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account})
 }
 
 // endMembersWithoutTopic ends the members of a group whose only topic was deleted. They would keep their positions, and
 // pass over as many messages in the next topic of that name. Members that read other topics too are left alone.
 func (s *state) endMembersWithoutTopic(deleted *ConsumerGroup) {
-	if s.level < schema.Level3 || len(deleted.KafkaMembers()) == 0 {
+	if s.level < schema.Level3 || len(deleted.Subscribers()) == 0 {
 		return
 	}
 	reads := false
-	s.eachShare(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Kafka.Members) > 0; return !reads })
+	s.eachShare(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Subscription.Members) > 0; return !reads })
 	if !reads {
 		s.endKafkaMembers(deleted.Name)
 	}
@@ -226,22 +226,22 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	}
 	g, ok := s.groups.get(keyOfTopic(p.Stream, p.Topic).group(c.Group))
 	switch {
-	case !ok, !g.KeepsOffsets(), !g.Owns(c.Member, p.ID), len(g.Kafka.Members) > 0:
+	case !ok, !g.KeepsOffsets(), !g.Owns(c.Member, p.ID), len(g.Subscription.Members) > 0:
 		return galgo.CodeResourceNotFound
 	case g.Generation != c.Generation: // another member may have had the partition meanwhile
-		return KafkaOutdated
+		return GroupOutdated
 	}
-	if o, ok := g.Kafka.Offset(p.ID); ok && c.Monotone && o.Next >= c.Next {
+	if o, ok := g.Subscription.Offset(p.ID); ok && c.Monotone && o.Next >= c.Next {
 		return galgo.CodeOK
 	}
-	share := g.Kafka.copied()
-	share.store(KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
+	share := g.Subscription.copied()
+	share.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
 	share.Used = s.timestamp
 	s.putShare(g, share)
 	return galgo.CodeOK
 }
 
-func (s *state) hasMembers(k *KafkaGroup) bool {
+func (s *state) hasMembers(k *CoordinatedGroup) bool {
 	return k.Members > 0 || slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.MemberCount() > 0 })
 }
 
@@ -260,7 +260,7 @@ func (s *state) removeIfBare(name string) {
 	}
 }
 
-func (s *state) isBare(k *KafkaGroup) bool {
+func (s *state) isBare(k *CoordinatedGroup) bool {
 	bare := k.Members == 0
 	s.eachShare(k.Name, func(*ConsumerGroup) bool { bare = false; return false })
 	return bare
@@ -268,7 +268,7 @@ func (s *state) isBare(k *KafkaGroup) bool {
 
 func (s *state) sweepKafkaGroups() {
 	var old []string
-	s.kafkaGroups.all(func(name string, k *KafkaGroup) bool {
+	s.kafkaGroups.all(func(name string, k *CoordinatedGroup) bool {
 		if k.Used+kafkaBareKept <= s.timestamp {
 			old = append(old, name)
 		}
@@ -285,8 +285,8 @@ func (s *state) evictKafkaGroup() bool {
 	if s.level >= schema.Level3 {
 		return s.expire(expiresBare) || s.expire(expiresWithOffsets)
 	}
-	var oldest *KafkaGroup
-	s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool {
+	var oldest *CoordinatedGroup
+	s.kafkaGroups.all(func(_ string, k *CoordinatedGroup) bool {
 		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {
 			oldest = k
 		}
@@ -298,7 +298,7 @@ func (s *state) evictKafkaGroup() bool {
 	return oldest != nil
 }
 
-func (s *state) mayEvict(k *KafkaGroup) bool {
+func (s *state) mayEvict(k *CoordinatedGroup) bool {
 	return k.Version != s.applied && k.Members == 0 &&
 		!slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return !g.isAbandoned(s.timestamp) })
 }

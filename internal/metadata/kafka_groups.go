@@ -9,17 +9,17 @@ import (
 
 // Limits of the groups of Kafka clients. Like those in limits.go they are part of the log's meaning.
 const (
-	// KafkaGroupsMax is how many there can be at a time. The quota refuses them earlier.
-	KafkaGroupsMax       = kafkaQuotaBytes / kafkaChargeMin
+	// CoordinatedGroupsMax is how many there can be at a time. The quota refuses them earlier.
+	CoordinatedGroupsMax = kafkaQuotaBytes / kafkaChargeMin
 	kafkaGroupsMaxLevel2 = 10_000
-	// KafkaMembersMax bounds the members of one.
-	KafkaMembersMax = 4096
-	// KafkaMemoMax bounds what a coordinator leaves for its successor, in bytes.
-	KafkaMemoMax = 8 << 20
-	// KafkaTextMax bounds the text of a commit, in bytes.
-	KafkaTextMax = 4096
-	// KafkaWriteMax bounds an encoded KafkaWrite, in bytes.
-	KafkaWriteMax = 32 << 20
+	// SubscribersMax bounds the members of one.
+	SubscribersMax = 4096
+	// CoordinatorStateMax bounds what a coordinator leaves for its successor, in bytes.
+	CoordinatorStateMax = 8 << 20
+	// CommitTextMax bounds the text of a commit, in bytes.
+	CommitTextMax = 4096
+	// GroupWriteMax bounds an encoded GroupWrite, in bytes.
+	GroupWriteMax = 32 << 20
 	// kafkaStateMax is the size beyond which they do not make the state grow: whoever may only
 	// poll must not take the room for topics and users.
 	kafkaStateMax = StateMax / 2
@@ -32,57 +32,57 @@ const (
 	kafkaOffsetsKept = 7 * 24 * 60 * 60 * 1e6
 )
 
-// KafkaGroup is a group of Kafka clients. It may span topics: in each of them the consumer group of
-// the same name has a KafkaShare. See docs/decisions/0032-kafka-groups.md.
-type KafkaGroup struct {
+// CoordinatedGroup is a group of Kafka clients. It may span topics: in each of them the consumer group of
+// the same name has a Subscription. See docs/decisions/0032-kafka-groups.md.
+type CoordinatedGroup struct {
 	Name string
-	// Version is the op of its last KafkaWrite, or of a purge that ended its members.
+	// Version is the op of its last GroupWrite, or of a purge that ended its members.
 	Version uint64
 	// Used is when it was last written, µs.
 	Used uint64
-	KafkaRound
+	Rebalance
 
 	account kafkaAccount
 }
 
-// KafkaRound is what a coordinator has last said of the members of a group.
-type KafkaRound struct {
-	Generation uint32
-	Members    uint32
-	By         Actor  // the user of the oldest member
-	Memo       []byte // only coordinators read it
+// Rebalance is what a coordinator has last said of the members of a group.
+type Rebalance struct {
+	Generation       uint32
+	Members          uint32
+	By               Actor  // the user of the oldest member
+	CoordinatorState []byte // only coordinators read it
 }
 
-// KafkaOrigin says how a consumer group has come to be part of a Kafka group.
-type KafkaOrigin uint8
+// Origin says how a consumer group has come to be part of a Kafka group.
+type Origin uint8
 
-// The origins. A group never goes back to KafkaBorrowed.
+// The origins. A group never goes back to OriginExisting.
 const (
-	// KafkaBorrowed: it was there before, and no Kafka client has committed. The partitions have its offsets.
-	KafkaBorrowed KafkaOrigin = iota
-	// KafkaAdopted: it was there before, and its offsets have moved here.
-	KafkaAdopted
-	// KafkaMade: Kafka clients made it. It goes when it has neither members nor offsets.
-	KafkaMade
+	// OriginExisting: it was there before, and no Kafka client has committed. The partitions have its offsets.
+	OriginExisting Origin = iota
+	// OriginAdopted: it was there before, and its offsets have moved here.
+	OriginAdopted
+	// OriginCoordinator: Kafka clients made it. It goes when it has neither members nor offsets.
+	OriginCoordinator
 )
 
-// KafkaShare is what a Kafka group has in one topic.
-type KafkaShare struct {
-	Origin  KafkaOrigin
+// Subscription is what a Kafka group has in one topic.
+type Subscription struct {
+	Origin  Origin
 	Used    uint64 // when it last had a commit or members, µs
-	Members []KafkaMember
-	Offsets []KafkaOffset // ascending by partition; see rewoundFrom for those of partitions that are gone
-	Owner   Actor         // see MayUseGroup; zero below Level3, and unless the origin is KafkaMade
+	Members []Subscriber
+	Offsets []CommittedOffset // ascending by partition; see rewoundFrom for those of partitions that are gone
+	Owner   Actor             // see MayUseGroup; zero below Level3, and unless the origin is OriginCoordinator
 }
 
-// KafkaMember is a Kafka client that reads a topic, as people are shown it.
-type KafkaMember struct {
+// Subscriber is a Kafka client that reads a topic, as people are shown it.
+type Subscriber struct {
 	Client, Address string
 	Partitions      []uint32
 }
 
-// KafkaOffset is a commit.
-type KafkaOffset struct {
+// CommittedOffset is a commit.
+type CommittedOffset struct {
 	Partition uint32
 	Next      int64 // the offset to read next; Kafka's clients may commit any number
 	Epoch     int32
@@ -93,26 +93,28 @@ type KafkaOffset struct {
 const NoEpoch = -1
 
 // KeepsOffsets reports whether the metadata has the offsets of the group, and not its partitions.
-func (g *ConsumerGroup) KeepsOffsets() bool { return g.Kafka != nil && g.Kafka.Origin != KafkaBorrowed }
+func (g *ConsumerGroup) KeepsOffsets() bool {
+	return g.Subscription != nil && g.Subscription.Origin != OriginExisting
+}
 
 // isAbandoned reports whether Kafka would have forgotten a share by now. What was adopted never is.
 func (g *ConsumerGroup) isAbandoned(now uint64) bool {
-	return g.Kafka.Origin == KafkaMade && g.MemberCount() == 0 && g.Kafka.Used+kafkaOffsetsKept <= now
+	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+kafkaOffsetsKept <= now
 }
 
-// KafkaMembers are the Kafka clients in the group.
-func (g *ConsumerGroup) KafkaMembers() []KafkaMember {
-	if g.Kafka == nil {
+// Subscribers are the Kafka clients in the group.
+func (g *ConsumerGroup) Subscribers() []Subscriber {
+	if g.Subscription == nil {
 		return nil
 	}
-	return g.Kafka.Members
+	return g.Subscription.Members
 }
 
 // MemberCount counts the members of all protocols.
-func (g *ConsumerGroup) MemberCount() int { return len(g.Members) + len(g.KafkaMembers()) }
+func (g *ConsumerGroup) MemberCount() int { return len(g.Members) + len(g.Subscribers()) }
 
-// KafkaMemberID is the number under which the i-th of KafkaMembers is shown: behind all others.
-func (g *ConsumerGroup) KafkaMemberID(i int) uint32 {
+// SubscriberID is the number under which the i-th of Subscribers is shown: behind all others.
+func (g *ConsumerGroup) SubscriberID(i int) uint32 {
 	if n := len(g.Members); n > 0 {
 		return g.Members[n-1].ID + 1 + uint32(i)
 	}
@@ -120,18 +122,18 @@ func (g *ConsumerGroup) KafkaMemberID(i int) uint32 {
 }
 
 // Offset finds the commit in a partition.
-func (k *KafkaShare) Offset(partition uint32) (KafkaOffset, bool) {
+func (k *Subscription) Offset(partition uint32) (CommittedOffset, bool) {
 	if i, ok := k.find(partition); ok {
 		return k.Offsets[i], true
 	}
-	return KafkaOffset{}, false
+	return CommittedOffset{}, false
 }
 
-func (k *KafkaShare) find(partition uint32) (int, bool) {
-	return slices.BinarySearchFunc(k.Offsets, partition, func(o KafkaOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
+func (k *Subscription) find(partition uint32) (int, bool) {
+	return slices.BinarySearchFunc(k.Offsets, partition, func(o CommittedOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
 }
 
-func (k *KafkaShare) store(o KafkaOffset) {
+func (k *Subscription) store(o CommittedOffset) {
 	if i, ok := k.find(o.Partition); ok {
 		k.Offsets[i] = o
 	} else {
@@ -139,29 +141,31 @@ func (k *KafkaShare) store(o KafkaOffset) {
 	}
 }
 
-func (k *KafkaShare) forget(partition uint32) {
+func (k *Subscription) forget(partition uint32) {
 	if i, ok := k.find(partition); ok {
 		k.Offsets = slices.Delete(k.Offsets, i, i+1)
 	}
 }
 
 // copied returns a share whose offsets may be changed.
-func (k *KafkaShare) copied() *KafkaShare {
-	return &KafkaShare{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
+func (k *Subscription) copied() *Subscription {
+	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
 }
 
-// KafkaGroup finds a group by its name.
-func (v *View) KafkaGroup(name string) (*KafkaGroup, bool) { return v.s.kafkaGroups.get(name) }
+// CoordinatedGroup finds a group by its name.
+func (v *View) CoordinatedGroup(name string) (*CoordinatedGroup, bool) {
+	return v.s.kafkaGroups.get(name)
+}
 
-// KafkaGroups yields all of them, by name.
-func (v *View) KafkaGroups() iter.Seq[*KafkaGroup] {
-	return func(yield func(*KafkaGroup) bool) {
-		v.s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool { return yield(k) })
+// CoordinatedGroups yields all of them, by name.
+func (v *View) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
+	return func(yield func(*CoordinatedGroup) bool) {
+		v.s.kafkaGroups.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })
 	}
 }
 
-// KafkaShares lists the consumer groups that are part of a Kafka group, by stream and topic.
-func (v *View) KafkaShares(name string) []*ConsumerGroup { return v.s.sharesOf(name) }
+// Subscriptions lists the consumer groups that are part of a Kafka group, by stream and topic.
+func (v *View) Subscriptions(name string) []*ConsumerGroup { return v.s.sharesOf(name) }
 
 // FirstUnread is the least commit above 0 in a partition, for retention; 0 if there is none. Programs
 // leave commits behind, since Kafka forgets them after a week: those do not count. now is in µs.
@@ -175,7 +179,7 @@ func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 		if !g.KeepsOffsets() {
 			continue
 		}
-		if o, _ := g.Kafka.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !g.isAbandoned(now) {
+		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !g.isAbandoned(now) {
 			least = uint64(o.Next)
 		}
 	}
@@ -216,9 +220,9 @@ func (s *state) eachShare(name string, f func(*ConsumerGroup) bool) {
 }
 
 // putShare gives a consumer group another share, or none.
-func (s *state) putShare(old *ConsumerGroup, k *KafkaShare) {
+func (s *state) putShare(old *ConsumerGroup, k *Subscription) {
 	g := *old
-	g.Kafka = k
+	g.Subscription = k
 	s.groups.set(g.key(), &g)
 	if g.madeByKafka() && !old.madeByKafka() {
 		s.countMadeByKafka(keyOfTopic(g.Stream, g.Topic), 1)
@@ -235,13 +239,13 @@ func (s *state) putShare(old *ConsumerGroup, k *KafkaShare) {
 func (s *state) rewindShares(t *Topic) {
 	for _, g := range s.consumerGroupList(t) {
 		if g.KeepsOffsets() {
-			k := g.Kafka.copied()
+			k := g.Subscription.copied()
 			for i, o := range k.Offsets {
-				k.Offsets[i] = KafkaOffset{Partition: o.Partition, Epoch: NoEpoch}
+				k.Offsets[i] = CommittedOffset{Partition: o.Partition, Epoch: NoEpoch}
 			}
 			s.putShare(g, k)
 		}
-		if len(g.KafkaMembers()) > 0 { // they would commit their positions among the purged messages
+		if len(g.Subscribers()) > 0 { // they would commit their positions among the purged messages
 			s.endKafkaMembers(g.Name)
 		}
 	}
@@ -249,7 +253,7 @@ func (s *state) rewindShares(t *Topic) {
 
 // rewoundFrom returns the share with the commits of partitions that are gone at 0. They count again when a partition is
 // added, for the same reason as in rewindShares.
-func (k *KafkaShare) rewoundFrom(partitions uint32) *KafkaShare {
+func (k *Subscription) rewoundFrom(partitions uint32) *Subscription {
 	if k == nil {
 		return nil
 	}
@@ -259,16 +263,16 @@ func (k *KafkaShare) rewoundFrom(partitions uint32) *KafkaShare {
 	}
 	k = k.copied()
 	for i := first; i < len(k.Offsets); i++ {
-		k.Offsets[i] = KafkaOffset{Partition: k.Offsets[i].Partition, Epoch: NoEpoch}
+		k.Offsets[i] = CommittedOffset{Partition: k.Offsets[i].Partition, Epoch: NoEpoch}
 	}
 	return k
 }
 
 // within returns the share without the commits of partitions that are gone.
-func (k *KafkaShare) within(partitions uint32) *KafkaShare {
+func (k *Subscription) within(partitions uint32) *Subscription {
 	if k == nil {
 		return nil
 	}
 	n, _ := k.find(partitions)
-	return &KafkaShare{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
+	return &Subscription{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
 }

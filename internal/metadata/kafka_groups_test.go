@@ -29,16 +29,16 @@ func (r *rig) wantApplied(want galgo.Code, op schema.Operation, body []byte) []b
 }
 
 // write runs a write on the present version, unless it names one.
-func (r *rig) write(want galgo.Code, w KafkaWrite) []byte {
+func (r *rig) write(want galgo.Code, w GroupWrite) []byte {
 	r.t.Helper()
-	if k, ok := r.m.View().KafkaGroup(w.Name); ok && w.After == 0 {
+	if k, ok := r.m.View().CoordinatedGroup(w.Name); ok && w.After == 0 {
 		w.After = k.Version
 	}
-	return r.wantApplied(want, schema.OperationKafkaWrite, w.Encode())
+	return r.wantApplied(want, schema.OperationGroupWrite, w.Encode())
 }
 
-func commitAt(next int64) []KafkaCommit {
-	return []KafkaCommit{{Group: 1, KafkaOffset: KafkaOffset{Next: next}}}
+func commitAt(next int64) []Commit {
+	return []Commit{{Group: 1, CommittedOffset: CommittedOffset{Next: next}}}
 }
 
 func (r *rig) wantUnread(want uint64) {
@@ -48,11 +48,11 @@ func (r *rig) wantUnread(want uint64) {
 	}
 }
 
-var goldenWrite = KafkaWrite{
-	Name: "g", Round: &KafkaRound{3, 1, Actor{4, 5}, []byte("{}")},
-	Readers:   []KafkaReaders{{1, []KafkaMember{{"c", "a", []uint32{1}}}}},
-	Adoptions: []KafkaAdoption{{Topic: 1, Offsets: []KafkaOffset{{0, 9, NoEpoch, ""}}}},
-	Commits:   []KafkaCommit{{Group: 2, KafkaOffset: KafkaOffset{1, 7, 6, "x"}}},
+var goldenWrite = GroupWrite{
+	Name: "g", Rebalance: &Rebalance{3, 1, Actor{4, 5}, []byte("{}")},
+	Subscribers: []TopicSubscribers{{1, []Subscriber{{"c", "a", []uint32{1}}}}},
+	Adoptions:   []Adoption{{Topic: 1, Offsets: []CommittedOffset{{0, 9, NoEpoch, ""}}}},
+	Commits:     []Commit{{Group: 2, CommittedOffset: CommittedOffset{1, 7, 6, "x"}}},
 }
 
 func TestGoldenKafkaGroups(t *testing.T) {
@@ -70,8 +70,8 @@ func TestGoldenKafkaGroups(t *testing.T) {
 	if state[0] != 2 || len(state) != r.m.s.size() {
 		t.Errorf("version %d with %d bytes, want 2 with %d", state[0], len(state), r.m.s.size())
 	}
-	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Round: &KafkaRound{Generation: 4}})
-	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Delete: true})
+	r.write(galgo.CodeOK, GroupWrite{Name: "g", Rebalance: &Rebalance{Generation: 4}})
+	r.write(galgo.CodeOK, GroupWrite{Name: "g", Delete: true})
 	if state = r.m.View().EncodeState(); state[0] != 1 || len(state) != r.m.s.size() {
 		t.Errorf("without Kafka groups: version %d with %d bytes, want 1 with %d", state[0], len(state), r.m.s.size())
 	}
@@ -79,12 +79,12 @@ func TestGoldenKafkaGroups(t *testing.T) {
 
 func TestKafkaWritesAreFenced(t *testing.T) {
 	r := kafkaRig(t)
-	r.write(galgo.CodeOK, KafkaWrite{Name: "k", Round: &KafkaRound{Generation: 5, Members: 1}})
+	r.write(galgo.CodeOK, GroupWrite{Name: "k", Rebalance: &Rebalance{Generation: 5, Members: 1}})
 	seen := r.op
-	r.write(galgo.CodeOK, KafkaWrite{Name: "k", Commits: commitAt(9)})
-	r.write(KafkaOutdated, KafkaWrite{Name: "k", After: seen, Commits: commitAt(3)})
-	r.write(KafkaOutdated, KafkaWrite{Name: "k", Round: &KafkaRound{Generation: 4}})
-	r.write(KafkaInUse, KafkaWrite{Name: "k", Delete: true})
+	r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commitAt(9)})
+	r.write(GroupOutdated, GroupWrite{Name: "k", After: seen, Commits: commitAt(3)})
+	r.write(GroupOutdated, GroupWrite{Name: "k", Rebalance: &Rebalance{Generation: 4}})
+	r.write(GroupInUse, GroupWrite{Name: "k", Delete: true})
 	r.wantUnread(9)
 }
 
@@ -92,24 +92,24 @@ func TestKafkaAdoptionNeedsAQuietGroup(t *testing.T) {
 	leave := schema.GroupRequest{Stream: id(0), Topic: id(0), Group: id(0)}.Append(nil)
 	for name, tc := range map[string]struct {
 		meanwhile func(*rig)
-		want      KafkaOutcome
+		want      CommitResult
 	}{
-		"nothing":       {func(*rig) {}, KafkaDone},
-		"a member":      {func(r *rig) { r.mustJoin(1) }, KafkaOccupied},
-		"came and went": {func(r *rig) { r.mustJoin(1); r.must(schema.OperationLeaveConsumerGroup, leave) }, KafkaUnadopted},
-		"a purge":       {func(r *rig) { r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0))) }, KafkaGone},
+		"nothing":       {func(*rig) {}, CommitDone},
+		"a member":      {func(r *rig) { r.mustJoin(1) }, CommitGroupOccupied},
+		"came and went": {func(r *rig) { r.mustJoin(1); r.must(schema.OperationLeaveConsumerGroup, leave) }, CommitNotAdopted},
+		"a purge":       {func(r *rig) { r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0))) }, CommitPartitionGone},
 	} {
 		r := kafkaRig(t)
 		tc.meanwhile(r)
-		if got := KafkaOutcome(r.write(galgo.CodeOK, goldenWrite)[0]); got != tc.want || r.group().KeepsOffsets() != (got == KafkaDone) {
-			t.Errorf("%s: outcome %d, want %d; the group has %+v", name, got, tc.want, r.group().Kafka)
+		if got := CommitResult(r.write(galgo.CodeOK, goldenWrite)[0]); got != tc.want || r.group().KeepsOffsets() != (got == CommitDone) {
+			t.Errorf("%s: outcome %d, want %d; the group has %+v", name, got, tc.want, r.group().Subscription)
 		}
 	}
 }
 
 func TestKafkaGroupTakesCommitsOfOwnersOnly(t *testing.T) {
 	r := kafkaRig(t)
-	r.write(galgo.CodeOK, KafkaWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
+	r.write(galgo.CodeOK, GroupWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
 	r.mustJoin(1)
 	for _, step := range []struct {
 		change func(*MemberCommit)
@@ -117,7 +117,7 @@ func TestKafkaGroupTakesCommitsOfOwnersOnly(t *testing.T) {
 		next   uint64
 	}{
 		{func(c *MemberCommit) { c.Member = clientID(2) }, galgo.CodeResourceNotFound, 9},
-		{func(c *MemberCommit) { c.Generation-- }, KafkaOutdated, 9},
+		{func(c *MemberCommit) { c.Generation-- }, GroupOutdated, 9},
 		{func(c *MemberCommit) { c.Purges++ }, galgo.CodeInvalidOffset, 9},
 		{func(c *MemberCommit) { c.Monotone = true }, galgo.CodeOK, 9},
 		{func(*MemberCommit) {}, galgo.CodeOK, 4},
@@ -134,27 +134,27 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 		"bytes": func(s *state) { s.users.bytes += kafkaStateMax - s.size() },
 		"groups": func(s *state) {
 			for i := s.kafkaGroups.len(); i < kafkaGroupsMaxLevel2; i++ {
-				s.kafkaGroups.set(fmt.Sprint(i), &KafkaGroup{Name: fmt.Sprint(i), KafkaRound: KafkaRound{Members: 1}})
+				s.kafkaGroups.set(fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := kafkaRig(t)
-			r.write(galgo.CodeOK, KafkaWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
-			r.write(galgo.CodeOK, KafkaWrite{Name: "old", Commits: commitAt(2)})
-			r.write(galgo.CodeOK, KafkaWrite{Name: "bare"})
+			r.write(galgo.CodeOK, GroupWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
+			r.write(galgo.CodeOK, GroupWrite{Name: "old", Commits: commitAt(2)})
+			r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
 			r.wantUnread(2)
 			r.op += kafkaOffsetsKept / 1000
-			r.write(galgo.CodeOK, KafkaWrite{Name: "old", Round: new(KafkaRound)}) // is not about this topic
+			r.write(galgo.CodeOK, GroupWrite{Name: "old", Rebalance: new(Rebalance)}) // is not about this topic
 			r.wantUnread(9)
-			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Commits: commitAt(20)})
+			r.write(galgo.CodeOK, GroupWrite{Name: "one", Commits: commitAt(20)})
 			if all := r.m.s.kafkaGroups; !all.has("old") || all.has("bare") {
 				t.Fatal("while there is room, only groups without offsets are to go")
 			}
 			r.change(fill)
-			r.write(galgo.CodeOK, KafkaWrite{Name: "two", Commits: commitAt(20)})
-			r.write(KafkaFull, KafkaWrite{Name: "six", Commits: commitAt(20)})
-			r.write(galgo.CodeOK, KafkaWrite{Name: "one", Round: &KafkaRound{Memo: make([]byte, 100)}, Commits: commitAt(21)})
+			r.write(galgo.CodeOK, GroupWrite{Name: "two", Commits: commitAt(20)})
+			r.write(GroupStateFull, GroupWrite{Name: "six", Commits: commitAt(20)})
+			r.write(galgo.CodeOK, GroupWrite{Name: "one", Rebalance: &Rebalance{CoordinatorState: make([]byte, 100)}, Commits: commitAt(21)})
 			r.wantUnread(9)
 		})
 	}
@@ -162,13 +162,13 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 
 // What is admitted can be applied, and leaves a state that a snapshot holds.
 func FuzzKafkaWrite(f *testing.F) {
-	f.Add(goldenWrite.Encode(), (&KafkaWrite{Name: "k", Commits: commitAt(1)}).Encode())
+	f.Add(goldenWrite.Encode(), (&GroupWrite{Name: "k", Commits: commitAt(1)}).Encode())
 	f.Add(goldenWrite.Encode(), (&MemberCommit{Partition: 1}).Encode())
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		r := kafkaRig(t)
 		for _, body := range [][]byte{first, second} {
-			for _, op := range []schema.Operation{schema.OperationKafkaWrite, schema.OperationMemberCommit} {
-				if AdmitKafka(op, body) {
+			for _, op := range []schema.Operation{schema.OperationGroupWrite, schema.OperationMemberCommit} {
+				if AdmitGroupOperation(op, body) {
 					r.apply(Input{Operation: op, Body: body})
 				}
 			}

@@ -41,7 +41,7 @@ const (
 // kafkaAccount is what the quota records of a group at each write. It is zero below Level3.
 type kafkaAccount struct {
 	// Users by their Born; 0 while that is not known of a group that is older than Level3.
-	creator uint64 // see MayReclaimKafkaGroup
+	creator uint64 // see MayReclaimGroup
 	payer   uint64
 
 	charge uint64
@@ -66,13 +66,13 @@ func (q *kafkaQuota) copied() kafkaQuota {
 }
 
 // expiryOrder sorts groups by their kind of expiry, then by their last use.
-func expiryOrder(k *KafkaGroup) string {
+func expiryOrder(k *CoordinatedGroup) string {
 	return string(binary.BigEndian.AppendUint64([]byte{byte(k.account.expiry)}, k.Used)) + k.Name
 }
 
 const expiryOrderPrefix = 1 + 8
 
-func (q *kafkaQuota) add(k *KafkaGroup) {
+func (q *kafkaQuota) add(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
@@ -84,7 +84,7 @@ func (q *kafkaQuota) add(k *KafkaGroup) {
 	}
 }
 
-func (q *kafkaQuota) remove(k *KafkaGroup) {
+func (q *kafkaQuota) remove(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
@@ -98,7 +98,7 @@ func (q *kafkaQuota) remove(k *KafkaGroup) {
 }
 
 // admits reports whether a write may change a group from before to after. before is nil for a new group.
-func (q *kafkaQuota) admits(before, after *KafkaGroup) bool {
+func (q *kafkaQuota) admits(before, after *CoordinatedGroup) bool {
 	if after == nil || after.account.charge == 0 || before != nil && after.account.charge <= before.account.charge {
 		return true
 	}
@@ -127,13 +127,13 @@ func (q *kafkaQuota) oldest(expiry kafkaExpiry) (name string, ok bool) {
 }
 
 // putKafkaGroup stores a group after its shares, and brings its account up to date.
-func (s *state) putKafkaGroup(k *KafkaGroup) {
+func (s *state) putKafkaGroup(k *CoordinatedGroup) {
 	s.putKafkaGroupAs(k, k.account.payer)
 }
 
 // putKafkaGroupAs charges the group to a user if it has grown. Else one user could use up the quota of another
 // through that user's groups.
-func (s *state) putKafkaGroupAs(k *KafkaGroup, writer uint64) {
+func (s *state) putKafkaGroupAs(k *CoordinatedGroup, writer uint64) {
 	if s.level >= schema.Level3 {
 		charged := k.account.charge
 		k.account.charge, k.account.expiry = s.assess(k)
@@ -160,7 +160,7 @@ func (s *state) reassessIfBare(name string) {
 	}
 }
 
-func (s *state) assess(k *KafkaGroup) (charge uint64, _ kafkaExpiry) {
+func (s *state) assess(k *CoordinatedGroup) (charge uint64, _ kafkaExpiry) {
 	shares, size := s.sharesOf(k.Name), k.size()
 	for _, g := range shares {
 		size += g.size()
@@ -213,8 +213,8 @@ func (s *state) expire(expiry kafkaExpiry) bool {
 
 // upgradeKafkaGroups gives the groups of Level2 their owners and accounts.
 func (s *state) upgradeKafkaGroups() {
-	var all []KafkaGroup
-	s.kafkaGroups.all(func(_ string, k *KafkaGroup) bool { all = append(all, *k); return true })
+	var all []CoordinatedGroup
+	s.kafkaGroups.all(func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })
 	for _, k := range all {
 		s.recordOwners(&k)
 		k.account.creator, k.account.payer = k.By.Born, k.By.Born

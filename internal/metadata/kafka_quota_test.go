@@ -18,15 +18,15 @@ func (r *rig) poller(name string) Actor {
 }
 
 // writeAs runs a write of a user on the present version of the group.
-func (r *rig) writeAs(by Actor, w KafkaWrite) galgo.Code {
+func (r *rig) writeAs(by Actor, w GroupWrite) galgo.Code {
 	if k, ok := r.m.s.kafkaGroups.get(w.Name); ok {
 		w.After = k.Version
 	}
-	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationKafkaWrite, User: by.User, Body: w.Encode()}).Body)
+	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}).Body)
 	return code
 }
 
-func (r *rig) mustWriteAs(by Actor, w KafkaWrite) {
+func (r *rig) mustWriteAs(by Actor, w GroupWrite) {
 	r.t.Helper()
 	if code := r.writeAs(by, w); code != galgo.CodeOK {
 		r.t.Fatalf("write of group %s: %v", w.Name, code)
@@ -42,29 +42,29 @@ func (r *rig) limit(name string) Limit {
 	panic(name)
 }
 
-func joined(name string, by Actor) KafkaWrite {
-	return KafkaWrite{Name: name, Round: &KafkaRound{Members: 1, By: by}, Readers: []KafkaReaders{{1, []KafkaMember{{Client: "c"}}}}}
+func joined(name string, by Actor) GroupWrite {
+	return GroupWrite{Name: name, Rebalance: &Rebalance{Members: 1, By: by}, Subscribers: []TopicSubscribers{{1, []Subscriber{{Client: "c"}}}}}
 }
 
 func TestForgottenKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
 	r := kafkaRig(t).raise()
 	careless, other := r.poller("careless"), r.poller("other")
 	made := 0
-	for r.writeAs(careless, KafkaWrite{Name: fmt.Sprint(made), Commits: commitAt(1)}) == galgo.CodeOK {
+	for r.writeAs(careless, GroupWrite{Name: fmt.Sprint(made), Commits: commitAt(1)}) == galgo.CodeOK {
 		made++
 	}
-	if l := r.limit(LimitKafkaGroupBytes); made != 131_072 || l.Used != l.Max {
+	if l := r.limit(LimitCoordinatedGroupBytes); made != 131_072 || l.Used != l.Max {
 		t.Fatalf("%d groups were made; %+v", made, l)
 	}
 	r.reopen()
 	r.mustWriteAs(other, joined("new", other))
 	r.mustWriteAs(careless, joined("7", careless))
 	r.createGroup(0, 0, "of another protocol")
-	if code := r.writeAs(careless, KafkaWrite{Name: "more"}); code != KafkaFull {
+	if code := r.writeAs(careless, GroupWrite{Name: "more"}); code != GroupStateFull {
 		t.Errorf("beyond the quota: %v", code)
 	}
 	r.op += kafkaOffsetsKept / 1000
-	r.mustWriteAs(careless, KafkaWrite{Name: "a week later", Commits: commitAt(1)})
+	r.mustWriteAs(careless, GroupWrite{Name: "a week later", Commits: commitAt(1)})
 	if groups := r.m.s.kafkaGroups; groups.has("0") || !groups.has("7") || !groups.has("100") {
 		t.Error("only the oldest groups without members are to go")
 	}
@@ -74,10 +74,10 @@ func TestLargeKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
 	r := kafkaRig(t).raise()
 	greedy, other := r.poller("greedy"), r.poller("other")
 	for i := range 100 {
-		r.mustWriteAs(greedy, KafkaWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
+		r.mustWriteAs(greedy, GroupWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
 	}
-	grown, large := 0, &KafkaRound{Memo: make([]byte, KafkaMemoMax)}
-	for r.writeAs(greedy, KafkaWrite{Name: fmt.Sprint(grown), Round: large}) == galgo.CodeOK {
+	grown, large := 0, &Rebalance{CoordinatorState: make([]byte, CoordinatorStateMax)}
+	for r.writeAs(greedy, GroupWrite{Name: fmt.Sprint(grown), Rebalance: large}) == galgo.CodeOK {
 		grown++
 	}
 	if grown != 23 {
@@ -89,12 +89,12 @@ func TestLargeKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
 func TestKafkaGroupsExpireAtLevel3(t *testing.T) {
 	r := kafkaRig(t).raise()
 	r.createTopic(0, "deleted", 1)
-	r.write(galgo.CodeOK, KafkaWrite{Name: "offsets", Commits: commitAt(2)})
-	r.write(galgo.CodeOK, KafkaWrite{Name: "bare"})
-	r.write(galgo.CodeOK, KafkaWrite{Name: "lost its topic", Commits: []KafkaCommit{{Group: 3}}})
+	r.write(galgo.CodeOK, GroupWrite{Name: "offsets", Commits: commitAt(2)})
+	r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
+	r.write(galgo.CodeOK, GroupWrite{Name: "lost its topic", Commits: []Commit{{Group: 3}}})
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
 	r.op += 2 * kafkaOffsetsKept / 1000
-	r.write(galgo.CodeOK, KafkaWrite{Name: "new"})
+	r.write(galgo.CodeOK, GroupWrite{Name: "new"})
 	if groups := r.m.s.kafkaGroups; !groups.has("offsets") || groups.has("bare") || groups.has("lost its topic") {
 		t.Errorf("%q stay; while there are few groups, only those without offsets are to go", groups.m.Keys())
 	}
@@ -102,19 +102,19 @@ func TestKafkaGroupsExpireAtLevel3(t *testing.T) {
 
 func (r *rig) mayUse(who Actor, group string) bool {
 	g, _ := r.m.View().ConsumerGroup(r.topic(id(0), id(0)), name(group))
-	return r.m.View().MayUseGroupAsKafka(who, g)
+	return r.m.View().MayUseCoordinatedGroup(who, g)
 }
 
 // The coordinator writes an empty round as root, and an operator resets offsets. Neither has made the group.
 func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 	r := kafkaRig(t)
 	ann := r.poller("ann")
-	r.mustWriteAs(ann, KafkaWrite{Name: "g", Commits: commitAt(1)})
+	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(1)})
 	r.raise()
 	root := r.m.s.actorOf(0)
-	r.mustWriteAs(root, KafkaWrite{Name: "g", Round: &KafkaRound{}})
-	r.mustWriteAs(root, KafkaWrite{Name: "g", Commits: commitAt(2)})
-	r.mustWriteAs(ann, KafkaWrite{Name: "g", Commits: commitAt(3)})
+	r.mustWriteAs(root, GroupWrite{Name: "g", Rebalance: &Rebalance{}})
+	r.mustWriteAs(root, GroupWrite{Name: "g", Commits: commitAt(2)})
+	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(3)})
 	if k, _ := r.m.s.kafkaGroups.get("g"); k.account.creator != ann.Born {
 		t.Errorf("the creator was born at %d; ann at %d and root at %d", k.account.creator, ann.Born, root.Born)
 	}
@@ -126,7 +126,7 @@ func TestOwnersOfKafkaGroups(t *testing.T) {
 		bobMay bool
 	}{
 		"the owner keeps others out":      {func(*rig, Actor, Actor) {}, false},
-		"a reset by root changes nothing": {func(r *rig, _, _ Actor) { r.write(galgo.CodeOK, KafkaWrite{Name: "k", Commits: commitAt(0)}) }, false},
+		"a reset by root changes nothing": {func(r *rig, _, _ Actor) { r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commitAt(0)}) }, false},
 		"the owner is deleted, and its id reused": {func(r *rig, ann, _ Actor) {
 			r.must(schema.OperationDeleteUser, deleteUserBody(id(ann.User)))
 			r.poller("next")
@@ -142,14 +142,14 @@ func TestOwnersOfKafkaGroups(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := kafkaRig(t).raise()
 			ann, bob, eve := r.poller("ann"), r.poller("bob"), r.poller("eve")
-			r.mustWriteAs(ann, KafkaWrite{Name: "k", Commits: commitAt(1)})
+			r.mustWriteAs(ann, GroupWrite{Name: "k", Commits: commitAt(1)})
 			test.then(r, ann, bob)
 			r.reopen()
 			if r.mayUse(bob, "k") != test.bobMay || !test.bobMay && !r.mayUse(ann, "k") {
 				t.Fatalf("bob may use it: %v, ann: %v", r.mayUse(bob, "k"), r.mayUse(ann, "k"))
 			}
 			if test.bobMay {
-				r.mustWriteAs(bob, KafkaWrite{Name: "k", Commits: commitAt(2)})
+				r.mustWriteAs(bob, GroupWrite{Name: "k", Commits: commitAt(2)})
 				if !r.mayUse(bob, "k") || r.mayUse(eve, "k") {
 					t.Error("bob has not become the owner")
 				}
@@ -162,14 +162,14 @@ func TestOwnersAtTheRaise(t *testing.T) {
 	r := kafkaRig(t)
 	ann, bob := r.poller("ann"), r.poller("bob")
 	r.mustWriteAs(ann, joined("running", ann))
-	r.mustWriteAs(ann, KafkaWrite{Name: "idle", Commits: commitAt(1)})
+	r.mustWriteAs(ann, GroupWrite{Name: "idle", Commits: commitAt(1)})
 	r.login(clientID(2), ann.User)
 	r.wantCodeAs(clientID(2), galgo.CodeUnauthorized, schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name("idle")))
 	if !r.mayUse(bob, "running") {
 		t.Error("level 2 has no owners")
 	}
 	r.raise().reopen()
-	r.write(galgo.CodeOK, KafkaWrite{Name: "idle", Commits: commitAt(0)}) // root resets it
+	r.write(galgo.CodeOK, GroupWrite{Name: "idle", Commits: commitAt(0)}) // root resets it
 	if r.mayUse(bob, "running") || !r.mayUse(ann, "running") || !r.mayUse(ann, "idle") {
 		t.Error("ann must own the group that runs, and may use the other")
 	}
@@ -210,12 +210,12 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 	switch rng.IntN(10) {
 	case 0:
 		w := joined(group, by)
-		w.Readers[0].Topic = first.Group
+		w.Subscribers[0].Topic = first.Group
 		r.writeAs(by, w)
 	case 1, 2:
-		r.writeAs(by, KafkaWrite{Name: group, Round: new(KafkaRound)})
+		r.writeAs(by, GroupWrite{Name: group, Rebalance: new(Rebalance)})
 	case 3:
-		r.writeAs(by, KafkaWrite{Name: group, Delete: true})
+		r.writeAs(by, GroupWrite{Name: group, Delete: true})
 	case 4:
 		r.root(schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name(group)))
 	case 5:
@@ -232,9 +232,9 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 		}
 	default:
 		last, _ := r.m.View().PartitionAt(0, 0, r.topic(id(0), id(0)).Partitions-1)
-		c := CommitIn(last, 1, NoEpoch, strings.Repeat("x", rng.IntN(KafkaTextMax)))
+		c := CommitIn(last, 1, NoEpoch, strings.Repeat("x", rng.IntN(CommitTextMax)))
 		c.Forget = rng.IntN(4) == 0
-		r.writeAs(by, KafkaWrite{Name: group, Commits: []KafkaCommit{c}})
+		r.writeAs(by, GroupWrite{Name: group, Commits: []Commit{c}})
 	}
 }
 
@@ -258,11 +258,11 @@ func TestGrowthIsChargedToWhoCausesIt(t *testing.T) {
 	r := kafkaRig(t).raise()
 	ann, eve := r.poller("ann"), r.poller("eve")
 	for i := range 30 {
-		r.mustWriteAs(ann, KafkaWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
-		r.writeAs(eve, KafkaWrite{Name: fmt.Sprint(i), Round: &KafkaRound{Members: 1, By: eve, Memo: make([]byte, KafkaMemoMax)}})
+		r.mustWriteAs(ann, GroupWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
+		r.writeAs(eve, GroupWrite{Name: fmt.Sprint(i), Rebalance: &Rebalance{Members: 1, By: eve, CoordinatorState: make([]byte, CoordinatorStateMax)}})
 	}
-	r.mustWriteAs(ann, KafkaWrite{Name: "new", Commits: commitAt(1)})
-	if code := r.writeAs(eve, KafkaWrite{Name: "eve's", Commits: commitAt(1)}); code != KafkaFull {
+	r.mustWriteAs(ann, GroupWrite{Name: "new", Commits: commitAt(1)})
+	if code := r.writeAs(eve, GroupWrite{Name: "eve's", Commits: commitAt(1)}); code != GroupStateFull {
 		t.Error(code)
 	}
 }

@@ -91,7 +91,7 @@ func FuzzRaiseLevel(f *testing.F) {
 func TestGoldenStateOfLevel3(t *testing.T) {
 	r := kafkaRig(t).raise()
 	r.write(galgo.CodeOK, goldenWrite)
-	r.mustWriteAs(r.poller("ann"), KafkaWrite{Name: "k", Commits: commitAt(1)})
+	r.mustWriteAs(r.poller("ann"), GroupWrite{Name: "k", Commits: commitAt(1)})
 	r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))
 	want := golden(t, "state.v3.hex")
 	if got := r.m.View().EncodeState(); !bytes.Equal(got, want) {

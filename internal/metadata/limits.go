@@ -84,7 +84,7 @@ func (s *state) limits() levelLimits {
 	if s.level < schema.Level3 {
 		return levelLimits{topicsMaxLevel2, kafkaGroupsMaxLevel2}
 	}
-	return levelLimits{TopicsMax, KafkaGroupsMax}
+	return levelLimits{TopicsMax, CoordinatedGroupsMax}
 }
 
 // Ids of a partition are packed into one key, 20 bits for the stream, 17 for the

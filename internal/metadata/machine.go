@@ -128,7 +128,7 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onLogout(&in)
 	case schema.OperationCompleteGroupRevocation:
 		return m.onCompleteRevocations(&in)
-	case schema.OperationKafkaWrite:
+	case schema.OperationGroupWrite:
 		return m.onKafkaWrite(&in)
 	case schema.OperationMemberCommit:
 		return m.onMemberCommit(&in)

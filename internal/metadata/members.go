@@ -52,17 +52,17 @@ func (g *ConsumerGroup) index(old *ConsumerGroup) {
 	for p := range g.tenures {
 		client := g.Members[g.owners[p]>>1].Client
 		if g.tenures[p] = g.Generation; old != nil {
-			if since, owned := old.Tenure(client, uint32(p)); owned {
+			if since, owned := old.OwnerEpoch(client, uint32(p)); owned {
 				g.tenures[p] = since
 			}
 		}
 	}
 }
 
-// Tenure returns a generation since which the client has had a partition without a break, or false if
+// OwnerEpoch returns a generation since which the client has had a partition without a break, or false if
 // it does not have it. A later owner always has a later tenure. The generation may be later than the
 // first one, and differ between replicas, since snapshots do not hold it.
-func (g *ConsumerGroup) Tenure(id galgo.ClientID, partition uint32) (since uint64, owns bool) {
+func (g *ConsumerGroup) OwnerEpoch(id galgo.ClientID, partition uint32) (since uint64, owns bool) {
 	if !g.Owns(id, partition) {
 		return 0, false
 	}
@@ -127,8 +127,8 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 		// Members leave when their connection is lost. This one has lost it already.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
-	if len(old.KafkaMembers()) > 0 {
-		return rejected(KafkaInUse)
+	if len(old.Subscribers()) > 0 {
+		return rejected(GroupInUse)
 	}
 	if s.membershipsOf(c.client) >= MembershipsMax {
 		return rejected(fullCode(schema.OperationJoinConsumerGroup))

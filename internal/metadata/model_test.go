@@ -133,7 +133,7 @@ func (p *pair) depart(t *rapid.T) {
 	p.apply(Input{Operation: schema.OperationDepart, Body: d.Encode()})
 	var gone []galgo.ClientID
 	for _, c := range p.o.clients {
-		if !c.detached && c.home.Replica == d.Replica && c.home.Life >= min(d.Life, 1) && c.home.Life <= d.Life && c.epoch <= d.Seen {
+		if !c.detached && c.home.Replica == d.Replica && c.home.Boot >= min(d.Boot, 1) && c.home.Boot <= d.Boot && c.epoch <= d.Seen {
 			c.detached = true
 			gone = append(gone, c.id)
 		}

@@ -18,32 +18,32 @@ const (
 
 func baseOfEpoch(epoch uint32) uint64 { return uint64(epoch%epochsMax) * epochOffsets }
 
-// KafkaBase is what Kafka's clients see in place of offset 0.
-func (p *Partition) KafkaBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
+// EpochBase is what Kafka's clients see in place of offset 0.
+func (p *Partition) EpochBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
 
-// KafkaBaseBefore is KafkaBase as it was in an earlier generation. It reports false if the base has not moved since.
-func (p *Partition) KafkaBaseBefore(generation uint64) (uint64, bool) {
+// EpochBaseAt is EpochBase as it was in an earlier generation. It reports false if the base has not moved since.
+func (p *Partition) EpochBaseAt(generation uint64) (uint64, bool) {
 	if generation >= p.PurgeGeneration || p.PurgeGeneration-generation > uint64(p.OffsetEpoch) {
 		return 0, false
 	}
 	return baseOfEpoch(p.OffsetEpoch - uint32(p.PurgeGeneration-generation)), true
 }
 
-// KafkaOffset is a commit as Kafka's clients see it. They may commit negative numbers, which are no offsets.
-func (p *Partition) KafkaOffset(next int64) int64 {
+// MonotonicOffset is a commit as Kafka's clients see it. They may commit negative numbers, which are no offsets.
+func (p *Partition) MonotonicOffset(next int64) int64 {
 	if next < 0 {
 		return next
 	}
-	base := int64(p.KafkaBase())
+	base := int64(p.EpochBase())
 	return min(next, math.MaxInt64-base) + base
 }
 
-// FromKafkaOffset is the reverse of KafkaOffset. A commit of an earlier epoch has read nothing of this one.
-func (p *Partition) FromKafkaOffset(next int64) int64 {
+// FromMonotonicOffset is the reverse of CommittedOffset. A commit of an earlier epoch has read nothing of this one.
+func (p *Partition) FromMonotonicOffset(next int64) int64 {
 	if next < 0 {
 		return next
 	}
-	return max(next-int64(p.KafkaBase()), 0)
+	return max(next-int64(p.EpochBase()), 0)
 }
 
 // epochAfter is the offset epoch of the log that takes the place of a partition's.

@@ -99,9 +99,9 @@ func (s *state) reassign(t *Topic) {
 		g := old.copied()
 		g.deal(t.Partitions)
 		if s.level < schema.Level3 {
-			g.Kafka = g.Kafka.within(t.Partitions)
+			g.Subscription = g.Subscription.within(t.Partitions)
 		} else {
-			g.Kafka = g.Kafka.rewoundFrom(t.Partitions)
+			g.Subscription = g.Subscription.rewoundFrom(t.Partitions)
 		}
 		s.putConsumerGroup(g)
 	}

@@ -32,8 +32,8 @@ func (v *View) GroupDetails(t *Topic, g *ConsumerGroup) schema.ConsumerGroupDeta
 		m := &g.Members[i]
 		d.Members = append(d.Members, schema.GroupMember{ID: m.ID, Partitions: m.Partitions})
 	}
-	for i, m := range g.KafkaMembers() {
-		d.Members = append(d.Members, schema.GroupMember{ID: g.KafkaMemberID(i), Partitions: m.Partitions})
+	for i, m := range g.Subscribers() {
+		d.Members = append(d.Members, schema.GroupMember{ID: g.SubscriberID(i), Partitions: m.Partitions})
 	}
 	return d
 }

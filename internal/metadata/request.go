@@ -35,8 +35,8 @@ const (
 	OutcomeDrop
 )
 
-// Answer is what a Request gets.
-type Answer struct {
+// Response is what a Request gets.
+type Response struct {
 	Outcome   Outcome
 	Body      []byte // shared, must not be changed
 	Operation schema.Operation

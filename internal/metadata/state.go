@@ -36,7 +36,7 @@ type state struct {
 	groups     table[groupKey, *ConsumerGroup]
 	clients    table[uint32, *Client] // by slot
 
-	kafkaGroups table[string, *KafkaGroup]
+	kafkaGroups table[string, *CoordinatedGroup]
 
 	userNames   cow[string, uint32]
 	tokenHashes cow[string, tokenKey]
@@ -50,7 +50,7 @@ type state struct {
 	memberships cow[string, groupKey]     // by membershipKey
 	revoking    cow[groupKey, struct{}]   // consumer groups with a revoked partition
 	kafkaShares cow[string, groupKey]     // by shareKey
-	madeByKafka cow[topicKey, uint32]     // how many consumer groups of a topic have the origin KafkaMade
+	madeByKafka cow[topicKey, uint32]     // how many consumer groups of a topic have the origin OriginCoordinator
 	kafkaQuota  kafkaQuota
 }
 
@@ -151,7 +151,7 @@ func newState() state {
 		attached:    newCow[string, uint32](),
 		memberships: newCow[string, groupKey](),
 		revoking:    newCow[groupKey, struct{}](),
-		kafkaGroups: newTable[string, *KafkaGroup](),
+		kafkaGroups: newTable[string, *CoordinatedGroup](),
 		kafkaShares: newCow[string, groupKey](),
 		madeByKafka: newCow[topicKey, uint32](),
 		kafkaQuota:  newKafkaQuota(),

@@ -62,7 +62,7 @@ func (t *Token) size() int     { return tokenSizeMin - 1 + len(t.Name) }
 func (s *Stream) size() int    { return streamSizeMin - 1 + len(s.Name) }
 func (p *Partition) size() int { return partitionSize }
 func (g *ConsumerGroup) size() int {
-	n := groupSizeMin - 1 + len(g.Name) + g.Kafka.size()
+	n := groupSizeMin - 1 + len(g.Name) + g.Subscription.size()
 	for i := range g.Members {
 		m := &g.Members[i]
 		n += memberSizeMin + 4*len(m.Partitions) + revocationSize*len(m.Revoked)

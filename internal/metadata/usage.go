@@ -4,13 +4,13 @@ import "galgo/internal/metadata/schema"
 
 // The names of the limits of the metadata, as metrics and the log have them.
 const (
-	LimitStreams         = "streams"
-	LimitTopicsPerStream = "topics_per_stream"
-	LimitGroupsPerTopic  = "consumer_groups_per_topic"
-	LimitUsers           = "users"
-	LimitSessions        = "sessions"
-	LimitKafkaGroupBytes = "kafka_group_bytes_per_user"
-	LimitStateBytes      = "metadata_bytes"
+	LimitStreams               = "streams"
+	LimitTopicsPerStream       = "topics_per_stream"
+	LimitGroupsPerTopic        = "consumer_groups_per_topic"
+	LimitUsers                 = "users"
+	LimitSessions              = "sessions"
+	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
+	LimitStateBytes            = "metadata_bytes"
 )
 
 // Limit is the usage of something that all clients share. Of a limit that applies to each stream, topic
@@ -31,7 +31,7 @@ func (v *View) Limits() []Limit {
 		}
 		return true
 	})
-	kafka := Limit{Name: LimitKafkaGroupBytes}
+	kafka := Limit{Name: LimitCoordinatedGroupBytes}
 	kafka.Used, kafka.Max = s.kafkaQuota.usage()
 	if s.level < schema.Level3 { // all users share a number of groups
 		kafka.Used, kafka.Max = uint64(s.kafkaGroups.len())*kafkaChargeMin, kafkaGroupsMaxLevel2*kafkaChargeMin

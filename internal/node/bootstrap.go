@@ -195,8 +195,8 @@ func (n *Node) runOperation(ctx context.Context, op schema.Operation, body []byt
 }
 
 func (n *Node) propose(ctx context.Context, req metadata.Request) error {
-	done := make(chan metadata.Answer, 1)
-	n.backend.Metadata(req, func(r metadata.Answer) { done <- r })
+	done := make(chan metadata.Response, 1)
+	n.backend.Metadata(req, func(r metadata.Response) { done <- r })
 	select {
 	case r := <-done:
 		if r.Outcome != metadata.OutcomeReply {

@@ -18,9 +18,9 @@ type undecided struct {
 	bodies [][]byte
 }
 
-func (u *undecided) Metadata(req metadata.Request, done func(metadata.Answer)) {
+func (u *undecided) Metadata(req metadata.Request, done func(metadata.Response)) {
 	u.bodies = append(u.bodies, req.Body)
-	done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
+	done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
 }
 
 // The root user is the same at each attempt to create it, as an earlier attempt may have

@@ -58,7 +58,7 @@ type cluster struct {
 	wake      chan struct{} // something changed that awaitOthers looks at
 
 	writing sync.Mutex // held while the file LIFE is written
-	written superblock.Life
+	written superblock.Boot
 }
 
 // joinCluster prepares the links to the other nodes, if the roster has any.
@@ -109,7 +109,7 @@ func (c *cluster) home() metadata.Home {
 	if c == nil {
 		return metadata.Home{}
 	}
-	return metadata.Home{Replica: c.self, Life: c.life}
+	return metadata.Home{Replica: c.self, Boot: c.life}
 }
 
 func timing(t *config.ClusterTiming) vsr.Timing {
@@ -179,11 +179,11 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 			return 0, 0, 0, err
 		}
 	}
-	l, lived, err := superblock.ReadLife(c.disk)
+	l, lived, err := superblock.ReadBoot(c.disk)
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	if l.Past {
+	if l.Outdated {
 		return 0, 0, 0, fmt.Errorf("%w: %w", ErrPast, peer.ErrPast)
 	}
 	number = max(o.Clock.Now(), l.Number+1)
@@ -263,26 +263,26 @@ func (c *cluster) latestLife() uint64 {
 // endAsPast marks the disk as an old copy, so that later starts refuse it too, and returns why the
 // node ends.
 func (c *cluster) endAsPast(life uint64, cause error) error {
-	return errors.Join(fmt.Errorf("%w: %w", ErrPast, cause), c.writeLife(superblock.Life{Number: life, Past: true}))
+	return errors.Join(fmt.Errorf("%w: %w", ErrPast, cause), c.writeLife(superblock.Boot{Number: life, Outdated: true}))
 }
 
 // endAsOutlived records a later life of this replica, so that the next start gets a higher number,
 // and returns why the node ends.
 func (c *cluster) endAsOutlived(life, own uint64) error {
 	err := fmt.Errorf("%w: %d, this one is %d; make sure that it does not run twice, and that the clock of this machine is right; then start it again", ErrOutlived, life, own)
-	return errors.Join(err, c.writeLife(superblock.Life{Number: life}))
+	return errors.Join(err, c.writeLife(superblock.Boot{Number: life}))
 }
 
 // writeLife makes a life durable. Several goroutines may call it at once, as peers report lives.
 // The number never decreases, and a disk that is marked as an old copy stays marked.
-func (c *cluster) writeLife(l superblock.Life) error {
+func (c *cluster) writeLife(l superblock.Boot) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	l = superblock.Life{Number: max(l.Number, c.written.Number), Past: l.Past || c.written.Past}
+	l = superblock.Boot{Number: max(l.Number, c.written.Number), Outdated: l.Outdated || c.written.Outdated}
 	if l == c.written {
 		return nil
 	}
-	if err := superblock.WriteLife(c.disk, l); err != nil {
+	if err := superblock.WriteBoot(c.disk, l); err != nil {
 		return err
 	}
 	c.written = l
@@ -330,7 +330,7 @@ func (c *cluster) name(replica int) string {
 // begun. If a peer has reported a later life meanwhile the node ends. From here on Outlived
 // handles such reports.
 func (c *cluster) takePart(number, last uint64) error {
-	if err := c.writeLife(superblock.Life{Number: number}); err != nil {
+	if err := c.writeLife(superblock.Boot{Number: number}); err != nil {
 		return err
 	}
 	c.mu.Lock()

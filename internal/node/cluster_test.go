@@ -122,7 +122,7 @@ func TestClusterBeginsWithAllItsNodes(t *testing.T) {
 		p.serves(t)
 	}
 	for _, p := range []*running{a, b, late} {
-		if p.disk.Bytes("FORMAT") == nil || p.disk.Bytes(superblock.LifeName) == nil {
+		if p.disk.Bytes("FORMAT") == nil || p.disk.Bytes(superblock.BootName) == nil {
 			t.Error("a node serves without FORMAT and LIFE")
 		}
 	}
@@ -151,7 +151,7 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 	c := roster(t, 3)
 	disks := together(t, c)
 	formed := disks[0]
-	if err := formed.Remove(superblock.LifeName); err != nil {
+	if err := formed.Remove(superblock.BootName); err != nil {
 		t.Fatal(err)
 	}
 	p := begin(t, c[0], formed)
@@ -299,7 +299,7 @@ func TestLivesGrow(t *testing.T) {
 	c := roster(t, 3)
 	disks := together(t, c)
 	const future = 1 << 61
-	if err := superblock.WriteLife(disks[0], superblock.Life{Number: future}); err != nil {
+	if err := superblock.WriteBoot(disks[0], superblock.Boot{Number: future}); err != nil {
 		t.Fatal(err)
 	}
 	var all []*running
@@ -309,7 +309,7 @@ func TestLivesGrow(t *testing.T) {
 	for _, p := range all {
 		p.serves(t)
 	}
-	if l, _, err := superblock.ReadLife(all[0].disk); l.Number != future+1 || err != nil {
+	if l, _, err := superblock.ReadBoot(all[0].disk); l.Number != future+1 || err != nil {
 		t.Errorf("life %d, %v", l.Number, err)
 	}
 }
@@ -328,7 +328,7 @@ func TestLivesThatAreToldAtOnce(t *testing.T) {
 		}
 	}
 	all.Wait()
-	if l, ok, err := superblock.ReadLife(d); err != nil || !ok || l != (superblock.Life{Number: 1050, Past: true}) {
+	if l, ok, err := superblock.ReadBoot(d); err != nil || !ok || l != (superblock.Boot{Number: 1050, Outdated: true}) {
 		t.Errorf("the disk knows %+v, %v, %v", l, ok, err)
 	}
 }
@@ -343,7 +343,7 @@ func TestLifeThatIsOutlivedBeforeItBegins(t *testing.T) {
 	if err := c.takePart(400, 300); !errors.Is(err, ErrOutlived) || c.life != 0 {
 		t.Errorf("takes part as %d: %v", c.life, err)
 	}
-	if l, _, err := superblock.ReadLife(d); err != nil || l.Number != 500 {
+	if l, _, err := superblock.ReadBoot(d); err != nil || l.Number != 500 {
 		t.Errorf("the disk knows %+v, %v: the next start is not above what was heard", l, err)
 	}
 }

@@ -14,16 +14,16 @@ func TestRottenLivesAreMended(t *testing.T) {
 	const future = 1 << 61
 	var all []*running
 	for i, d := range together(t, c) {
-		if err := superblock.WriteLife(d, superblock.Life{Number: future, Past: i == 2}); err != nil {
+		if err := superblock.WriteBoot(d, superblock.Boot{Number: future, Outdated: i == 2}); err != nil {
 			t.Fatal(err)
 		}
-		d.FlipBit(superblock.LifeName, int64(8+i), 1)
+		d.FlipBit(superblock.BootName, int64(8+i), 1)
 		d.FlipBit(superblock.IdentityName, 20, 0)
 		all = append(all, begin(t, c[i], d))
 	}
 	for _, p := range all[:2] {
 		p.serves(t)
-		if l, _, err := superblock.ReadLife(p.disk); l.Number != future+1 || err != nil {
+		if l, _, err := superblock.ReadBoot(p.disk); l.Number != future+1 || err != nil {
 			t.Errorf("life %d, %v", l.Number, err)
 		}
 	}

@@ -17,7 +17,7 @@ func TestSenderOfInsaneFramesIsNamedNowAndThen(t *testing.T) {
 		c := &cluster{node: &Node{log: slog.New(slog.NewTextHandler(&out, nil))}}
 		c.node.cfg.Cluster.Nodes = []config.Node{{Name: "b", ReplicaID: 1}}
 		for range 11 {
-			c.refusedFrame(1, vsr.ErrInsane)
+			c.refusedFrame(1, vsr.ErrInvalidMessage)
 			time.Sleep(insaneEvery / 10)
 		}
 		if text := out.String(); strings.Count(text, "node=b") != 2 || !strings.Contains(text, `"refused so far"=11`) {

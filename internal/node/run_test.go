@@ -205,9 +205,9 @@ func TestExpiredTokensAreSwept(t *testing.T) {
 		return names
 	}
 	err := Run(ctx, Options{Config: c, Log: slog.New(slog.DiscardHandler), Disk: memdisk.New(memdisk.Options{}), Ready: func(n *Node) {
-		ask := func(r metadata.Request) (reply metadata.Answer) {
-			done := make(chan metadata.Answer, 1)
-			n.engine.Metadata(r, func(r metadata.Answer) { done <- r })
+		ask := func(r metadata.Request) (reply metadata.Response) {
+			done := make(chan metadata.Response, 1)
+			n.engine.Metadata(r, func(r metadata.Response) { done <- r })
 			return <-done
 		}
 		root, _ := n.engine.View().User(galgo.NumericID(metadata.RootUser))

@@ -32,9 +32,9 @@ func (c *cluster) scrubLife() []shard.Finding {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	device := disk.Device(c.disk)
-	mended, _ := shard.MendCopies(device, superblock.LifeName) // what it leaves shows below
-	if life, _, _ := superblock.ReadLife(device); life.Number < c.written.Number && superblock.WriteLife(c.disk, c.written) == nil {
-		mended = append(mended, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.LifeName, Detail: "written anew from memory"})
+	mended, _ := shard.MendCopies(device, superblock.BootName) // what it leaves shows below
+	if life, _, _ := superblock.ReadBoot(device); life.Number < c.written.Number && superblock.WriteBoot(c.disk, c.written) == nil {
+		mended = append(mended, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "written anew from memory"})
 	}
 	return mended
 }

@@ -74,7 +74,7 @@ func (s *sealer) append(dst, batch []byte) []byte {
 	dst = append(dst, batch...)
 	b := dst[start:]
 	copy(b[sealedCiphertext:], batch[batchChecksum:batchCount])
-	rest := s.vault.SealApart(b[sealedCiphertext:], cipher.KindBatch, s.associatedData(b)...)
+	rest := s.vault.EncryptDetached(b[sealedCiphertext:], cipher.KindBatch, s.associatedData(b)...)
 	copy(b[sealedOverhead:], rest[:])
 	binary.LittleEndian.PutUint32(b[batchReserved:], sealedMark)
 	binary.LittleEndian.PutUint64(b[batchChecksum:], sealedSum(b))
@@ -120,7 +120,7 @@ func checkSealed(b []byte) error {
 // decrypted bytes are no batch. After an error the record is no longer usable.
 func (s *sealer) open(b []byte) error {
 	rest := [cipher.Overhead]byte(b[sealedOverhead:])
-	if err := s.vault.OpenApart(b[sealedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
+	if err := s.vault.DecryptDetached(b[sealedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
 		return err
 	}
 	copy(b[batchChecksum:batchCount], b[sealedCiphertext:])
@@ -153,7 +153,7 @@ func (s *sealer) write(f disk.File, batches [][]byte, pos int64) error {
 
 // sealKind returns the error of the cipher that err wraps, or ErrDamaged if it wraps none.
 func sealKind(err error) error {
-	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrSealed} {
+	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrDecrypt} {
 		if errors.Is(err, kind) {
 			return kind
 		}

@@ -134,7 +134,7 @@ func TestSealedBatchRefusesEveryFlippedBit(t *testing.T) {
 	for name, other := range map[string]*sealer{
 		"group": {s.vault, testGroup + 1, 2}, "generation": {s.vault, testGroup, 3}, "node": {ciphertest.Ring(1).Vault([16]byte{8}), testGroup, 2},
 	} {
-		if err := other.open(append(make([]byte, 0, len(good)+cipher.TagSize), good...)); !errors.Is(err, cipher.ErrSealed) {
+		if err := other.open(append(make([]byte, 0, len(good)+cipher.TagSize), good...)); !errors.Is(err, cipher.ErrDecrypt) {
 			t.Errorf("of another %s: %v", name, err)
 		}
 	}
@@ -188,7 +188,7 @@ func TestSealedBatchThatDoesNotOpen(t *testing.T) {
 		says string
 	}{
 		{"another key", ciphertest.Ring(2).Vault([16]byte{9}), cipher.ErrKeyUnknown, "system.encryption.older_keys"},
-		{"another node", ciphertest.Ring(1).Vault([16]byte{8}), cipher.ErrSealed, "restore"},
+		{"another node", ciphertest.Ring(1).Vault([16]byte{8}), cipher.ErrDecrypt, "restore"},
 		{"no key", nil, ErrDamaged, "reserved"},
 	} {
 		_, err := poll(c.with)
@@ -217,7 +217,7 @@ func TestPollOpensNoMoreThanItAnswersWith(t *testing.T) {
 	if got := r.poll(galgo.FromOffset(first), 2); len(got) != 2 || got[0].offset != first {
 		t.Errorf("behind it: %v", got)
 	}
-	if _, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromOffset(0), Count: 2}); !errors.Is(err, cipher.ErrSealed) {
+	if _, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromOffset(0), Count: 2}); !errors.Is(err, cipher.ErrDecrypt) {
 		t.Errorf("from it on: %v", err)
 	}
 }

@@ -186,7 +186,7 @@ func (c *comparer) tellAll(kind vsr.MessageKind, op vsr.Op, h stateHash) {
 
 func (c *comparer) tell(to uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) {
 	core := c.of.core()
-	core.Tell(vsr.Message{Kind: kind, To: to, Op: op, Identity: h, Low: core.CommitMin(), Offset: hashVersion, Length: uint32(c.standing)})
+	core.Send(vsr.Message{Kind: kind, To: to, Op: op, Identity: h, Low: core.CommitMin(), Offset: hashVersion, Length: uint32(c.standing)})
 	c.of.touch()
 }
 

@@ -70,7 +70,7 @@ func hashOfMetadata(view *metadata.View) stateHash {
 
 // proposeNothing removes expired tokens, which is right at any time and known to every release.
 func (c comparedMetadata) proposeNothing() {
-	c.m.Submit(metadata.Request{Operation: schema.OperationSweepTokens}, func(metadata.Answer) {})
+	c.m.Submit(metadata.Request{Operation: schema.OperationSweepTokens}, func(metadata.Response) {})
 }
 
 // Sound reports whether the metadata here may be acted on. Any goroutine may call it.

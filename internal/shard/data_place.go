@@ -117,8 +117,8 @@ func (p *placer) written(j *linedJob, err error) {
 		p.d.removeFiles(p.g)
 	}
 	if err == nil {
-		j.rec.Kind, j.rec.Body = wal.KindPlaced, nil
-		j.rec.Place = &wal.Place{Generation: j.place.Generation, Base: j.place.Base, Position: j.place.Pos, Synced: j.sync}
+		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
+		j.rec.BodyRef = &wal.BodyRef{Generation: j.place.Generation, Base: j.place.Base, Position: j.place.Pos, Synced: j.sync}
 		p.unsynced = append(p.unsynced, j)
 		if !j.sync {
 			p.d.backlog.bytes += int64(j.place.Size)
@@ -210,7 +210,7 @@ func (p *placer) vouch(op vsr.Op) {
 }
 
 func vouchRecord(id vsr.GroupID, op vsr.Op) wal.Record {
-	return wal.Record{Kind: wal.KindVouch, Group: id, Op: op}
+	return wal.Record{Kind: wal.KindDirectSynced, Group: id, Op: op}
 }
 
 // close makes the written batches durable, off the loop, when the node stops.

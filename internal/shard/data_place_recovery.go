@@ -9,20 +9,20 @@ import (
 	"galgo/internal/vsr"
 )
 
-func placement(p wal.Place, size uint32) partition.Placement {
+func placement(p wal.BodyRef, size uint32) partition.Placement {
 	return partition.Placement{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
 // placementOf asks the log where the batch of an op lies; zero if the log holds it.
 func (d *Data) placementOf(p *vsr.Prepare) partition.Placement {
-	if place, ok := d.log.PlaceOf(p.Group, p.Op); ok {
+	if place, ok := d.log.BodyRefOf(p.Group, p.Op); ok {
 		return placement(place, p.Size)
 	}
 	return partition.Placement{}
 }
 
 // readPlaced is wal.Options.Bodies. It runs on any goroutine.
-func (d *Data) readPlaced(h *vsr.Header, p wal.Place) ([]byte, error) {
+func (d *Data) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
 	return partition.ReadPlaced(d.machineConfig(GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
 }
 
@@ -30,8 +30,8 @@ func (d *Data) readPlaced(h *vsr.Header, p wal.Place) ([]byte, error) {
 // placed above it stay in its files.
 func (d *Data) configAbove(s GroupSpec, checkpoint vsr.Op) partition.Config {
 	cfg := d.machineConfig(s)
-	for _, p := range d.log.PlacedAbove(s.ID, checkpoint) {
-		cfg.Placed = append(cfg.Placed, placement(p.Place, p.Size))
+	for _, p := range d.log.DirectOpsAbove(s.ID, checkpoint) {
+		cfg.Placed = append(cfg.Placed, placement(p.BodyRef, p.Size))
 	}
 	return cfg
 }
@@ -40,9 +40,9 @@ func (d *Data) configAbove(s GroupSpec, checkpoint vsr.Op) partition.Config {
 // nothing vouches. Only memory topics have such. The group ends before the first one that a
 // power loss has torn, and the others are made durable.
 func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
-	cfg, placed := d.configAbove(s, checkpoint), d.log.PlacedAbove(s.ID, checkpoint)
+	cfg, placed := d.configAbove(s, checkpoint), d.log.DirectOpsAbove(s.ID, checkpoint)
 	logFrom := d.logFrom(s.ID, checkpoint)
-	first := slices.IndexFunc(placed, func(p wal.Placed) bool { return !p.Synced })
+	first := slices.IndexFunc(placed, func(p wal.DirectOp) bool { return !p.Synced })
 	if first < 0 {
 		first = len(placed)
 	}
@@ -66,7 +66,7 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 
 // checkPlaced refuses damage to durable batches before any file of the group is changed. Where other
 // replicas can supply them, the replay finds them as holes.
-func (d *Data) checkPlaced(cfg partition.Config, durable []wal.Placed) error {
+func (d *Data) checkPlaced(cfg partition.Config, durable []wal.DirectOp) error {
 	if d.cfg.MendLogs {
 		return partition.EnsurePlaced(cfg)
 	}
@@ -78,7 +78,7 @@ func (d *Data) checkPlaced(cfg partition.Config, durable []wal.Placed) error {
 	return nil
 }
 
-func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partition.Placement) (whole int, err error) {
+func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.DirectOp, at []partition.Placement) (whole int, err error) {
 	headers := make([]vsr.Header, len(ops))
 	for i, p := range ops {
 		if headers[i], err = d.log.Header(vsr.GroupID(cfg.Group), p.Op); err != nil {
@@ -89,7 +89,7 @@ func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.Placed, at []partit
 }
 
 // dropTorn ends the log of a group before the first of these ops.
-func (d *Data) dropTorn(id vsr.GroupID, ops []wal.Placed) error {
+func (d *Data) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 	if len(ops) == 0 {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (d *Data) dropTorn(id vsr.GroupID, ops []wal.Placed) error {
 // resume goes on from what openMachine has left, all of which is durable. The record that says so
 // comes before any new op, and does not keep a node with a full log from starting.
 func (p *placer) resume(checkpoint vsr.Op) {
-	placed := p.d.log.PlacedAbove(p.g.spec.ID, checkpoint)
+	placed := p.d.log.DirectOpsAbove(p.g.spec.ID, checkpoint)
 	if len(placed) == 0 {
 		return
 	}

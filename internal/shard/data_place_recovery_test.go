@@ -16,7 +16,7 @@ var firstSegment = partition.Dir(1) + "/00000000000000000000.log"
 // harmed returns copies of a disk with a flipped bit in the placed batch of an op, and with the file cut there, each
 // under the error that names it.
 func (p *placing) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
-	at, _ := p.log.PlaceOf(1, op)
+	at, _ := p.log.BodyRefOf(1, op)
 	flipped, cut := d.Clone(), d.Clone()
 	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
 	cut.Put(firstSegment, d.Bytes(firstSegment)[:at.Position+bulk])

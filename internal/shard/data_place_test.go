@@ -259,7 +259,7 @@ func TestPlacersAreBounded(t *testing.T) {
 	p.release()
 	p.send(bulk)
 	p.wantLog("prepare placed")
-	if placed := p.log.PlacedAbove(2, 0); len(placed) != 2 {
+	if placed := p.log.DirectOpsAbove(2, 0); len(placed) != 2 {
 		t.Errorf("group 2 has placed %v, want both batches", placed)
 	}
 }
@@ -295,7 +295,7 @@ func TestPlacedBatchesOfAMemoryTopicAreSyncedLater(t *testing.T) {
 	p.send(bulk)
 	p.wantLog("placed placed placed")
 	p.release()
-	if placed := p.log.PlacedAbove(1, 0); !placed[1].Synced || placed[2].Synced {
+	if placed := p.log.DirectOpsAbove(1, 0); !placed[1].Synced || placed[2].Synced {
 		t.Errorf("%+v, want a vouch for the first two", placed)
 	}
 	p.send(bulk)

@@ -39,7 +39,7 @@ func OpenDataLog(cfg DataConfig) (*Data, error) {
 	dir := logDir(cfg.Shard)
 	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
-		Bodies: d.readPlaced, Mend: cfg.MendLogs,
+		Bodies: d.readPlaced, Repairable: cfg.MendLogs,
 	})
 	if err != nil {
 		return nil, err

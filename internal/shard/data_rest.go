@@ -55,5 +55,5 @@ func (p *placer) settled() bool {
 	if g.install.active || p.writing > 0 {
 		return false
 	}
-	return p.highest <= g.head.Op || g.group.writing == 0 && len(p.d.log.PlacedAbove(g.spec.ID, g.head.Op)) == 0
+	return p.highest <= g.head.Op || g.group.writing == 0 && len(p.d.log.DirectOpsAbove(g.spec.ID, g.head.Op)) == 0
 }

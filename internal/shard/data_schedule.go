@@ -38,7 +38,7 @@ func (s *tickSchedule) delete(id vsr.GroupID) int {
 // sleep leaves a group alone for as many ticks as its core needs none, unless something
 // wakes it before. A group with input or with readers that wait stays awake.
 func (d *Data) sleep(g *dataGroup) {
-	ticks := g.group.core().Dozes()
+	ticks := g.group.core().IdleTicks()
 	if ticks == 0 || g.gone || g.active || len(g.readers) > 0 || g.group.compare.watchful() {
 		return
 	}

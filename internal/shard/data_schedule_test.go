@@ -122,8 +122,8 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 					switch {
 					case !g.sleeps:
 						looked++
-					case g.group.coreTick+uint64(g.group.rawCore.Dozes())+1 < d.schedule.due[at]:
-						t.Fatalf("group %d is left alone until tick %d; since tick %d it dozes for %d", g.spec.ID, d.schedule.due[at], g.group.coreTick, g.group.rawCore.Dozes())
+					case g.group.coreTick+uint64(g.group.rawCore.IdleTicks())+1 < d.schedule.due[at]:
+						t.Fatalf("group %d is left alone until tick %d; since tick %d it dozes for %d", g.spec.ID, d.schedule.due[at], g.group.coreTick, g.group.rawCore.IdleTicks())
 					default:
 						alone++
 					}
@@ -170,7 +170,7 @@ func sleeping(t *testing.T, groups vsr.GroupID) (*Data, *manual) {
 func TestRemovedGroupIsNotWoken(t *testing.T) {
 	d, exec := sleeping(t, 2)
 	p := &vsr.Prepare{Header: vsr.Header{Group: 6, Op: 1, Timestamp: 1, Operation: partition.OpPurge}, Body: partition.AppendPurge(nil, 1)}
-	p.Seal()
+	p.Finalize()
 	d.Deliver(vsr.Message{Kind: vsr.MessagePrepare, To: 2, Group: 6, Boot: 1, Op: 1, Identity: p.Identity, Prepare: p})
 	d.Turn()
 	d.Tick()

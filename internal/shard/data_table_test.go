@@ -14,7 +14,7 @@ import (
 
 func row(id vsr.GroupID, op vsr.Op, blob string) tableRow {
 	p := vsr.Prepare{Header: vsr.Header{Group: id, Incarnation: 5, Op: op}}
-	p.Seal()
+	p.Finalize()
 	return tableRow{id: id, incarnation: 5, groupCheckpoint: groupCheckpoint{head: p.Header, blob: []byte(blob)}}
 }
 

@@ -9,7 +9,7 @@ func TestFiguresWakeNoGroup(t *testing.T) {
 		t.Fatalf("%+v", f)
 	}
 	for _, g := range d.sorted {
-		if !g.sleeps || g.active || g.group.rawCore.Dozes() == 0 {
+		if !g.sleeps || g.active || g.group.rawCore.IdleTicks() == 0 {
 			t.Errorf("group %d is awake", g.spec.ID)
 		}
 	}

@@ -77,7 +77,7 @@ func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 		next = "set system.encryption.enabled to true, and system.encryption.key or key_file to that key"
 	case errors.Is(err, cipher.ErrKeyUnknown):
 		next = "set system.encryption.key to that key, or add it to system.encryption.older_keys"
-	case errors.Is(err, cipher.ErrClear):
+	case errors.Is(err, cipher.ErrNotEncrypted):
 		next = "a directory is sealed from its first start on or never: set system.encryption.enabled to false, or copy the data into an empty directory through a client"
 	}
 	return fmt.Errorf("%s: %w; %s", superblock.IdentityName, err, next)

@@ -59,7 +59,7 @@ func TestFormatRefusesKeys(t *testing.T) {
 	}{
 		{"no key", ciphertest.Ring(1), nil, cipher.ErrKeyMissing, "set system.encryption.enabled to true"},
 		{"another key", ciphertest.Ring(1), ciphertest.Ring(2), cipher.ErrKeyUnknown, "add it to system.encryption.older_keys"},
-		{"a key for what is clear", nil, ciphertest.Ring(1), cipher.ErrClear, "set system.encryption.enabled to false"},
+		{"a key for what is clear", nil, ciphertest.Ring(1), cipher.ErrNotEncrypted, "set system.encryption.enabled to false"},
 		{"the same", ciphertest.Ring(1), ciphertest.Ring(1), nil, ""},
 		{"never a key", nil, nil, nil, ""},
 	} {

@@ -117,7 +117,7 @@ func (g *group[R]) step(m vsr.Message) {
 func (g *group[R]) core() *vsr.Core {
 	if now := *g.ticks; now != g.coreTick {
 		if !g.beginning {
-			g.rawCore.Pass(now - g.coreTick)
+			g.rawCore.Advance(now - g.coreTick)
 		}
 		g.coreTick = now
 	}
@@ -171,7 +171,7 @@ func (g *group[R]) turn() []answer[R] {
 // store gives the log what has to be durable, in the order that the core asks for. The log
 // keeps that order.
 func (g *group[R]) store(r *vsr.Ready) {
-	for _, p := range r.Mend {
+	for _, p := range r.Repair {
 		g.mend(p)
 	}
 	if r.Truncate != nil {

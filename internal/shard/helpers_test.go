@@ -153,7 +153,7 @@ func chain(n, size int) []*vsr.Prepare {
 	prepares := make([]*vsr.Prepare, n)
 	for i := range prepares {
 		p := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: vsr.Op(i + 1), Parent: parent, Timestamp: uint64(i + 1)}, Body: make([]byte, size)}
-		p.Seal()
+		p.Finalize()
 		prepares[i], parent = p, p.Identity
 	}
 	return prepares

@@ -51,7 +51,7 @@ func (g *group[R]) mend(p *vsr.Prepare) {
 			}
 		}
 		if !g.gone {
-			g.core().Mended(p, err == nil)
+			g.core().RepairDone(p, err == nil)
 		}
 		g.touch()
 	})
@@ -94,10 +94,10 @@ func (g *group[R]) watchHoles(r *replay, write func(*vsr.Prepare) error, fail fu
 
 // writeMended puts the body of an op where the log has it, or says that it is.
 func (d *Data) writeMended(p *vsr.Prepare) error {
-	if place, ok := d.log.PlaceOf(p.Group, p.Op); ok {
+	if place, ok := d.log.BodyRefOf(p.Group, p.Op); ok {
 		return partition.MendPlaced(d.machineConfig(GroupSpec{ID: p.Group}), placement(place, p.Size), p.Body)
 	}
-	return d.log.Mend(p)
+	return d.log.Repair(p)
 }
 
 // restoredHeads reports what the log has mended by itself.

@@ -43,7 +43,7 @@ type stoppedLog struct {
 func (s Stopped) openLog(d disk.Disk, shard uint32) (_ *stoppedLog, err error) {
 	l := &stoppedLog{Data: Data{cfg: DataConfig{Disk: d, Vault: s.Vault, Files: partition.NewFiles(d, 1)}}}
 	l.log, l.found, err = wal.Open(d, logDir(shard), wal.Options{
-		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Bodies: l.readPlaced, Mend: true,
+		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Bodies: l.readPlaced, Repairable: true,
 	})
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (l *stoppedLog) close() error {
 func (l *stoppedLog) holes() []wal.Hole {
 	holes := l.found.Holes
 	for _, g := range l.found.Groups {
-		for _, p := range l.log.PlacedAbove(g.Group, 0) {
+		for _, p := range l.log.DirectOpsAbove(g.Group, 0) {
 			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrDamaged) {
 				id, _ := l.log.Identity(g.Group, p.Op)
 				holes = append(holes, wal.Hole{File: damagedFile(err), Group: g.Group, Op: p.Op, Identity: id})

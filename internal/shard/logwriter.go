@@ -300,7 +300,7 @@ func (w *logWriter) makeSpare(n int) {
 	for i := range n {
 		r := &w.waiting[i].rec
 		w.sinceSpare += int64(len(r.Body))
-		if r.Kind == wal.KindPlaced {
+		if r.Kind == wal.KindDirect {
 			w.sinceSpare += int64(r.Header.Size)
 		}
 	}
@@ -365,7 +365,7 @@ func (w *logWriter) mark() {
 		return
 	}
 	w.busy, w.unmarked, w.idleTicks = true, false, 0
-	w.exec.Go(LaneLog, w.log.Witness, func(err error) {
+	w.exec.Go(LaneLog, w.log.WriteSyncMarker, func(err error) {
 		w.busy = false
 		if w.checkPoisoned(err); err == nil {
 			w.sync()

@@ -242,7 +242,7 @@ func TestSmallWriteDuringASyncIsSyncedLater(t *testing.T) {
 	f.apart = 1000
 	p := chain(2, 1000)
 	p[1] = &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Parent: p[0].Identity, Timestamp: 2}, Body: []byte("small")}
-	p[1].Seal()
+	p[1].Finalize()
 	done := 0
 	f.appendPrepare(p[0], true, func() { done++ })
 	f.flush()

@@ -187,13 +187,13 @@ func (m *Metadata) handOver() {
 	}
 	for _, c := range m.cfg.HandOvers(m.machine.View(), m.cfg.Clock.Now()) {
 		m.handOversPending++
-		m.Submit(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Answer) { m.handOversPending-- })
+		m.Submit(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) { m.handOversPending-- })
 	}
 }
 
-// TellCommit has a primary tell its commit point now, and not with the next tick.
+// AnnounceCommit has a primary tell its commit point now, and not with the next tick.
 func (m *Metadata) TellCommit() {
-	m.group.core().TellCommit()
+	m.group.core().AnnounceCommit()
 	m.group.touch()
 }
 

@@ -64,7 +64,7 @@ func (m *Metadata) proposeDeparture() {
 	for replica := range uint8(m.cfg.Replicas) {
 		if d, any := m.departureOf(replica); any {
 			a.proposing = true
-			m.Submit(metadata.Request{Operation: schema.OperationDepart, Body: d.Encode()}, func(metadata.Answer) { a.proposing = false })
+			m.Submit(metadata.Request{Operation: schema.OperationDepart, Body: d.Encode()}, func(metadata.Response) { a.proposing = false })
 			return
 		}
 	}

@@ -23,7 +23,7 @@ func (h *heldAnswers) op(op vsr.Op) (finished func()) {
 	return func() { h.ops = slices.DeleteFunc(h.ops, func(o vsr.Op) bool { return o == op }) }
 }
 
-func (h *heldAnswers) has(a *metadata.Answer) bool {
+func (h *heldAnswers) has(a *metadata.Response) bool {
 	switch a.Operation {
 	case schema.OperationPurgeStream, schema.OperationPurgeTopic, schema.OperationDeleteSegments, schema.OperationTruncatePartition:
 		if h.deleting > 0 {

@@ -75,7 +75,7 @@ func (m *Metadata) recover(store superblock.Store, state superblock.State, base 
 	m.group.rawCore = vsr.New(m.cfg.config(m.cfg.Cluster, vsr.MetadataGroup, 0, m.cfg.Pipeline), replay.recovered(vsr.Recovered{
 		Fresh: fresh, State: promised.State, Checkpoint: base.Op,
 	}))
-	m.group.watchHoles(&replay, m.log.Mend, m.cfg.Fail, &m.findings)
+	m.group.watchHoles(&replay, m.log.Repair, m.cfg.Fail, &m.findings)
 	m.groupsAt = vsr.Op(state.CommitMax)
 	m.behindGroups = replay.applied.Op < m.groupsAt
 	if fresh {
@@ -175,7 +175,7 @@ func (m *Metadata) loadSnapshot(state superblock.State) (vsr.Header, error) {
 func (m *Metadata) openLog() (wal.RecoveredGroup, error) {
 	log, recovered, err := wal.Open(m.cfg.Disk, layout.MetadataLog, wal.Options{
 		FileSize: m.cfg.WALFileSize, FilesSpare: m.cfg.WALSpare, Salt: m.cfg.Salt, Vault: m.cfg.Vault, Cluster: m.cfg.Cluster, Replica: m.cfg.Replica, Shard: metadataShard,
-		Mend: m.cfg.MendLogs,
+		Repairable: m.cfg.MendLogs,
 	})
 	if err != nil {
 		return wal.RecoveredGroup{}, err

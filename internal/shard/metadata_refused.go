@@ -49,7 +49,7 @@ func (m *Metadata) noteRefused(p *vsr.Prepare, out *metadata.Output) {
 }
 
 // recall replaces the answer to a request that the client table has forgotten by its refusal.
-func (m *Metadata) recall(req *metadata.Request, answer metadata.Answer) metadata.Answer {
+func (m *Metadata) recall(req *metadata.Request, answer metadata.Response) metadata.Response {
 	if answer.Code != galgo.CodeRequestAlreadyApplied {
 		return answer
 	}
@@ -62,5 +62,5 @@ func (m *Metadata) recall(req *metadata.Request, answer metadata.Answer) metadat
 	if !ok || r.sum != req.RequestSum || r.operation != req.Operation {
 		return answer
 	}
-	return metadata.Answer{Outcome: metadata.OutcomeReply, Body: schema.AppendResultError(nil, r.code), Operation: r.operation, Op: r.op, Timestamp: r.timestamp}
+	return metadata.Response{Outcome: metadata.OutcomeReply, Body: schema.AppendResultError(nil, r.code), Operation: r.operation, Op: r.op, Timestamp: r.timestamp}
 }

@@ -19,13 +19,13 @@ const (
 
 type metadataCall struct {
 	req  metadata.Request
-	done func(metadata.Answer)
+	done func(metadata.Response)
 }
 
 // Submit runs a request. done is called once, on the loop.
-func (m *Metadata) Submit(req metadata.Request, done func(metadata.Answer)) {
+func (m *Metadata) Submit(req metadata.Request, done func(metadata.Response)) {
 	if m.pauses.overdue() || !m.group.core().Serving() {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
 		return
 	}
 	req, refusal, refused := m.preflight(req)
@@ -33,7 +33,7 @@ func (m *Metadata) Submit(req metadata.Request, done func(metadata.Answer)) {
 	busy = busy && !req.Client.IsZero()
 	// The table may repeat the answer to an op whose changes this node has still to make.
 	if refused && refusal.Outcome == metadata.OutcomeReply && m.held.has(&refusal) {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
 		return
 	}
 	if refused && !(busy && refusal.Outcome == metadata.OutcomeReply) {
@@ -41,11 +41,11 @@ func (m *Metadata) Submit(req metadata.Request, done func(metadata.Answer)) {
 		return
 	}
 	if busy {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
 		return
 	}
 	if m.queueFull(len(req.Body)) || m.writer.full() {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
 		return
 	}
 	m.busy[req.Client] = struct{}{}
@@ -63,10 +63,10 @@ func (m *Metadata) queueFull(size int) bool {
 // state: others have applied more than this replica, or the op of the client's login, or of
 // what it signs in with, is not applied here. The client is then told to try again. A primary
 // that was deposed and has not noticed yet refuses nobody for good.
-func (m *Metadata) refusal(req metadata.Request, r metadata.Answer) metadata.Answer {
+func (m *Metadata) refusal(req metadata.Request, r metadata.Response) metadata.Response {
 	behind := m.group.behind() || seenOp(&req) > uint64(m.group.core().CommitMin()) && m.cfg.Replicas > 1
 	if behind && r.Outcome != metadata.OutcomeReply {
-		return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted}
+		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted}
 	}
 	return r
 }
@@ -83,32 +83,32 @@ func seenOp(req *metadata.Request) uint64 {
 
 // preflight makes the checks that come before the log: first the bounds of the request
 // itself, then the client table, which knows requests that were run before.
-func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.Answer, bool) {
+func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.Response, bool) {
 	view := m.machine.View()
 	switch req.Operation {
 	case schema.OperationRegister:
 		by, err := metadata.DecodeCredential(req.Body)
 		if err != nil {
-			return req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, true
+			return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, true
 		}
 		reply, refused := answerOfLogin(view.CheckRegister(req.Client, req.User, by))
 		return req, reply, refused
 	case schema.OperationLogout, schema.OperationDetach:
 		req.Body = nil
-		return req, metadata.Answer{}, false
-	case schema.OperationKafkaWrite, schema.OperationMemberCommit:
-		refusal := metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
-		return req, refusal, !metadata.AdmitKafka(req.Operation, req.Body)
+		return req, metadata.Response{}, false
+	case schema.OperationGroupWrite, schema.OperationMemberCommit:
+		refusal := metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
+		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationRaiseLevel:
 		// A node of a later release may pass on a level that this one would stop at.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
-		return req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, err != nil
+		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
-		return req, metadata.Answer{}, false
+		return req, metadata.Response{}, false
 	}
 	op, body, err := metadata.Admit(view, req.Operation, req.Body)
 	if err != nil {
-		return req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: codeOf(err)}, true
+		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: codeOf(err)}, true
 	}
 	reply, final := answerOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
@@ -119,18 +119,18 @@ func (m *Metadata) preflight(req metadata.Request) (metadata.Request, metadata.A
 }
 
 // answerOfLogin turns what the client table says of a login into its refusal.
-func answerOfLogin(l metadata.Login) (metadata.Answer, bool) {
+func answerOfLogin(l metadata.Login) (metadata.Response, bool) {
 	switch l {
 	case metadata.LoginAccepted:
-		return metadata.Answer{}, false
+		return metadata.Response{}, false
 	case metadata.LoginOtherUser:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndOtherUser}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndOtherUser}, true
 	case metadata.LoginNoToken:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidToken}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidToken}, true
 	case metadata.LoginInactive:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}, true
 	default:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidCredentials}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidCredentials}, true
 	}
 }
 
@@ -142,20 +142,20 @@ func codeOf(err error) galgo.Code {
 }
 
 // answerOf turns what the client table says into the answer; false: the request is to be run.
-func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Answer, bool) {
+func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool) {
 	switch v.Kind {
 	case metadata.VerdictNew:
-		return metadata.Answer{}, false
+		return metadata.Response{}, false
 	case metadata.VerdictNoSession:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}, true
 	case metadata.VerdictFenced:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}, true
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}, true
 	case metadata.VerdictDuplicate:
-		return metadata.Answer{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}, true
+		return metadata.Response{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}, true
 	case metadata.VerdictAlreadyApplied:
-		return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: op, Code: galgo.CodeRequestAlreadyApplied}, true
+		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: op, Code: galgo.CodeRequestAlreadyApplied}, true
 	default: // EpochAhead, ChecksumMismatch: no honest client gets here
-		return metadata.Answer{Outcome: metadata.OutcomeDrop}, true
+		return metadata.Response{Outcome: metadata.OutcomeDrop}, true
 	}
 }
 
@@ -167,7 +167,7 @@ func (m *Metadata) propose() {
 		m.queue = m.queue[1:]
 		m.queued -= len(call.req.Body)
 		if !m.group.compare.sound() {
-			m.finish(call, metadata.Answer{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
 			continue
 		}
 		// Checked again, as a request before it in the queue may have changed the state.
@@ -176,7 +176,7 @@ func (m *Metadata) propose() {
 			continue
 		}
 		if !m.admitPartitions(&call.req) {
-			m.finish(call, m.refusal(call.req, metadata.Answer{Outcome: metadata.OutcomeStatus, Operation: call.req.Operation, Code: galgo.CodeTooManyPartitions}))
+			m.finish(call, m.refusal(call.req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: call.req.Operation, Code: galgo.CodeTooManyPartitions}))
 			continue
 		}
 		err := m.group.propose(vsr.Request{
@@ -186,10 +186,10 @@ func (m *Metadata) propose() {
 		}, func(p *vsr.Prepare, out metadata.Output) {
 			m.finish(call, committedReply(p, out))
 		}, func(code galgo.Code) {
-			m.finish(call, metadata.Answer{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: code})
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: code})
 		})
 		if err != nil {
-			m.finish(call, metadata.Answer{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
 		}
 	}
 }
@@ -203,22 +203,22 @@ func (m *Metadata) admitPartitions(req *metadata.Request) (ok bool) {
 	return ok
 }
 
-func (m *Metadata) recheck(req metadata.Request) (metadata.Answer, bool) {
+func (m *Metadata) recheck(req metadata.Request) (metadata.Response, bool) {
 	if !req.Operation.InSession() || req.Client.IsZero() {
-		return metadata.Answer{}, false
+		return metadata.Response{}, false
 	}
 	return answerOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 }
 
-func (m *Metadata) finish(call metadataCall, reply metadata.Answer) {
+func (m *Metadata) finish(call metadataCall, reply metadata.Response) {
 	delete(m.busy, call.req.Client)
 	call.done(reply)
 }
 
-func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Answer {
+func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	op := schema.Operation(p.Operation)
-	reply := metadata.Answer{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: uint64(p.Op), Born: out.Born, Timestamp: p.Timestamp}
-	var refusal metadata.Answer
+	reply := metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: uint64(p.Op), Born: out.Born, Timestamp: p.Timestamp}
+	var refusal metadata.Response
 	var refused bool
 	switch op {
 	case schema.OperationRegister:

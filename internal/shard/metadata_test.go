@@ -17,16 +17,16 @@ func TestAnswersOfTheClientTable(t *testing.T) {
 		kind  metadata.VerdictKind
 		op    schema.Operation
 		final bool
-		want  metadata.Answer
+		want  metadata.Response
 	}{
-		{metadata.VerdictNew, schema.OperationCreateStream, false, metadata.Answer{}},
-		{metadata.VerdictNoSession, schema.OperationCreateStream, true, metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}},
-		{metadata.VerdictFenced, schema.OperationCreateStream, true, metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}},
-		{metadata.VerdictEpochAhead, schema.OperationCreateStream, true, metadata.Answer{Outcome: metadata.OutcomeDrop}},
-		{metadata.VerdictChecksumMismatch, schema.OperationCreateStream, true, metadata.Answer{Outcome: metadata.OutcomeDrop}},
+		{metadata.VerdictNew, schema.OperationCreateStream, false, metadata.Response{}},
+		{metadata.VerdictNoSession, schema.OperationCreateStream, true, metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}},
+		{metadata.VerdictFenced, schema.OperationCreateStream, true, metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}},
+		{metadata.VerdictEpochAhead, schema.OperationCreateStream, true, metadata.Response{Outcome: metadata.OutcomeDrop}},
+		{metadata.VerdictChecksumMismatch, schema.OperationCreateStream, true, metadata.Response{Outcome: metadata.OutcomeDrop}},
 		{metadata.VerdictAlreadyApplied, schema.OperationCreateStream, true,
-			metadata.Answer{Outcome: metadata.OutcomeResult, Operation: schema.OperationCreateStream, Code: galgo.CodeRequestAlreadyApplied}},
-		{metadata.VerdictDuplicate, schema.OperationCreateStream, true, metadata.Answer{Outcome: metadata.OutcomeReply, Operation: 128, Op: 5, Timestamp: 6}},
+			metadata.Response{Outcome: metadata.OutcomeResult, Operation: schema.OperationCreateStream, Code: galgo.CodeRequestAlreadyApplied}},
+		{metadata.VerdictDuplicate, schema.OperationCreateStream, true, metadata.Response{Outcome: metadata.OutcomeReply, Operation: 128, Op: 5, Timestamp: 6}},
 	} {
 		v := metadata.Verdict{Kind: c.kind}
 		if c.kind == metadata.VerdictDuplicate {

@@ -66,7 +66,7 @@ func (w *pauseWatch) look(ticks int64) (pause time.Duration) {
 // tellPauses tells the core of pauses that it does not know of. A group that is made after one is told
 // too: the frames that it gets may be as old as the op that made it.
 func (g *group[R]) tellPauses() {
-	if g.pauses != nil && g.pauses.count > 0 && g.rawCore.StoodStill(g.pauses.count) {
+	if g.pauses != nil && g.pauses.count > 0 && g.rawCore.NotePauses(g.pauses.count) {
 		g.touch()
 	}
 }
@@ -88,7 +88,7 @@ func (m *Metadata) watchPauses(ticks int64) {
 
 // endWaking is called when the node was told whether the metadata may be read.
 func (m *Metadata) endWaking() {
-	if m.pauses.waking.Load() && !m.group.core().Waking() {
+	if m.pauses.waking.Load() && !m.group.core().Revalidating() {
 		m.pauses.waking.Store(false)
 	}
 }
@@ -108,12 +108,12 @@ func (d *Data) watchPauses(ticks int64) {
 func (g *dataGroup) runReaders() {
 	c := g.group.core()
 	if g.group.pauses.count > 0 {
-		g.machine.Stats().Waking.Store(c.Waking())
+		g.machine.Stats().Waking.Store(c.Revalidating())
 	}
-	if !c.Waking() {
+	if !c.Revalidating() {
 		g.readers.runApplied(c.CommitMin())
 	}
 }
 
 // waking reports whether the group may lack what was committed during a pause.
-func (g *group[R]) waking() bool { return g.pauses.overdue() || g.core().Waking() }
+func (g *group[R]) waking() bool { return g.pauses.overdue() || g.core().Revalidating() }

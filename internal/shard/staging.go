@@ -108,7 +108,7 @@ func (s staging) offerIn(name string) (vsr.Offer, bool, error) {
 func (s staging) openOffer(b []byte) (o vsr.Offer, ok bool) {
 	if s.vault != nil {
 		var err error
-		if b, err = s.vault.Open(nil, b, cipher.KindOffer, uint64(s.group)); err != nil {
+		if b, err = s.vault.Decrypt(nil, b, cipher.KindOffer, uint64(s.group)); err != nil {
 			return o, false
 		}
 	}
@@ -118,7 +118,7 @@ func (s staging) openOffer(b []byte) (o vsr.Offer, ok bool) {
 func (s staging) sealOffer(o vsr.Offer) []byte {
 	b := appendOffer(nil, o)
 	if s.vault != nil {
-		b = s.vault.Seal(nil, b, cipher.KindOffer, uint64(s.group))
+		b = s.vault.Encrypt(nil, b, cipher.KindOffer, uint64(s.group))
 	}
 	return b
 }
@@ -208,7 +208,7 @@ func (s staging) write(o vsr.Offer, off uint64, data []byte) error {
 	}
 	defer f.Close()
 	if s.vault != nil {
-		data = s.vault.Seal(make([]byte, 0, len(data)+cipher.Overhead), data, cipher.KindPiece, uint64(s.group), uint64(o.Op), off)
+		data = s.vault.Encrypt(make([]byte, 0, len(data)+cipher.Overhead), data, cipher.KindPiece, uint64(s.group), uint64(o.Op), off)
 		off = off / pieceSize * sealedPiece
 	}
 	return f.WriteAt(data, int64(off))
@@ -317,7 +317,7 @@ func (r *piecesReader) load(f disk.File, at int64) error {
 	if _, err := f.ReadAt(sealed, at/pieceSize*sealedPiece); err != nil {
 		return err
 	}
-	piece, err := r.staging.vault.OpenInPlace(sealed, cipher.KindPiece, uint64(r.staging.group), uint64(r.offer.Op), uint64(at))
+	piece, err := r.staging.vault.DecryptInPlace(sealed, cipher.KindPiece, uint64(r.staging.group), uint64(r.offer.Op), uint64(at))
 	if err != nil {
 		return fmt.Errorf("%w: %s at %d: %w", errStaged, r.staging.partName(), at, err)
 	}

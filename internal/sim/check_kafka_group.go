@@ -18,7 +18,7 @@ func commitKeyIn(name string, p *metadata.Partition) commitKey {
 	return commitKey{name, p.Stream, p.Topic, p.ID}
 }
 
-type commits map[commitKey]metadata.KafkaOffset
+type commits map[commitKey]metadata.CommittedOffset
 
 // kafkaLedger follows the commits of Kafka groups with code of its own, from the operations and their answers.
 type kafkaLedger struct {
@@ -33,9 +33,9 @@ func newKafkaLedger() kafkaLedger {
 
 func commitsIn(v *metadata.View) commits {
 	all := commits{}
-	for k := range v.KafkaGroups() {
-		for _, g := range v.KafkaShares(k.Name) {
-			for _, o := range g.Kafka.Offsets {
+	for k := range v.CoordinatedGroups() {
+		for _, g := range v.Subscriptions(k.Name) {
+			for _, o := range g.Subscription.Offsets {
 				all[commitKey{k.Name, g.Stream, g.Topic, o.Partition}] = o
 			}
 		}
@@ -56,11 +56,11 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	l.now = l.now.surviving(before, after, schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup)
 	code, outcomes, _ := schema.SplitResult(out.Body)
 	switch schema.Operation(p.Operation) {
-	case schema.OperationKafkaWrite:
+	case schema.OperationGroupWrite:
 		l.bodies[uint64(p.Op)] = p.Body
-		if w, _ := metadata.DecodeKafkaWrite(p.Body); code == galgo.CodeOK {
+		if w, _ := metadata.DecodeGroupWrite(p.Body); code == galgo.CodeOK {
 			l.written(m, &w, before, outcomes, len(out.Changes) > 0)
-		} else if code == metadata.KafkaOutdated {
+		} else if code == metadata.GroupOutdated {
 			m.w.cover.CoordinatorsFenced++
 		}
 	case schema.OperationMemberCommit:
@@ -91,7 +91,7 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 			continue
 		}
 		if !exists || existed && was.PurgeGeneration != p.PurgeGeneration {
-			o = metadata.KafkaOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
+			o = metadata.CommittedOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
 		}
 		if _, ok := after.ConsumerGroup(t, galgo.NamedID(key.name)); ok || !deletesGroup {
 			left[key] = o
@@ -100,13 +100,13 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 	return left
 }
 
-func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata.View, outcomes []byte, adopted bool) {
+func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata.View, outcomes []byte, adopted bool) {
 	switch was := kafkaGroupIn(before, w.Name); {
 	case w.Delete:
-		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.KafkaOffset) bool { return k.name == w.Name })
+		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.CommittedOffset) bool { return k.name == w.Name })
 		return
-	case w.Round != nil && w.Round.Generation <= was.Generation:
-		m.w.fail("kafka groups", "group %s begins generation %d after %d", w.Name, w.Round.Generation, was.Generation)
+	case w.Rebalance != nil && w.Rebalance.Generation <= was.Generation:
+		m.w.fail("kafka groups", "group %s begins generation %d after %d", w.Name, w.Rebalance.Generation, was.Generation)
 	case adopted:
 		l.adopted(m, w.Name, &w.Adoptions[0], before)
 	}
@@ -117,7 +117,7 @@ func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata
 			key = commitKeyIn(w.Name, p)
 		}
 		switch there := ok && p.PurgeGeneration == c.Purges; {
-		case there != (metadata.KafkaOutcome(outcomes[i]) == metadata.KafkaDone):
+		case there != (metadata.CommitResult(outcomes[i]) == metadata.CommitDone):
 			m.w.fail("kafka groups", "commit %+v has outcome %d, and its partition is %+v", c, outcomes[i], p)
 		case !there:
 		case c.Forget:
@@ -126,18 +126,18 @@ func (l *kafkaLedger) written(m *model, w *metadata.KafkaWrite, before *metadata
 			m.w.fail("kafka groups", "the offset of %v goes back from %d to %d", key, l.now[key].Next, c.Next)
 		default:
 			m.w.cover.KafkaCommits++
-			l.now[key] = c.KafkaOffset
+			l.now[key] = c.CommittedOffset
 		}
 	}
 }
 
 // adopted checks that the offsets which have moved are the last ones that the partitions had.
-func (l *kafkaLedger) adopted(m *model, name string, a *metadata.KafkaAdoption, v *metadata.View) {
+func (l *kafkaLedger) adopted(m *model, name string, a *metadata.Adoption, v *metadata.View) {
 	m.w.cover.Adoptions++
 	first, _ := v.PartitionOf(a.Topic)
 	t, _ := v.TopicOf(first)
 	for p := range v.Partitions(t) {
-		moved, found := (&metadata.KafkaShare{Offsets: a.Offsets}).Offset(p.ID)
+		moved, found := (&metadata.Subscription{Offsets: a.Offsets}).Offset(p.ID)
 		if found {
 			l.now[commitKeyIn(name, p)] = moved
 		}
@@ -156,6 +156,6 @@ func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.
 	}
 	key := commitKeyIn(g.Name, p)
 	if o, ok := l.now[key]; !ok || c.Next > o.Next {
-		l.now[key] = metadata.KafkaOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
+		l.now[key] = metadata.CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
 	}
 }

@@ -250,9 +250,9 @@ func (k *checks) torn(d disk.Disk) {
 				k.w.cover.TornTails++
 			}
 			switch i.Kind {
-			case wal.KindPlaced:
+			case wal.KindDirect:
 				k.w.cover.Placed++
-			case wal.KindVouch:
+			case wal.KindDirectSynced:
 				k.w.cover.Vouches++
 			}
 			return nil

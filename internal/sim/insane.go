@@ -49,7 +49,7 @@ func ofTheNextView(m *vsr.Message) { m.View, m.LogView = m.View+1, m.View+1 }
 func resealed(change func(*vsr.Header)) lie {
 	return func(m *vsr.Message) {
 		change(&m.Prepare.Header)
-		m.Prepare.Seal()
+		m.Prepare.Finalize()
 		m.Identity = m.Prepare.Identity
 	}
 }

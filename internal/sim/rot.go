@@ -109,7 +109,7 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			}
 			doubtful.follow(&i)
 			switch i.Kind {
-			case wal.KindPrepare, wal.KindPlaced, wal.KindReset, wal.KindFloor, wal.KindTruncate:
+			case wal.KindPrepare, wal.KindDirect, wal.KindReset, wal.KindFloor, wal.KindTruncate:
 				held[i.Group] = i.Op
 			case wal.KindForget:
 				delete(held, i.Group)
@@ -134,11 +134,11 @@ type unvouched map[vsr.GroupID][]vsr.Op
 // follow takes the next record of a log.
 func (u unvouched) follow(i *wal.Item) {
 	switch i.Kind {
-	case wal.KindPlaced:
-		if !i.Place.Synced {
+	case wal.KindDirect:
+		if !i.BodyRef.Synced {
 			u[i.Group] = append(u[i.Group], i.Op)
 		}
-	case wal.KindVouch, wal.KindFloor:
+	case wal.KindDirectSynced, wal.KindFloor:
 		u[i.Group] = slices.DeleteFunc(u[i.Group], func(op vsr.Op) bool { return op <= i.Op })
 	case wal.KindTruncate:
 		u[i.Group] = slices.DeleteFunc(u[i.Group], func(op vsr.Op) bool { return op > i.Op })

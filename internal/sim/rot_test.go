@@ -18,16 +18,16 @@ func TestHeadsEndBeforeWhatNothingVouchesFor(t *testing.T) {
 	var last vsr.Header
 	placed := func(synced bool) wal.Record {
 		p := &vsr.Prepare{Header: vsr.Header{Group: handGroup, Op: last.Op + 1, Parent: last.Identity}}
-		p.Seal()
+		p.Finalize()
 		last = p.Header
-		return wal.Record{Kind: wal.KindPlaced, Group: handGroup, Header: &p.Header, Place: &wal.Place{Synced: synced}}
+		return wal.Record{Kind: wal.KindDirect, Group: handGroup, Header: &p.Header, BodyRef: &wal.BodyRef{Synced: synced}}
 	}
 	for i, step := range []struct {
 		rec  wal.Record
 		want vsr.Op
 	}{
 		{placed(true), 1}, {placed(false), 1}, {placed(false), 1},
-		{wal.Record{Kind: wal.KindVouch, Group: handGroup, Op: 2}, 2},
+		{wal.Record{Kind: wal.KindDirectSynced, Group: handGroup, Op: 2}, 2},
 		{wal.Record{Kind: wal.KindTruncate, Group: handGroup, Op: 1}, 1},
 	} {
 		err := log.Write([]wal.Record{step.rec}, true)

@@ -149,10 +149,10 @@ func (r *changeRecord) attempt() {
 	binary.LittleEndian.PutUint64(sum[:], r.request)
 	n := c.node
 	c.twin()
-	try(c, r.input.kind.String(), func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, r.input.kind.String(), func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{
 			Operation: r.op, Client: c.id, Session: c.session.epoch, Request: r.request, RequestSum: sum, Body: r.body,
-		}, func(reply metadata.Answer) {
+		}, func(reply metadata.Response) {
 			c.w.checks.usable(n, reply)
 			if c.w.plan.work.forwarded {
 				e.TellCommit()
@@ -163,7 +163,7 @@ func (r *changeRecord) attempt() {
 }
 
 // ended takes the end of one attempt.
-func (r *changeRecord) ended(reply metadata.Answer, f fate) {
+func (r *changeRecord) ended(reply metadata.Response, f fate) {
 	c := r.client
 	if f != answered {
 		c.move()
@@ -211,7 +211,7 @@ func (r *changeRecord) resume() {
 func (r *changeRecord) retryLater() { r.client.w.after(r.client.backoff(), r.attempt) }
 
 // replied compares an answer with the log.
-func (r *changeRecord) replied(reply metadata.Answer) {
+func (r *changeRecord) replied(reply metadata.Response) {
 	w, c := r.client.w, r.client
 	if reply.Op == 0 || reply.Op > uint64(len(w.model.results)) {
 		w.fail("acknowledged", "%v: request %d is answered with op %d, of %d", c, r.request, reply.Op, len(w.model.results))
@@ -279,7 +279,7 @@ func (r *changeRecord) over() {
 }
 
 // usable checks that a partition which an answer says was created can be used at once at that node.
-func (k *checks) usable(n *node, reply metadata.Answer) {
+func (k *checks) usable(n *node, reply metadata.Response) {
 	if reply.Outcome != metadata.OutcomeReply || reply.Op == 0 || reply.Op > uint64(len(k.w.model.results)) {
 		return
 	}

@@ -333,7 +333,7 @@ func (m *model) groupNames() (names [][3]string) {
 	for s := range v.Streams() {
 		for t := range v.Topics(s) {
 			for g := range v.ConsumerGroups(t) {
-				if g.Kafka == nil || g.Kafka.Origin != metadata.KafkaMade { // the history does not know those
+				if g.Subscription == nil || g.Subscription.Origin != metadata.OriginCoordinator { // the history does not know those
 					names = append(names, [3]string{s.Name, t.Name, g.Name})
 				}
 			}

@@ -28,28 +28,28 @@ func (c *client) coordinate() {
 	}
 	for g := range view.AllConsumerGroups() {
 		// In one run of three, and mostly when it had members: the offsets in partitions need their runs too.
-		if c.w.seed%3 == 0 && g.Kafka == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
-			c.adopt(view, g, metadata.KafkaAdoption{Group: g.ID, Generation: g.Generation}, 0)
+		if c.w.seed%3 == 0 && g.Subscription == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
+			c.adopt(view, g, metadata.Adoption{Group: g.ID, Generation: g.Generation}, 0)
 			return
 		}
 	}
 	c.writeKafka(c.drawKafkaWrite(view, partitions))
 }
 
-func kafkaGroupIn(view *metadata.View, name string) metadata.KafkaGroup {
-	if k, ok := view.KafkaGroup(name); ok {
+func kafkaGroupIn(view *metadata.View, name string) metadata.CoordinatedGroup {
+	if k, ok := view.CoordinatedGroup(name); ok {
 		return *k
 	}
-	return metadata.KafkaGroup{Name: name}
+	return metadata.CoordinatedGroup{Name: name}
 }
 
-func (c *client) drawKafkaWrite(view *metadata.View, partitions []*metadata.Partition) metadata.KafkaWrite {
+func (c *client) drawKafkaWrite(view *metadata.View, partitions []*metadata.Partition) metadata.GroupWrite {
 	k := kafkaGroupIn(view, pick(c.rng, "k0", "k1"))
-	w := metadata.KafkaWrite{Name: k.Name, After: k.Version, Delete: oneIn(c.rng, 20)}
+	w := metadata.GroupWrite{Name: k.Name, After: k.Version, Delete: oneIn(c.rng, 20)}
 	if oneIn(c.rng, 3) {
-		w.Round = &metadata.KafkaRound{Generation: k.Generation + 1, Members: c.rng.Uint32N(2), Memo: []byte(c.String())}
-		if w.Round.Members > 0 {
-			w.Readers = []metadata.KafkaReaders{{Topic: partitions[0].Group, Members: []metadata.KafkaMember{{Client: c.String(), Partitions: []uint32{0}}}}}
+		w.Rebalance = &metadata.Rebalance{Generation: k.Generation + 1, Members: c.rng.Uint32N(2), CoordinatorState: []byte(c.String())}
+		if w.Rebalance.Members > 0 {
+			w.Subscribers = []metadata.TopicSubscribers{{Topic: partitions[0].Group, Members: []metadata.Subscriber{{Client: c.String(), Partitions: []uint32{0}}}}}
 		}
 	}
 	known := commitsIn(view)
@@ -64,23 +64,23 @@ func (c *client) drawKafkaWrite(view *metadata.View, partitions []*metadata.Part
 }
 
 // writeKafka sends a write: at once, or after a pause as of a process that stood still.
-func (c *client) writeKafka(w metadata.KafkaWrite) {
+func (c *client) writeKafka(w metadata.GroupWrite) {
 	c.begun()
 	c.w.after(pick(c.rng, 1, 1, 1, between(c.rng, millisecond, 2*second)), func() {
 		c.done()
-		c.runKafka(schema.OperationKafkaWrite, w.Encode())
+		c.runKafka(schema.OperationGroupWrite, w.Encode())
 	})
 }
 
 // runKafka sends an operation to the node that leads, as the router does, and compares the answer with the log.
 func (c *client) runKafka(op schema.Operation, body []byte) {
 	c.begun()
-	try(c, op.String(), func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, op.String(), func(e *engine.Engine, done func(metadata.Response)) {
 		if leader, known := e.MetadataLeader(); known && c.w.nodes[leader].engine != nil {
 			e = c.w.nodes[leader].engine
 		}
 		e.Metadata(metadata.Request{Operation: op, Body: body}, done)
-	}, func(a metadata.Answer, f fate) {
+	}, func(a metadata.Response, f fate) {
 		c.done()
 		switch m := c.w.model; {
 		case f != answered, a.Code.Retriable():
@@ -92,11 +92,11 @@ func (c *client) runKafka(op schema.Operation, body []byte) {
 
 // adopt moves the offsets of a consumer group into the metadata as the broker does: it claims and
 // reads one partition after the other, from id on.
-func (c *client) adopt(view *metadata.View, g *metadata.ConsumerGroup, a metadata.KafkaAdoption, id uint32) {
+func (c *client) adopt(view *metadata.View, g *metadata.ConsumerGroup, a metadata.Adoption, id uint32) {
 	p, ok := view.PartitionAt(g.Stream, g.Topic, id)
 	switch {
 	case !ok:
-		c.writeKafka(metadata.KafkaWrite{Name: g.Name, After: kafkaGroupIn(view, g.Name).Version, Adoptions: []metadata.KafkaAdoption{a}})
+		c.writeKafka(metadata.GroupWrite{Name: g.Name, After: kafkaGroupIn(view, g.Name).Version, Adoptions: []metadata.Adoption{a}})
 		return
 	case c.w.model.group(vsr.GroupID(p.Group)).generation() < p.PurgeGeneration:
 		return
@@ -117,7 +117,7 @@ func (c *client) adopt(view *metadata.View, g *metadata.ConsumerGroup, a metadat
 			return
 		}
 		if r.Found {
-			a.Offsets = append(a.Offsets, metadata.KafkaOffset{Partition: id, Next: int64(r.Stored) + 1})
+			a.Offsets = append(a.Offsets, metadata.CommittedOffset{Partition: id, Next: int64(r.Stored) + 1})
 		}
 		c.adopt(view, g, a, id+1)
 	})
@@ -125,7 +125,7 @@ func (c *client) adopt(view *metadata.View, g *metadata.ConsumerGroup, a metadat
 
 // commitKept has a member of an adopted group commit more than its node knows of.
 func (c *client) commitKept(g *metadata.ConsumerGroup, p *metadata.Partition) {
-	o, _ := g.Kafka.Offset(p.ID)
+	o, _ := g.Subscription.Offset(p.ID)
 	commit := metadata.MemberCommit{
 		Partition: p.Group, Purges: p.PurgeGeneration, Group: g.ID, Generation: g.Generation, Member: c.id, Next: o.Next + c.rng.Int64N(100), Monotone: true,
 	}

@@ -23,9 +23,9 @@ func (c *client) raiseLevel() {
 		return
 	}
 	raise := metadata.RaiseLevel{Level: schema.LevelMax, ID: metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())}}
-	try(c, "raise level", func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, "raise level", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}, done)
-	}, func(metadata.Answer, fate) {
+	}, func(metadata.Response, fate) {
 		c.move()
 		c.w.after(c.backoff(), c.raiseLevel)
 	})

@@ -34,9 +34,9 @@ func (c *client) tryBootstrap() {
 	if err != nil {
 		panic(err)
 	}
-	try(c, "bootstrap", func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, "bootstrap", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: body}, done)
-	}, func(metadata.Answer, fate) {
+	}, func(metadata.Response, fate) {
 		c.move()
 		c.w.after(c.backoff(), c.tryBootstrap)
 	})
@@ -68,12 +68,12 @@ func (c *client) register(then func()) {
 		then()
 		return
 	}
-	try(c, "register", func(e *engine.Engine, done func(metadata.Answer)) {
-		e.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: c.id, User: who.User, Body: by.Append(nil)}, func(r metadata.Answer) {
+	try(c, "register", func(e *engine.Engine, done func(metadata.Response)) {
+		e.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: c.id, User: who.User, Body: by.Append(nil)}, func(r metadata.Response) {
 			rooted = e.View().Bootstrapped()
 			done(r)
 		})
-	}, func(r metadata.Answer, f fate) {
+	}, func(r metadata.Response, f fate) {
 		c.w.say("%v signs in at n%d: fate %d, outcome %d, %v", c, n.id, f, r.Outcome, r.Code)
 		if f == answered && r.Outcome == metadata.OutcomeReply {
 			c.actor = who
@@ -108,7 +108,7 @@ func (c *client) twin() {
 	w.say("a second %v signs in at n%d", c, n.id)
 	n.engine.Metadata(metadata.Request{
 		Operation: schema.OperationRegister, Client: c.id, User: root.ID, Body: metadata.PasswordOf(root).Append(nil),
-	}, func(metadata.Answer) {})
+	}, func(metadata.Response) {})
 }
 
 // moveIfRefused counts a transient refusal and goes to another node if that may help.
@@ -123,7 +123,7 @@ func (c *client) moveIfRefused(code galgo.Code) {
 	c.move()
 }
 
-func (c *client) registered(r metadata.Answer) {
+func (c *client) registered(r metadata.Response) {
 	w := c.w
 	if r.Op == 0 || r.Op > uint64(len(w.model.results)) {
 		w.fail("acknowledged", "%v signs in at op %d, of %d", c, r.Op, len(w.model.results))
@@ -140,9 +140,9 @@ func (c *client) registered(r metadata.Answer) {
 // does not wait for the answer.
 func (c *client) detach() {
 	epoch := c.session.epoch
-	try(c, "detach", func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, "detach", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationDetach, Client: c.id, Session: epoch}, done)
-	}, func(metadata.Answer, fate) {})
+	}, func(metadata.Response, fate) {})
 }
 
 // logout ends the session. Whatever the answer, the client has no session from then on.
@@ -155,9 +155,9 @@ func (c *client) logout() {
 	epoch := c.session.epoch
 	c.session.epoch = 0
 	c.session.request++
-	try(c, "logout", func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, "logout", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationLogout, Client: c.id, Session: epoch, Request: c.session.request}, done)
-	}, func(_ metadata.Answer, f fate) {
+	}, func(_ metadata.Response, f fate) {
 		c.changes--
 		c.done()
 		if f != answered {

@@ -84,9 +84,9 @@ func (c *client) sweep() {
 		return
 	}
 	c.begun()
-	try(c, "sweep", func(e *engine.Engine, done func(metadata.Answer)) {
+	try(c, "sweep", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationSweepTokens}, done)
-	}, func(_ metadata.Answer, f fate) {
+	}, func(_ metadata.Response, f fate) {
 		c.done()
 		if f != answered {
 			c.move()

@@ -36,7 +36,7 @@ type replica struct {
 	id         superblock.Identity
 	keys       *cipher.Ring
 	vault      *cipher.Vault // nil: the directory is not encrypted, or there is no key
-	life       superblock.Life
+	life       superblock.Boot
 	identified bool // id was read
 	givenUp    bool // recovery is not tried, or has failed
 	shards     int
@@ -122,15 +122,15 @@ func (p *replica) unlock() {
 }
 
 func (p *replica) checkLife() {
-	life, lived, err := superblock.ReadLife(p.disk)
+	life, lived, err := superblock.ReadBoot(p.disk)
 	p.life = life
 	switch {
 	case err != nil:
 		p.problem("%v", err)
 	case !lived && p.id.ReplicaCount > 1:
-		p.problem("%s is not there, in the directory of a replica among %d: it has never taken part, or the file is lost", superblock.LifeName, p.id.ReplicaCount)
-	case life.Past:
-		p.problem("%s says that the disk is of the past: it has forgotten what the replica promised since; replace it", superblock.LifeName)
+		p.problem("%s is not there, in the directory of a replica among %d: it has never taken part, or the file is lost", superblock.BootName, p.id.ReplicaCount)
+	case life.Outdated:
+		p.problem("%s says that the disk is of the past: it has forgotten what the replica promised since; replace it", superblock.BootName)
 	}
 }
 

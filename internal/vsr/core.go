@@ -123,7 +123,7 @@ type Read struct {
 
 // Ready is the work that inputs caused. It belongs to the host once taken.
 type Ready struct {
-	Mend     []*Prepare // write each over its damaged body, before the truncation; answered by Mended
+	Repair   []*Prepare // write each over its damaged body, before the truncation; answered by Mended
 	Truncate *Op        // drop everything above it, before anything is appended; see Fits
 	Append   []*Prepare
 	Persist  *State
@@ -141,7 +141,7 @@ func (r *Ready) Fits() bool { return len(r.Append) > 0 && r.Append[0].Op <= *r.T
 // Empty reports whether there is nothing to do.
 func (r *Ready) Empty() bool {
 	return len(r.Append) == 0 && r.Truncate == nil && r.Persist == nil && len(r.Send) == 0 &&
-		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Mend) == 0
+		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Repair) == 0
 }
 
 // Core is the consensus of one group on one replica.

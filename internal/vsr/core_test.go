@@ -279,7 +279,7 @@ func TestCommitPointIsToldOnDemand(t *testing.T) {
 			}
 		}
 		c.before(g.cores[0])
-		g.cores[0].TellCommit()
+		g.cores[0].AnnounceCommit()
 		sent, _ := g.perform(0, true, nil)
 		if _, commits := g.perform(1, true, nil); len(sent) != c.sends || len(commits) != c.sends/2 {
 			t.Errorf("%s: %d messages, and a backup applies %v", name, len(sent), commits)
@@ -356,7 +356,7 @@ func TestHeaderRoundTrip(t *testing.T) {
 		p.Timestamp, p.Session, p.Request, p.Offset = rapid.Uint64().Draw(t, "ts"), rapid.Uint64().Draw(t, "s"), rapid.Uint64().Draw(t, "r"), rapid.Uint64().Draw(t, "o")
 		p.Operation = rapid.Byte().Draw(t, "operation")
 		copy(p.Client[:], rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "client"))
-		p.Seal()
+		p.Finalize()
 		b := p.AppendHeader(nil)
 		got, err := DecodeHeader(b)
 		if err != nil || got != p.Header {
@@ -375,7 +375,7 @@ func TestHeaderRoundTrip(t *testing.T) {
 
 func FuzzDecodeHeader(f *testing.F) {
 	p := Prepare{Body: []byte("x")}
-	p.Seal()
+	p.Finalize()
 	f.Add(p.AppendHeader(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := DecodeHeader(b)
@@ -390,7 +390,7 @@ func FuzzDecodeHeader(f *testing.F) {
 
 func TestBodyIsCovered(t *testing.T) {
 	p := Prepare{Body: []byte("hello")}
-	p.Seal()
+	p.Finalize()
 	for _, body := range []string{"", "hellp", "hell", "hello!"} {
 		if err := p.CheckBody([]byte(body)); !errors.Is(err, ErrBodyChecksum) {
 			t.Errorf("body %q: %v, want ErrBodyChecksum", body, err)

@@ -8,12 +8,12 @@ type doze struct {
 	leads bool // the heartbeat clock counts them, else the one of the primary's silence
 }
 
-// Dozes returns for how many ticks nothing will become due unless an input comes. The host
+// IdleTicks returns for how many ticks nothing will become due unless an input comes. The host
 // may pass them late and together, but before the next input or question.
-func (c *Core) Dozes() int { return c.doze.left }
+func (c *Core) IdleTicks() int { return c.doze.left }
 
-// Pass does the same as that many calls of Tick.
-func (c *Core) Pass(ticks uint64) {
+// Advance does the same as that many calls of Tick.
+func (c *Core) Advance(ticks uint64) {
 	for ticks > 0 {
 		if n := min(ticks, uint64(c.doze.left)); n > 0 {
 			c.sleep(int(n))

@@ -102,7 +102,7 @@ func TestTicksPassedAtOnce(t *testing.T) {
 		leaping, walking := newGroup(3), newGroup(3)
 		for range 300 {
 			i, n := rng.IntN(3), 1+rng.IntN(30)
-			leaping.cores[i].Pass(uint64(n))
+			leaping.cores[i].Advance(uint64(n))
 			for range n {
 				if walking.cores[i].doze.left > 0 {
 					dozed++

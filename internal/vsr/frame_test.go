@@ -11,9 +11,9 @@ import (
 // samples has a message of each kind with all of its fields set.
 func samples() []Message {
 	p := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: 12, Timestamp: 5, View: 1, Operation: 160, Parent: Identity{1}}, Body: []byte("order-1")}
-	p.Seal()
+	p.Finalize()
 	q := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: 13, Timestamp: 6, View: 2, Operation: 160, Parent: p.Identity}, Body: []byte("order-2")}
-	q.Seal()
+	q.Finalize()
 	offer := Offer{Op: 40, Identity: Identity{4}, Timestamp: 99, Sum: [16]byte{5}, Size: 1 << 20}
 	return []Message{
 		{Kind: MessageSuspect},

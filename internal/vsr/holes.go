@@ -104,7 +104,7 @@ func (c *Core) fillHole(p *Prepare) bool {
 	i := c.holeAt(p.Op, p.Identity)
 	if i >= 0 && !c.holes.ops[i].writing && c.transfer.stage != transferInstalling {
 		c.holes.ops[i].writing = true
-		c.out.Mend = append(c.out.Mend, p)
+		c.out.Repair = append(c.out.Repair, p)
 	}
 	return i >= 0
 }
@@ -118,8 +118,8 @@ func (c *Core) holeIsGone(m *Message) bool {
 	return i >= 0
 }
 
-// Mended answers an element of Ready.Mend: the body is durable in its old place, or could not be written.
-func (c *Core) Mended(p *Prepare, durable bool) {
+// RepairDone answers an element of Ready.Mend: the body is durable in its old place, or could not be written.
+func (c *Core) RepairDone(p *Prepare, durable bool) {
 	i := c.holeAt(p.Op, p.Identity)
 	if i < 0 {
 		return

@@ -65,7 +65,7 @@ func someCore(rng *rand.Rand) *Core {
 // absurdLog gives a message headers, which may fit its commit point and head.
 func absurdLog(rng *rand.Rand, m *Message, op func() Op) {
 	p := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: op(), View: m.View, Timestamp: 5, Commit: op()}}
-	p.Seal()
+	p.Finalize()
 	switch rng.IntN(4) {
 	case 0:
 		m.Headers, m.Op, m.Identity, m.Commit = []Header{p.Header}, p.Op, p.Identity, p.Op-1

@@ -26,7 +26,7 @@ func logOf(words string) []Header {
 		}
 		copy(h.Client[:], name)
 		p := Prepare{Header: h}
-		p.Seal()
+		p.Finalize()
 		headers = append(headers, p.Header)
 		parent = p.Identity
 	}

@@ -49,7 +49,7 @@ func (c *Core) Propose(r Request) (Op, Identity, error) {
 		},
 		Body: r.Body,
 	}
-	p.Seal()
+	p.Finalize()
 	c.append(p)
 	c.verified, c.clocks.told = p.Op, c.commitMax
 	c.broadcast(&Message{Kind: MessagePrepare, Op: p.Op, Identity: p.Identity, Prepare: p})

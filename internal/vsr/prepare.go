@@ -105,9 +105,9 @@ var (
 	ErrBodyChecksum   = errors.New("vsr: prepare body does not match its header")
 )
 
-// Seal fills Size, BodySum and Identity from the rest. It is called once, by the
+// Finalize fills Size, BodySum and Identity from the rest. It is called once, by the
 // primary that makes the prepare.
-func (p *Prepare) Seal() {
+func (p *Prepare) Finalize() {
 	if len(p.Body) > BodyMax {
 		panic(fmt.Sprintf("vsr: seal op %d with a body of %d bytes, limit %d", p.Op, len(p.Body), BodyMax))
 	}

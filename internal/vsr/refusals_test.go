@@ -23,7 +23,7 @@ func wantPanic(t *testing.T, says string, f func()) {
 // body of another length. A body above the limit is not sealed in the first place.
 func TestDecodeHeaderRefuses(t *testing.T) {
 	p := Prepare{Body: []byte("x")}
-	p.Seal()
+	p.Finalize()
 	good := p.AppendHeader(nil)
 	resealed := func(change func(b []byte)) []byte {
 		b := append([]byte(nil), good...)
@@ -55,7 +55,7 @@ func TestDecodeHeaderRefuses(t *testing.T) {
 	if err := h.CheckBody(p.Body); !errors.Is(err, ErrBodyChecksum) {
 		t.Errorf("body of 1 byte, header says 2: %v", err)
 	}
-	wantPanic(t, "limit", func() { (&Prepare{Body: make([]byte, BodyMax+1)}).Seal() })
+	wantPanic(t, "limit", func() { (&Prepare{Body: make([]byte, BodyMax+1)}).Finalize() })
 }
 
 // The core panics on a state that no disk can have held, on a wrong call of the host, and on
@@ -182,7 +182,7 @@ func TestBackupDropsWhatDoesNotFit(t *testing.T) {
 	sealed := func(m *Message, change func(*Prepare)) {
 		p := *m.Prepare
 		change(&p)
-		p.Seal()
+		p.Finalize()
 		m.Prepare = &p
 	}
 	for name, change := range map[string]func(c *Core, m *Message){
@@ -238,7 +238,7 @@ func TestRepeatedPrepareIsAcknowledgedIfHeld(t *testing.T) {
 	other := m
 	p := *m.Prepare
 	p.Timestamp++
-	p.Seal()
+	p.Finalize()
 	other.Prepare, other.Identity = &p, p.Identity
 	c.Step(other)
 	if r := c.Ready(); len(r.Send) != 0 {
@@ -365,7 +365,7 @@ func TestTimeOutlivesACut(t *testing.T) {
 	c := New(config(0, 1), Recovered{})
 	for _, ts := range []uint64{100, 50} { // the second as another primary stamped it
 		p := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: 1, Timestamp: ts}}
-		p.Seal()
+		p.Finalize()
 		c.log.push(p)
 		c.log.cut(0)
 	}

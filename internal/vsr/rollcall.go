@@ -24,9 +24,9 @@ type rollCall struct {
 	owed    Op     // the barrier when the roll call ended
 }
 
-// StoodStill says how many pauses the host has noticed in this life, and reports whether that is
+// NotePauses says how many pauses the host has noticed in this life, and reports whether that is
 // news. The replica then serves nobody until it has heard the others afresh.
-func (c *Core) StoodStill(pauses uint64) bool {
+func (c *Core) NotePauses(pauses uint64) bool {
 	if pauses == c.roll.pause {
 		return false
 	}
@@ -40,8 +40,8 @@ func (c *Core) StoodStill(pauses uint64) bool {
 	return true
 }
 
-// Waking reports whether the replica stood still, and may lack what was committed meanwhile.
-func (c *Core) Waking() bool { return c.roll.open || c.log.base < min(c.roll.owed, c.barrier) }
+// Revalidating reports whether the replica stood still, and may lack what was committed meanwhile.
+func (c *Core) Revalidating() bool { return c.roll.open || c.log.base < min(c.roll.owed, c.barrier) }
 
 func (c *Core) rollCallIdentity() (id Identity) {
 	binary.LittleEndian.PutUint64(id[:], c.cfg.Boot)

@@ -27,30 +27,30 @@ func TestRollCallEnds(t *testing.T) {
 		{"three of five", 1, 5, map[uint8]View{0: 0, 4: 0}, true},
 	} {
 		c := fresh(tt.self, tt.replicas)
-		c.StoodStill(1)
+		c.NotePauses(1)
 		for from, view := range tt.views {
 			c.Step(present(c, from, view))
 		}
-		if c.Waking() == tt.ends {
-			t.Errorf("%s: waking %v", tt.name, c.Waking())
+		if c.Revalidating() == tt.ends {
+			t.Errorf("%s: waking %v", tt.name, c.Revalidating())
 		}
 	}
 }
 
 func TestFramesFromBeforeAPauseProveNothing(t *testing.T) {
 	c := fresh(1, 3)
-	c.StoodStill(1)
+	c.NotePauses(1)
 	old, beat := present(c, 0, 0), told(MessageCommit, 0, 0)
 	beat.Beat = 1
-	c.StoodStill(2)
+	c.NotePauses(2)
 	c.Step(old)
 	if c.Step(beat); c.Hears() {
 		t.Error("the primary counts as heard")
 	}
 	answer := present(c, 0, 0)
 	answer.Commit = 4
-	if c.Step(answer); !c.Hears() || c.Barrier() != 4 || !c.Waking() {
-		t.Errorf("hears %v, barrier %d, waking %v; ops up to 4 are missing", c.Hears(), c.Barrier(), c.Waking())
+	if c.Step(answer); !c.Hears() || c.Barrier() != 4 || !c.Revalidating() {
+		t.Errorf("hears %v, barrier %d, waking %v; ops up to 4 are missing", c.Hears(), c.Barrier(), c.Revalidating())
 	}
 }
 
@@ -58,9 +58,9 @@ func TestFramesFromBeforeAPauseProveNothing(t *testing.T) {
 func TestPrimaryOnlyAsksAfterAPause(t *testing.T) {
 	c := fresh(0, 3)
 	c.Step(told(MessageRequestStartView, 1, 0))
-	c.StoodStill(1)
+	c.NotePauses(1)
 	c.Step(told(MessageRequestStartView, 2, 0))
-	c.Pass(uint64(c.timing.HeartbeatTicks) + 1)
+	c.Advance(uint64(c.timing.HeartbeatTicks) + 1)
 	sent := c.Ready().Send
 	for _, m := range sent {
 		if m.Op != rollCallOp {
@@ -74,7 +74,7 @@ func TestPrimaryOnlyAsksAfterAPause(t *testing.T) {
 
 func TestWhoAnswersARollCall(t *testing.T) {
 	woken := fresh(2, 3)
-	woken.StoodStill(1)
+	woken.NotePauses(1)
 	for name, tt := range map[string]struct {
 		c       *Core
 		answers int

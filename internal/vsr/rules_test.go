@@ -8,7 +8,7 @@ func after(before *Prepare, view View, name string) *Prepare {
 	if before != nil {
 		p.Op, p.Parent, p.Timestamp = before.Op+1, before.Identity, before.Timestamp+1
 	}
-	p.Seal()
+	p.Finalize()
 	return p
 }
 

@@ -7,8 +7,8 @@ import (
 	"math"
 )
 
-// ErrInsane is the error of Check.
-var ErrInsane = errors.New("vsr: no sane replica sends this")
+// ErrInvalidMessage is the error of Check.
+var ErrInvalidMessage = errors.New("vsr: no sane replica sends this")
 
 // countMax bounds ops, heartbeats, lives and sizes. Nothing counts that far, and sums do not overflow.
 const countMax = math.MaxInt64
@@ -26,7 +26,7 @@ func (c *Core) Check(m *Message) error {
 	if flaw == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", ErrInsane, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
+	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", ErrInvalidMessage, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
 }
 
 // unless returns the flaw, or "" if all is well.

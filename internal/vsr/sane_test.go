@@ -100,7 +100,7 @@ func TestInsaneMessagesAreRefused(t *testing.T) {
 			t.Fatalf("%d, unchanged: %v", i, err)
 		}
 		tt.change(&m)
-		if err := c.Check(&m); !errors.Is(err, ErrInsane) || !strings.Contains(err.Error(), tt.flaw) {
+		if err := c.Check(&m); !errors.Is(err, ErrInvalidMessage) || !strings.Contains(err.Error(), tt.flaw) {
 			t.Errorf("%d, %v: %v, want %q", i, tt.kind, err, tt.flaw)
 		}
 	}

@@ -174,8 +174,8 @@ func (c *Core) tickPrimary() {
 	c.tickRetransmit()
 }
 
-// TellCommit has a primary tell the backups its commit point at once, and not with a tick: somebody waits for it there.
-func (c *Core) TellCommit() {
+// AnnounceCommit has a primary tell the backups its commit point at once, and not with a tick: somebody waits for it there.
+func (c *Core) AnnounceCommit() {
 	if c.IsPrimary() && c.commitMax > c.clocks.told {
 		c.sendHeartbeats(false)
 	}

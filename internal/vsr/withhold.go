@@ -24,8 +24,8 @@ func (c *Core) TakeCheckpoint(source uint8) {
 	}
 }
 
-// Tell sends a message that the hosts exchange, in this replica's envelope.
-func (c *Core) Tell(m Message) { c.send(&m) }
+// Send sends a message that the hosts exchange, in this replica's envelope.
+func (c *Core) Send(m Message) { c.send(&m) }
 
 // FromPeer reports whether a message is from another replica of this very group.
 func (c *Core) FromPeer(m *Message) bool {

@@ -35,7 +35,7 @@ type Node struct {
 	partitions map[uint64]*fakePartition
 	disk       *memdisk.Disk
 
-	OnMetadata func(metadata.Request, func(metadata.Answer)) bool
+	OnMetadata func(metadata.Request, func(metadata.Response)) bool
 	OnSend     func(partition.SendRequest, func(partition.SendReply)) bool
 	OnStore    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnClaim    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
@@ -284,7 +284,7 @@ func (n *Node) Watching() int {
 	return len(n.watches)
 }
 
-func (n *Node) Metadata(req metadata.Request, done func(metadata.Answer)) {
+func (n *Node) Metadata(req metadata.Request, done func(metadata.Response)) {
 	n.Post(func() {
 		n.mu.Lock()
 		n.Proposed = append(n.Proposed, req)
@@ -296,7 +296,7 @@ func (n *Node) Metadata(req metadata.Request, done func(metadata.Answer)) {
 }
 
 // Decide runs an operation as a node with one replica does.
-func (n *Node) Decide(req metadata.Request) metadata.Answer {
+func (n *Node) Decide(req metadata.Request) metadata.Response {
 	in := metadata.Input{
 		Operation: req.Operation, Client: req.Client, Session: req.Session,
 		Request: req.Request, RequestSum: req.RequestSum, User: req.User,
@@ -306,36 +306,36 @@ func (n *Node) Decide(req metadata.Request) metadata.Answer {
 		in.Body = req.Body
 		switch out := n.Apply(in); out.Login {
 		case metadata.LoginOtherUser:
-			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndOtherUser}
+			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndOtherUser}
 		case metadata.LoginNoUser:
-			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidCredentials}
+			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidCredentials}
 		case metadata.LoginNoToken:
-			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidToken}
+			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidToken}
 		case metadata.LoginInactive:
-			return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}
+			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}
 		default:
-			return metadata.Answer{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
+			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
 	case schema.OperationLogout, schema.OperationDetach:
 		n.Apply(in)
-		return metadata.Answer{Outcome: metadata.OutcomeReply, Op: n.CommitOp()}
+		return metadata.Response{Outcome: metadata.OutcomeReply, Op: n.CommitOp()}
 	}
 	return n.request(req, in)
 }
 
-func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Answer {
+func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Response {
 	switch v := n.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum); v.Kind {
 	case metadata.VerdictNew:
 	case metadata.VerdictDuplicate:
-		return metadata.Answer{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}
+		return metadata.Response{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}
 	case metadata.VerdictNoSession:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}
 	case metadata.VerdictFenced:
-		return metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}
 	case metadata.VerdictAlreadyApplied:
-		return metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
+		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
 	default:
-		return metadata.Answer{Outcome: metadata.OutcomeDrop}
+		return metadata.Response{Outcome: metadata.OutcomeDrop}
 	}
 	if m, err := schema.DecodeDeleteSegmentsRequest(req.Body); req.Operation == schema.OperationDeleteSegments && err == nil {
 		req.Body = metadata.Truncation{DeleteSegmentsRequest: m}.Append(nil) // no segment here is ever full
@@ -343,11 +343,11 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Answer 
 	op, body, err := metadata.Admit(n.View(), req.Operation, req.Body)
 	if err != nil {
 		code, _ := galgo.CodeOf(err)
-		return metadata.Answer{Outcome: metadata.OutcomeStatus, Code: code}
+		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
 	}
 	in.Operation, in.Body = op, body
 	out := n.Apply(in)
-	return metadata.Answer{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}
+	return metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}
 }
 
 func (n *Node) Send(req partition.SendRequest, done func(partition.SendReply)) {

@@ -45,7 +45,7 @@ func (h *leading) Asked(_, _ uint8, question []byte, answer func([]byte)) {
 	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: h.op, Timestamp: uint64(h.op)}, Body: question}
 	h.pending[h.op] = answer
 	h.mu.Unlock()
-	p.Seal()
+	p.Finalize()
 	h.links.Send(vsr.Message{Kind: vsr.MessagePrepare, From: h.self, To: 1 - h.self, Op: p.Op, Identity: p.Identity, Prepare: p})
 }
 

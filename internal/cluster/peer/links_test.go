@@ -166,7 +166,7 @@ func (n node) await(t *testing.T, peer uint8) {
 
 func prepare(op vsr.Op, size int) *vsr.Prepare {
 	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: op, Timestamp: uint64(op)}, Body: slices.Repeat([]byte{byte(op)}, size)}
-	p.Seal()
+	p.Finalize()
 	return p
 }
 

@@ -115,7 +115,7 @@ func decodeMetadata(b []byte) (r metadata.Request, err error) {
 
 // appendMetadataReply: 1 outcome, 1 operation, 1 reason, 8 op, 8 born, 8 timestamp,
 // 4 code, then the body.
-func appendMetadataReply(b []byte, r *metadata.Answer) []byte {
+func appendMetadataReply(b []byte, r *metadata.Response) []byte {
 	le := binary.LittleEndian
 	b = append(b, byte(r.Outcome), byte(r.Operation), byte(r.Reason))
 	b = le.AppendUint64(b, r.Op)
@@ -125,12 +125,12 @@ func appendMetadataReply(b []byte, r *metadata.Answer) []byte {
 	return append(b, r.Body...)
 }
 
-func decodeMetadataReply(b []byte) (r metadata.Answer, err error) {
+func decodeMetadataReply(b []byte) (r metadata.Response, err error) {
 	if len(b) < metadataReplySize || metadata.Outcome(b[0]) > metadata.OutcomeDrop {
 		return r, errMalformed
 	}
 	le := binary.LittleEndian
-	return metadata.Answer{
+	return metadata.Response{
 		Outcome: metadata.Outcome(b[0]), Operation: schema.Operation(b[1]), Reason: schema.SessionEnd(b[2]), Op: le.Uint64(b[3:]),
 		Born: le.Uint64(b[11:]), Timestamp: le.Uint64(b[19:]), Code: galgo.Code(le.Uint32(b[27:])), Body: b[metadataReplySize:],
 	}, nil

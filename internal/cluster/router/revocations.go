@@ -34,11 +34,11 @@ func revokes(op schema.Operation) bool {
 // awaitRevocation delays the response to an operation that revokes access until the other nodes
 // have applied it. Each node checks requests against its own copy of the metadata, because a check
 // at the primary would slow down every send.
-func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Answer)) func(metadata.Answer) {
+func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Response)) func(metadata.Response) {
 	if !revokes(op) {
 		return done
 	}
-	return func(v metadata.Answer) {
+	return func(v metadata.Response) {
 		code, _, _ := schema.SplitResult(v.Body)
 		if v.Outcome != metadata.OutcomeReply || v.Op == 0 || code != galgo.CodeOK {
 			done(v)

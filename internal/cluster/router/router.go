@@ -97,16 +97,16 @@ func New(local Local, o Options) *Router {
 func (r *Router) Stop() { r.stopped.Store(true) }
 
 // Metadata implements backend.Backend.
-func (r *Router) Metadata(req metadata.Request, done func(metadata.Answer)) {
-	fwd := &request[metadata.Answer]{
+func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
+	fwd := &request[metadata.Response]{
 		router: r, lane: channelOf(len(req.Body)), subject: subjectMetadata,
 		encode:  func(uint64) (head, body []byte) { return appendMetadata(nil, &req), req.Body },
-		execute: func(_ partition.Gate, done func(metadata.Answer)) { r.Local.Metadata(req, done) },
+		execute: func(_ partition.Gate, done func(metadata.Response)) { r.Local.Metadata(req, done) },
 		decode:  decodeMetadataReply,
 		refused: refusedMetadata,
-		pending: func(*metadata.Answer) bool { return false },
-		failure: func(code galgo.Code) metadata.Answer {
-			return metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
+		pending: func(*metadata.Response) bool { return false },
+		failure: func(code galgo.Code) metadata.Response {
+			return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
 		},
 		beforeResponse: r.awaitMetadata,
 		done:           r.awaitRevocation(req.Operation, done),
@@ -116,7 +116,7 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Answer)) {
 
 // awaitMetadata delays the response until this node has applied the change, so that the client's
 // next read from this node includes it.
-func (r *Router) awaitMetadata(v metadata.Answer, respond func(metadata.Answer)) {
+func (r *Router) awaitMetadata(v metadata.Response, respond func(metadata.Response)) {
 	if v.Outcome != metadata.OutcomeReply || v.Op == 0 {
 		respond(v)
 		return
@@ -137,7 +137,7 @@ func channelOf(size int) peer.Lane {
 	return peer.Control
 }
 
-func refusedMetadata(v *metadata.Answer) bool {
+func refusedMetadata(v *metadata.Response) bool {
 	return v.Outcome == metadata.OutcomeResult && v.Code == galgo.CodeTransientNotAccepted
 }
 

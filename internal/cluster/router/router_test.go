@@ -29,7 +29,7 @@ type fakeNode struct {
 	reached []uint64
 	sends   []partition.SendRequest
 	asked   []metadata.Request
-	reply   metadata.Answer
+	reply   metadata.Response
 	stale   bool
 	slow    bool // Reached fails: ops of other nodes are not applied in time
 	view    *metadata.View
@@ -75,11 +75,11 @@ func (n *fakeNode) Write(op backend.Op, req partition.OffsetRequest, done func(p
 	}
 }
 
-func (n *fakeNode) Metadata(req metadata.Request, done func(metadata.Answer)) {
+func (n *fakeNode) Metadata(req metadata.Request, done func(metadata.Response)) {
 	n.asked = append(n.asked, req)
 	r := n.reply
 	if code := next(&n.codes); code != galgo.CodeOK {
-		r = metadata.Answer{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
+		r = metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
 	}
 	done(r)
 }
@@ -203,22 +203,22 @@ func TestSend(t *testing.T) {
 
 // The answer of another node to a metadata request waits until the change is applied here.
 func TestMetadataOfAnotherNode(t *testing.T) {
-	reply := metadata.Answer{Outcome: metadata.OutcomeReply, Body: []byte("made"), Operation: schema.OperationCreateStream, Op: 12, Born: 3, Timestamp: 99}
+	reply := metadata.Response{Outcome: metadata.OutcomeReply, Body: []byte("made"), Operation: schema.OperationCreateStream, Op: 12, Born: 3, Timestamp: 99}
 	here, there := &fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, &fakeNode{codes: []galgo.Code{accepted}, leader: []int{-1}, reply: reply}
 	r, _ := twoNodes(here, there)
 	req := metadata.Request{
 		Operation: schema.OperationCreateStream, Client: galgo.ClientID{1, 2}, Session: 5, Request: 6, RequestSum: [16]byte{7}, User: 8, Body: []byte("body"),
 	}
-	got := make(chan metadata.Answer, 1)
-	r.Metadata(req, func(v metadata.Answer) { got <- v })
+	got := make(chan metadata.Response, 1)
+	r.Metadata(req, func(v metadata.Response) { got <- v })
 	if v := <-got; !reflect.DeepEqual(v, reply) {
 		t.Errorf("answered %+v", v)
 	}
 	if !reflect.DeepEqual(there.asked, []metadata.Request{req}) || !slices.Equal(here.reached, []uint64{12}) {
 		t.Errorf("asked %+v, waited for %v", there.asked, here.reached)
 	}
-	there.reply = metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown, Body: []byte{}}
-	r.Metadata(req, func(v metadata.Answer) { got <- v })
+	there.reply = metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown, Body: []byte{}}
+	r.Metadata(req, func(v metadata.Response) { got <- v })
 	if v := <-got; v.Outcome != metadata.OutcomeEvict || v.Reason != schema.EndUnknown {
 		t.Errorf("answered %+v", v)
 	}
@@ -227,12 +227,12 @@ func TestMetadataOfAnotherNode(t *testing.T) {
 // When the change is not applied here in time, the client is answered all the same, and its next
 // reads on this node wait for the change.
 func TestMetadataThatDoNotShowYet(t *testing.T) {
-	reply := metadata.Answer{Outcome: metadata.OutcomeReply, Operation: schema.OperationCreateStream, Op: 12}
+	reply := metadata.Response{Outcome: metadata.OutcomeReply, Operation: schema.OperationCreateStream, Op: 12}
 	here, there := &fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, &fakeNode{codes: []galgo.Code{accepted}, leader: []int{-1}, reply: reply}
 	r, _ := twoNodes(here, there)
 	ask := func() {
 		got := make(chan struct{})
-		r.Metadata(metadata.Request{}, func(metadata.Answer) { close(got) })
+		r.Metadata(metadata.Request{}, func(metadata.Response) { close(got) })
 		<-got
 	}
 	ask()
@@ -341,7 +341,7 @@ func FuzzQuestions(f *testing.F) {
 }
 
 func TestReplyRoundTrips(t *testing.T) {
-	m := metadata.Answer{Outcome: metadata.OutcomeResult, Operation: 130, Op: 1, Born: 2, Timestamp: 3, Code: 57, Reason: 4, Body: []byte("x")}
+	m := metadata.Response{Outcome: metadata.OutcomeResult, Operation: 130, Op: 1, Born: 2, Timestamp: 3, Code: 57, Reason: 4, Body: []byte("x")}
 	if got, err := decodeMetadataReply(appendMetadataReply(nil, &m)); err != nil || !reflect.DeepEqual(got, m) {
 		t.Errorf("got %+v, %v", got, err)
 	}

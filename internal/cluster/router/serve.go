@@ -17,7 +17,7 @@ func (r *Router) Asked(from, subject uint8, body []byte, respond func([]byte)) {
 	switch subject {
 	case subjectMetadata:
 		if req, err := decodeMetadata(body); err == nil {
-			r.Local.Metadata(req, func(v metadata.Answer) {
+			r.Local.Metadata(req, func(v metadata.Response) {
 				if refusedMetadata(&v) {
 					r.refuse(0, respond)
 				} else {

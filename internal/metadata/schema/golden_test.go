@@ -209,7 +209,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationJoinConsumerGroup:   148,
 		OperationLeaveConsumerGroup:  149,
 
-		OperationKafkaWrite:            110,
+		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
 		OperationAlterTopic:            121, OperationBundle: 240,

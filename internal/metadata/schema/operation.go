@@ -58,8 +58,8 @@ const (
 	// OperationRaiseLevel raises the level of the cluster, and gives it its id.
 	OperationRaiseLevel Operation = 101
 
-	// OperationKafkaWrite changes a group of Kafka clients.
-	OperationKafkaWrite Operation = 110
+	// OperationGroupWrite changes a group of Kafka clients.
+	OperationGroupWrite Operation = 110
 	// OperationMemberCommit stores an offset of such a group for a member of another protocol.
 	OperationMemberCommit Operation = 111
 )
@@ -122,7 +122,7 @@ var operationNames = map[Operation]string{
 	OperationSweepTokens:                     "sweep tokens",
 	OperationDepart:                          "depart",
 	OperationRaiseLevel:                      "raise level",
-	OperationKafkaWrite:                      "write Kafka group",
+	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",
 }

@@ -45,9 +45,9 @@ func (o *TopicOptions) persist() error {
 	return nil
 }
 
-// TellDurability adds the later spellings to the options of a topic: to those that the
+// AddDurabilityOptions adds the later spellings to the options of a topic: to those that the
 // client set if enforce_fsync=true is among them, else to those that the server filled in.
-func (t *TopicInfo) TellDurability() {
+func (t *TopicInfo) AddDurabilityOptions() {
 	explicit, err := t.Options.Entries()
 	if err != nil {
 		return // not written by galgo: told as it is

@@ -47,7 +47,7 @@ func TestSpellingsOfDurability(t *testing.T) {
 			continue
 		}
 		info := TopicInfo{Options: o.AppendExplicit(nil), DerivedOptions: o.AppendDerived(nil)}
-		info.TellDurability()
+		info.AddDurabilityOptions()
 		derived := replicated + " enforce_fsync=false"
 		switch c.want {
 		case DurabilityFsync:

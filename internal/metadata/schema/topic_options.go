@@ -20,7 +20,7 @@ type TopicOptions struct {
 	MessagesRequiredToSave       uint32
 	SizeOfMessagesRequiredToSave uint64 // bytes
 	PreallocateSegments          bool
-	Kafka                        KafkaConfigs
+	Configs                      TopicConfigs
 
 	// sent holds, in the order of optionSpecs, what clients sent. A kind of zero
 	// means that they did not. It is what the first options block of replies

@@ -43,11 +43,11 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 		b = le.AppendUint64(b, v)
 	}
 	b = codec.AppendBytes32(b, o.AppendExplicit(nil))
-	if o.Kafka == "" {
+	if o.Configs == "" {
 		return b
 	}
 	b[start] = topicOptionsKafkaVersion
-	return codec.AppendBytes32(b, []byte(o.Kafka))
+	return codec.AppendBytes32(b, []byte(o.Configs))
 }
 
 // DecodeTopicOptionsState reads what AppendState wrote off the front of b and
@@ -73,7 +73,7 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	o.SegmentSize, o.SizeOfMessagesRequiredToSave = c.Uint64("segment size"), c.Uint64("size of messages required to save")
 	readExplicitBlock(&c, &o)
 	if version == topicOptionsKafkaVersion {
-		if o.Kafka = KafkaConfigs(c.Bytes32("Kafka's configs")); o.Kafka == "" || len(o.Kafka) > KafkaConfigsMax {
+		if o.Configs = TopicConfigs(c.Bytes32("Kafka's configs")); o.Configs == "" || len(o.Configs) > TopicConfigsMax {
 			c.Fail("Kafka's configs", "empty or too long")
 		}
 	}

@@ -9,17 +9,17 @@ import (
 	"galgo"
 )
 
-// The Kafka configs that decide what a topic keeps. KafkaKeepUnread is galgo's own.
+// The Kafka configs that decide what a topic keeps. ConfigKeepUnread is galgo's own.
 const (
-	KafkaRetentionMs    = "retention.ms"
-	KafkaRetentionBytes = "retention.bytes"
-	KafkaSegmentBytes   = "segment.bytes"
-	KafkaSegmentMs      = "segment.ms"
-	KafkaKeepUnread     = "keep.unread"
+	ConfigRetentionMs    = "retention.ms"
+	ConfigRetentionBytes = "retention.bytes"
+	ConfigSegmentBytes   = "segment.bytes"
+	ConfigSegmentMs      = "segment.ms"
+	ConfigKeepUnread     = "keep.unread"
 )
 
 // Scaled returns the number of a config times a factor. What is absent, negative or too large is galgo.Never.
-func (k KafkaConfigs) Scaled(name string, by uint64) uint64 {
+func (k TopicConfigs) Scaled(name string, by uint64) uint64 {
 	text := k.Get(name)
 	if text == "" {
 		return galgo.Never
@@ -33,7 +33,7 @@ func (k KafkaConfigs) Scaled(name string, by uint64) uint64 {
 
 // DeletesNothing reports whether the cleanup policy turns retention.ms and retention.bytes off: it is compact
 // alone, or empty.
-func (k KafkaConfigs) DeletesNothing() bool {
+func (k TopicConfigs) DeletesNothing() bool {
 	for name, value := range k.All {
 		if name == "cleanup.policy" {
 			return value == "compact" || value == ""
@@ -42,20 +42,20 @@ func (k KafkaConfigs) DeletesNothing() bool {
 	return false
 }
 
-// KafkaRetention returns the MessageExpiry and the MaxTopicSize that the Kafka configs of a topic stand for. Where an
+// ConfiguredRetention returns the MessageExpiry and the MaxTopicSize that the Kafka configs of a topic stand for. Where an
 // option has another value, a client of another protocol has set it since, and the config does not count.
-func (o *TopicOptions) KafkaRetention(partitions uint32) (expiry, size uint64) {
-	if o.Kafka.DeletesNothing() {
+func (o *TopicOptions) ConfiguredRetention(partitions uint32) (expiry, size uint64) {
+	if o.Configs.DeletesNothing() {
 		return galgo.Never, galgo.Never
 	}
-	return max(o.Kafka.Scaled(KafkaRetentionMs, 1000), 1), max(o.Kafka.Scaled(KafkaRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)
+	return max(o.Configs.Scaled(ConfigRetentionMs, 1000), 1), max(o.Configs.Scaled(ConfigRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)
 }
 
 // Resized returns the options of a topic whose number of partitions changes. retention.bytes holds for each
 // partition, so the size that it stands for changes too.
 func (o TopicOptions) Resized(from, to uint32) TopicOptions {
-	_, before := o.KafkaRetention(from)
-	_, after := o.KafkaRetention(to)
+	_, before := o.ConfiguredRetention(from)
+	_, after := o.ConfiguredRetention(to)
 	if o.MaxTopicSize == before && before != after {
 		o.MaxTopicSize = after
 		i, _ := optionIndex(galgo.OptionMaxTopicSize)
@@ -67,14 +67,14 @@ func (o TopicOptions) Resized(from, to uint32) TopicOptions {
 // Overriding returns options that Update has made of old ones, without the Kafka configs that the update has replaced.
 // They would count again if the numbers happened to agree later.
 func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
-	configs := maps.Collect(o.Kafka.All)
+	configs := maps.Collect(o.Configs.All)
 	if o.MessageExpiry != old.MessageExpiry {
-		delete(configs, KafkaRetentionMs)
+		delete(configs, ConfigRetentionMs)
 	}
 	if o.MaxTopicSize != old.MaxTopicSize {
-		delete(configs, KafkaRetentionBytes)
+		delete(configs, ConfigRetentionBytes)
 	}
-	o.Kafka = NewKafkaConfigs(configs)
+	o.Configs = NewTopicConfigs(configs)
 	return o
 }
 

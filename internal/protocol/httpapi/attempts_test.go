@@ -143,8 +143,8 @@ func TestAChangeRunsOnce(t *testing.T) {
 		want(4, 1)
 		r.want(200, "POST /grow", "")
 		want(4, 0)
-		r.onGrowth(func(done func(metadata.Answer)) {
-			done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
+		r.onGrowth(func(done func(metadata.Response)) {
+			done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
 		})
 		r.want(200, "POST /grow", "")
 		want(5, 0)

@@ -215,7 +215,7 @@ func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 // ChangePassword replaces the password of a user. That ends the user's logins, but for the one that asks.
 func (r *Request) ChangePassword(user galgo.Identifier, current, next string) error {
 	var op uint64
-	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Answer {
+	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
 		answer := r.Conn.ChangePassword(r.Context(), s, once, user, current, next)
 		op = answer.Op
 		return answer

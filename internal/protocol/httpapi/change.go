@@ -18,22 +18,22 @@ type changing struct {
 // Change runs a change of the metadata once, however often the request comes, and returns the payload of its answer. A route
 // makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
-	return r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Answer {
+	return r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
 		return r.Conn.Change(r.Context(), s, once, broker.ChangeOf(op, fields))
 	})
 }
 
 // ChangeBy is Change for those that the broker has a function for, as CreateUser. run may be called several times.
-func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Answer) ([]byte, error) {
+func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
 	a, err := r.beginAttempt()
 	if err != nil {
 		return nil, err
 	}
-	var answer metadata.Answer
+	var answer metadata.Response
 	code := r.persist(func() galgo.Code {
-		answer = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Answer {
+		answer = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Response {
 			if a.change.session = s; !r.stillSignedIn() {
-				return metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
+				return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
 			}
 			return a.change.try(once, run)
 		})
@@ -47,9 +47,9 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Ans
 }
 
 // try runs the change, unless the client table has dropped the entry that would recognise it.
-func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repeat) metadata.Answer) metadata.Answer {
+func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repeat) metadata.Response) metadata.Response {
 	if c.entry != 0 && c.entry != once.Entry {
-		return metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
+		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
 	}
 	answer := run(c.session, once)
 	if c.answered = c.answered || answer.Outcome == metadata.OutcomeReply; c.answered || answer.Code == galgo.CodeTransientNotCommitted {
@@ -58,7 +58,7 @@ func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repe
 	return answer
 }
 
-func (r *Request) resultOf(answer *metadata.Answer, code galgo.Code) ([]byte, error) {
+func (r *Request) resultOf(answer *metadata.Response, code galgo.Code) ([]byte, error) {
 	switch answer.Outcome {
 	case metadata.OutcomeEvict:
 		return nil, loginEnded()

@@ -36,9 +36,9 @@ func (r *rig) direct(ctx context.Context, line, body string, flushed func() erro
 }
 
 // onGrowth has the node apply the next change of POST /grow, and then answer as it is told.
-func (r *rig) onGrowth(answer func(done func(metadata.Answer))) {
+func (r *rig) onGrowth(answer func(done func(metadata.Response))) {
 	r.node.Between(func() {
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if req.Operation != schema.OperationCreatePartitions {
 				return false
 			}
@@ -50,7 +50,7 @@ func (r *rig) onGrowth(answer func(done func(metadata.Answer))) {
 	})
 }
 
-func never(func(metadata.Answer)) {}
+func never(func(metadata.Response)) {}
 
 func (r *rig) wantPartitions(want int) {
 	r.Helper()

@@ -38,7 +38,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 }
 
 // change translates a request to one of the broker. It reports false if the request was refused before that.
-func (c *conn) change(ctx context.Context, r *request) (answer metadata.Answer, ok bool) {
+func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response, ok bool) {
 	repeat := broker.Repeat{Number: r.Request, Sum: r.RequestChecksum}
 	switch r.Operation {
 	case wire.OperationCreateUser:
@@ -80,12 +80,12 @@ func (c *conn) change(ctx context.Context, r *request) (answer metadata.Answer, 
 	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
 }
 
-func (c *conn) undecodable(r *request) (metadata.Answer, bool) {
+func (c *conn) undecodable(r *request) (metadata.Response, bool) {
 	c.refuse(r, galgo.CodeInvalidCommand)
-	return metadata.Answer{}, false
+	return metadata.Response{}, false
 }
 
-func (c *conn) answerCommitted(r *request, answer *metadata.Answer) {
+func (c *conn) answerCommitted(r *request, answer *metadata.Response) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	if answer.Operation != 0 {
 		h.Operation = wire.OperationInReply(wire.Operation(answer.Operation))

@@ -13,11 +13,11 @@ import (
 
 // change runs a change and waits for it.
 func (c *classicConn) change(ctx context.Context, r *classicRequest, change broker.Change) (payload []byte, code galgo.Code) {
-	return c.decided(r, func(once broker.Repeat) metadata.Answer { return c.Change(ctx, r.session, once, change) })
+	return c.decided(r, func(once broker.Repeat) metadata.Response { return c.Change(ctx, r.session, once, change) })
 }
 
 // decided runs a change of any kind, at most once for each request, and returns what the log says.
-func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadata.Answer) (payload []byte, code galgo.Code) {
+func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadata.Response) (payload []byte, code galgo.Code) {
 	if detached, _ := c.EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
 	}

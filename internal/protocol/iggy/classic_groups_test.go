@@ -198,8 +198,8 @@ func TestClassicLoginAfterOneThatWasNotAccepted(t *testing.T) {
 		p.must(wire.CommandCreateConsumerGroup, codec.AppendBytes8(idents("s", "t"), "other"))
 		p.join()
 		r.node.Between(func() {
-			r.node.OnMetadata = func(_ metadata.Request, done func(metadata.Answer)) bool {
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
+			r.node.OnMetadata = func(_ metadata.Request, done func(metadata.Response)) bool {
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
 				return true
 			}
 		})

@@ -79,13 +79,13 @@ func disturb(r *edgeRig, how []int) {
 			}
 			return any
 		}
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			way, any := next()
 			if any && way == lost {
 				r.node.Decide(req)
 			}
 			if any {
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: code(way)})
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: code(way)})
 			}
 			return any
 		}

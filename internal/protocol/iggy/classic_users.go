@@ -109,12 +109,12 @@ func (c *classicConn) createUser(ctx context.Context, r *classicRequest, m *clas
 		return code
 	}
 	user := broker.NewUser{Name: m.Username, Password: m.Password, Active: m.Status == galgo.UserActive, Permissions: m.Permissions}
-	payload, code := c.decided(r, func(once broker.Repeat) metadata.Answer { return c.CreateUser(ctx, r.session, once, user) })
+	payload, code := c.decided(r, func(once broker.Repeat) metadata.Response { return c.CreateUser(ctx, r.session, once, user) })
 	return tell(c, r, payload, code, schema.DecodeUserDetails, classicUser)
 }
 
 func (c *classicConn) updatePermissions(ctx context.Context, r *classicRequest, m *classic.UpdatePermissionsRequest) galgo.Code {
-	_, code := c.decided(r, func(once broker.Repeat) metadata.Answer {
+	_, code := c.decided(r, func(once broker.Repeat) metadata.Response {
 		return c.SetPermissions(ctx, r.session, once, m.User, m.Permissions)
 	})
 	return code
@@ -124,7 +124,7 @@ func (c *classicConn) changePassword(ctx context.Context, r *classicRequest, m *
 	if code := checkSecrets(nil, m.New); code != galgo.CodeOK {
 		return code
 	}
-	_, code := c.decided(r, func(once broker.Repeat) metadata.Answer {
+	_, code := c.decided(r, func(once broker.Repeat) metadata.Response {
 		return c.ChangePassword(ctx, r.session, once, m.User, m.Current, m.New)
 	})
 	return code
@@ -135,7 +135,7 @@ func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *cla
 		return galgo.CodeInvalidPersonalAccessTokenName
 	}
 	var token string
-	_, code := c.decided(r, func(once broker.Repeat) (a metadata.Answer) {
+	_, code := c.decided(r, func(once broker.Repeat) (a metadata.Response) {
 		a, token = c.CreateToken(ctx, r.session, once, m.Name, m.Expiry)
 		return a
 	})

@@ -501,7 +501,7 @@ func TestLateRequestsOfAFormerSession(t *testing.T) {
 	view := r.node.View()
 	g, _ := view.ConsumerGroupAt(0, 0, 0)
 	p, _ := view.PartitionAt(0, 0, 0)
-	since, owns := g.Tenure(a.client, 0)
+	since, owns := g.OwnerEpoch(a.client, 0)
 	if !owns {
 		t.Fatal("it is no member elsewhere")
 	}

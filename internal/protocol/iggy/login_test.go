@@ -198,9 +198,9 @@ func TestLogoutThatCannotBeReplicated(t *testing.T) {
 	for _, code := range []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted} {
 		r := newRig(t)
 		p := r.signedIn()
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if req.Operation == schema.OperationLogout {
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: code})
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: code})
 				return true
 			}
 			return false
@@ -306,10 +306,10 @@ func TestTransientLogins(t *testing.T) {
 	for _, code := range []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted} {
 		r := newRig(t)
 		refuse := true
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if refuse {
 				refuse = false
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: code})
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: code})
 				return true
 			}
 			return false
@@ -327,10 +327,10 @@ func TestDisconnectDetaches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.StopGrace = time.Second })
 		refusals := 3
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if req.Operation == schema.OperationDetach && refusals > 0 {
 				refusals--
-				done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
 				return true
 			}
 			return false
@@ -349,7 +349,7 @@ func TestDisconnectDetaches(t *testing.T) {
 func TestStopDetachesAndGivesUpInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			return req.Operation == schema.OperationDetach // no answer at all
 		}
 		for range 20 {
@@ -370,7 +370,7 @@ func TestLateRegisterIsDetached(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				var late func()
-				r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+				r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 					if req.Operation != schema.OperationRegister || late != nil {
 						return false
 					}
@@ -511,11 +511,11 @@ func TestSecondLoginThatFails(t *testing.T) {
 		for _, outcome := range []metadata.Outcome{metadata.OutcomeResult, metadata.OutcomeStatus} {
 			r := newRig(t)
 			p := r.signedIn()
-			r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+			r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 				if req.Operation != tc.refused {
 					return false
 				}
-				done(metadata.Answer{Outcome: outcome, Code: galgo.CodeTransientNotAccepted})
+				done(metadata.Response{Outcome: outcome, Code: galgo.CodeTransientNotAccepted})
 				return true
 			}
 			h := registerHeader(clientID(999))
@@ -532,7 +532,7 @@ func TestSecondLoginTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.signedIn()
-		r.node.OnMetadata = func(req metadata.Request, _ func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, _ func(metadata.Response)) bool {
 			return req.Operation == schema.OperationLogout
 		}
 		p.wantResult(p.ask(registerHeader(clientID(999)), loginBody("iggy", "iggy")), galgo.CodeTransientNotCommitted)

@@ -59,8 +59,8 @@ func TestOperationInReplies(t *testing.T) {
 	if got := operation(f); got != 136 {
 		t.Errorf("denied: operation %d, want 136", got)
 	}
-	r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
-		done(metadata.Answer{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
+	r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotAccepted})
 		return true
 	}
 	for sent, want := range map[wire.Operation]wire.Operation{132: 132, 136: 136, 138: 68, 128: 128, 149: 149} {
@@ -77,25 +77,25 @@ func TestOperationInReplies(t *testing.T) {
 // What a client is answered for each outcome of a metadata request that the node can report.
 func TestOutcomesOfMetadataRequests(t *testing.T) {
 	p := newRig(t).signedIn()
-	var reply metadata.Answer
-	p.rig.node.OnMetadata = func(_ metadata.Request, done func(metadata.Answer)) bool { done(reply); return true }
-	ask := func(r metadata.Answer) []byte {
+	var reply metadata.Response
+	p.rig.node.OnMetadata = func(_ metadata.Request, done func(metadata.Response)) bool { done(reply); return true }
+	ask := func(r metadata.Response) []byte {
 		reply = r
 		return p.ask(p.header(wire.OperationCreateStream), createStream("s"))
 	}
 	for _, code := range []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted, galgo.CodeRequestAlreadyApplied, galgo.CodePersonalAccessTokenAlreadyExists} {
-		h := p.wantResult(ask(metadata.Answer{Outcome: metadata.OutcomeResult, Code: code}), code)
+		h := p.wantResult(ask(metadata.Response{Outcome: metadata.OutcomeResult, Code: code}), code)
 		if h.Client != p.client || h.Op != 0 {
 			t.Errorf("%v: header %+v", code, h)
 		}
 	}
-	p.wantStatus(ask(metadata.Answer{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidTopicSize}), galgo.CodeInvalidTopicSize)
+	p.wantStatus(ask(metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidTopicSize}), galgo.CodeInvalidTopicSize)
 	first := schema.AppendResultOK(nil)
-	f := ask(metadata.Answer{Outcome: metadata.OutcomeReply, Body: first, Operation: schema.OperationCreateStream, Op: 77, Timestamp: 5})
+	f := ask(metadata.Response{Outcome: metadata.OutcomeReply, Body: first, Operation: schema.OperationCreateStream, Op: 77, Timestamp: 5})
 	if h, _ := wire.DecodeReplyHeader(f); h.Op != 77 || !bytes.Equal(f[wire.HeaderSize:], first) {
 		t.Errorf("cached reply: header %+v, body %x", h, f[wire.HeaderSize:])
 	}
-	reply = metadata.Answer{Outcome: metadata.OutcomeDrop}
+	reply = metadata.Response{Outcome: metadata.OutcomeDrop}
 	p.send(p.header(wire.OperationCreateStream), createStream("s"))
 	p.alive() // nothing came before the ping's answer
 }
@@ -106,9 +106,9 @@ func TestEvictionByTheNode(t *testing.T) {
 			r := newRig(t)
 			p := r.signedIn()
 			asked := 0
-			r.node.OnMetadata = func(_ metadata.Request, done func(metadata.Answer)) bool {
+			r.node.OnMetadata = func(_ metadata.Request, done func(metadata.Response)) bool {
 				asked++
-				done(metadata.Answer{Outcome: metadata.OutcomeEvict, Reason: schema.SessionEnd(reason)})
+				done(metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.SessionEnd(reason)})
 				return true
 			}
 			e := p.wantEviction(p.ask(p.header(wire.OperationCreateStream), createStream("s")), reason)
@@ -128,7 +128,7 @@ func TestEvictionByTheNode(t *testing.T) {
 func TestSessionLostFromTheTable(t *testing.T) {
 	r := newRig(t)
 	p := r.signedIn()
-	r.node.Metadata(metadata.Request{Operation: schema.OperationLogout, Client: p.client, Session: p.session}, func(metadata.Answer) {})
+	r.node.Metadata(metadata.Request{Operation: schema.OperationLogout, Client: p.client, Session: p.session}, func(metadata.Response) {})
 	p.wantEviction(p.ask(p.header(wire.OperationCreateStream), createStream("s")), wire.EvictionNoSession)
 	p.login("iggy", "iggy")
 	p.must(wire.OperationCreateStream, createStream("s"))
@@ -187,7 +187,7 @@ func TestMetadataTimeout(t *testing.T) {
 		r := newRig(t)
 		p := r.signedIn()
 		var held func()
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 			if held != nil || req.Operation != schema.OperationCreateStream {
 				return false
 			}

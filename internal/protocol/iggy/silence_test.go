@@ -19,7 +19,7 @@ import (
 func patientRig(t *testing.T, interval time.Duration) *edgeRig {
 	return newRig(t, func(o *rigOptions) {
 		o.HeartbeatInterval, o.WriteTimeout, o.FrameTimeout = interval, time.Hour, time.Hour
-		o.Home = metadata.Home{Replica: 1, Life: 7}
+		o.Home = metadata.Home{Replica: 1, Boot: 7}
 	})
 }
 

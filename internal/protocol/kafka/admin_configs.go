@@ -35,7 +35,7 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 				configs[i].ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: c.Name, Value: c.Value, Source: c.Source}}
 			}
 			if q.IncludeDocumentation && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
-				configs[i].Documentation = new(cmp.Or(schema.KafkaEffect(c.Name), "kept for clients, without effect"))
+				configs[i].Documentation = new(cmp.Or(schema.ConfigEffect(c.Name), "kept for clients, without effect"))
 			}
 		}
 		answer.Resources = append(answer.Resources, kmsg.DescribeConfigsResponseResource{
@@ -76,7 +76,7 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 	all := make([]describedConfig, 0, len(topicConfigs))
 	for _, name := range slices.Sorted(maps.Keys(topicConfigs)) {
 		value, isSet := set[name]
-		if !isSet && name == schema.KafkaKeepUnread { // Kafka would refuse a copy of the configs with this name
+		if !isSet && name == schema.ConfigKeepUnread { // Kafka would refuse a copy of the configs with this name
 			continue
 		}
 		source := kmsg.ConfigSourceDynamicTopicConfig

@@ -106,7 +106,7 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 	case code != galgo.CodeOK:
 		return r.deniedBy(code, plan.name)
 	}
-	if d := r.upgraded(); d.denied() && plan.options.Kafka != "" {
+	if d := r.upgraded(); d.denied() && plan.options.Configs != "" {
 		return d
 	}
 	if validateOnly {
@@ -124,7 +124,7 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 // change is one that earlier releases know, unless the topic has configs.
 func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	stream := galgo.NamedID(path.Stream)
-	if p.options.Kafka == "" {
+	if p.options.Configs == "" {
 		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
 	}
 	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}

@@ -38,7 +38,7 @@ func TestConfigsThatDoNotFitATopicAreRefused(t *testing.T) {
 	long := string(slices.Repeat([]byte{'1'}, configValueMax))
 	configs := map[string]string{"leader.replication.throttled.replicas": long, "follower.replication.throttled.replicas": long}
 	if o, d := withConfigs(schema.DefaultTopicOptions(), configs, 1); !d.denied() {
-		t.Fatalf("%d bytes are taken, a snapshot holds %d", len(o.Kafka), schema.KafkaConfigsMax)
+		t.Fatalf("%d bytes are taken, a snapshot holds %d", len(o.Configs), schema.TopicConfigsMax)
 	}
 }
 

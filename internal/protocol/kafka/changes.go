@@ -62,7 +62,7 @@ func (r *request) deniedBy(code galgo.Code, name string) denial {
 
 // change runs a change of the metadata for the client's user.
 func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
-	answer := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Answer {
+	answer := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Response {
 		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
 	})
 	switch answer.Outcome {

@@ -18,17 +18,17 @@ import (
 
 // The configs that stand for options of a topic.
 const (
-	retentionMs    = schema.KafkaRetentionMs
-	retentionBytes = schema.KafkaRetentionBytes
-	segmentBytes   = schema.KafkaSegmentBytes
+	retentionMs    = schema.ConfigRetentionMs
+	retentionBytes = schema.ConfigRetentionBytes
+	segmentBytes   = schema.ConfigSegmentBytes
 )
 
 const (
 	longest        = "9223372036854775807"
-	configValueMax = schema.KafkaConfigsMax / 2
+	configValueMax = schema.TopicConfigsMax / 2
 )
 
-// topicConfig is one of Kafka's configs of a topic. schema.KafkaEffect says what it does.
+// topicConfig is one of Kafka's configs of a topic. schema.ConfigEffect says what it does.
 type topicConfig struct {
 	kind  kmsg.ConfigType
 	usual string // see also Server.usualConfigs
@@ -44,7 +44,7 @@ var topicConfigs = map[string]topicConfig{
 	retentionBytes:           {kind: kmsg.ConfigTypeLong, usual: "-1", least: math.MinInt64},
 	retentionMs:              {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1},
 	segmentBytes:             {kind: kmsg.ConfigTypeInt, least: 1},
-	schema.KafkaKeepUnread:   {kind: kmsg.ConfigTypeBoolean, oneOf: "true false"},
+	schema.ConfigKeepUnread:  {kind: kmsg.ConfigTypeBoolean, oneOf: "true false"},
 
 	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, usual: "-1", least: -1},
 	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, usual: "9"},
@@ -141,7 +141,7 @@ func (c *topicConfig) accepts(item string) (ok bool, want string) {
 func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions) denial {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		n, err := strconv.ParseInt(configs[name], 10, 64)
-		if err != nil || configs[name] == o.Kafka.Get(name) {
+		if err != nil || configs[name] == o.Configs.Get(name) {
 			continue
 		}
 		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas()/2+1); {
@@ -167,7 +167,7 @@ func (s *Server) syncs(o *schema.TopicOptions) bool {
 // firstOptions are those of a new topic that cannot change later.
 func firstOptions(configs map[string]string) schema.TopicOptions {
 	o := schema.DefaultTopicOptions()
-	size := min(max(schema.NewKafkaConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
+	size := min(max(schema.NewTopicConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
 	return o
 }
@@ -178,14 +178,14 @@ const setElsewhere = "set elsewhere"
 
 // withConfigs replaces all configs in the options of a topic, and the retention with them.
 func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, denial) {
-	stored, deletedNothing := maps.Clone(configs), o.Kafka.DeletesNothing()
+	stored, deletedNothing := maps.Clone(configs), o.Configs.DeletesNothing()
 	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
-	o.Kafka = schema.NewKafkaConfigs(stored)
-	if len(o.Kafka) > schema.KafkaConfigsMax {
-		return o, deny(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Kafka), schema.KafkaConfigsMax)
+	o.Configs = schema.NewTopicConfigs(stored)
+	if len(o.Configs) > schema.TopicConfigsMax {
+		return o, deny(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Configs), schema.TopicConfigsMax)
 	}
-	expiry, size := o.KafkaRetention(partitions)
-	if deletedNothing || !o.Kafka.DeletesNothing() {
+	expiry, size := o.ConfiguredRetention(partitions)
+	if deletedNothing || !o.Configs.DeletesNothing() {
 		if isSetElsewhere(configs, retentionMs) {
 			expiry = o.MessageExpiry
 		}
@@ -217,8 +217,8 @@ func isSetElsewhere(configs map[string]string, name string) bool {
 
 // configsOf is what is set for a topic, as withConfigs takes it.
 func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
-	configs := maps.Collect(o.Kafka.All)
-	expiry, size := o.KafkaRetention(partitions)
+	configs := maps.Collect(o.Configs.All)
+	expiry, size := o.ConfiguredRetention(partitions)
 	if expiry != o.MessageExpiry {
 		configs[retentionMs] = setElsewhere
 	}

@@ -64,7 +64,7 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	return partitionLog{l, e.Topic}, r.code(code)
 }
 
-func (l *partitionLog) setting(name string) string { return l.topic.Options.Kafka.Get(name) }
+func (l *partitionLog) setting(name string) string { return l.topic.Options.Configs.Get(name) }
 
 func (l *partitionLog) style() records.Style {
 	return records.Style{Codec: records.CodecNamed(l.setting("compression.type")), AppendTime: l.setting("message.timestamp.type") == "LogAppendTime", Base: int64(l.Base())}

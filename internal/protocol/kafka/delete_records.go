@@ -35,7 +35,7 @@ func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 	if told != 0 {
 		return -1, told
 	}
-	if l.topic.Options.Kafka.KeepsAll() {
+	if l.topic.Options.Configs.KeepsAll() {
 		audit(galgo.CodeInvalidCommand)
 		return -1, kerr.PolicyViolation.Code
 	}

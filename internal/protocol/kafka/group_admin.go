@@ -24,7 +24,7 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 		return a
 	}
 	names := slices.Collect(maps.Keys(s.own()))
-	for k := range s.view.KafkaGroups() {
+	for k := range s.view.CoordinatedGroups() {
 		names = append(names, k.Name)
 	}
 	slices.Sort(names)

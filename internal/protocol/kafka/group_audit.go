@@ -77,7 +77,7 @@ func (r *request) isSeek(view *metadata.View, group string, list []commit) bool 
 		if !ok || !g.KeepsOffsets() {
 			return true
 		}
-		stored, _ := g.Kafka.Offset(c.Partition)
-		return c.Next < stored.Next || g.Kafka.Owner != metadata.Actor{} && g.Kafka.Owner != r.session.Actor
+		stored, _ := g.Subscription.Offset(c.Partition)
+		return c.Next < stored.Next || g.Subscription.Owner != metadata.Actor{} && g.Subscription.Owner != r.session.Actor
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 // commit is what a request does in one partition. It is not run if it has a code already.
 type commit struct {
-	metadata.KafkaCommit
+	metadata.Commit
 	topic *metadata.Topic
 	code  int16
 }
@@ -40,10 +40,10 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 	switch p, ok := partitionIn(view, t, q.Partition); {
 	case !ok:
 		return commit{code: kerr.UnknownTopicOrPartition.Code}
-	case len(text) > metadata.KafkaTextMax:
+	case len(text) > metadata.CommitTextMax:
 		return commit{code: kerr.OffsetMetadataTooLarge.Code}
 	default:
-		return commit{KafkaCommit: metadata.CommitIn(p, p.FromKafkaOffset(q.Offset), q.LeaderEpoch, text), topic: t}
+		return commit{Commit: metadata.CommitIn(p, p.FromMonotonicOffset(q.Offset), q.LeaderEpoch, text), topic: t}
 	}
 }
 
@@ -60,9 +60,9 @@ func (r *request) commit(group string, list []commit, check func(*groupHost) *ke
 				barred = true
 				c.code = kerr.GroupAuthorizationFailed.Code
 			case isOccupied(h.view, c.topic, h.name): // the log would refuse it too, but leave a group behind
-				c.code = commitErrors[metadata.KafkaOccupied].Code
+				c.code = commitErrors[metadata.CommitGroupOccupied].Code
 			default:
-				h.commits, h.outcomes = append(h.commits, c.KafkaCommit), append(h.outcomes, &c.code)
+				h.commits, h.outcomes = append(h.commits, c.Commit), append(h.outcomes, &c.code)
 			}
 		}
 		return err

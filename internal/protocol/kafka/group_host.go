@@ -45,7 +45,7 @@ type groupHost struct {
 	expecting bool // see groupHosts
 
 	// Of the present turn.
-	commits  []metadata.KafkaCommit
+	commits  []metadata.Commit
 	outcomes []*int16 // where the code of each commit goes
 	by       metadata.Actor
 	outbox   []func()
@@ -94,15 +94,15 @@ func (h *groupHost) restore() {
 	h.view, _ = h.conn.Coordinating()
 	k := storedGroup(h.view, h.name)
 	env := coordinator.Env{Now: time.Now, NewID: rand.Text, Topics: h.topicsOf}
-	h.version, h.group = k.Version, coordinator.Restore(env, int32(k.Generation), k.Memo)
+	h.version, h.group = k.Version, coordinator.Restore(env, int32(k.Generation), k.CoordinatorState)
 }
 
 // storedGroup has the version 0 if there is none.
-func storedGroup(view *metadata.View, name string) *metadata.KafkaGroup {
-	if k, ok := view.KafkaGroup(name); ok {
+func storedGroup(view *metadata.View, name string) *metadata.CoordinatedGroup {
+	if k, ok := view.CoordinatedGroup(name); ok {
 		return k
 	}
-	return new(metadata.KafkaGroup)
+	return new(metadata.CoordinatedGroup)
 }
 
 func (h *groupHost) turn(first func()) {
@@ -134,11 +134,11 @@ func (h *groupHost) takeWaiting() bool {
 
 // flush writes what has changed, and then lets the answers go.
 func (h *groupHost) flush() {
-	w := metadata.KafkaWrite{Commits: h.commits}
+	w := metadata.GroupWrite{Commits: h.commits}
 	if h.group.Changed() || h.showsNoMembers() {
-		w.Round, w.Readers = h.round(), h.readers()
+		w.Rebalance, w.Subscribers = h.round(), h.readers()
 	}
-	if h.err == nil && (w.Round != nil || len(w.Commits) > 0) {
+	if h.err == nil && (w.Rebalance != nil || len(w.Commits) > 0) {
 		outcomes, code := h.write(w)
 		for i, o := range outcomes {
 			*h.outcomes[i] = coordinator.Code(commitErrors[o])
@@ -153,11 +153,11 @@ func (h *groupHost) flush() {
 	h.commits, h.outcomes, h.outbox = nil, nil, nil
 }
 
-var commitErrors = map[metadata.KafkaOutcome]*kerr.Error{
-	metadata.KafkaGone:      kerr.UnknownTopicOrPartition,
-	metadata.KafkaOccupied:  kerr.UnknownMemberID, // as for anybody who commits in a group of others
-	metadata.KafkaUnadopted: kerr.CoordinatorLoadInProgress,
-	metadata.KafkaNoRoom:    kerr.PolicyViolation,
+var commitErrors = map[metadata.CommitResult]*kerr.Error{
+	metadata.CommitPartitionGone: kerr.UnknownTopicOrPartition,
+	metadata.CommitGroupOccupied: kerr.UnknownMemberID, // as for anybody who commits in a group of others
+	metadata.CommitNotAdopted:    kerr.CoordinatorLoadInProgress,
+	metadata.CommitTooManyGroups: kerr.PolicyViolation,
 }
 
 // showsNoMembers reports whether a commit makes a consumer group, which would lack the members: somebody has deleted it.
@@ -165,7 +165,7 @@ func (h *groupHost) showsNoMembers() bool {
 	for _, c := range h.commits {
 		if p, ok := h.view.PartitionOf(c.Group); ok && len(h.group.Members) > 0 {
 			t, _ := h.view.TopicOf(p)
-			if g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name)); !ok || g.Kafka == nil {
+			if g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name)); !ok || g.Subscription == nil {
 				return true
 			}
 		}
@@ -173,16 +173,16 @@ func (h *groupHost) showsNoMembers() bool {
 	return false
 }
 
-func (h *groupHost) round() *metadata.KafkaRound {
+func (h *groupHost) round() *metadata.Rebalance {
 	g := h.group
-	round := &metadata.KafkaRound{Generation: uint32(g.Generation), Members: uint32(len(g.Members)), Memo: g.Memo()}
+	round := &metadata.Rebalance{Generation: uint32(g.Generation), Members: uint32(len(g.Members)), CoordinatorState: g.Memo()}
 	if len(g.Members) > 0 {
 		round.By = g.Members[0].Actor()
 	}
 	return round
 }
 
-func (h *groupHost) write(w metadata.KafkaWrite) ([]metadata.KafkaOutcome, galgo.Code) {
+func (h *groupHost) write(w metadata.GroupWrite) ([]metadata.CommitResult, galgo.Code) {
 	w.Name, w.After = h.name, h.version
 	written, code := h.conn.WriteKafkaGroup(h.ctx, h.by, w)
 	if code == galgo.CodeOK {
@@ -191,7 +191,7 @@ func (h *groupHost) write(w metadata.KafkaWrite) ([]metadata.KafkaOutcome, galgo
 	return written.Outcomes, code
 }
 
-const kafkaGroupsFull = "the limit " + metadata.LimitKafkaGroupBytes + " is reached: delete the groups of this user that are not used any more"
+const kafkaGroupsFull = "the limit " + metadata.LimitCoordinatedGroupBytes + " is reached: delete the groups of this user that are not used any more"
 
 // endUnless ends the host after a write that has failed. Most answers about groups have no text, so the log has the reason.
 func (h *groupHost) endUnless(code galgo.Code) {
@@ -200,9 +200,9 @@ func (h *groupHost) endUnless(code galgo.Code) {
 	case galgo.CodeOK:
 	case galgo.CodeFeatureUnavailable:
 		h.err, why = kerr.CoordinatorNotAvailable, olderNodes(h.conn)
-	case metadata.KafkaFull:
+	case metadata.GroupStateFull:
 		h.err = kerr.PolicyViolation
-		h.server.broker.Limits().Refused(metadata.LimitKafkaGroupBytes, slog.String("group", h.name), slog.String("advice", kafkaGroupsFull))
+		h.server.broker.Limits().Refused(metadata.LimitCoordinatedGroupBytes, slog.String("group", h.name), slog.String("advice", kafkaGroupsFull))
 	case galgo.CodeInvalidCommand:
 		h.err, why = kerr.GroupMaxSizeReached, "its members and assignments are too large: split it into several"
 	default:
@@ -227,9 +227,9 @@ func (h *groupHost) commitAs(by metadata.Actor) {
 func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
 	h.flush()
 	view, _ := h.conn.Coordinating()
-	all := view.KafkaShares(h.name)
+	all := view.Subscriptions(h.name)
 	own := slices.DeleteFunc(slices.Clone(all), func(g *metadata.ConsumerGroup) bool {
-		return !view.MayUseGroupAsKafka(by, g) && g.Kafka.Owner != by // an owner may clean up after its right is gone
+		return !view.MayUseCoordinatedGroup(by, g) && g.Subscription.Owner != by // an owner may clean up after its right is gone
 	})
 	switch {
 	case h.err != nil:
@@ -241,13 +241,13 @@ func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
 	case h.version == 0:
 		return kerr.GroupIDNotFound
 	}
-	w := metadata.KafkaWrite{Delete: true}
+	w := metadata.GroupWrite{Delete: true}
 	if len(own) < len(all) {
-		w = metadata.KafkaWrite{Commits: forgetAll(view, own)}
+		w = metadata.GroupWrite{Commits: forgetAll(view, own)}
 	}
 	h.by = by
 	_, code := h.write(w)
-	if code == metadata.KafkaInUse {
+	if code == metadata.GroupInUse {
 		return kerr.NonEmptyGroup
 	}
 	h.endUnless(code)
@@ -255,9 +255,9 @@ func (h *groupHost) delete(by metadata.Actor) *kerr.Error {
 	return h.err
 }
 
-func forgetAll(view *metadata.View, groups []*metadata.ConsumerGroup) (commits []metadata.KafkaCommit) {
+func forgetAll(view *metadata.View, groups []*metadata.ConsumerGroup) (commits []metadata.Commit) {
 	for _, g := range groups {
-		for _, o := range g.Kafka.Offsets {
+		for _, o := range g.Subscription.Offsets {
 			if p, ok := view.PartitionAt(g.Stream, g.Topic, o.Partition); ok {
 				c := metadata.CommitIn(p, 0, metadata.NoEpoch, "")
 				c.Forget = true

@@ -57,7 +57,7 @@ func (s *Server) resumeGroups() {
 	if !here {
 		return
 	}
-	for k := range view.KafkaGroups() {
+	for k := range view.CoordinatedGroups() {
 		if k.Members == 0 {
 			continue
 		}
@@ -74,7 +74,7 @@ func (s *Server) hostOf(name string) *groupHost {
 	defer all.mu.Unlock()
 	h := all.byName[name]
 	if h == nil {
-		if all.ctx == nil || len(all.byName) >= metadata.KafkaGroupsMax {
+		if all.ctx == nil || len(all.byName) >= metadata.CoordinatedGroupsMax {
 			return nil
 		}
 		h = &groupHost{ctx: all.ctx, server: s, name: name, calls: make(chan func()), ended: make(chan struct{})}

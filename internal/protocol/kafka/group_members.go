@@ -122,7 +122,7 @@ func (r *request) enter(h *groupHost) *kerr.Error {
 	h.view, _ = h.conn.Coordinating()
 	switch {
 	case broker.MayUseKafkaGroup(h.view, who, h.name):
-	case h.view.MayReclaimKafkaGroup(who, h.name):
+	case h.view.MayReclaimGroup(who, h.name):
 		r.conn.Fault("the user who made a Kafka group has ended the members of another user: give those another group.id", slog.String("group", h.name))
 		h.group.RemoveAll()
 	default:

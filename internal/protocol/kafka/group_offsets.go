@@ -114,7 +114,7 @@ func (s *groupSurvey) offsetsIn(group string, asked askedOffsets) (toldOffsets, 
 		case !s.spend(surveyEntry + len(o.Text)):
 			return told, kerr.InvalidRequest
 		case found:
-			told.Partitions[i] = toldOffset{Partition: int32(p.ID), Offset: p.KafkaOffset(o.Next), LeaderEpoch: o.Epoch, Metadata: &o.Text}
+			told.Partitions[i] = toldOffset{Partition: int32(p.ID), Offset: p.MonotonicOffset(o.Next), LeaderEpoch: o.Epoch, Metadata: &o.Text}
 		}
 	}
 	return told, nil

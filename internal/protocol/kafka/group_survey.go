@@ -61,7 +61,7 @@ func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
 		for g := range s.view.AllConsumerGroups() {
-			if g.Kafka == nil && s.view.MayUseGroup(s.session.Actor, g) {
+			if g.Subscription == nil && s.view.MayUseGroup(s.session.Actor, g) {
 				s.named[g.Name] = append(s.named[g.Name], g)
 			}
 		}
@@ -71,8 +71,8 @@ func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
 
 // parts are the consumer groups that show under a name.
 func (s *groupSurvey) parts(name string) []*metadata.ConsumerGroup {
-	if _, ok := s.view.KafkaGroup(name); ok {
-		return slices.DeleteFunc(s.view.KafkaShares(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
+	if _, ok := s.view.CoordinatedGroup(name); ok {
+		return slices.DeleteFunc(s.view.Subscriptions(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
 	}
 	return s.own()[name]
 }
@@ -89,7 +89,7 @@ func (s *groupSurvey) summary(name string) coordinator.Summary {
 	case k.Members == 0 && slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return len(g.Members) > 0 }):
 		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: ownProtocol}
 	case k.Version > 0:
-		return coordinator.SummaryOf(k.Memo)
+		return coordinator.SummaryOf(k.CoordinatorState)
 	case len(parts) > 0:
 		return coordinator.Summary{State: coordinator.Empty, Type: coordinator.ConsumerType}
 	}
@@ -105,11 +105,11 @@ func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *ker
 	if summary.State == "" || summary.Assigns != assigns {
 		return nil, kerr.GroupIDNotFound
 	}
-	s.spend(len(k.Memo))
-	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.Memo)
+	s.spend(len(k.CoordinatorState))
+	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.CoordinatorState)
 	if g.Summary = summary; k.Members == 0 {
 		for _, part := range s.parts(name) {
-			if s.view.MayUseGroupAsKafka(s.session.Actor, part) {
+			if s.view.MayUseCoordinatedGroup(s.session.Actor, part) {
 				g.Members = append(g.Members, s.ownMembers(part)...)
 			}
 		}

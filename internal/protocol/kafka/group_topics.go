@@ -39,7 +39,7 @@ func isOccupied(view *metadata.View, t *metadata.Topic, group string) bool {
 // isBarred reports whether a topic has a consumer group of the name that the user may not use.
 func (r *request) isBarred(h *groupHost, t *metadata.Topic) bool {
 	g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
-	return ok && !h.view.MayUseGroupAsKafka(r.session.Actor, g)
+	return ok && !h.view.MayUseCoordinatedGroup(r.session.Actor, g)
 }
 
 // topicsOf is coordinator.Env.Topics.
@@ -84,7 +84,7 @@ func (h *groupHost) eachRead(m *coordinator.Member, do func(*metadata.Topic, []i
 }
 
 // readers are the members as galgo's own tools show them.
-func (h *groupHost) readers() (list []metadata.KafkaReaders) {
+func (h *groupHost) readers() (list []metadata.TopicSubscribers) {
 	index := map[uint64]int{}
 	for _, m := range h.group.Members {
 		h.eachRead(m, func(t *metadata.Topic, partitions []int32) {
@@ -93,7 +93,7 @@ func (h *groupHost) readers() (list []metadata.KafkaReaders) {
 				return
 			}
 			if _, listed := index[first.Group]; !listed {
-				index[first.Group], list = len(list), append(list, metadata.KafkaReaders{Topic: first.Group})
+				index[first.Group], list = len(list), append(list, metadata.TopicSubscribers{Topic: first.Group})
 			}
 			readers := &list[index[first.Group]]
 			readers.Members = append(readers.Members, shownMember(m, t, partitions))
@@ -102,8 +102,8 @@ func (h *groupHost) readers() (list []metadata.KafkaReaders) {
 	return list
 }
 
-func shownMember(m *coordinator.Member, t *metadata.Topic, partitions []int32) metadata.KafkaMember {
-	shown := metadata.KafkaMember{Client: m.Name, Address: m.Address}
+func shownMember(m *coordinator.Member, t *metadata.Topic, partitions []int32) metadata.Subscriber {
+	shown := metadata.Subscriber{Client: m.Name, Address: m.Address}
 	for _, p := range slices.Compact(slices.Sorted(slices.Values(partitions))) {
 		if uint32(p) < t.Partitions {
 			shown.Partitions = append(shown.Partitions, uint32(p))

@@ -121,7 +121,7 @@ func (d *delivery) checkSize(p *records.Produced, size int) error {
 
 // bounds are what the configs of the topic ask of records that come at a time, in ms.
 func (l *partitionLog) bounds(now int64) (b records.Bounds) {
-	configs := l.topic.Options.Kafka
+	configs := l.topic.Options.Configs
 	if size := configs.Scaled("max.decompressed.message.bytes", 1); size != galgo.Never {
 		b.Size = max(int(size), 1)
 	}

@@ -64,10 +64,10 @@ var (
 	ErrKeyMissing = errors.New("cipher: the data are sealed and no key is configured")
 	// ErrKeyUnknown: the data were sealed under a key that is not configured.
 	ErrKeyUnknown = errors.New("cipher: sealed under another key")
-	// ErrClear: a key is configured, and the data are not sealed.
-	ErrClear = errors.New("cipher: the data are not sealed, and a key is configured")
-	// ErrSealed: the data do not open under their key: they are damaged, or were moved.
-	ErrSealed = errors.New("cipher: sealed bytes do not open")
+	// ErrNotEncrypted: a key is configured, and the data are not sealed.
+	ErrNotEncrypted = errors.New("cipher: the data are not sealed, and a key is configured")
+	// ErrDecrypt: the data do not open under their key: they are damaged, or were moved.
+	ErrDecrypt = errors.New("cipher: sealed bytes do not open")
 )
 
 // ID identifies a key without revealing anything about it. Zero stands for no key.
@@ -151,8 +151,8 @@ func (k *Key) newAEAD(prefix []byte) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// Seal appends plain, sealed, to dst. They must not overlap.
-func (k *Key) Seal(dst, plain, additionalData []byte) []byte {
+// Encrypt appends plain, sealed, to dst. They must not overlap.
+func (k *Key) Encrypt(dst, plain, additionalData []byte) []byte {
 	var nonce [nonceSize]byte
 	rand.Read(nonce[:]) // never fails: the runtime ends the process instead
 	return k.sealWith(&nonce, dst, plain, additionalData)
@@ -179,7 +179,7 @@ func (k *Key) open(dst, nonce, text, additionalData []byte) ([]byte, error) {
 	}
 	plain, err := aead.Open(dst, nonce[12:], text, additionalData)
 	if err != nil {
-		return nil, fmt.Errorf("%w under key %v: damaged, or not what it is taken for", ErrSealed, k.id)
+		return nil, fmt.Errorf("%w under key %v: damaged, or not what it is taken for", ErrDecrypt, k.id)
 	}
 	return plain, nil
 }

@@ -57,7 +57,7 @@ func TestGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := NewRing(k).Open(nil, b, []byte("wal 3")); err != nil || string(got) != "payload" {
+	if got, err := NewRing(k).Decrypt(nil, b, []byte("wal 3")); err != nil || string(got) != "payload" {
 		t.Errorf("opened as %q, %v", got, err)
 	}
 }
@@ -68,14 +68,14 @@ func TestRoundTrip(t *testing.T) {
 		plain := rapid.SliceOfN(rapid.Byte(), 0, 4096).Draw(t, "plain")
 		additionalData := rapid.SliceOfN(rapid.Byte(), 0, 64).Draw(t, "about")
 		before := rapid.SliceOfN(rapid.Byte(), 0, 16).Draw(t, "before")
-		sealed := ring.Seal(bytes.Clone(before), plain, additionalData)
+		sealed := ring.Encrypt(bytes.Clone(before), plain, additionalData)
 		if len(sealed) != len(before)+len(plain)+Overhead || !bytes.HasPrefix(sealed, before) {
 			t.Fatalf("%d bytes behind %d are sealed as %d", len(plain), len(before), len(sealed))
 		}
 		if len(plain) >= 16 && bytes.Contains(sealed, plain) {
 			t.Fatal("sealed bytes hold what was sealed")
 		}
-		got, err := ring.Open(bytes.Clone(before), sealed[len(before):], additionalData)
+		got, err := ring.Decrypt(bytes.Clone(before), sealed[len(before):], additionalData)
 		if err != nil || !bytes.Equal(got, append(bytes.Clone(before), plain...)) {
 			t.Fatalf("opened as %d bytes, %v", len(got), err)
 		}
@@ -87,12 +87,12 @@ func TestRoundTrip(t *testing.T) {
 func TestNothingElseOpens(t *testing.T) {
 	ring := NewRing(key(t, 1))
 	additionalData := []byte("group 3, op 17")
-	sealed := ring.Seal(nil, []byte("a message that nobody else may read"), additionalData)
+	sealed := ring.Encrypt(nil, []byte("a message that nobody else may read"), additionalData)
 	for bit := range 8 * len(sealed) {
 		b := bytes.Clone(sealed)
 		b[bit/8] ^= 1 << (bit % 8)
-		got, err := ring.Open(nil, b, additionalData)
-		want := ErrSealed
+		got, err := ring.Decrypt(nil, b, additionalData)
+		want := ErrDecrypt
 		if bit < 8*idSize {
 			want = ErrKeyUnknown
 		}
@@ -101,12 +101,12 @@ func TestNothingElseOpens(t *testing.T) {
 		}
 	}
 	for n := range sealed {
-		if got, err := ring.Open(nil, sealed[:n], additionalData); !errors.Is(err, ErrSealed) || len(got) > 0 {
+		if got, err := ring.Decrypt(nil, sealed[:n], additionalData); !errors.Is(err, ErrDecrypt) || len(got) > 0 {
 			t.Fatalf("cut at %d: %d bytes, %v", n, len(got), err)
 		}
 	}
 	for _, elsewhere := range []string{"", "group 3, op 18", "group 3, op 17 "} {
-		if _, err := ring.Open(nil, sealed, []byte(elsewhere)); !errors.Is(err, ErrSealed) {
+		if _, err := ring.Decrypt(nil, sealed, []byte(elsewhere)); !errors.Is(err, ErrDecrypt) {
 			t.Errorf("taken for %q: %v", elsewhere, err)
 		}
 	}
@@ -123,7 +123,7 @@ func TestNoncesAreNotRepeated(t *testing.T) {
 		all.Go(func() {
 			k := key(t, 9) // a new one, as after a restart
 			for range each {
-				sealed := k.Seal(nil, []byte("the same place, the same bytes"), []byte("here"))
+				sealed := k.Encrypt(nil, []byte("the same place, the same bytes"), []byte("here"))
 				mu.Lock()
 				seen[string(sealed[idSize:idSize+nonceSize])] = true
 				mu.Unlock()
@@ -175,7 +175,7 @@ func TestAdmit(t *testing.T) {
 		{"an older key", a.ID(), NewRing(b, a), nil},
 		{"no key", a.ID(), nil, ErrKeyMissing},
 		{"another key", a.ID(), NewRing(b), ErrKeyUnknown},
-		{"a key for what is clear", ID{}, NewRing(a), ErrClear},
+		{"a key for what is clear", ID{}, NewRing(a), ErrNotEncrypted},
 	} {
 		if err := c.ring.Admit(c.sealed); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
@@ -187,18 +187,18 @@ func TestAdmit(t *testing.T) {
 // the id of their key, and open as long as it is in the ring.
 func TestRotation(t *testing.T) {
 	old, young := key(t, 1), key(t, 2)
-	before := NewRing(old).Seal(nil, []byte("before"), nil)
+	before := NewRing(old).Encrypt(nil, []byte("before"), nil)
 	ring := NewRing(young, old)
-	if got, err := ring.Open(nil, before, nil); err != nil || string(got) != "before" {
+	if got, err := ring.Decrypt(nil, before, nil); err != nil || string(got) != "before" {
 		t.Errorf("%q, %v", got, err)
 	}
-	if id, ok := IDOf(ring.Seal(nil, nil, nil)); !ok || id != young.ID() || ring.Current() != id {
+	if id, ok := IDOf(ring.Encrypt(nil, nil, nil)); !ok || id != young.ID() || ring.Current() != id {
 		t.Errorf("sealed under %v, want %v", id, young.ID())
 	}
 	if (*Ring)(nil).Current() != (ID{}) {
 		t.Error("a node without a key has one")
 	}
-	if _, err := (*Ring)(nil).Open(nil, before, nil); !errors.Is(err, ErrKeyMissing) {
+	if _, err := (*Ring)(nil).Decrypt(nil, before, nil); !errors.Is(err, ErrKeyMissing) {
 		t.Errorf("opened without a key: %v", err)
 	}
 }
@@ -206,11 +206,11 @@ func TestRotation(t *testing.T) {
 // Bytes that were not sealed do not open.
 func FuzzOpen(f *testing.F) {
 	ring := NewRing(key(f, 1))
-	f.Add(ring.Seal(nil, []byte("sealed"), []byte("about")), []byte("about"))
+	f.Add(ring.Encrypt(nil, []byte("sealed"), []byte("about")), []byte("about"))
 	f.Add([]byte{}, []byte{})
 	other := NewRing(key(f, 3))
 	f.Fuzz(func(t *testing.T, sealed, additionalData []byte) {
-		if got, err := other.Open(nil, sealed, additionalData); err == nil {
+		if got, err := other.Decrypt(nil, sealed, additionalData); err == nil {
 			t.Errorf("%d bytes opened as %d", len(sealed), len(got))
 		}
 	})
@@ -224,7 +224,7 @@ func BenchmarkSeal(b *testing.B) {
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			for b.Loop() {
-				sealed = ring.Seal(sealed[:0], plain, nil)
+				sealed = ring.Encrypt(sealed[:0], plain, nil)
 			}
 		})
 	}
@@ -255,43 +255,43 @@ func TestVault(t *testing.T) {
 	})
 	v := fixed.Vault([16]byte{7})
 	plain := []byte("a message that nobody else may read")
-	sealed := v.Seal(nil, plain, KindBatch, 3, 17)
+	sealed := v.Encrypt(nil, plain, KindBatch, 3, 17)
 	inPlace := append(append(make([]byte, HeadSize), plain...), make([]byte, TagSize)...)
-	if v.SealInPlace(inPlace, KindBatch, 3, 17); !bytes.Equal(inPlace, sealed) {
+	if v.EncryptInPlace(inPlace, KindBatch, 3, 17); !bytes.Equal(inPlace, sealed) {
 		t.Errorf("in place:\n%x, want\n%x", inPlace, sealed)
 	}
 	roomy := func(b []byte) []byte { return append(bytes.Clone(b), make([]byte, TagSize)...)[:len(b)] }
-	if got, err := v.OpenInPlace(inPlace, KindBatch, 3, 17); err != nil || !bytes.Equal(got, plain) {
+	if got, err := v.DecryptInPlace(inPlace, KindBatch, 3, 17); err != nil || !bytes.Equal(got, plain) {
 		t.Errorf("opened in place as %q, %v", got, err)
 	}
-	if _, err := v.OpenInPlace(sealed[:Overhead-1], KindBatch, 3, 17); !errors.Is(err, ErrSealed) {
+	if _, err := v.DecryptInPlace(sealed[:Overhead-1], KindBatch, 3, 17); !errors.Is(err, ErrDecrypt) {
 		t.Errorf("cut: %v", err)
 	}
 	apart := roomy(plain)
-	rest := v.SealApart(apart, KindBatch, 3, 17)
+	rest := v.EncryptDetached(apart, KindBatch, 3, 17)
 	if got := slices.Concat(rest[:HeadSize], apart, rest[HeadSize:]); !bytes.Equal(got, sealed) {
 		t.Errorf("apart:\n%x, want\n%x", got, sealed)
 	}
 	text := roomy(apart)
-	if err := v.OpenApart(text, &rest, KindBatch, 3, 17); err != nil || !bytes.Equal(text, plain) {
+	if err := v.DecryptDetached(text, &rest, KindBatch, 3, 17); err != nil || !bytes.Equal(text, plain) {
 		t.Errorf("opened as %q, %v", text, err)
 	}
 	for name, open := range map[string]func() error{
-		"another kind":   func() error { _, err := v.Open(nil, sealed, KindRecord, 3, 17); return err },
-		"another number": func() error { _, err := v.Open(nil, sealed, KindBatch, 3, 18); return err },
-		"fewer numbers":  func() error { _, err := v.Open(nil, sealed, KindBatch, 3); return err },
-		"another owner":  func() error { _, err := fixed.Vault([16]byte{8}).Open(nil, sealed, KindBatch, 3, 17); return err },
-		"apart":          func() error { return v.OpenApart(roomy(apart), &rest, KindBatch, 4, 17) },
+		"another kind":   func() error { _, err := v.Decrypt(nil, sealed, KindRecord, 3, 17); return err },
+		"another number": func() error { _, err := v.Decrypt(nil, sealed, KindBatch, 3, 18); return err },
+		"fewer numbers":  func() error { _, err := v.Decrypt(nil, sealed, KindBatch, 3); return err },
+		"another owner":  func() error { _, err := fixed.Vault([16]byte{8}).Decrypt(nil, sealed, KindBatch, 3, 17); return err },
+		"apart":          func() error { return v.DecryptDetached(roomy(apart), &rest, KindBatch, 4, 17) },
 	} {
-		if err := open(); !errors.Is(err, ErrSealed) {
+		if err := open(); !errors.Is(err, ErrDecrypt) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	var clear *Vault
-	if _, err := clear.Open(nil, sealed, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
+	if _, err := clear.Decrypt(nil, sealed, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
 		t.Errorf("without a key: %v", err)
 	}
-	if err := clear.OpenApart(roomy(apart), &rest, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
+	if err := clear.DecryptDetached(roomy(apart), &rest, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
 		t.Errorf("apart, without a key: %v", err)
 	}
 	if (*Ring)(nil).Vault([16]byte{7}) != nil {

@@ -4,14 +4,14 @@ package cipher
 // some ciphertext. Nothing authenticates the result. The caller has to verify it by other means.
 func (v *Vault) Peek(prefix []byte) ([]byte, error) {
 	b := append(make([]byte, 0, len(prefix)+tagSize), prefix...)
-	err := v.Reseal(b[:cap(b)], 0) // GCM is a stream cipher: to encrypt twice is to decrypt
+	err := v.Reencrypt(b[:cap(b)], 0) // GCM is a stream cipher: to encrypt twice is to decrypt
 	return b[HeadSize:], err
 }
 
-// Reseal is SealInPlace with the key and the nonce that b begins with, to make sealed bytes again that
+// Reencrypt is EncryptInPlace with the key and the nonce that b begins with, to make sealed bytes again that
 // were damaged. A nonce must never seal two texts: the caller may store the result only after it has
 // found it equal to what was there, by a checksum.
-func (v *Vault) Reseal(b []byte, kind Kind, numbers ...uint64) error {
+func (v *Vault) Reencrypt(b []byte, kind Kind, numbers ...uint64) error {
 	k, err := v.ring.find(ID(b[:idSize]))
 	if err != nil {
 		return err

@@ -73,17 +73,17 @@ func (r *Ring) Current() ID {
 	return r.current.id
 }
 
-// Seal appends plain, sealed under the current key, to dst. They must not overlap.
-func (r *Ring) Seal(dst, plain, additionalData []byte) []byte {
+// Encrypt appends plain, sealed under the current key, to dst. They must not overlap.
+func (r *Ring) Encrypt(dst, plain, additionalData []byte) []byte {
 	nonce := r.nonce()
 	return r.current.sealWith(&nonce, dst, plain, additionalData)
 }
 
-// Open decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
-func (r *Ring) Open(dst, sealed, additionalData []byte) ([]byte, error) {
+// Decrypt decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
+func (r *Ring) Decrypt(dst, sealed, additionalData []byte) ([]byte, error) {
 	id, ok := IDOf(sealed)
 	if !ok {
-		return dst, fmt.Errorf("%w: %d bytes, want at least %d", ErrSealed, len(sealed), Overhead)
+		return dst, fmt.Errorf("%w: %d bytes, want at least %d", ErrDecrypt, len(sealed), Overhead)
 	}
 	k, err := r.find(id)
 	if err != nil {
@@ -115,7 +115,7 @@ func (r *Ring) Admit(sealedUnder ID) error {
 	case sealedUnder == ID{} && r == nil:
 		return nil
 	case sealedUnder == ID{}:
-		return ErrClear
+		return ErrNotEncrypted
 	}
 	_, err := r.find(sealedUnder)
 	return err

@@ -49,17 +49,17 @@ func (v *Vault) additionalData(kind Kind, numbers []uint64) []byte {
 	return b
 }
 
-// Seal appends plain, sealed, to dst. They must not overlap.
-func (v *Vault) Seal(dst, plain []byte, kind Kind, numbers ...uint64) []byte {
-	return v.ring.Seal(dst, plain, v.additionalData(kind, numbers))
+// Encrypt appends plain, sealed, to dst. They must not overlap.
+func (v *Vault) Encrypt(dst, plain []byte, kind Kind, numbers ...uint64) []byte {
+	return v.ring.Encrypt(dst, plain, v.additionalData(kind, numbers))
 }
 
 // HeadSize is how many of the Overhead bytes are in front of the ciphertext.
 const HeadSize = idSize + nonceSize
 
-// SealInPlace does what Seal does, without a copy. b holds HeadSize free bytes, the
+// EncryptInPlace does what Seal does, without a copy. b holds HeadSize free bytes, the
 // plaintext, and free bytes for the rest of Overhead.
-func (v *Vault) SealInPlace(b []byte, kind Kind, numbers ...uint64) {
+func (v *Vault) EncryptInPlace(b []byte, kind Kind, numbers ...uint64) {
 	k, nonce := v.ring.current, v.ring.nonce()
 	copy(b, k.id[:])
 	copy(b[idSize:], nonce[:])
@@ -67,27 +67,27 @@ func (v *Vault) SealInPlace(b []byte, kind Kind, numbers ...uint64) {
 	k.mustAEAD(&nonce).Seal(text[:0], nonce[12:], text[:len(text)-tagSize], v.additionalData(kind, numbers))
 }
 
-// Open decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
-func (v *Vault) Open(dst, sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
+// Decrypt decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
+func (v *Vault) Decrypt(dst, sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
 	if v == nil {
-		return (*Ring)(nil).Open(dst, sealed, nil)
+		return (*Ring)(nil).Decrypt(dst, sealed, nil)
 	}
-	return v.ring.Open(dst, sealed, v.additionalData(kind, numbers))
+	return v.ring.Decrypt(dst, sealed, v.additionalData(kind, numbers))
 }
 
-// OpenInPlace does what Open does, without a copy: it overwrites sealed. After an error the
+// DecryptInPlace does what Open does, without a copy: it overwrites sealed. After an error the
 // bytes are lost.
-func (v *Vault) OpenInPlace(sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
+func (v *Vault) DecryptInPlace(sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
 	if len(sealed) < Overhead {
-		return v.Open(nil, sealed, kind, numbers...)
+		return v.Decrypt(nil, sealed, kind, numbers...)
 	}
-	return v.Open(sealed[HeadSize:HeadSize], sealed, kind, numbers...)
+	return v.Decrypt(sealed[HeadSize:HeadSize], sealed, kind, numbers...)
 }
 
-// TagSize is how many free bytes SealApart and OpenApart need behind the text.
+// TagSize is how many free bytes EncryptDetached and DecryptDetached need behind the text.
 const TagSize = tagSize
 
-// SealApart seals text in place, and returns the Overhead bytes apart from it, for a format
+// EncryptDetached seals text in place, and returns the Overhead bytes apart from it, for a format
 // that stores them elsewhere:
 //
 //	off  size  field
@@ -96,7 +96,7 @@ const TagSize = tagSize
 //	 32    16  tag
 //
 // TagSize bytes behind text, within its capacity, are overwritten.
-func (v *Vault) SealApart(text []byte, kind Kind, numbers ...uint64) (rest [Overhead]byte) {
+func (v *Vault) EncryptDetached(text []byte, kind Kind, numbers ...uint64) (rest [Overhead]byte) {
 	mustHaveRoom(text)
 	k, nonce := v.ring.current, v.ring.nonce()
 	copy(rest[:], k.id[:])
@@ -106,9 +106,9 @@ func (v *Vault) SealApart(text []byte, kind Kind, numbers ...uint64) (rest [Over
 	return rest
 }
 
-// OpenApart decrypts text in place. TagSize bytes behind it, within its capacity, are
+// DecryptDetached decrypts text in place. TagSize bytes behind it, within its capacity, are
 // overwritten; after an error text is lost.
-func (v *Vault) OpenApart(text []byte, rest *[Overhead]byte, kind Kind, numbers ...uint64) error {
+func (v *Vault) DecryptDetached(text []byte, rest *[Overhead]byte, kind Kind, numbers ...uint64) error {
 	mustHaveRoom(text)
 	var ring *Ring
 	if v != nil {

@@ -57,7 +57,7 @@ func build(h Header, sections []Section, vault *cipher.Vault) (container, error)
 	}
 	version := uint32(FormatVersion)
 	if vault != nil {
-		version, sections = SealedVersion, sealSections(vault, h, sections)
+		version, sections = EncryptedVersion, sealSections(vault, h, sections)
 	}
 	pieces := [][]byte{appendHeader(nil, h, version, uint32(len(sections)), size)}
 	for i := range sections {
@@ -144,7 +144,7 @@ func Decode(name string, b []byte) (*Snapshot, error) {
 	if want := Sum(b[end:]); sum != want {
 		return nil, whichChecksum(name, b[:end], head.sections, sum, want)
 	}
-	s := &Snapshot{Name: name, Header: head.Header, Sum: sum, closed: head.version == SealedVersion}
+	s := &Snapshot{Name: name, Header: head.Header, Sum: sum, closed: head.version == EncryptedVersion}
 	s.Sections, err = decodeSections(name, b[:end], head.sections)
 	if err != nil {
 		return nil, err
@@ -172,8 +172,8 @@ func decodeHeader(name string, b []byte, size int64) (decodedHeader, error) {
 	if len(b) < 12 {
 		return h, &TruncatedError{Name: name, Size: size, Want: sizeMin}
 	}
-	if h.version = le.Uint32(b[8:]); h.version != FormatVersion && h.version != SealedVersion {
-		return h, &VersionError{Name: name, Part: "container", Found: h.version, Expected: SealedVersion}
+	if h.version = le.Uint32(b[8:]); h.version != FormatVersion && h.version != EncryptedVersion {
+		return h, &VersionError{Name: name, Part: "container", Found: h.version, Expected: EncryptedVersion}
 	}
 	if len(b) < headerSize || size < sizeMin {
 		return h, &TruncatedError{Name: name, Size: size, Want: sizeMin}

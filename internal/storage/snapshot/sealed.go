@@ -18,7 +18,7 @@ func sealSections(vault *cipher.Vault, h Header, sections []Section) []Section {
 			plain = append(plain, piece...)
 		}
 		plain = plain[:cap(plain)]
-		vault.SealInPlace(plain, cipher.KindSection, sectionNumbers(h, i, s)...)
+		vault.EncryptInPlace(plain, cipher.KindSection, sectionNumbers(h, i, s)...)
 		sealed[i] = Section{Kind: s.Kind, Version: s.Version, Data: [][]byte{plain}}
 	}
 	return sealed
@@ -30,20 +30,20 @@ func sectionNumbers(h Header, i int, s *Section) []uint64 {
 }
 
 // Open decrypts the sections of a file that was verified. With a vault it refuses a file in
-// the clear. The error is a *SealError.
+// the clear. The error is a *DecryptError.
 func (s *Snapshot) Open(vault *cipher.Vault) error {
 	if !s.closed {
 		if vault != nil {
-			return &SealError{Name: s.Name, Part: "file", Err: cipher.ErrClear}
+			return &DecryptError{Name: s.Name, Part: "file", Err: cipher.ErrNotEncrypted}
 		}
 		return nil
 	}
 	sections := make([]Section, len(s.Sections))
 	for i := range s.Sections {
 		sec := &s.Sections[i]
-		plain, err := vault.Open(nil, sec.Data[0], cipher.KindSection, sectionNumbers(s.Header, i, sec)...)
+		plain, err := vault.Decrypt(nil, sec.Data[0], cipher.KindSection, sectionNumbers(s.Header, i, sec)...)
 		if err != nil {
-			return &SealError{Name: s.Name, Part: sectionName(uint32(i), sec.Kind), Err: err}
+			return &DecryptError{Name: s.Name, Part: sectionName(uint32(i), sec.Kind), Err: err}
 		}
 		sections[i] = Section{Kind: sec.Kind, Version: sec.Version, Data: [][]byte{plain[:len(plain):len(plain)]}}
 	}
@@ -60,15 +60,15 @@ func (s *Snapshot) Key() (id cipher.ID) {
 	return id
 }
 
-// SealError: a file is not damaged, but does not open. It wraps the cipher's error.
-type SealError struct {
+// DecryptError: a file is not damaged, but does not open. It wraps the cipher's error.
+type DecryptError struct {
 	Name string // of the file
 	Part string // which section, or "file"
 	Err  error
 }
 
 // Error names file, part, cause and the next step.
-func (e *SealError) Error() string {
+func (e *DecryptError) Error() string {
 	next := stepRestore
 	switch {
 	case errors.Is(e.Err, cipher.ErrKeyMissing):
@@ -80,4 +80,4 @@ func (e *SealError) Error() string {
 }
 
 // Unwrap returns the cipher's error.
-func (e *SealError) Unwrap() error { return e.Err }
+func (e *DecryptError) Unwrap() error { return e.Err }

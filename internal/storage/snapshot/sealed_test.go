@@ -69,7 +69,7 @@ func TestSealedFileNeedsItsKey(t *testing.T) {
 		{"as an older one", ciphertest.Ring(2, 1).Vault(sixteen(9)), nil, ""},
 		{"none", nil, cipher.ErrKeyMissing, "system.encryption.enabled"},
 		{"another", ciphertest.Ring(2).Vault(sixteen(9)), cipher.ErrKeyUnknown, "system.encryption.older_keys"},
-		{"another node", ciphertest.Ring(1).Vault(sixteen(8)), cipher.ErrSealed, "restore"},
+		{"another node", ciphertest.Ring(1).Vault(sixteen(8)), cipher.ErrDecrypt, "restore"},
 	} {
 		s := NewStore(d, testDir, ExtMetadata, c.with)
 		closed, err := s.ReadClosed(h.Op)
@@ -83,7 +83,7 @@ func TestSealedFileNeedsItsKey(t *testing.T) {
 			}
 			continue
 		}
-		if _, typed := errors.AsType[*SealError](err); !typed || !errors.Is(err, c.want) || !strings.Contains(err.Error(), s.Name(h.Op)) || !strings.Contains(err.Error(), c.says) {
+		if _, typed := errors.AsType[*DecryptError](err); !typed || !errors.Is(err, c.want) || !strings.Contains(err.Error(), s.Name(h.Op)) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
@@ -91,7 +91,7 @@ func TestSealedFileNeedsItsKey(t *testing.T) {
 	must(t, clear.MkdirAll(testDir))
 	_, err = NewStore(clear, testDir, ExtMetadata, nil).Write(h.Op, h, testSections())
 	must(t, err)
-	if _, err := NewStore(clear, testDir, ExtMetadata, testVault).Read(h.Op); !errors.Is(err, cipher.ErrClear) {
+	if _, err := NewStore(clear, testDir, ExtMetadata, testVault).Read(h.Op); !errors.Is(err, cipher.ErrNotEncrypted) {
 		t.Errorf("a key for a file in the clear: %v", err)
 	}
 }
@@ -126,7 +126,7 @@ func TestSealedSectionsAreBoundToTheirPlace(t *testing.T) {
 		copy(b[end:], sum[:])
 		s, err := Decode(name, b)
 		must(t, err)
-		if err := s.Open(vault); !errors.Is(err, cipher.ErrSealed) {
+		if err := s.Open(vault); !errors.Is(err, cipher.ErrDecrypt) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	// FormatVersion is the version of the container, SealedVersion that of one whose
+	// FormatVersion is the version of the container, EncryptedVersion that of one whose
 	// sections are sealed.
-	FormatVersion = 1
-	SealedVersion = 2
+	FormatVersion    = 1
+	EncryptedVersion = 2
 	// SectionsMax bounds the sections of a file.
 	SectionsMax = 1024
 	// SizeMax bounds a whole file in bytes: it is read into memory.

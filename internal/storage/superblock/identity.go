@@ -17,11 +17,11 @@ import (
 // directory.
 const IdentityName = layout.Identity
 
-// IdentitySize is the exact length of the file in bytes; IdentitySizeSealed if the data
+// IdentitySize is the exact length of the file in bytes; IdentitySizeEncrypted if the data
 // of the directory are sealed.
 const (
-	IdentitySize       = 72
-	IdentitySizeSealed = IdentitySize + 8
+	IdentitySize          = 72
+	IdentitySizeEncrypted = IdentitySize + 8
 )
 
 const (
@@ -130,7 +130,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	switch version {
 	case identityVersion:
 	case identitySealed:
-		size = IdentitySizeSealed
+		size = IdentitySizeEncrypted
 	default:
 		return Identity{}, &IdentityVersionError{Found: version, Expected: identitySealed}
 	}
@@ -199,7 +199,7 @@ func ReadIdentity(d disk.Disk) (Identity, error) {
 		return Identity{}, fmt.Errorf("superblock: read %s: %w", IdentityName, err)
 	}
 	defer f.Close()
-	var buf [IdentitySizeSealed + 1]byte // one more tells a longer file
+	var buf [IdentitySizeEncrypted + 1]byte // one more tells a longer file
 	n, err := f.ReadAt(buf[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return Identity{}, fmt.Errorf("superblock: read %s: %w", IdentityName, err)

@@ -41,7 +41,7 @@ func TestIdentityOfASealedDirectory(t *testing.T) {
 	b, clear := id.Append(nil), testIdentity.Append(nil)
 	want := append(with(clear[:64], 8, 2), id.Key[:]...)
 	want = binary.LittleEndian.AppendUint64(want, xxh3.Hash(want))
-	if !bytes.Equal(b, want) || len(b) != IdentitySizeSealed {
+	if !bytes.Equal(b, want) || len(b) != IdentitySizeEncrypted {
 		t.Fatalf("%x, want %x", b, want)
 	}
 	d := memdisk.New(memdisk.Options{})

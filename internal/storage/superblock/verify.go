@@ -24,8 +24,8 @@ func Verify(name string, b []byte) (later bool, err error) {
 		_, err = DecodeIdentity(b)
 		version, ok := errors.AsType[*IdentityVersionError](err)
 		return ok && version.Found > version.Expected, err
-	case LifeName:
-		_, err = DecodeLife(b)
+	case BootName:
+		_, err = DecodeBoot(b)
 		version, ok := bytes.CutPrefix(b, []byte(lifeMagic))
 		return ok && len(version) >= 2 && binary.LittleEndian.Uint16(version) > lifeVersion, err
 	}

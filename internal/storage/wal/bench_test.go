@@ -65,7 +65,7 @@ func benchWrite(b *testing.B, d disk.Disk, records, size int) {
 		for i := range recs {
 			recs[i] = p.next(1, 0)
 			pr := vsr.Prepare{Header: *recs[i].Header, Body: body}
-			pr.Seal()
+			pr.Finalize()
 			recs[i].Header, recs[i].Body = &pr.Header, body
 			p.last[1] = pr.Header
 		}

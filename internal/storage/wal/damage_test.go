@@ -315,7 +315,7 @@ func TestRecordOfALaterVersionIsRefused(t *testing.T) {
 			seal(r[:frameSize+vsr.HeaderSize], l.cur.salt)
 		})
 	}
-	refused(t, "kind", reseal(func(r []byte) { r[12] = byte(KindVouch + 1) }), ErrVersion)
+	refused(t, "kind", reseal(func(r []byte) { r[12] = byte(KindDirectSynced + 1) }), ErrVersion)
 	refused(t, "prepare header", reseal(func(r []byte) { r[frameSize+173]++ }), ErrVersion)
 }
 
@@ -514,7 +514,7 @@ func TestReplayChecksWhatRecordsSay(t *testing.T) {
 		return func(r []byte) {
 			pr := vsr.Prepare{Header: good}
 			change(&pr)
-			pr.Seal()
+			pr.Finalize()
 			pr.PutHeader(r[frameSize:])
 		}
 	}
@@ -576,7 +576,7 @@ func TestForgedFrameInABody(t *testing.T) {
 	seal(forged[:frameSize], (&Options{Cluster: o.Cluster, Replica: o.Replica, Shard: o.Shard}).salt(1))
 	r := p.next(1, 0)
 	pr := vsr.Prepare{Header: *r.Header, Body: body}
-	pr.Seal()
+	pr.Finalize()
 	must(t, l.Write([]Record{{Kind: KindPrepare, Group: 1, Header: &pr.Header, Body: body}}, true))
 	torn := damaged(d, fileNamed(1), func(b []byte) { clear(b[at:][:disk.Sector]) })
 	l, _ = mustOpen(t, torn)

@@ -58,11 +58,11 @@ const (
 	// KindMark: a witness that the log was synced. The payload is the lowest
 	// file that is needed (u64).
 	KindMark Kind = 7
-	// KindPlaced: a prepare whose body lies in a segment. The payload is the prepare header
+	// KindDirect: a prepare whose body lies in a segment. The payload is the prepare header
 	// and a Place.
-	KindPlaced Kind = 8
-	// KindVouch: the placed bodies of the group are durable up to this op (u64).
-	KindVouch Kind = 9
+	KindDirect Kind = 8
+	// KindDirectSynced: the placed bodies of the group are durable up to this op (u64).
+	KindDirectSynced Kind = 9
 )
 
 // own reports whether only the log itself writes records of the kind.
@@ -294,9 +294,9 @@ func (f *frame) verify(b []byte, salt uint64) error {
 func (f *frame) checkPayload() error {
 	ok := false
 	switch f.kind {
-	case KindPrepare, KindPlaced, KindReset, KindFloor:
+	case KindPrepare, KindDirect, KindReset, KindFloor:
 		ok = f.headerFits()
-	case KindTruncate, KindMark, KindVouch:
+	case KindTruncate, KindMark, KindDirectSynced:
 		ok = f.length == 8 && f.head == f.length
 	case KindState:
 		ok = f.length <= StateMax && f.head == f.length
@@ -321,7 +321,7 @@ func roundUp(n, unit int64) int64 { return (n + unit - 1) &^ (unit - 1) }
 // a body may follow.
 func (f *frame) headerFits() bool {
 	fixed := int64(vsr.HeaderSize)
-	if f.kind == KindPlaced {
+	if f.kind == KindDirect {
 		fixed += placeSize
 	}
 	length, head := int64(f.length), uint32(fixed)

@@ -66,7 +66,7 @@ func (w *headsWriter) close() {
 
 // beginHeads directs the heads of further records to the beginning of those of f.
 func (l *Log) beginHeads(f *file) {
-	if !l.o.Mend {
+	if !l.o.Repairable {
 		return
 	}
 	l.heads.close()
@@ -101,7 +101,7 @@ func (l *Log) readHeads(sequence uint64, limit int64) []byte {
 
 // renewHeads brings the heads up to date after a recovery. found are the files that had some.
 func (l *Log) renewHeads(found []uint64) error {
-	if !l.o.Mend {
+	if !l.o.Repairable {
 		return nil
 	}
 	for _, sequence := range found {
@@ -158,7 +158,7 @@ func (w *headsWriter) replace(old []byte) {
 }
 
 func (l *Log) removeHeads(sequence uint64) {
-	if l.o.Mend {
+	if l.o.Repairable {
 		_ = l.d.Remove(l.fileName(sequence, headsSuffix)) // or the next Open does
 	}
 }

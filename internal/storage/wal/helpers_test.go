@@ -61,7 +61,7 @@ func (p *prepares) next(g vsr.GroupID, size int) Record {
 		},
 		Body: bytes.Repeat([]byte{p.seed}, size),
 	}
-	pr.Seal()
+	pr.Finalize()
 	p.last[g] = pr.Header
 	return Record{Kind: KindPrepare, Group: g, Header: &pr.Header, Body: pr.Body}
 }
@@ -268,7 +268,7 @@ func (h *history) find(g vsr.GroupID, op vsr.Op) *vsr.Header {
 // resetTo makes a record that resets the group to an op of another replica.
 func (h *history) resetTo(p *prepares, g vsr.GroupID, op vsr.Op) Record {
 	far := vsr.Prepare{Header: vsr.Header{Cluster: testCluster, Group: g, Op: op, Parent: vsr.Identity{byte(op)}}}
-	far.Seal()
+	far.Finalize()
 	p.rewind(far.Header)
 	return Record{Kind: KindReset, Group: g, Header: &far.Header}
 }

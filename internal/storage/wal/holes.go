@@ -56,10 +56,10 @@ func peekHeader(v *cipher.Vault, payload []byte) (vsr.Header, bool) {
 	return h, err == nil
 }
 
-// Mend writes the body of a prepare over the damaged one, and syncs it. It belongs to the writer. The error
+// Repair writes the body of a prepare over the damaged one, and syncs it. It belongs to the writer. The error
 // is ErrNotFound if the log does not have that prepare, and ErrPoisoned after a failed sync. After any other
 // the hole is still there.
-func (l *Log) Mend(p *vsr.Prepare) error {
+func (l *Log) Repair(p *vsr.Prepare) error {
 	l.syncing.Lock() // the error of a sync is reported once, to whoever comes first
 	defer l.syncing.Unlock()
 	if err := l.poisoned(); err != nil {
@@ -99,7 +99,7 @@ func (l *Log) storedBody(f *file, at location, p *vsr.Prepare) (patch, error) {
 		return patch{r.at + r.headBytes(), p.Body}, p.CheckBody(p.Body)
 	}
 	payload := slices.Concat(p.AppendHeader(b[frameSize:frameSize+sealedHead+cipher.HeadSize]), p.Body, make([]byte, cipher.TagSize))
-	if err := l.o.Vault.Reseal(payload[sealedHead:], cipher.KindRecord, uint64(r.kind), uint64(r.group)); err != nil {
+	if err := l.o.Vault.Reencrypt(payload[sealedHead:], cipher.KindRecord, uint64(r.kind), uint64(r.group)); err != nil {
 		return patch{}, err
 	}
 	return patch{r.at + r.headBytes(), payload[sealedPrefix:]}, checkSealed(payload)

@@ -15,7 +15,7 @@ import (
 
 func openMending(d disk.Disk) (*Log, *Recovered, error) {
 	o := testOptions()
-	o.Mend = true
+	o.Repairable = true
 	return Open(d, testDir, o)
 }
 
@@ -54,7 +54,7 @@ func (m mendable) heals(d *memdisk.Disk) (holes int, err error) {
 		if got, err := l.Header(h.Group, h.Op); got.Identity != h.Identity {
 			return 0, errors.Join(fmt.Errorf("%+v has no header", h), err)
 		}
-		if err := l.Mend(m.prepares[h.Identity]); err != nil {
+		if err := l.Repair(m.prepares[h.Identity]); err != nil {
 			return 0, err
 		}
 	}
@@ -163,9 +163,9 @@ func TestMendTakesOnlyTheLoggedBody(t *testing.T) {
 		must(t, err)
 		before, p := d.Clone(), *m.prepares[rec.Holes[0].Identity]
 		p.Body = make([]byte, len(p.Body))
-		otherBody := l.Mend(&p)
-		p.Seal()
-		if otherOp := l.Mend(&p); otherBody == nil || !errors.Is(otherOp, ErrNotFound) || memdisk.Diff(before, d) != "" {
+		otherBody := l.Repair(&p)
+		p.Finalize()
+		if otherOp := l.Repair(&p); otherBody == nil || !errors.Is(otherOp, ErrNotFound) || memdisk.Diff(before, d) != "" {
 			t.Errorf("another body: %v; another prepare: %v; changed: %q", otherBody, otherOp, memdisk.Diff(before, d))
 		}
 	})
@@ -199,7 +199,7 @@ func TestWitnessedMarkIsLeftAlone(t *testing.T) {
 
 func TestHoleCostsNoReadForEachRecord(t *testing.T) {
 	d, p, o := memdisk.New(memdisk.Options{}), newPrepares(), testOptions()
-	o.Mend, o.FileSize = true, 2*windowSize
+	o.Repairable, o.FileSize = true, 2*windowSize
 	l, _, err := Open(d, testDir, o)
 	must(t, err)
 	for range 500 {

@@ -30,7 +30,7 @@ type group struct {
 	baseID  vsr.Identity // of op base; zero for op 0
 	baseAt  location     // of a record with the header of op base, if there is one
 	entries []entry
-	placed  []Placed // the entries whose bodies lie in segments
+	placed  []DirectOp // the entries whose bodies lie in segments
 	state   location
 	kept    kept
 	live    int64 // bytes of entries

@@ -23,7 +23,7 @@ func TestWriteOfWhatDoesNotContinuePanics(t *testing.T) {
 		r := p.next(1, 5)
 		pr := vsr.Prepare{Header: *r.Header, Body: r.Body}
 		change(&pr)
-		pr.Seal()
+		pr.Finalize()
 		return Record{Kind: KindPrepare, Group: 1, Header: &pr.Header, Body: pr.Body}
 	}
 	with := func(change func(*Record)) Record {
@@ -85,7 +85,7 @@ func TestResetBelowTheCommitPointPanics(t *testing.T) {
 		must(t, l.Write([]Record{p.next(1, 5), p.next(1, 5), p.next(1, 5), p.next(1, 5)}, true))
 		l.Release(1, 3)
 		h := vsr.Prepare{Header: vsr.Header{Cluster: testCluster, Group: 1, Op: op}}
-		h.Seal()
+		h.Finalize()
 		func() {
 			defer func() {
 				if recover() == nil {

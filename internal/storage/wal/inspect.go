@@ -23,9 +23,9 @@ type Item struct {
 	Group      vsr.GroupID
 	Op         vsr.Op // of a prepare, truncation, reset, floor or vouch
 	// Header is that of a prepare, reset or floor. It is valid until visit returns.
-	Header *vsr.Header
-	Place  Place  // of a placed prepare; Inspect does not look at the body there
-	State  []byte // of a state record, until visit returns
+	Header  *vsr.Header
+	BodyRef BodyRef // of a placed prepare; Inspect does not look at the body there
+	State   []byte  // of a state record, until visit returns
 	// Key is the id of the key that a record is sealed under. Op and Header are set only if
 	// the vault opens the record.
 	Key cipher.ID
@@ -137,7 +137,7 @@ func (in *inspector) run() error {
 func (in *inspector) visitRecord(f *file, r *record) error {
 	it := Item{
 		File: f.name, Record: true, At: Position{f.sequence, r.at}, Size: r.size(), Kind: r.kind,
-		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, Place: r.place,
+		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, BodyRef: r.place,
 		Head: r.headBytes(), Body: frameSize + int64(r.length) - r.headBytes(),
 	}
 	switch {
@@ -148,7 +148,7 @@ func (in *inspector) visitRecord(f *file, r *record) error {
 		}
 	case r.kind.secret():
 		it.Header = &r.header
-	case r.kind == KindTruncate || r.kind == KindVouch:
+	case r.kind == KindTruncate || r.kind == KindDirectSynced:
 		it.Op = vsr.Op(r.number)
 	}
 	return in.visit(it)

@@ -39,11 +39,11 @@ type Options struct {
 	// the reverse.
 	Vault *cipher.Vault
 	// Bodies reads the body of a prepare from its segment, and verifies it against the
-	// header. Read calls it for records of KindPlaced; Open does not.
-	Bodies func(*vsr.Header, Place) ([]byte, error)
-	// Mend says that others can supply the bodies of prepares. The log then keeps a copy of all
+	// header. Read calls it for records of KindDirect; Open does not.
+	Bodies func(*vsr.Header, BodyRef) ([]byte, error)
+	// Repairable says that others can supply the bodies of prepares. The log then keeps a copy of all
 	// else (heads.go), and Open goes on behind damage that leaves only holes (holes.go).
-	Mend bool
+	Repairable bool
 
 	// Whose log this is. All must be equal at each Open.
 	Cluster [16]byte
@@ -67,13 +67,13 @@ func (o Options) complete() (Options, error) {
 
 // Record is what Write appends. Which fields count depends on the kind.
 type Record struct {
-	Kind   Kind
-	Group  vsr.GroupID
-	Header *vsr.Header // KindPrepare, KindPlaced, KindReset: sealed
-	Place  *Place      // KindPlaced
-	Body   []byte      // KindPrepare; not changed, and not kept once it is written
-	Op     vsr.Op      // KindTruncate: the last op that stays; KindVouch: the last op that it covers
-	State  []byte      // KindState: not changed, and not kept once it is written
+	Kind    Kind
+	Group   vsr.GroupID
+	Header  *vsr.Header // KindPrepare, KindDirect, KindReset: sealed
+	BodyRef *BodyRef    // KindDirect
+	Body    []byte      // KindPrepare; not changed, and not kept once it is written
+	Op      vsr.Op      // KindTruncate: the last op that stays; KindDirectSynced: the last op that it covers
+	State   []byte      // KindState: not changed, and not kept once it is written
 }
 
 // Log is an open log. Write, Mark, Witness, Reclaim, Retire and Close belong to the writer: one

@@ -153,7 +153,7 @@ func TestReset(t *testing.T) {
 	h, p := newHistory(), newPrepares()
 	must(t, h.write(l, true, p.next(5, 30), p.next(5, 30), p.next(6, 30)))
 	far := vsr.Prepare{Header: vsr.Header{Cluster: testCluster, Group: 5, Op: 40, Parent: vsr.Identity{1}}}
-	far.Seal()
+	far.Finalize()
 	p.rewind(far.Header)
 	must(t, h.write(l, true, Record{Kind: KindReset, Group: 5, Header: &far.Header}, p.next(5, 30)))
 	if _, err := h.recoverAndCheck(d.Kill(), h.durable, nil); err != nil {

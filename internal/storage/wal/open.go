@@ -150,7 +150,7 @@ func (l *Log) recover(names dirNames, rec *Recovered) error {
 	}
 	states := map[vsr.GroupID][]byte{}
 	s, v, err := l.scan(states, Position{})
-	if err == nil && l.o.Mend {
+	if err == nil && l.o.Repairable {
 		s, v, err = l.scanBehindDamage(states, s, v)
 	}
 	if err != nil {
@@ -243,7 +243,7 @@ func (l *Log) gap(before, after uint64) *Error {
 func (l *Log) openFiles(sequences []uint64) error {
 	for _, sequence := range sequences {
 		f, err := openFile(l.d, l.fileName(sequence, fileSuffix))
-		if _, refused := errors.AsType[*Error](err); refused && l.o.Mend {
+		if _, refused := errors.AsType[*Error](err); refused && l.o.Repairable {
 			f = l.withRestoredHeader(sequence)
 		}
 		if f == nil {
@@ -344,12 +344,12 @@ func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 			return err
 		}
 		g.push(&r.header, at)
-	case KindPlaced:
+	case KindDirect:
 		if err := g.admit(&r.header); err != nil {
 			return err
 		}
 		g.pushPlaced(&r.header, at, r.place)
-	case KindVouch:
+	case KindDirectSynced:
 		g.vouch(vsr.Op(r.number))
 	case KindTruncate:
 		if err := g.admitCut(vsr.Op(r.number)); err != nil {

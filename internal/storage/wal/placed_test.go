@@ -13,25 +13,25 @@ import (
 // placed is next for an op whose body lies in a segment.
 func (p *prepares) placed(g vsr.GroupID, synced bool) Record {
 	h := p.next(g, 1000).Header
-	return Record{Kind: KindPlaced, Group: g, Header: h, Place: &Place{Generation: 2, Base: 3, Position: 1000 * uint64(h.Op), Synced: synced}}
+	return Record{Kind: KindDirect, Group: g, Header: h, BodyRef: &BodyRef{Generation: 2, Base: 3, Position: 1000 * uint64(h.Op), Synced: synced}}
 }
 
-func vouch(g vsr.GroupID, op vsr.Op) Record { return Record{Kind: KindVouch, Group: g, Op: op} }
+func vouch(g vsr.GroupID, op vsr.Op) Record { return Record{Kind: KindDirectSynced, Group: g, Op: op} }
 
 // wantPlaced compares what the log says of group 1 with the ops of prepares.placed that should be there.
 func wantPlaced(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
 	t.Helper()
-	var want []Placed
+	var want []DirectOp
 	for op := vsr.Op(10); op > 0; op-- {
-		at := Place{2, 3, 1000 * uint64(op), slices.Contains(synced, op)}
+		at := BodyRef{2, 3, 1000 * uint64(op), slices.Contains(synced, op)}
 		there := at.Synced || slices.Contains(doubtful, op)
 		if there {
-			want = slices.Insert(want, 0, Placed{op, 1000, at})
+			want = slices.Insert(want, 0, DirectOp{op, 1000, at})
 		}
-		if got, ok := l.PlaceOf(1, op); ok != there || ok && got != at {
+		if got, ok := l.BodyRefOf(1, op); ok != there || ok && got != at {
 			t.Fatalf("%s: op %d lies at %v, %v; want %v, %v", what, op, got, ok, at, there)
 		}
-		if got := l.PlacedAbove(1, op-1); !slices.Equal(got, want) {
+		if got := l.DirectOpsAbove(1, op-1); !slices.Equal(got, want) {
 			t.Fatalf("%s: placed above op %d: %v, want %v", what, op-1, got, want)
 		}
 	}
@@ -86,8 +86,8 @@ func TestIndexOfPlacedOps(t *testing.T) {
 func TestReadOfAPlacedOp(t *testing.T) {
 	rec, o := newPrepares().placed(1, true), testOptions()
 	var fault error
-	o.Bodies = func(h *vsr.Header, at Place) ([]byte, error) {
-		if *h != *rec.Header || at != *rec.Place {
+	o.Bodies = func(h *vsr.Header, at BodyRef) ([]byte, error) {
+		if *h != *rec.Header || at != *rec.BodyRef {
 			t.Errorf("asked for op %d at %v", h.Op, at)
 		}
 		return []byte("body"), fault

@@ -89,7 +89,7 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 		return vsr.Prepare{}, err
 	}
 	payload, err := l.openRead(&r, b[frameSize:])
-	if headerOnly && l.o.Mend && errors.Is(err, errSealedSum) {
+	if headerOnly && l.o.Repairable && errors.Is(err, errSealedSum) {
 		if h, ok := peekHeader(l.o.Vault, b[frameSize:]); ok {
 			return vsr.Prepare{Header: h}, nil
 		}
@@ -101,13 +101,13 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 	if err != nil { // only names the fault: the zero header fails the next check too
 		return vsr.Prepare{}, fmt.Errorf("%w: %w", errPayload, err)
 	}
-	if h.Cluster != l.o.Cluster || r.kind != KindPrepare && r.kind != KindPlaced && !headerOnly {
+	if h.Cluster != l.o.Cluster || r.kind != KindPrepare && r.kind != KindDirect && !headerOnly {
 		return vsr.Prepare{}, fmt.Errorf("%w: %v of cluster %x", errPayload, r.kind, h.Cluster)
 	}
 	p := vsr.Prepare{Header: h}
 	switch {
 	case headerOnly:
-	case r.kind == KindPlaced:
+	case r.kind == KindDirect:
 		p.Body, err = l.readPlaced(&p.Header, payload)
 		return p, err
 	default:

@@ -93,7 +93,7 @@ func TestReadChecksWhatRecordsSay(t *testing.T) {
 		"cluster": func(r []byte) {
 			pr := vsr.Prepare{Header: p.last[1]}
 			pr.Cluster[0]++
-			pr.Seal()
+			pr.Finalize()
 			pr.PutHeader(r[frameSize:])
 			l.groups[1].entries[0].id = pr.Identity
 		},

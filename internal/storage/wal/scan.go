@@ -48,7 +48,7 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 type record struct {
 	frame
 	header vsr.Header // of a prepare, reset or floor
-	place  Place      // of a placed prepare
+	place  BodyRef    // of a placed prepare
 	number uint64     // op of a truncation or a vouch, lowest file of a mark
 	state  []byte     // valid until the next record is read
 	key    cipher.ID  // that the record is sealed under
@@ -219,11 +219,11 @@ func (s *scanner) read(f *file, at int64) (record, *fault, error) {
 // name notes which op the fault hit, if that is known.
 func (flt *fault) name(r *record) {
 	switch r.kind {
-	case KindPrepare, KindPlaced, KindReset, KindFloor:
+	case KindPrepare, KindDirect, KindReset, KindFloor:
 		if r.header.Op > 0 {
 			flt.group, flt.op, flt.hasOp = r.group, r.header.Op, true
 		}
-	case KindTruncate, KindVouch:
+	case KindTruncate, KindDirectSynced:
 		flt.group, flt.op, flt.hasOp = r.group, vsr.Op(r.number), true
 	}
 }
@@ -236,7 +236,7 @@ func (s *scanner) readPayload(f *file, r *record, head []byte) (error, error) {
 		return splitVersion(f, r, err)
 	}
 	switch {
-	case r.kind == KindTruncate || r.kind == KindMark || r.kind == KindVouch:
+	case r.kind == KindTruncate || r.kind == KindMark || r.kind == KindDirectSynced:
 		r.number = binary.LittleEndian.Uint64(head)
 	case r.kind == KindState:
 		r.state = head
@@ -270,7 +270,7 @@ func (s *scanner) decodeHeader(r *record, head []byte) error {
 	if h.Group != r.group || h.Cluster != s.cluster {
 		return fmt.Errorf("%w: header of group %d, cluster %x", errPayload, h.Group, h.Cluster)
 	}
-	if r.kind == KindPlaced {
+	if r.kind == KindDirect {
 		r.place, err = decodePlace(head[vsr.HeaderSize:])
 	}
 	return err

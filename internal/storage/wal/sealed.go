@@ -35,7 +35,7 @@ var errSealedSum = errors.New("sealed payload does not match its checksum")
 
 // secret reports whether a vault seals records of the kind.
 func (k Kind) secret() bool {
-	return k == KindPrepare || k == KindPlaced || k == KindReset || k == KindFloor
+	return k == KindPrepare || k == KindDirect || k == KindReset || k == KindFloor
 }
 
 // seals reports whether the log seals a record that it writes.
@@ -46,7 +46,7 @@ func (l *Log) sealPayload(payload []byte, r *Record) {
 	text := payload[sealedHead+cipher.HeadSize:]
 	r.putHeader(text)
 	copy(text[vsr.HeaderSize:], r.Body)
-	l.o.Vault.SealInPlace(payload[sealedHead:], cipher.KindRecord, uint64(r.Kind), uint64(r.Group))
+	l.o.Vault.EncryptInPlace(payload[sealedHead:], cipher.KindRecord, uint64(r.Kind), uint64(r.Group))
 	sum := xxh3.Hash128(payload[sealedHead:]).Bytes()
 	copy(payload, sum[:])
 }
@@ -60,14 +60,14 @@ func checkSealed(payload []byte) error {
 }
 
 // open appends to dst the decrypted payload of a record whose checksums are right. The
-// error is one of the cipher's. It is ErrClear if the record is in the clear although
+// error is one of the cipher's. It is ErrNotEncrypted if the record is in the clear although
 // there is a vault.
 func (f *frame) open(v *cipher.Vault, dst, payload []byte) ([]byte, error) {
 	if f.sealed {
-		return v.Open(dst, payload[sealedHead:], cipher.KindRecord, uint64(f.kind), uint64(f.group))
+		return v.Decrypt(dst, payload[sealedHead:], cipher.KindRecord, uint64(f.kind), uint64(f.group))
 	}
 	if v != nil {
-		return nil, fmt.Errorf("%w: a %v of group %d", cipher.ErrClear, f.kind, f.group)
+		return nil, fmt.Errorf("%w: a %v of group %d", cipher.ErrNotEncrypted, f.kind, f.group)
 	}
 	return payload, nil
 }
@@ -82,7 +82,7 @@ func keyOf(payload []byte) cipher.ID {
 func sealError(file string, at int64, err error) *Error {
 	next, kind := sealKind(err)
 	if kind == nil {
-		kind, next = cipher.ErrSealed, nextRestore
+		kind, next = cipher.ErrDecrypt, nextRestore
 	}
 	reason := strings.TrimLeft(strings.TrimPrefix(err.Error(), kind.Error()), ": ")
 	return &Error{Kind: kind, File: file, Offset: at, Reason: reason, Next: next}
@@ -96,10 +96,10 @@ func sealKind(err error) (next string, kind error) {
 		return "nothing was changed; set system.encryption.enabled to true, and the key", cipher.ErrKeyMissing
 	case errors.Is(err, cipher.ErrKeyUnknown):
 		return "nothing was changed; add that key to system.encryption.older_keys", cipher.ErrKeyUnknown
-	case errors.Is(err, cipher.ErrClear):
-		return nextRestore, cipher.ErrClear
-	case errors.Is(err, cipher.ErrSealed):
-		return nextRestore, cipher.ErrSealed
+	case errors.Is(err, cipher.ErrNotEncrypted):
+		return nextRestore, cipher.ErrNotEncrypted
+	case errors.Is(err, cipher.ErrDecrypt):
+		return nextRestore, cipher.ErrDecrypt
 	}
 	return "", nil
 }

@@ -55,7 +55,7 @@ func secrets(p *prepares) (recs []Record, told [][]byte) {
 		r := p.next(g+1, 500)
 		pr := vsr.Prepare{Header: *r.Header, Body: bytes.Repeat([]byte("a message that nobody else may read. "), 40)}
 		copy(pr.Header.Client[:], "whose client it is")
-		pr.Seal()
+		pr.Finalize()
 		p.rewind(pr.Header)
 		recs = append(recs, Record{Kind: KindPrepare, Group: g + 1, Header: &pr.Header, Body: pr.Body})
 		told = append(told, pr.Body[:8], pr.Header.Client[:8], pr.Header.Identity[:8], pr.Header.BodySum[:8])
@@ -75,7 +75,7 @@ func TestSealedLogTellsNothing(t *testing.T) {
 	reset := *recs[0].Header
 	reset.Op = 70
 	pr := vsr.Prepare{Header: reset}
-	pr.Seal()
+	pr.Finalize()
 	told = append(told, pr.Identity[:8])
 	must(t, l.Write([]Record{{Kind: KindReset, Group: 1, Header: &pr.Header}}, true))
 	for range 6 { // files are left, so that the headers are carried
@@ -124,8 +124,8 @@ func TestSealedLogRefusals(t *testing.T) {
 		}{
 			{"no key", node, nil, cipher.ErrKeyMissing, "system.encryption.enabled"},
 			{"another key", node, ciphertest.Ring(2).Vault(testNode), cipher.ErrKeyUnknown, "system.encryption.older_keys"},
-			{"another node", node, ciphertest.Ring(1).Vault([16]byte{8}), cipher.ErrSealed, "restore"},
-			{"a key for a log in the clear", nil, node, cipher.ErrClear, "restore"},
+			{"another node", node, ciphertest.Ring(1).Vault([16]byte{8}), cipher.ErrDecrypt, "restore"},
+			{"a key for a log in the clear", nil, node, cipher.ErrNotEncrypted, "restore"},
 		} {
 			d := write(c.made, mark)
 			before := d.Clone()
@@ -168,7 +168,7 @@ func TestSealedRecordIsBoundToItsPlace(t *testing.T) {
 		}
 		c := resealed(d, l, blockSize, change)
 		before := c.Clone()
-		if _, _, err := Open(c, testDir, testOptions()); !errors.Is(err, cipher.ErrSealed) {
+		if _, _, err := Open(c, testDir, testOptions()); !errors.Is(err, cipher.ErrDecrypt) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if diff := memdisk.Diff(before, c); diff != "" {

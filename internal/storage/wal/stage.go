@@ -25,7 +25,7 @@ func (l *Log) stage(recs []Record) {
 			l.groups[r.Group] = g
 		}
 		switch r.Kind {
-		case KindPrepare, KindPlaced:
+		case KindPrepare, KindDirect:
 			l.stagePrepare(g, r)
 		case KindTruncate:
 			l.stageCut(g, r.Op, recs[:i])

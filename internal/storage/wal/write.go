@@ -51,7 +51,7 @@ type span struct {
 // written, and the log can be used. A record that does not continue its group is a bug, and panics.
 func (l *Log) Write(recs []Record, sync bool) error {
 	for i := range recs {
-		if k := recs[i].Kind; k == 0 || k > KindVouch || k.own() {
+		if k := recs[i].Kind; k == 0 || k > KindDirectSynced || k.own() {
 			panic(fmt.Sprintf("wal: write a record of kind %v", k))
 		}
 	}
@@ -135,14 +135,14 @@ func (l *Log) Sync() error {
 // Mark makes everything written durable, and adds a record that witnesses this unless there
 // is one. Its errors are those of Write.
 func (l *Log) Mark() error {
-	if err := l.Witness(); err != nil {
+	if err := l.WriteSyncMarker(); err != nil {
 		return err
 	}
 	return l.Sync()
 }
 
-// Witness is Mark without the sync of the record. Behind a Sync it does not wait for the device.
-func (l *Log) Witness() error {
+// WriteSyncMarker is Mark without the sync of the record. Behind a Sync it does not wait for the device.
+func (l *Log) WriteSyncMarker() error {
 	if err := l.finish(); err != nil {
 		return err
 	}
@@ -177,11 +177,11 @@ func (r *Record) clearSize() int64 {
 	switch r.Kind {
 	case KindPrepare:
 		return vsr.HeaderSize + int64(len(r.Body))
-	case KindPlaced:
+	case KindDirect:
 		return vsr.HeaderSize + placeSize
 	case KindReset, KindFloor:
 		return vsr.HeaderSize
-	case KindTruncate, KindMark, KindVouch:
+	case KindTruncate, KindMark, KindDirectSynced:
 		return 8
 	case KindState:
 		return int64(len(r.State))
@@ -360,20 +360,20 @@ func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
 	l.putPayload(b[start+frameSize:], r)
 	l.chain = seal(b[start:start+frameSize+int(head)], l.cur.salt)
 	l.batch.scratch = b
-	if l.o.Mend {
+	if l.o.Repairable {
 		l.heads.pending = appendHead(l.heads.pending, b[start:][:f.headBytes()])
 	}
 }
 
 func (l *Log) putPayload(b []byte, r *Record) {
 	switch r.Kind {
-	case KindPrepare, KindPlaced, KindReset, KindFloor:
+	case KindPrepare, KindDirect, KindReset, KindFloor:
 		if l.seals(r) {
 			l.sealPayload(b, r)
 			return
 		}
 		r.putHeader(b)
-	case KindTruncate, KindMark, KindVouch:
+	case KindTruncate, KindMark, KindDirectSynced:
 		binary.LittleEndian.PutUint64(b, uint64(r.Op))
 	case KindState:
 		copy(b, r.State)
@@ -383,8 +383,8 @@ func (l *Log) putPayload(b []byte, r *Record) {
 // putHeader encodes the prepare header, and behind it the place if the record has one.
 func (r *Record) putHeader(b []byte) {
 	r.Header.PutHeader(b)
-	if r.Kind == KindPlaced {
-		r.Place.put(b[vsr.HeaderSize:])
+	if r.Kind == KindDirect {
+		r.BodyRef.put(b[vsr.HeaderSize:])
 	}
 }
 
@@ -409,9 +409,9 @@ func (l *Log) apply(r *Record, at location) {
 	switch r.Kind {
 	case KindPrepare:
 		g.push(r.Header, at)
-	case KindPlaced:
-		g.pushPlaced(r.Header, at, *r.Place)
-	case KindVouch:
+	case KindDirect:
+		g.pushPlaced(r.Header, at, *r.BodyRef)
+	case KindDirectSynced:
 		g.vouch(r.Op)
 	case KindTruncate:
 		g.cut(r.Op)

@@ -23,7 +23,7 @@ func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error)
 }
 
 // changeBy is change for those that the broker has a function for.
-func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Answer) ([]byte, error) {
+func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
 	if p.err != nil {
 		return nil, p.err
 	}

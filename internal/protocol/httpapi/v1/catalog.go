@@ -108,7 +108,7 @@ func getTopic(r *request) error {
 // optionsOf has the options in a form that makes an equal topic.
 func optionsOf(t *metadata.Topic) (map[string]string, error) {
 	info := metadata.TopicInfo(t)
-	info.TellDurability()
+	info.AddDurabilityOptions()
 	derived, err := info.DerivedOptions.Entries()
 	explicit, also := info.Options.Entries()
 	all := map[string]string{}

@@ -141,8 +141,8 @@ func getGroup(r *request) error {
 		}
 		g.Members = append(g.Members, told)
 	}
-	for i, m := range e.Group.KafkaMembers() {
-		told := member{ID: e.Group.KafkaMemberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
+	for i, m := range e.Group.Subscribers() {
+		told := member{ID: e.Group.SubscriberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
 		if q.May(metadata.RuleServerInfo, broker.Entry{}) {
 			told.Address = m.Address
 		}

@@ -47,7 +47,7 @@ func TestASeekMovesOnlyWhatItHasPlannedFor(t *testing.T) {
 
 func (r *rig) beforeJoin(run func(*rig)) {
 	r.node.Between(func() {
-		r.node.OnMetadata = func(request metadata.Request, done func(metadata.Answer)) bool {
+		r.node.OnMetadata = func(request metadata.Request, done func(metadata.Response)) bool {
 			if request.Operation != schema.OperationJoinConsumerGroup {
 				return false
 			}

@@ -39,7 +39,7 @@ const (
 const ConsumerType = "consumer"
 
 // bytesMax bounds what the members of a group bring and are given, so that it fits into a memo.
-const bytesMax = metadata.KafkaMemoMax / 2
+const bytesMax = metadata.CoordinatorStateMax / 2
 
 // Env is what a group needs from outside.
 type Env struct {
@@ -218,7 +218,7 @@ func (g *Group) fits(m, instead *Member) bool {
 			members, bytes = members+1, bytes+other.size()
 		}
 	}
-	return members <= metadata.KafkaMembersMax && bytes <= bytesMax
+	return members <= metadata.SubscribersMax && bytes <= bytesMax
 }
 
 func (m *Member) size() int {

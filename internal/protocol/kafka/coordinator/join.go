@@ -101,7 +101,7 @@ func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *ke
 	case q.ProtocolType == "", len(g.Members) > 0 && (g.Assigns || q.ProtocolType != g.Type),
 		len(m.Protocols) > protocolsMax, !slices.ContainsFunc(m.Protocols, shared):
 		return nil, kerr.InconsistentGroupProtocol
-	case !g.fits(m, old), q.MemberID == "" && len(g.promised) >= metadata.KafkaMembersMax:
+	case !g.fits(m, old), q.MemberID == "" && len(g.promised) >= metadata.SubscribersMax:
 		return nil, kerr.GroupMaxSizeReached
 	}
 	return old, nil
