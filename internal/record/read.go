@@ -11,7 +11,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// Record is what the user headers of a message say to a Kafka client. Its bytes are valid until the next Read.
+// Record is the Kafka view of a message's user headers. Its byte slices are valid until the next
+// Read.
 type Record struct {
 	Key     []byte // nil: none
 	Headers []Header
@@ -22,13 +23,14 @@ type Record struct {
 	scratch []byte
 }
 
-// Header is a header without types. A nil value is null.
+// Header is an untyped header, as in Kafka. A nil value is null.
 type Header struct{ Name, Value []byte }
 
 var rawName = []byte(nameRaw)
 
-// Read takes any bytes. Reserved headers that a Writer would not have made count as plain ones, and bytes that are no
-// list of headers are the value of one.
+// Read decodes user headers and never fails. A reserved header that Writer could not have produced
+// counts as an ordinary header. If the bytes are not a list of headers, they become the value of a
+// single header.
 func (r *Record) Read(headers []byte) {
 	r.reset()
 	for rest := headers; len(rest) > 0; {
@@ -80,7 +82,7 @@ func (r *Record) takeEscaped(first galgo.Value, rest []byte) (_ []byte, ok bool)
 	return rest, ok
 }
 
-// field reads what Writer.field has written, from the value of its first entry on.
+// field decodes the output of Writer.field. first is the value of its first entry.
 func (r *Record) field(first galgo.Value, rest []byte) (data, _ []byte, ok bool) {
 	if !is(first, galgo.KindInt32) {
 		return first.Data, rest, first.Kind == galgo.KindString || first.Kind == galgo.KindRaw
@@ -111,7 +113,8 @@ func is(v galgo.Value, kind galgo.ValueKind) bool {
 	return v.Kind == kind && len(v.Data) == kind.Width()
 }
 
-// name is the text of a key. Some clients fail at one that is not UTF-8.
+// name returns a header's key as text, in hexadecimal if it is not UTF-8, because some clients fail
+// on that.
 func (r *Record) name(v galgo.Value) []byte {
 	if text := r.text(v); utf8.Valid(text) {
 		return text
@@ -121,7 +124,8 @@ func (r *Record) name(v galgo.Value) []byte {
 	return r.scratch[start:]
 }
 
-// text is a number or a bool as text, which Kafka's tools can show; all else as it is.
+// text formats a number or bool, so that Kafka's tools can display it. Other values are returned
+// unchanged.
 func (r *Record) text(v galgo.Value) []byte {
 	if v.Kind.Width() != len(v.Data) {
 		return v.Data
@@ -148,7 +152,7 @@ func appendScalar(b []byte, v galgo.Value) []byte {
 	return append(b, v.String()...)
 }
 
-// CutKey takes the key off the end of user headers. It is nil if none stands there.
+// CutKey removes the record key from the end of user headers. key is nil if there is none.
 func CutKey(headers []byte) (others, key []byte) {
 	var r Record
 	for rest := headers; ; {

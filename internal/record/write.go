@@ -1,6 +1,6 @@
-// Package record keeps in user headers what a Kafka record has and a message has not: a key, a null value, a time far
-// from the others of its batch, and headers that are empty or long. Decision 31 has the reasons, docs/formats.md the
-// bytes.
+// Package record stores in user headers the parts of a Kafka record that a galgo message lacks: a
+// key, a null value, a timestamp far from the others in its batch, and empty or long headers.
+// Decision 31 gives the reasons, and docs/formats.md the encoding.
 package record
 
 import (
@@ -13,7 +13,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// Names of the reserved headers. A number follows those that end in a dot, since clients read headers into maps.
+// Names of the reserved headers. A number is appended to those that end in a dot, because clients
+// read headers into maps and need unique names.
 const (
 	reserved = "galgo."
 	nameKey  = reserved + "key"
@@ -46,10 +47,10 @@ func (w *Writer) Header(name, value []byte) {
 	w.field(nameData, value)
 }
 
-// Null says that the empty payload stands for no value at all.
+// Null marks the empty payload as a null value.
 func (w *Writer) Null() { w.entry(nameNull, galgo.BoolValue(true)) }
 
-// Time adds a time in ms that the frame cannot hold.
+// Time adds a timestamp in ms that is out of the range of the frame's timestamp delta.
 func (w *Writer) Time(ms int64) {
 	w.entry(nameTime, galgo.Value{Kind: galgo.KindInt64, Data: le.AppendUint64(make([]byte, 0, 8), uint64(ms))})
 }
@@ -99,8 +100,8 @@ func valueOf(data []byte) galgo.Value {
 	return galgo.RawValue(data)
 }
 
-// AppendKeyed appends user headers and a key. It leaves the key out where it would spoil them: if they are no list of
-// headers, or would grow beyond their limit.
+// AppendKeyed appends user headers followed by a key. It omits the key if the headers are not a
+// valid list, or if the key would make them exceed their size limit.
 func AppendKeyed(b, headers, key []byte) []byte {
 	w := Writer{Bytes: append(b, headers...)}
 	for rest, ok := headers, true; len(rest) > 0; {

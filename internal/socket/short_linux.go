@@ -11,10 +11,12 @@ import (
 	"unsafe"
 )
 
-// shortMax bounds the bytes of a raw call. The garbage collector cannot stop a goroutine in one.
+// shortMax limits the bytes of a raw call, because the garbage collector cannot stop a goroutine
+// during one.
 const shortMax = 64 << 10
 
-// quickConn embeds the type and not the interface, so that net.Buffers still writes with one call.
+// quickConn embeds *net.TCPConn rather than net.Conn, so that net.Buffers still uses a single
+// writev.
 type quickConn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
@@ -27,7 +29,7 @@ type shortCall struct {
 	run           func(fd uintptr) (done bool)
 
 	mu    sync.Mutex // any number of goroutines may use a net.Conn
-	bytes []byte     // still to be moved
+	bytes []byte     // still to be transferred
 	n     int
 	errno syscall.Errno
 }
@@ -66,7 +68,8 @@ func (c *shortCall) once(fd uintptr) (done bool) {
 	}
 }
 
-// all makes calls until no byte is left. They are one write to package net, so no other comes between them.
+// all repeats the call until no byte is left. Package net sees a single write, so concurrent writes
+// cannot interleave.
 func (c *shortCall) all(fd uintptr) (done bool) {
 	for len(c.bytes) > 0 && c.errno == 0 {
 		if !c.once(fd) {
@@ -103,7 +106,8 @@ func (c *shortCall) begin(p []byte) {
 	c.bytes, c.n, c.errno = p, 0, 0
 }
 
-// end returns what the call has moved, and the error that package net would give. err is that of the wait.
+// end returns the bytes transferred, and the error that package net would return. err is the error
+// of waiting for the socket.
 func (c *quickConn) end(call *shortCall, op string, err error) (int, error) {
 	n, errno := call.n, call.errno
 	call.bytes = nil

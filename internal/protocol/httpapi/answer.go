@@ -10,14 +10,15 @@ import (
 	"galgo"
 )
 
-// writePiece is how much of an answer a client has to take in each StallTime. An answer holds a share of the memory budget,
-// which a client must not keep by reading a byte now and then.
+// writePiece is how many bytes of a response a client must read per StallTime. A response holds
+// part of the memory budget, which a client must not keep by reading very slowly.
 const writePiece = 2 << 20
 
-// Writer is for headers of the answer, and for handlers of libraries. Its writes have no deadline unless the caller sets one.
+// Writer gives access to the response headers, and serves handlers from libraries. Its writes have
+// no deadline unless the caller sets one.
 func (r *Request) Writer() http.ResponseWriter { return r.w }
 
-// Begin starts an answer whose body follows by Write.
+// Begin starts a response whose body follows through Write.
 func (r *Request) Begin(status int, contentType string) {
 	if contentType != "" {
 		r.w.Header().Set("Content-Type", contentType)
@@ -32,7 +33,7 @@ func (r *Request) Begin(status int, contentType string) {
 	r.w.WriteHeader(status)
 }
 
-// Write adds to the answer. It fails if the client is gone or does not read.
+// Write appends to the response body. It fails if the client has disconnected or does not read.
 func (r *Request) Write(b []byte) (written int, err error) {
 	if r.withheld {
 		return len(b), nil
@@ -57,12 +58,13 @@ func (r *Request) Flush() error {
 	return nil
 }
 
-// writeUntil sets the deadline. None may stay set between writes: HTTP/2 ends a stream at its deadline even if it is idle.
+// writeUntil sets the write deadline. It must be cleared between writes, because HTTP/2 resets a
+// stream at its deadline even if it is idle.
 func (r *Request) writeUntil(t time.Time) {
-	_ = http.NewResponseController(r.w).SetWriteDeadline(t) // fails only where there is no connection
+	_ = http.NewResponseController(r.w).SetWriteDeadline(t) // fails only if there is no connection
 }
 
-// Bytes writes a whole answer.
+// Bytes writes a whole response.
 func (r *Request) Bytes(status int, contentType string, body []byte) error {
 	r.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	r.Begin(status, contentType)
@@ -70,7 +72,7 @@ func (r *Request) Bytes(status int, contentType string, body []byte) error {
 	return err
 }
 
-// JSON writes v as a whole answer.
+// JSON writes v as a whole response.
 func (r *Request) JSON(status int, v any) error {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -79,7 +81,7 @@ func (r *Request) JSON(status int, v any) error {
 	return r.Bytes(status, "application/json", append(text, '\n'))
 }
 
-// NoContent answers 204.
+// NoContent responds with 204.
 func (r *Request) NoContent() error {
 	r.Begin(http.StatusNoContent, "")
 	return nil

@@ -14,20 +14,22 @@ import (
 	"galgo"
 )
 
-// HTTP has no request numbers, and clients repeat writes. A write is recognised in two ways:
+// HTTP has no request numbers, and clients retry writes. A retry is recognised in two ways:
 //
-//   - by its Idempotency-Key. The key names the write in the replicated state too, so that any node recognises it.
-//   - by its bytes and credentials, at the node that had it, if its client was not told the outcome. Two equal writes that
-//     were both answered are two writes: a guess that they are one could lose a message.
+//   - By its Idempotency-Key. The key also identifies the write in the replicated state, so every node recognises it.
+//   - By its bytes and credentials, but only at the same node, and only if the client did not get the first response.
+//     Two equal requests that both got a response are two writes: treating them as one could lose a message.
 const (
 	idempotencyHeader = "Idempotency-Key"
 	idempotencyKeyMax = 255
 
 	keyedLife  = 24 * time.Hour
 	untoldLife = time.Minute
-	// shelfWeightMax bounds each of the two kinds, in writes and the partitions that they went to.
+	// cacheWeightMax limits each of the two caches, counted in writes plus the partitions that they
+	// went to.
 	shelfWeightMax = 1 << 16
-	// openRounds is how often the broker's patience is spent on a write whose outcome is open.
+	// retryRounds limits the broker's retry periods that are spent on a write with an unknown
+	// outcome.
 	openRounds = 3
 )
 
@@ -38,9 +40,9 @@ func digestOf(format string, args ...any) digest {
 	return digest(sum[:])
 }
 
-// attempt is what is known of a write, over all the requests that carry it. One of them has it at a time.
+// attempt is the state of one write across all its retries. One request at a time owns it.
 type attempt struct {
-	name  digest // by which a repeat finds it
+	name  digest // the key under which a retry finds the attempt
 	sum   digest // of the request
 	user  uint32
 	keyed bool
@@ -50,31 +52,32 @@ type attempt struct {
 	change changing
 	polled polledRange
 
-	// Of the request that has it: its context, and what is closed when it ends.
+	// The context of the owning request, and a channel that is closed when that request ends.
 	carrier context.Context
 	ended   chan struct{}
 
-	answer []byte // see Remember
+	answer []byte // see RunOnce
 
 	expires time.Time
 }
 
 func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.answer)/answerWeight }
 
-// hadEffect reports whether a repeat could do something twice.
+// hadEffect reports whether an unrecognised retry could apply something twice.
 func (a *attempt) hadEffect() bool {
 	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny() || a.answer != nil
 }
 
-// attempts are the writes that this node recognises when they come again.
+// attempts holds the writes whose retries this node recognises.
 type attempts struct {
 	mu            sync.Mutex
 	keyed, untold shelf
-	running       map[digest][]*attempt // those that a request has
+	running       map[digest][]*attempt // owned by a request in progress
 }
 
-// claim returns the earlier attempt that a repeats, or a itself. While the request that it repeats still runs, it returns
-// what to wait for. It returns neither if another request runs under its key.
+// acquire returns the earlier attempt that a retries, or else a itself. If the original request is
+// still running, it returns a channel to wait on. It returns neither if a different request is
+// running under the same key.
 func (t *attempts) claim(ctx context.Context, a *attempt) (_ *attempt, taken <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -102,7 +105,7 @@ func (t *attempts) claim(ctx context.Context, a *attempt) (_ *attempt, taken <-c
 	return a, nil
 }
 
-// settle ends a claim, and reports whether the attempt is kept.
+// release ends a request's ownership, and reports whether the attempt is cached for a retry.
 func (t *attempts) settle(a *attempt, told bool) (kept bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,7 +125,7 @@ func (t *attempts) settle(a *attempt, told bool) (kept bool) {
 	return true
 }
 
-// beginAttempt finds out whether the request repeats a write. The route has read the body by now.
+// beginAttempt determines whether the request retries a write. The route must have read the body.
 func (r *Request) beginAttempt() (*attempt, error) {
 	if r.attempt != nil {
 		panic("httpapi: a second write in one request")
@@ -159,28 +162,30 @@ func keyReused() *Error {
 	return e.Advise("give each write a key of its own, such as a UUID")
 }
 
-// stillOpen replaces the refusal of a try after an earlier one may have taken effect. Clients take a 4xx for "nothing was done".
+// outcomeUnknown replaces the error of a retry when an earlier try may have taken effect. Clients
+// take a 4xx to mean that nothing was done.
 func (r *Request) stillOpen(refusal error) *Error {
 	e := r.refusal(galgo.CodeTransientNotCommitted, "")
 	e.Reason += "; its repeat was refused: " + r.asError(refusal).Reason
 	return e.Advise("look whether it has taken effect before you send it again")
 }
 
-// acknowledge is called before a success is written, and reports whether it may be. A write without a key is either acknowledged
-// or kept for its repeat. If it were both, the client's next equal write would be acknowledged and not run.
+// acknowledge is called before a successful response is written, and reports whether it may be. A
+// write without a key is either acknowledged or cached for its retry. If it were both, the client's
+// next identical write would be acknowledged without running.
 func (r *Request) acknowledge() bool {
 	switch a := r.attempt; {
 	case a == nil || a.keyed || !a.hadEffect():
-	case r.Context().Err() != nil: // a client that has closed only its half would read the answer
+	case r.Context().Err() != nil: // a client that has only half-closed would still read the response
 		r.endAttempt(false)
 		return false
-	case a.polled.count == 0: // the status tells it all; the messages of a poll have yet to arrive
+	case a.polled.count == 0: // the status is the whole result, unlike the messages of a poll, which may still be lost
 		r.endAttempt(true)
 	}
 	return true
 }
 
-// endAttempt keeps the attempt for a repeat, or frees what it holds.
+// endAttempt caches the attempt for a retry, or frees its resources.
 func (r *Request) endAttempt(told bool) {
 	a := r.attempt
 	if r.attempt = nil; a == nil || r.Server.attempts.settle(a, told) {
@@ -194,7 +199,7 @@ func (r *Request) endAttempt(told bool) {
 	}
 }
 
-// key names a change in the client table.
+// key identifies a change in the client table.
 func (a *attempt) key() string {
 	if a.keyed {
 		return string(a.name[:])
@@ -205,8 +210,9 @@ func (a *attempt) key() string {
 	return a.change.key
 }
 
-// persist runs a write that the node recognises when it is run again. It never says that nothing was done if any try, also of
-// an earlier request, may have done something.
+// retryWrite runs a write that the node deduplicates, and retries it while the code is retriable.
+// It never reports "not accepted" if any try, even one of an earlier request, may have taken
+// effect.
 func (r *Request) persist(write func() galgo.Code) galgo.Code {
 	a := r.attempt
 	for range openRounds {

@@ -15,10 +15,11 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// clientTextMax bounds what a token carries of a Client, in letters.
+// clientTextMax limits each field of the Client in a token, in characters.
 const clientTextMax = 40
 
-// authenticate finds out who asks: by the token of a login or of a trusted issuer, an access token, or name and password.
+// authenticate identifies the caller: by a login token, a token of a trusted issuer, an access
+// token, or name and password.
 func (r *Request) authenticate() (err error) {
 	r.checkedAt = r.Server.Broker.AppliedOp()
 	if err := r.takeTokenFromQuery(); err != nil {
@@ -30,7 +31,7 @@ func (r *Request) authenticate() (err error) {
 		r.Who, err = r.checkBearer()
 	}
 	if e := r.asError(err); e != nil {
-		if e.Status == http.StatusBadRequest { // as it is at a login, where the credentials are the body
+		if e.Status == http.StatusBadRequest { // wrong credentials are a 400 only at a login, where they are the body
 			e.Status = http.StatusUnauthorized
 		}
 		return e
@@ -61,8 +62,9 @@ func (r *Request) takeTokenFromQuery() error {
 	return nil
 }
 
-// stillSignedIn reports whether the credentials hold in what this node has learnt since they were checked. A node that was cut
-// off accepts a token that is long deleted, and serves the request once it has caught up.
+// stillSignedIn reports whether the credentials are still valid in the metadata that this node has
+// applied since it checked them. A node that was partitioned may accept a token that was deleted
+// long ago, and would otherwise serve the request once it has caught up.
 func (r *Request) stillSignedIn() (holds bool) {
 	op := r.Server.Broker.AppliedOp()
 	switch {
@@ -72,7 +74,7 @@ func (r *Request) stillSignedIn() (holds bool) {
 		_, code := r.Conn.Redeem(r.Context(), &r.token.ticket)
 		holds = code == galgo.CodeOK
 	default:
-		_, holds = r.Conn.Ticket(&r.Who, "") // without the cost of another hash
+		_, holds = r.Conn.Ticket(&r.Who, "") // avoids hashing the password again
 	}
 	if holds {
 		r.checkedAt = op
@@ -80,14 +82,15 @@ func (r *Request) stillSignedIn() (holds bool) {
 	return holds
 }
 
-// catchUp comes before a token is given out, which all nodes accept whatever this one has missed.
+// catchUp updates this node's metadata before it issues a token, because all nodes accept a token
+// even if its issuer was out of date.
 func (r *Request) catchUp() error {
 	_, err := r.Query()
 	return err
 }
 
-// Reauthenticate checks that the credentials of the request still hold. Routes that wait or stream call it before they give
-// out more.
+// Reauthenticate checks that the request's credentials are still valid. Routes that wait or stream
+// call it before they send more data.
 func (r *Request) Reauthenticate() error {
 	if _, _, ok := r.BasicAuth(); !ok {
 		_, err := r.checkBearer()
@@ -147,8 +150,9 @@ func (r *Request) checkPassword(login *broker.NameAndPassword) (who broker.Ident
 	return who, r.Refusal(code)
 }
 
-// checkNoForeignPage also refuses requests that cannot be told from those of a page: reads under an unknown host name.
-// At a loopback address programs have no reason to use such a name, whatever the method.
+// checkNoForeignPage rejects requests from web pages that are not allowed, and requests that cannot
+// be told apart from those: reads under an unknown host name. On a loopback address, programs have
+// no reason to use such a name, so there it checks the host for every method.
 func (r *Request) checkNoForeignPage() error {
 	guard := r.Server.guard
 	err := guard.Check(r.Request)
@@ -158,7 +162,7 @@ func (r *Request) checkNoForeignPage() error {
 	return err
 }
 
-// Login is what a client gets for its credentials.
+// Login is the result of a successful login.
 type Login struct {
 	User    uint32
 	Token   string
@@ -183,7 +187,8 @@ func (r *Request) SignIn(by broker.Credentials, client Client) (_ Login, err err
 	return r.sign(&ticket)
 }
 
-// Renew returns a token that expires later than a valid one. Both are of the same login, and a logout ends both.
+// Renew exchanges a valid token for one that expires later. Both belong to the same login, and a
+// logout ends both.
 func (r *Request) Renew(token string) (Login, error) {
 	if err := r.catchUp(); err != nil {
 		return Login{}, err
@@ -196,11 +201,11 @@ func (r *Request) Renew(token string) (Login, error) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer, or of a login with an access token that is gone")
 	}
 	ticket := r.token.ticket
-	ticket.Op = max(ticket.Op, checkedAt) // the login may have changed the password since it began
+	ticket.Op = max(ticket.Op, checkedAt) // this login may have changed the password since it began
 	return r.sign(&ticket)
 }
 
-// DeleteToken deletes an access token. That ends the logins that came from it, but for the one that asks.
+// DeleteToken deletes an access token. That ends the logins made with it, except the caller's.
 func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 	if r.token != nil {
 		keep := func() galgo.Code { return r.Conn.KeepWithoutToken(r.Context(), &r.Who, &r.token.ticket, req.Name) }
@@ -212,7 +217,7 @@ func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 	return err
 }
 
-// ChangePassword replaces the password of a user. That ends the user's logins, but for the one that asks.
+// ChangePassword replaces the password of a user. That ends the user's logins, except the caller's.
 func (r *Request) ChangePassword(user galgo.Identifier, current, next string) error {
 	var op uint64
 	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
@@ -221,19 +226,19 @@ func (r *Request) ChangePassword(user galgo.Identifier, current, next string) er
 		return answer
 	})
 	if err == nil && r.token != nil {
-		// The password has changed whether this succeeds or not. If it does not, the client signs in again.
+		// The password has changed even if this fails. The client then has to sign in again.
 		r.Conn.Begin()
 		r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Keep(r.Context(), &r.token.ticket, op) })
 	}
 	return err
 }
 
-// SignOut ends the login whose token the request has. Other credentials stay valid.
+// SignOut ends the login to which the request's token belongs. Other credentials stay valid.
 func (r *Request) SignOut() error {
 	if r.token == nil {
 		return nil
 	}
-	// Not by Try, which would refuse the repeat of a try that has ended the login.
+	// Try would reject the retry of a try that has already ended the login.
 	code := r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.ticket) })
 	if code == galgo.CodeOK {
 		r.Server.tokens.signedOut.add(r.token.ID)

@@ -19,9 +19,11 @@ import (
 )
 
 const (
-	// shortBody is what open routes take, and what takes nothing of the memory budget.
+	// shortBody is the body limit of routes without authentication. A body up to this size reserves
+	// no memory.
 	shortBody = 16 << 10
-	// bodyCopies is what a byte of a body takes of the budget: itself, and what routes make of it.
+	// bodyCopies is the memory to reserve per byte of a body: the body itself, and what routes
+	// decode it to.
 	bodyCopies    = 3
 	pooledBodyMax = 4 << 20
 	budgetWait    = 10 * time.Second
@@ -42,7 +44,8 @@ func (b *body) recycle() {
 	}
 }
 
-// ReadBody reads the whole body, once. The route may change the bytes, and must not keep them or hand them to the node.
+// ReadBody reads the whole body, and may be called once. The route may modify the bytes, but must
+// not keep them or pass them to the node.
 func (r *Request) ReadBody() ([]byte, error) {
 	limit := int64(r.Server.Config.HTTP.MaxRequestSize)
 	if r.Session == nil {
@@ -103,7 +106,7 @@ func (r *Request) MediaType() string {
 	return name
 }
 
-// ReadJSON is ReadBody for a body that must be declared as JSON. It takes a byte order mark off.
+// ReadJSON is ReadBody for a body that must be declared as JSON. It strips a byte order mark.
 func (r *Request) ReadJSON() ([]byte, error) {
 	if kind := r.MediaType(); kind != "application/json" {
 		return nil, Refuse(http.StatusUnsupportedMediaType, "the body has the type %q", kind).Advise("send JSON with Content-Type: application/json, as curl --json does")
@@ -112,7 +115,7 @@ func (r *Request) ReadJSON() ([]byte, error) {
 	return bytes.TrimPrefix(text, []byte("\ufeff")), err
 }
 
-// Decode reads a JSON body into v. It passes over members that v does not have.
+// Decode reads a JSON body into v. It ignores unknown members.
 func (r *Request) Decode(v any) error {
 	text, err := r.ReadJSON()
 	if err != nil {
@@ -121,7 +124,7 @@ func (r *Request) Decode(v any) error {
 	return JSONError(json.Unmarshal(text, v))
 }
 
-// JSONError is the refusal for an error of encoding/json, or nil.
+// JSONError converts an error of encoding/json to an error response. It returns nil for nil.
 func JSONError(err error) error {
 	if err == nil {
 		return nil

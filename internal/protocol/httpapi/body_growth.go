@@ -2,8 +2,8 @@ package httpapi
 
 import "context"
 
-// ReserveGrowth takes n more bytes of the memory budget, for a route that makes much more of a body than its size tells. The
-// route calls it after ReadBody, before it allocates them.
+// ReserveGrowth reserves n more bytes of the memory budget, for a route that decodes a body to much
+// more than its size. The route calls it after ReadBody and before it allocates.
 func (r *Request) ReserveGrowth(n int) error {
 	if n <= shortBody*bodyCopies {
 		return nil

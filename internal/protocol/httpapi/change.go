@@ -7,23 +7,24 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// changing is what an attempt knows of a change.
+// changing is the state of an attempt that changes the metadata.
 type changing struct {
-	key      string // unless the request has one
+	key      string // generated if the request has no Idempotency-Key
 	session  *broker.Session
-	entry    uint64 // of the client table, as Repeat.Entry, under which the change may have run
-	answered bool   // by the log
+	entry    uint64 // the client table entry under which the change may have run
+	answered bool   // the change has committed and returned a result
 }
 
-// Change runs a change of the metadata once, however often the request comes, and returns the payload of its answer. A route
-// makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
+// Change runs a metadata change once, however often the request is retried, and returns the payload
+// of its result. A route makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
 	return r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
 		return r.Conn.Change(r.Context(), s, once, broker.ChangeOf(op, fields))
 	})
 }
 
-// ChangeBy is Change for those that the broker has a function for, as CreateUser. run may be called several times.
+// ChangeBy is Change for a change that has its own broker method, such as CreateUser. run may be
+// called several times.
 func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
 	a, err := r.beginAttempt()
 	if err != nil {
@@ -46,7 +47,7 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Res
 	return payload, err
 }
 
-// try runs the change, unless the client table has dropped the entry that would recognise it.
+// try runs the change, unless the client table has evicted the entry that would detect a duplicate.
 func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repeat) metadata.Response) metadata.Response {
 	if c.entry != 0 && c.entry != once.Entry {
 		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
@@ -69,7 +70,7 @@ func (r *Request) resultOf(answer *metadata.Response, code galgo.Code) ([]byte, 
 		if err != nil {
 			return nil, err
 		}
-		if code == galgo.CodeRequestAlreadyApplied { // only a success is too long to be kept
+		if code == galgo.CodeRequestAlreadyApplied { // only successful results are too long for the client table
 			e := r.refusal(code, "")
 			e.Reason = "the request came before and succeeded; its answer is not kept"
 			return nil, e

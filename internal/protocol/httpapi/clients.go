@@ -8,14 +8,14 @@ import (
 	"galgo"
 )
 
-// Client is what a login says of its software. Its token carries that to the later requests.
+// Client identifies the client software, as given at login. The token carries it to later requests.
 type Client struct {
 	Version string `json:"version,omitempty"`
 	Context string `json:"context,omitempty"`
 }
 
-// releasedRust are the versions of the Rust SDK, which is inside those for Python, C++ and PHP, that repeat any request after
-// any 5xx.
+// releasedRust lists the versions of the Rust SDK that retry any request after any 5xx. The SDKs
+// for Python, C++ and PHP wrap it.
 var releasedRust = []string{"0.8.0", "0.9.0", "0.10.0", "0.11.0"}
 
 // adapt changes a status that the client would misread.
@@ -23,9 +23,9 @@ func (c Client) adapt(e *Error) *Error {
 	adapted := *e
 	switch {
 	case e.Status > http.StatusInternalServerError && c.Context == "csharp-sdk" && strings.HasPrefix(c.Version, "0.8"):
-		adapted.Status = http.StatusInternalServerError // it takes 501 to 599 for success
+		adapted.Status = http.StatusInternalServerError // this SDK treats 501 to 599 as success
 	case e.Code == galgo.CodeTransientNotCommitted && c.Context == "" && slices.Contains(releasedRust, c.Version):
-		adapted.Status = http.StatusConflict // a load balancer may take its repeat to a node that cannot recognise it
+		adapted.Status = http.StatusConflict // prevents a retry, which a load balancer may send to a node that cannot recognise it
 	}
 	return &adapted
 }

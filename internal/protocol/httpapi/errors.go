@@ -13,16 +13,16 @@ import (
 	"galgo"
 )
 
-// Error is a refusal, and the JSON body that tells it. Clients of Apache Iggy read the first four members.
+// Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
 type Error struct {
 	ID     uint32 `json:"id"`     // Code, or Status if there is none
-	Word   string `json:"code"`   // the same in snake_case
-	Reason string `json:"reason"` // what is wrong, with which thing
-	Field  string `json:"field"`  // of the request; empty if it is about none
+	Word   string `json:"code"`   // the name of ID, in snake_case
+	Reason string `json:"reason"` // what is wrong, and with which resource
+	Field  string `json:"field"`  // the request field at fault, if any
 	Next   string `json:"next"`   // what to do
 
 	Status int        `json:"-"`
-	Code   galgo.Code `json:"-"` // 0 for a refusal of HTTP itself
+	Code   galgo.Code `json:"-"` // 0 for an error of HTTP itself
 }
 
 func (e *Error) Error() string { return e.Reason + "; " + e.Next }
@@ -33,17 +33,17 @@ func (e *Error) Advise(next string) *Error {
 	return e
 }
 
-// reasonMax bounds what a refusal quotes of a request.
+// reasonMax limits a reason, which may quote the request.
 const reasonMax = 1000
 
-// Refuse is a refusal that has no code of the broker.
+// Refuse returns an error that has no broker code.
 func Refuse(status int, format string, args ...any) *Error {
 	word := strings.ReplaceAll(strings.ToLower(http.StatusText(status)), " ", "_")
 	reason := fmt.Sprintf("%.*s", reasonMax, fmt.Sprintf(format, args...))
 	return &Error{ID: uint32(status), Word: word, Reason: reason, Next: "correct the request", Status: status}
 }
 
-// Invalid is the refusal of a field or a parameter.
+// Invalid returns the 400 error for a field or a parameter.
 func Invalid(field, format string, args ...any) *Error {
 	e := Refuse(http.StatusBadRequest, format, args...)
 	e.Field = field
@@ -52,7 +52,7 @@ func Invalid(field, format string, args ...any) *Error {
 
 var wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 
-// Coded is the refusal for a code of the broker.
+// Coded returns the error for a broker code.
 func Coded(code galgo.Code, format string, args ...any) *Error {
 	e, m := Refuse(statusOf(code), format, args...), meanings[code]
 	e.Code, e.ID, e.Word = code, uint32(code), strings.ToLower(wordStart.ReplaceAllString(code.String(), "${1}_$2"))
@@ -60,11 +60,11 @@ func Coded(code galgo.Code, format string, args ...any) *Error {
 	return e
 }
 
-// meaning is what a code is over HTTP. Codes without one are 400.
+// meaning describes a broker code in HTTP. Codes without a status are 400.
 type meaning struct {
 	status  int
 	field   string
-	missing string // the wildcard that names what does not exist
+	missing string // the path wildcard that names the missing resource
 	reason  string // in place of the code's own text
 	next    string
 }
@@ -130,7 +130,8 @@ func busy() *Error {
 	return Coded(galgo.CodeTransientNotAccepted, "%s", meanings[galgo.CodeTransientNotAccepted].reason)
 }
 
-// Refusal is the *Error for a code, with the things of the path; nil for CodeOK.
+// Refusal returns the *Error for a code, naming the resources in the request's path. It returns nil
+// for CodeOK.
 func (r *Request) Refusal(code galgo.Code) error {
 	if code == galgo.CodeOK {
 		return nil
@@ -155,7 +156,7 @@ func (r *Request) refusal(code galgo.Code, detail string) *Error {
 	return Coded(code, "%s%s", things, cmp.Or(detail, m.reason, code.Text()))
 }
 
-// asError is the refusal for what a route returned, or nil.
+// asError converts what a route returned to an error response. It returns nil for nil.
 func (r *Request) asError(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok || err == nil {
 		return e
@@ -170,7 +171,7 @@ func (r *Request) asError(err error) *Error {
 	return r.refusal(galgo.CodeError, "a fault of the server")
 }
 
-// counted is the code under which the counters have the answer. e may be nil.
+// counted returns the code under which metrics count the response. e may be nil.
 func (e *Error) counted() galgo.Code {
 	if e == nil {
 		return galgo.CodeOK
@@ -179,7 +180,7 @@ func (e *Error) counted() galgo.Code {
 }
 
 func writeError(w http.ResponseWriter, e *Error) {
-	text, _ := json.Marshal(e) // texts and numbers
+	text, _ := json.Marshal(e) // strings and numbers always encode
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(text)+1))

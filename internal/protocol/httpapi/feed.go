@@ -10,17 +10,20 @@ import (
 	"time"
 )
 
-// Feeder writes an answer that has no end of its own, a step at a time.
+// Feeder writes an unbounded streaming response, one step at a time.
 type Feeder interface {
-	// Step writes what there is to tell. It runs at the beginning and after each Wake, never twice at a time. An error ends the
-	// answer. The request is not the one that the route got: of the headers it has the credentials only.
+	// Step writes the available data. It runs at the start and after each Wake, never concurrently.
+	// An error ends the response. The request is a copy of the route's, whose only header is
+	// Authorization.
 	Step(*Request) error
-	// End is called once, last. why is what the client should be told; nil if it is gone.
+	// End is called once, after the last step. why is the error for the client, or nil if it has
+	// disconnected.
 	End(r *Request, why *Error)
 }
 
-// Feed runs a Feeder. Thousands of feeds may be idle, so one has a goroutine with a deep stack only during a step, and over
-// HTTP/1 it takes its connection away from net/http, which would keep two goroutines and three buffers for it.
+// Feed runs a Feeder. Thousands of feeds may be idle, so a feed has a goroutine with a deep stack
+// only during a step. Over HTTP/1 it hijacks the connection, for which net/http would keep two
+// goroutines and three buffers.
 type Feed struct {
 	r      *Request
 	route  Route
@@ -32,7 +35,7 @@ type Feed struct {
 	open, running, woken bool
 }
 
-// Wake has a step run soon. Any goroutine may call it at any time; it does not block.
+// Wake schedules a step. Any goroutine may call it at any time; it does not block.
 func (f *Feed) Wake() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,12 +72,12 @@ func (f *Feed) setOpen(open bool) {
 	f.open = open
 }
 
-// Serve answers r with status 200 and what the feeder writes. The route returns after it. The feed may go on then; the server
-// ends it and waits for it when it stops.
+// Serve responds with status 200 and the feeder's output. The route must return after it. The feed
+// may outlive the route; the server ends it and waits for it at shutdown.
 func (f *Feed) Serve(r *Request, contentType string, feeder Feeder) {
 	r.Unburden()
 	r.w.Header().Set("Content-Type", contentType)
-	r.w.Header().Set("X-Accel-Buffering", "no") // or nginx holds the events back
+	r.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
 	f.route = Route{Pattern: r.Pattern, Open: true, Serve: feeder.Step}
 	if r.Method == http.MethodHead {
 		feeder.End(r, nil)
@@ -93,7 +96,8 @@ func (f *Feed) Serve(r *Request, contentType string, feeder Feeder) {
 	}
 }
 
-// begin runs the first step. cut is for a step that outlasts the stop of the server.
+// begin runs the first step. cut aborts a step that is still running after the shutdown grace
+// period.
 func (f *Feed) begin(cut func()) (forget func() bool) {
 	f.setOpen(true)
 	f.Wake()
@@ -101,7 +105,7 @@ func (f *Feed) begin(cut func()) (forget func() bool) {
 }
 
 func (f *Feed) serveBare(conn net.Conn, feeder Feeder, forget func() bool) {
-	_, _ = conn.Read(make([]byte, 1)) // the client has nothing more to say: this returns when either side ends
+	_, _ = conn.Read(make([]byte, 1)) // the client sends nothing more, so this returns when either side closes
 	f.end(feeder)
 	forget()
 	conn.Close()
@@ -116,13 +120,14 @@ func (f *Feed) end(feeder Feeder) {
 	f.r.release()
 }
 
-// takeConnection writes the head of an answer that ends with its connection. It returns nil where that cannot be, as in HTTP/2.
+// takeConnection hijacks the connection and writes the head of a response that ends when the
+// connection closes. It returns nil if that is not possible, as in HTTP/2.
 func (r *Request) takeConnection() net.Conn {
 	if r.ContentLength != 0 || !r.Server.serving.TryAcquire(1) {
 		return nil
 	}
 	head := bytes.NewBufferString("HTTP/1.1 200 OK\r\nConnection: close\r\n")
-	_ = r.w.Header().Write(head) // a buffer takes everything
+	_ = r.w.Header().Write(head) // writing to a buffer cannot fail
 	head.WriteString("\r\n")
 	conn, _, err := http.NewResponseController(r.w).Hijack()
 	if err != nil {
@@ -137,7 +142,8 @@ func (r *Request) takeConnection() net.Conn {
 	return conn
 }
 
-// forFeed is a copy that keeps no more of net/http alive than it needs.
+// forFeed returns a copy of the request that keeps as little of net/http's memory alive as
+// possible.
 func (r *Request) forFeed(ctx context.Context, w http.ResponseWriter) *Request {
 	c := *r
 	c.Request, c.w = r.WithContext(ctx), w
@@ -145,7 +151,7 @@ func (r *Request) forFeed(ctx context.Context, w http.ResponseWriter) *Request {
 	return &c
 }
 
-// bareWriter writes the body of an answer to its connection.
+// bareWriter writes a response body to a hijacked connection.
 type bareWriter struct {
 	net.Conn
 	broken bool
@@ -155,7 +161,7 @@ func (w *bareWriter) Header() http.Header { return http.Header{} }
 func (w *bareWriter) WriteHeader(int)     {}
 func (w *bareWriter) Flush()              {}
 
-// Write writes nothing behind a write that broke off.
+// Write fails after any earlier failed write, which may have been partial.
 func (w *bareWriter) Write(b []byte) (int, error) {
 	if w.broken {
 		return 0, io.ErrClosedPipe

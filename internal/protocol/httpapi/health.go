@@ -21,12 +21,12 @@ const (
 	idleTime       = 30 * time.Second
 )
 
-// Status is the answer to a health request: OK, or what the node waits for.
+// Status is the response to a health probe: OK, or what the node waits for.
 type Status struct {
 	OK       bool     `json:"ok"`
 	Phase    string   `json:"phase"`
 	WaitsFor []string `json:"waits_for,omitempty"`
-	// Warnings need a person, and are no reason to send clients elsewhere.
+	// Warnings need an operator's attention, but are no reason to route clients elsewhere.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -34,12 +34,12 @@ type Status struct {
 type Health interface {
 	// Live reports whether the process works. If it does not, it should be restarted.
 	Live(ctx context.Context) Status
-	// Ready reports whether the node serves, and everything that is read here is current.
+	// Ready reports whether the node serves clients and its reads are up to date.
 	Ready(ctx context.Context) Status
 }
 
-// Serve answers /livez, /readyz and /metrics on a listener until ctx ends. It then closes the listener and
-// returns nil.
+// Serve serves /livez, /readyz and /metrics on a listener until ctx ends. It then closes the
+// listener and returns nil.
 func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, guard *OriginGuard, log *slog.Logger) error {
 	server := &http.Server{
 		Handler: guard.protect(handler(h, metrics)), MaxHeaderBytes: headerMax, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime,

@@ -16,7 +16,8 @@ import (
 	"galgo/internal/metadata"
 )
 
-// issuerUsersInterval is how often a node looks for users whom an issuer names and who did not exist before.
+// issuerUsersInterval is how often a node checks whether the user of a trusted issuer has been
+// created.
 const issuerUsersInterval = time.Second
 
 // issuerUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
@@ -25,7 +26,7 @@ type issuerUsers struct {
 	log *slog.Logger
 
 	mu    sync.Mutex
-	path  string // of the file; empty: they are kept in memory only
+	path  string // empty: the users are kept only in memory
 	first []issuerUser
 }
 
@@ -35,7 +36,8 @@ type issuerUser struct {
 	Born   uint64 `json:"created_at_op"`
 }
 
-// KeepIssuerUsers has the users of trusted issuers kept in a file, and reads it. Call it before Serve.
+// KeepIssuerUsers loads the users of trusted issuers from a file, and stores them there from now
+// on. Call it before Serve.
 func (s *Server) KeepIssuerUsers(path string) error {
 	u := &s.issuerUsers
 	u.path = path
@@ -52,7 +54,8 @@ func (s *Server) KeepIssuerUsers(path string) error {
 	return nil
 }
 
-// watchIssuerUsers notes the users when they appear, and not only when a token comes, until stop is called.
+// watchIssuerUsers records each issuer's user as soon as it exists, rather than at the first token,
+// until stop is called.
 func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 	byID := slices.DeleteFunc(slices.Clone(s.issuers), func(i *issuer) bool { return i.Username != "" })
 	if len(byID) == 0 {
@@ -82,7 +85,8 @@ func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 	return func() { cancel(); watching.Wait() }
 }
 
-// isFirst reports whether no other user was seen under the id before, and remembers this one if so.
+// isFirst reports whether actor is the first user seen under its id for this issuer, and records it
+// if so.
 func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

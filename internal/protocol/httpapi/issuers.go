@@ -23,7 +23,7 @@ const (
 	keySetMax   = 1 << 20
 	keySetTime  = 5 * time.Second  // for a fetch
 	keySetPause = 10 * time.Second // between fetches: anybody can send a token that names an unknown key
-	keySetLife  = 10 * time.Minute // after which a key that the issuer has withdrawn is refused
+	keySetLife  = 10 * time.Minute // after this time, a key that the issuer has withdrawn is rejected
 )
 
 var issuerAlgorithms = []jose.SignatureAlgorithm{
@@ -78,7 +78,8 @@ func (s *keySet) verifies(token *jwt.JSONWebToken) bool {
 	})
 }
 
-// update fetches the keys, unless that was just tried, and returns the newest that there are.
+// update fetches the keys, unless that was tried within keySetPause, and returns the newest key
+// set.
 func (i *issuer) update(s *Server) *keySet {
 	i.fetching.Lock()
 	defer i.fetching.Unlock()
@@ -115,7 +116,7 @@ func fetchKeys(ctx context.Context, address string) (*keySet, error) {
 	}
 	set := &keySet{fetched: time.Now()}
 	for _, text := range listed.Keys {
-		// RFC 7517, section 5: keys of unknown types are passed over.
+		// RFC 7517, section 5: keys of unknown types are ignored.
 		if k := new(jose.JSONWebKey); k.UnmarshalJSON(text) == nil && k.IsPublic() && k.Use != "enc" {
 			set.keys = append(set.keys, *k)
 		}

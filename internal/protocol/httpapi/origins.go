@@ -20,7 +20,7 @@ import (
 // name that this server does not have.
 type OriginGuard struct {
 	origins []string // from http.cors.allowed_origins, without *
-	hosts   []string // names under which the configuration says that this server is reached
+	hosts   []string // the host names of this server, according to the configuration
 }
 
 // NewOriginGuard returns the guard for a configuration.
@@ -60,7 +60,8 @@ func allowedOrigins(c *config.Config) []string {
 	return origins
 }
 
-// Check refuses a request that comes from a page which is not allowed. Programs send no Origin, and may use any Host.
+// Check rejects a request from a web page that is not allowed. Other programs send no Origin, and
+// may use any Host.
 func (g *OriginGuard) Check(r *http.Request) error {
 	origin := strings.ToLower(r.Header.Get("Origin"))
 	switch {
@@ -99,7 +100,7 @@ func (g *OriginGuard) allowsOrigin(origin string, r *http.Request) bool {
 	return g.isOwnHost(r) || page.Scheme == "https" && page.Port() == ""
 }
 
-// privateSuffixes end names that nobody can register in the public DNS.
+// privateSuffixes are domains that cannot be registered in the public DNS.
 var privateSuffixes = []string{".localhost", ".local", ".internal", ".home.arpa", ".svc"}
 
 // isOwnHost reports whether Host is safe from DNS rebinding. Under TLS it is, as the browser has checked the certificate.
@@ -140,7 +141,7 @@ func hostName(address string) string {
 	return strings.TrimSuffix(strings.ToLower(host), ".")
 }
 
-// protect refuses what the guard refuses before next sees it.
+// protect runs Check before next.
 func (g *OriginGuard) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if refusal, ok := g.Check(r).(*Error); ok {

@@ -5,15 +5,17 @@ import (
 	"galgo/internal/broker"
 )
 
-// polledRange is the messages that a poll has committed.
+// polledRange is the range of messages that a poll has auto-committed.
 type polledRange struct {
 	first uint64
 	count uint32
 }
 
-// Poll polls a partition. The messages are valid until the next Poll, Query or Unburden, or the end of the route.
+// Poll polls a partition. The messages are valid until the next Poll, Query or ReleaseMemory, or
+// the end of the route.
 //
-// A poll that commits is a write: its repeat gets the messages of the first request, not those behind them.
+// A poll with auto commit is a write: its retry gets the same messages as the first request, not
+// the following ones.
 func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
 	r.Unburden()
 	if p.Commit {

@@ -1,10 +1,11 @@
 package httpapi
 
-// answerWeight is how many bytes of a remembered answer weigh as much on a shelf as a write does.
+// responseWeight is how many bytes of a cached response count as one unit of cache weight.
 const answerWeight = 256
 
-// Remember runs a write that the log cannot recognise when it comes again, and returns its answer, which must not be changed.
-// Once it has succeeded, its repeats at this node get that answer and do not run. It counts as the one write of the request.
+// RunOnce runs a write that the replicated state cannot deduplicate, and returns its response,
+// which must not be modified. After a success, retries at this node get the cached response and do
+// not run. It counts as the request's one write.
 func (r *Request) Remember(write func() (answer []byte, _ error)) ([]byte, error) {
 	a, err := r.beginAttempt()
 	if err != nil {

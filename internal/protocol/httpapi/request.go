@@ -13,25 +13,26 @@ type Request struct {
 	*http.Request
 	Server *Server
 	Conn   *broker.Conn
-	// Who asks, and a session of a guest for reads, polls and offsets. Session is nil on an open route.
+	// Who is the authenticated caller. Session serves its reads, polls and offset writes; it is not
+	// replicated, and is nil on an open route.
 	Who     broker.Identity
 	Session *broker.Session
-	// Client is what the login said of the software.
+	// Client is the client software, as given at login.
 	Client Client
 
 	w         http.ResponseWriter
 	answering bool
-	status    int     // of the answer, for its trace
-	token     *claims // nil unless the credentials are a token of a login
-	checkedAt uint64  // op of the metadata at which the credentials held
-	withheld  bool    // a refusal was written in the place of the answer
+	status    int     // of the response, for its trace
+	token     *claims // nil unless the credentials are a login token
+	checkedAt uint64  // metadata op at which the credentials were last valid
+	withheld  bool    // an error was written instead of the route's response
 	body      body
 	attempt   *attempt
 	query     *broker.Query
 	messages  *broker.Messages
 }
 
-// Identifier reads a wildcard of the path: digits are an id, all else a name.
+// Identifier parses a path wildcard: digits are an id, anything else is a name.
 func (r *Request) Identifier(wildcard string) (galgo.Identifier, error) {
 	id, err := galgo.ParseIdentifier(r.PathValue(wildcard))
 	if err != nil {
@@ -40,8 +41,9 @@ func (r *Request) Identifier(wildcard string) (galgo.Identifier, error) {
 	return id, nil
 }
 
-// Try runs a call of the broker that may be repeated, until the node takes it or some seconds have passed. Behind a load
-// balancer the client may have just made a thing or a right at another node, so this node catches up before it refuses.
+// Try runs a broker call that is safe to retry, until the node accepts it or a few seconds have
+// passed. Behind a load balancer the client may have just created a resource or a permission
+// through another node, so this node catches up before it returns 404 or 403.
 func (r *Request) Try(call func() galgo.Code) galgo.Code {
 	checked := func() galgo.Code {
 		if !r.stillSignedIn() {
@@ -66,8 +68,9 @@ func (r *Request) Try(call func() galgo.Code) galgo.Code {
 	})
 }
 
-// Query begins to read the metadata, with all that any node had acknowledged when the request came. The query holds a share of
-// the memory budget until the next Query, Poll or Unburden, or the end of the route.
+// Query starts a metadata read that includes every change acknowledged by any node before the
+// request. The query holds part of the memory budget until the next Query, Poll or ReleaseMemory,
+// or the end of the route.
 func (r *Request) Query() (*broker.Query, error) {
 	r.Unburden()
 	code := r.Try(func() (code galgo.Code) {
@@ -83,8 +86,9 @@ func (r *Request) Query() (*broker.Query, error) {
 	return r.query, r.Refusal(code)
 }
 
-// Unburden gives back what the request holds of the memory budget: the last query, the last polled messages and the share of
-// the body. A request holds nothing while it waits for more, or two could wait for each other.
+// ReleaseMemory returns the request's reservations to the memory budget: those of the last query,
+// the last polled messages and the body. A request must hold none while it waits for more, or two
+// requests could deadlock.
 func (r *Request) Unburden() {
 	if r.query != nil {
 		r.query.Done()

@@ -16,21 +16,24 @@ import (
 
 const anyPath = "/"
 
-// Route is a method and a path, and what answers them.
+// Route is a method and a path, with their handler.
 type Route struct {
-	// Pattern is as for http.ServeMux, with a method. Refusals name the wildcards {stream}, {topic}, {partition}, {group},
-	// {user} and {token}.
+	// Pattern is as for http.ServeMux, with a method. Error responses quote the wildcards {stream},
+	// {topic}, {partition}, {group}, {user} and {token}.
 	Pattern string
-	// Kind is what the request is counted as.
+	// Kind is the request's category in metrics.
 	Kind broker.Kind
-	// Uncounted leaves the request out of counters and traces: files, probes, and streams whose duration says nothing.
+	// Uncounted excludes the request from metrics and traces: files, probes, and streams, whose
+	// duration is meaningless.
 	Uncounted bool
 	// Open routes need no credentials, and take short bodies only.
 	Open bool
-	// NamedOrigins refuses the pages that the OriginGuard does not allow, whatever their credentials.
+	// NamedOrigins rejects web pages that the OriginGuard does not allow, even with valid
+	// credentials.
 	NamedOrigins bool
-	// Serve writes the answer, or returns the refusal: an *Error or a *galgo.Error. An error after the answer has begun cuts
-	// the connection, so that the client does not take a part for the whole.
+	// Serve writes the response, or returns an *Error or a *galgo.Error. An error after the
+	// response has begun aborts the connection, so that the client does not mistake a partial
+	// response for a complete one.
 	Serve func(*Request) error
 }
 
@@ -42,10 +45,10 @@ func (s *Server) Handle(routes ...Route) {
 	}
 }
 
-// Patterns are those of all routes.
+// Patterns returns the patterns of all routes.
 func (s *Server) Patterns() []string { return slices.Clone(s.patterns) }
 
-// ServeHTTP answers a request.
+// ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !s.serving.TryAcquire(1) {
 		writeError(w, busy())
@@ -54,7 +57,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer s.serving.Release(1)
 	control := http.NewResponseController(w)
 	if r.ContentLength != 0 {
-		_ = control.SetReadDeadline(time.Now().Add(StallTime)) // fails only where there is no connection
+		_ = control.SetReadDeadline(time.Now().Add(StallTime)) // fails only if there is no connection
 	}
 	defer func() { _ = control.SetWriteDeadline(time.Now().Add(StallTime)) }() // for what net/http still has to write
 	w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -67,7 +70,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
-// RoutesAt returns the patterns of the routes that answer at a path.
+// RoutesAt returns the patterns of the routes that match a path.
 func (s *Server) RoutesAt(path string) []string {
 	_, patterns := s.match(&url.URL{Path: path})
 	return patterns
@@ -99,7 +102,7 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	refusal := r.asError(r.run(route))
 	code := refusal.counted()
 	if refusal != nil && refusal.Status >= http.StatusInternalServerError {
-		r.endAttempt(false) // before the refusal leaves: its repeat may follow at once
+		r.endAttempt(false) // before the error is sent, because the retry may follow at once
 	}
 	cut := refusal != nil && r.answering
 	if refusal != nil && !cut {
@@ -109,7 +112,8 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	}
 	r.count(route, begun, code)
 	if r.attempt != nil {
-		// The context is read first: after the flush a client may close because it has its answer.
+		// The context is checked first: after the flush, a client may close because it has its
+		// response.
 		r.endAttempt(!cut && r.Context().Err() == nil && r.Flush() == nil)
 	}
 	if cut {
@@ -117,8 +121,8 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// count counts and traces a request. One whose credentials are refused counts as a login, so that no route hides the guessing
-// of passwords.
+// count records a request in metrics and traces. A request with rejected credentials counts as a
+// login, so that password guessing is visible on every route.
 func (r *Request) count(route *Route, begun time.Time, code galgo.Code) {
 	served := broker.Served{Kind: route.Kind, Begun: begun, Code: code}
 	if !route.Open && r.Session == nil && !code.Retriable() {
@@ -133,7 +137,8 @@ func (r *Request) count(route *Route, begun time.Time, code galgo.Code) {
 	r.Conn.Served(served)
 }
 
-// run turns a panic of a route into an error: routes own no state of the node, and its other clients can go on.
+// run runs a route and turns its panic into an error. Routes own no state of the node, so it can
+// keep serving other clients.
 func (r *Request) run(route *Route) (err error) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -19,24 +19,25 @@ import (
 // Part is the messages of a request that go to one partition.
 type Part struct {
 	Partitioning galgo.Partitioning
-	// Build returns a batch that passes ValidateProduced, in memory of its own. It is called again for each repeat, since the
-	// node keeps and changes what it is given.
+	// Build returns a newly allocated batch that passes ValidateProduced. It is called again for
+	// each retry, because the node keeps and modifies the batch.
 	Build func() (batch.Batch, error)
 }
 
-// Stored says where a part is.
+// Stored says where a part was stored.
 type Stored struct {
 	broker.Place
 	Base uint64 // offset of its first message
 }
 
-// sending is what an attempt knows of a send. A repeat goes to the same partitions under the same numbers.
+// sending is the state of an attempt that sends messages. A retry goes to the same partitions under
+// the same request numbers.
 type sending struct {
 	partitions uint32 // of the topic, at the first try
 	parts      []sentPart
 	client     galgo.ClientID
 	number     uint64  // of the first part
-	sender     *sender // nil with a key
+	sender     *sender // nil if the request has an Idempotency-Key
 }
 
 type sentPart struct {
@@ -49,14 +50,15 @@ func (s *sending) storedAny() bool {
 	return slices.ContainsFunc(s.parts, func(p sentPart) bool { return p.done })
 }
 
-// sender numbers sends without a key, one request at a time, as a connection of the binary protocol does. A client id for each
-// send would push those with a key out of what partitions remember.
+// sender is a reusable producer identity for sends without an Idempotency-Key. It numbers them, one
+// request at a time, as a connection of the binary protocol does. A new client id per send would
+// evict the keyed sends from the partitions' producer tables.
 type sender struct {
 	client galgo.ClientID
 	used   uint64
 }
 
-// senders are those that no attempt has. There are as many as requests were sending at a time.
+// senders is the pool of unused senders. It grows to the peak number of concurrent sends.
 type senders struct {
 	mu   sync.Mutex
 	free []*sender
@@ -81,8 +83,9 @@ func (p *senders) put(s *sender) {
 	p.free = append(p.free, s)
 }
 
-// Send stores messages once, however often the request comes. split is told how many partitions the topic has, and must return
-// the same parts for the same request and count, at least one. All parts are built before any is sent, and then sent at the same time.
+// Send stores messages once, however often the request is retried. split gets the topic's partition
+// count. It must return at least one part, and the same parts for the same request and count. All
+// parts are built before any is sent, and then sent concurrently.
 func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uint32) []Part) ([]Stored, error) {
 	a, err := r.beginAttempt()
 	if err != nil {
@@ -116,7 +119,8 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uin
 	return nil, r.sendRefusal(code, stored)
 }
 
-// sendRefusal says what was stored in spite of the refusal.
+// sendRefusal returns the error of a send, which lists the partitions that stored their part
+// nevertheless.
 func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	e := r.refusal(code, "")
 	if code == partition.KeyReused {
@@ -134,7 +138,7 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	return e
 }
 
-// placeParts checks the right, and chooses the partitions and the numbers of a new send.
+// assignParts checks the permission, and chooses the partitions and request numbers of a new send.
 func (r *Request) placeParts(stream, topic galgo.Identifier, split func(uint32) []Part) ([]Part, galgo.Code) {
 	to, code := r.Conn.Destination(r.Session, stream, topic, galgo.Balanced())
 	if code != galgo.CodeOK {
@@ -144,15 +148,16 @@ func (r *Request) placeParts(stream, topic galgo.Identifier, split func(uint32) 
 	s := sending{partitions: to.Partitions(), parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
-			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that knows the key
+			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
 		}
 		if s.parts[i].Place, code = to.Choose(p.Partitioning); code != galgo.CodeOK {
 			return nil, code
 		}
 	}
 	if a.keyed {
-		// A partition compares no bytes. So the id covers all that decides about them, or a node that has not seen the key would
-		// acknowledge other messages without storing them.
+		// A partition detects duplicates by client id and number, not by content. So the id covers
+		// everything that determines the content. Otherwise a node that has not seen the key would
+		// acknowledge different messages without storing them.
 		s.client = broker.Guest(&r.Who, fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitions)).Client
 		if len(parts) <= partition.KeyedPartsMax && r.Conn.Level() >= schema.Level3 {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
@@ -166,7 +171,8 @@ func (r *Request) placeParts(stream, topic galgo.Identifier, split func(uint32) 
 	return parts, galgo.CodeOK
 }
 
-// sendParts tries once to store the parts that are not known to be stored. An error is that of a part that cannot be built.
+// sendParts makes one try to store the parts that are not yet known to be stored. It returns an
+// error if a part cannot be built.
 func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 	s := &r.attempt.send
 	batches := make([]batch.Batch, len(parts))
@@ -179,7 +185,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 			return galgo.CodeInvalidCommand, err
 		}
 		if limit := r.Server.Config.MessageBus.MaxMessageSize; wire.HeaderSize+wire.PollPrefixSize+len(batches[i]) > int(limit) {
-			// Clients of the binary protocol could not poll it.
+			// Clients of Iggy's binary protocol could not poll the batch.
 			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")
 		}
 	}
@@ -204,7 +210,7 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 		case reply.Code == galgo.CodeTransientNotCommitted, reply.Code == galgo.CodeRequestAlreadyApplied:
 			p.open = true
 		case reply.Code == galgo.CodePartitionNotFound:
-			p.open = false // whatever it had is gone
+			p.open = false // anything that the partition stored was deleted with it
 		}
 		if !p.done && worst != galgo.CodeTransientNotCommitted {
 			worst = reply.Code
@@ -213,7 +219,7 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 	return worst
 }
 
-// handOver gives the node the batches that are not nil, and waits for all replies.
+// submit passes the non-nil batches to the node, and waits for all replies.
 func (r *Request) handOver(batches []batch.Batch) ([]partition.SendReply, bool) {
 	s, conn, charge := &r.attempt.send, r.Conn, r.body.charge
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
@@ -238,7 +244,7 @@ func (r *Request) handOver(batches []batch.Batch) ([]partition.SendReply, bool) 
 		}
 	}, func([]partition.SendReply) { conn.Release(charge) })
 	if !ok {
-		r.body.charge = 0 // the node still has the messages
+		r.body.charge = 0 // the node still holds the messages; the callback above releases the memory
 	}
 	return replies, ok
 }

@@ -24,20 +24,21 @@ import (
 const (
 	requestHeaderMax  = 32 << 10
 	requestHeaderTime = 10 * time.Second
-	// keepAliveTime is above the 60 to 90 s after which usual proxies and clients close an idle connection. If the server
-	// closed first, a write could be on its way.
+	// keepAliveTime exceeds the 60 to 90 s after which common proxies and clients close an idle
+	// connection. If the server closed first, it could race with a write request.
 	keepAliveTime = 2 * time.Minute
-	streamsMax    = 64 // requests at a time on a connection of HTTP/2
+	streamsMax    = 64 // concurrent requests per HTTP/2 connection
 	stopGrace     = 2 * time.Second
 
-	// StallTime is how long a client may take for its body, and for each piece of an answer.
+	// StallTime is how long a client may take to send its body, and to read each piece of a
+	// response.
 	StallTime = 30 * time.Second
 )
 
 // Server serves the HTTP clients of a broker.
 type Server struct {
 	Broker *broker.Broker
-	Config *config.Config // not to be changed
+	Config *config.Config // read-only
 	Log    *slog.Logger
 
 	mux         http.ServeMux
@@ -68,20 +69,21 @@ func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
 	return s
 }
 
-// Stopping ends when the server begins to stop. Routes that wait or stream end their answers then.
+// Stopping returns a context that ends when shutdown begins. Routes that wait or stream end their
+// responses then.
 func (s *Server) Stopping() context.Context { return s.stopping }
 
-// Open is how many connections are open.
+// Open returns the number of open connections.
 func (s *Server) Open() int { return int(s.open.Load()) }
 
-// ServesConsole reports whether the configuration asks for the console.
+// ServesConsole reports whether the configuration enables the console.
 func (s *Server) ServesConsole() bool {
 	h := &s.Config.HTTP
 	return h.Console == "on" || h.Console == "auto" && (s.loopback || h.WebUI)
 }
 
-// Serve answers requests until ctx ends or the listener fails, and returns when no route runs any more. It closes the
-// listener. secure is nil for plain HTTP.
+// Serve serves requests until ctx ends or the listener fails, and returns when all routes have
+// returned. It closes the listener. secure is nil for plain HTTP.
 func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) error {
 	defer s.Broker.Serve()()
 	defer s.watchIssuerUsers(ctx)()
@@ -103,10 +105,10 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	s.stop()
 	grace, cancel := context.WithTimeout(requests, stopGrace)
 	defer cancel()
-	_ = server.Shutdown(grace) // what has not ended by then is cut off
+	_ = server.Shutdown(grace) // requests still running after the grace period are aborted
 	server.Close()
 	abort()
-	_ = s.serving.Acquire(context.Background(), math.MaxInt64) // for good: no route begins any more
+	_ = s.serving.Acquire(context.Background(), math.MaxInt64) // never released, so that no further route starts
 	if ctx.Err() != nil && errors.Is(err, net.ErrClosed) {
 		return nil
 	}
@@ -115,7 +117,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 
 func (s *Server) withCORS() http.Handler {
 	c := &s.Config.HTTP.CORS
-	if !c.Enabled || len(c.Origins) == 0 { // the library takes an empty list for *
+	if !c.Enabled || len(c.Origins) == 0 { // the library treats an empty list as *
 		return s
 	}
 	return cors.New(cors.Options{

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// shelf keeps attempts for their repeats. When it is full it drops the oldest of a user who has more than the average, so
-// that a busy user does not make it forget the writes of the others.
+// attemptCache keeps attempts for their retries. When it is full, it evicts the oldest attempt of a
+// user with at least the average weight, so that a busy user cannot evict the writes of others.
 type shelf struct {
 	order  list.List // of *attempt, oldest first
 	byName map[digest][]shelved
@@ -19,7 +19,7 @@ type userShelf struct {
 	weight int
 }
 
-// shelved is where an attempt is in the order of all and in that of its user.
+// cacheEntry is an attempt's position in the global order and in its user's order.
 type shelved struct{ ofAll, ofUser *list.Element }
 
 func (s *shelf) put(a *attempt, life time.Duration) {
@@ -41,7 +41,8 @@ func (s *shelf) put(a *attempt, life time.Duration) {
 	}
 }
 
-// aboveAverage returns the shelf of a user who has at least the average weight. The shelf must not be empty.
+// aboveAverage returns the entries of a user with at least the average weight. The cache must not
+// be empty.
 func (s *shelf) aboveAverage() *userShelf {
 	for _, u := range s.byUser {
 		if u.weight >= s.weight/len(s.byUser) {
@@ -51,7 +52,7 @@ func (s *shelf) aboveAverage() *userShelf {
 	panic("httpapi: the weights of a shelf do not add up")
 }
 
-// trim drops what has expired.
+// expire drops the expired attempts.
 func (s *shelf) trim() {
 	for s.order.Len() > 0 {
 		oldest := s.order.Front().Value.(*attempt)

@@ -10,7 +10,8 @@ import (
 	"galgo/internal/broker"
 )
 
-// receive reads the body into the buffer. stalled reports that it was cut off because others waited for its memory.
+// receive reads the body into the buffer. stalled reports that the read was aborted because other
+// requests waited for its memory.
 func (r *Request) receive(buffer *bytes.Buffer, body io.Reader) (stalled bool, err error) {
 	if r.body.charge == 0 {
 		_, err = buffer.ReadFrom(body)

@@ -21,15 +21,16 @@ import (
 	"galgo/internal/metadata"
 )
 
-// longestLife is the life of a token that is never to expire.
+// longestExpiry is the lifetime of a token that should never expire.
 const longestLife = 1e9 * time.Second
 
-// tokens has the keys for the tokens of logins.
+// tokens holds the keys for login tokens.
 type tokens struct {
 	*config.JWT
 	algorithm jose.SignatureAlgorithm
-	// keys are all accepted, and the first one signs. A cluster without any secret has none: its nodes derive a key for each user
-	// from what they replicate. That is the last resort, since it lets whoever reads a data directory make tokens.
+	// keys all verify tokens, and the first one signs. It is empty in a cluster without any
+	// configured secret, whose nodes derive a key for each user from the replicated metadata. That
+	// is the last resort, because anyone who can read a data directory can then forge tokens.
 	keys [][]byte
 
 	signedOut logouts
@@ -38,8 +39,8 @@ type tokens struct {
 // logoutsMin is how many of its newest logouts a node remembers at least.
 const logoutsMin = 1 << 15
 
-// logouts are the ids of the tickets that were revoked at this node. The client table tells all nodes of them, but a full
-// table drops such entries first.
+// logouts holds the ids of the logins that were revoked at this node. The client table replicates
+// revocations to all nodes, but a full table evicts those entries first.
 type logouts struct {
 	mu           sync.RWMutex
 	newer, older map[string]bool
@@ -90,7 +91,7 @@ func (r *Request) keysOf(user uint32) [][]byte {
 	return deriveKeys(r.Conn.UserSecret(user))
 }
 
-// claims are the content of a token. sub is the id of the user, and jti that of the ticket.
+// claims are the content of a token. sub is the user id, and jti the login id.
 type claims struct {
 	jwt.Claims
 	Login struct {
@@ -103,7 +104,7 @@ type claims struct {
 
 	text   string
 	ticket broker.Ticket
-	issuer *issuer // nil for the token of a login
+	issuer *issuer // nil for a login token
 }
 
 func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
@@ -127,8 +128,8 @@ func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
 	return Login{ticket.Actor.User, text, c.Expiry.Time()}, err
 }
 
-// tokenCache is the key of a connection's last token of a login whose signature was right. Parsing a token costs as much as
-// the rest of a short request.
+// tokenCache is the context key of a connection's last verified login token. Parsing a token costs
+// as much as the rest of a short request.
 type tokenCache struct{}
 
 func withTokenCache(ctx context.Context) context.Context {
@@ -168,7 +169,8 @@ func (r *Request) signedClaims(text string) (*claims, error) {
 	if !ok {
 		cache = new(atomic.Pointer[claims])
 	}
-	// A proxy sends the requests of several users over one connection, so the time must not tell how much is equal.
+	// A proxy sends the requests of several users over one connection, so the comparison must take
+	// constant time.
 	if c := cache.Load(); c != nil && subtle.ConstantTimeCompare([]byte(c.text), []byte(text)) == 1 {
 		return c, nil
 	}
@@ -205,7 +207,8 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 		return busy() // this node may not know the key yet
 	case slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
 	case len(t.keys) == 0 && r.Conn.IsKept(r.Context(), &c.ticket):
-		// The key has changed with the password. The digest shows that this very token was verified before.
+		// The key has changed with the password. The digest proves that exactly this token was
+		// verified before.
 	default:
 		return invalidToken("was not signed by this server; without http.jwt.encoding_secret a restart of a single node ends its tokens")
 	}

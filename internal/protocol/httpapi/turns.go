@@ -10,7 +10,8 @@ import (
 	"galgo/internal/broker"
 )
 
-// Turns bounds the requests that a route serves at a time. Clients that stall lose their turn when others wait.
+// ConcurrencyLimit limits the requests that a route serves at a time. A stalled client loses its
+// slot when others wait.
 type Turns struct {
 	Limit string // the name in metrics and in the log
 	Max   int64
@@ -19,7 +20,8 @@ type Turns struct {
 	pool *broker.MemoryPool // each request takes one unit
 }
 
-// Take waits for a turn, and reports false if ctx ends first. Otherwise the route calls Release.
+// Acquire waits for a slot, and reports false if ctx ends first. Otherwise the route must call
+// Release.
 func (t *Turns) Take(ctx context.Context, r *Request) bool {
 	limits := r.Server.Broker.Limits()
 	t.once.Do(func() { t.pool = limits.NewMemoryPool(t.Limit, t.Max+1) }) // A pool keeps one unit free.
@@ -30,13 +32,14 @@ func (t *Turns) Take(ctx context.Context, r *Request) bool {
 	return err == nil
 }
 
-// Release gives a turn back.
+// Release frees a slot.
 func (t *Turns) Release() { t.pool.Release(1) }
 
-// AwaitClient is called before a request that has a turn reads a short body or writes a short response, and end afterwards.
+// AwaitClient starts stall detection for a request that holds a slot. Call it before reading a
+// short body or writing a short response, and call end afterwards.
 func (t *Turns) AwaitClient(r *Request) (end func()) {
 	transfer := t.pool.NewTransfer(r.Conn.Address, func() {
-		_ = http.NewResponseController(r.w).SetReadDeadline(time.Now()) // fails only where there is no connection
+		_ = http.NewResponseController(r.w).SetReadDeadline(time.Now()) // fails only if there is no connection
 		r.writeUntil(time.Now())
 	})
 	transfer.Begin(1, 0)

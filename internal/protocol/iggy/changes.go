@@ -10,8 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serveChange has the broker change the metadata and waits for it, as the next request of the connection may depend on
-// it.
+// serveChange runs a metadata change and waits for its result, because the connection's next
+// request may depend on it.
 func (c *conn) serveChange(ctx context.Context, r *request) {
 	if detached, ended := c.EndDetached(r.session); detached {
 		if ended {
@@ -37,7 +37,8 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 	}
 }
 
-// change translates a request to one of the broker. It reports false if the request was refused before that.
+// change decodes a request and passes it to the broker. It reports false if it has already rejected
+// the request.
 func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response, ok bool) {
 	repeat := broker.Repeat{Number: r.Request, Sum: r.RequestChecksum}
 	switch r.Operation {
@@ -76,7 +77,7 @@ func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response
 		}
 		return answer, true
 	}
-	// The body is passed on as it is: the log has the layouts of this protocol.
+	// The body needs no conversion: the log stores changes in the encoding of this protocol.
 	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
 }
 

@@ -16,7 +16,8 @@ func (c *classicConn) change(ctx context.Context, r *classicRequest, change brok
 	return c.decided(r, func(once broker.Repeat) metadata.Response { return c.Change(ctx, r.session, once, change) })
 }
 
-// decided runs a change of any kind, at most once for each request, and returns what the log says.
+// runChange runs a metadata change under the request's number, so that retries apply it at most
+// once, and returns its result.
 func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadata.Response) (payload []byte, code galgo.Code) {
 	if detached, _ := c.EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
@@ -37,7 +38,7 @@ func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadat
 	}
 }
 
-// tell answers a change that made something with what the log tells of it.
+// replyCreated responds to a create request with the resource in the change's result.
 func tell[T any, R classic.Reply](c *classicConn, r *classicRequest, payload []byte, code galgo.Code, decode func([]byte) (T, error), as func(*T) R) galgo.Code {
 	if code != galgo.CodeOK {
 		return code
@@ -64,7 +65,7 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 	}))
 	return tell(c, r, payload, code, schema.DecodeTopicDetails, func(t *schema.TopicDetails) classic.TopicDetails {
 		for i := range t.Partitions {
-			t.Partitions[i].SegmentsCount = 1 // as everywhere else; the log counts none yet
+			t.Partitions[i].SegmentsCount = 1 // as reads report it; the change's result counts no segment yet
 		}
 		return classicTopic(t)
 	})
@@ -84,8 +85,8 @@ func (o *topicOptions) add(isSet bool, key string, value galgo.Value) {
 	}
 }
 
-// loggedTopicUpdate replaces all settings. Those that ask for the default get its value: the log would leave them as they
-// are.
+// topicUpdateBody replaces all settings. It resolves "server default" to the default's value,
+// because the state machine would treat it as "unchanged".
 func loggedTopicUpdate(m *classic.UpdateTopicRequest) schema.Body {
 	defaults := schema.DefaultTopicOptions()
 	if m.MessageExpiry == galgo.ServerDefault {
@@ -101,7 +102,7 @@ func loggedTopicUpdate(m *classic.UpdateTopicRequest) schema.Body {
 	return schema.UpdateTopicRequest{Stream: m.Stream, Topic: m.Topic, Name: m.Name, Options: codec.Options(o)}
 }
 
-// What follows says a request in the words of the log.
+// The following functions convert a classic request to the body of a metadata change.
 
 func loggedStream(m *classic.StreamRequest) schema.Body { return schema.StreamRequest(*m) }
 

@@ -10,18 +10,19 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// classicServe serves a request. With CodeOK the request has its answer, or the answer has no body. If the code asks for a
-// repetition, the function is called again with the same request.
+// classicServe serves a request. On CodeOK it has set the request's response, or left it nil for an
+// empty body. After a retriable code it is called again with the same request.
 type classicServe func(*classicConn, context.Context, *classicRequest) galgo.Code
 
-// classicCommand is a command of this dialect.
+// classicCommand is a command of the classic dialect.
 type classicCommand struct {
 	kind  broker.Kind
 	serve classicServe
-	guest bool // also for who is not signed in
+	guest bool // allowed before login
 }
 
-// classicCommands are all there are. What clients of the other dialect have besides is unknown here.
+// classicCommands lists all commands of the classic dialect. Those added by protocol 0.11 are
+// unknown here.
 var classicCommands = map[wire.Command]classicCommand{
 	wire.CommandPing:              {broker.KindRead, func(*classicConn, context.Context, *classicRequest) galgo.Code { return galgo.CodeOK }, true},
 	classic.CommandLogin:          {broker.KindLogin, taking(classic.DecodeLoginRequest, (*classicConn).login), true},
@@ -77,7 +78,7 @@ var classicCommands = map[wire.Command]classicCommand{
 	wire.CommandLeaveConsumerGroup:  changing(schema.OperationLeaveConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
 }
 
-// classicCommandOf is a command by its code. One that is unknown has no function.
+// classicCommandOf looks up a command. For an unknown code, serve is nil.
 func classicCommandOf(code wire.Command) classicCommand {
 	if c, known := classicCommands[code]; known {
 		return c
@@ -85,7 +86,7 @@ func classicCommandOf(code wire.Command) classicCommand {
 	return classicCommand{kind: broker.KindRead}
 }
 
-// taking makes a function of one that wants the fields of the request.
+// decoding adapts a handler that takes the decoded request.
 func taking[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, context.Context, *classicRequest, *T) galgo.Code) classicServe {
 	return func(c *classicConn, ctx context.Context, r *classicRequest) galgo.Code {
 		m, err := decode(r.generation, r.body)
@@ -96,7 +97,7 @@ func taking[T any](decode func(classic.Generation, []byte) (T, error), serve fun
 	}
 }
 
-// changing is a command that asks for a change in about the words of the log, and is answered without a body.
+// changing returns a command that runs one metadata change and responds with an empty body.
 func changing[T any](op schema.Operation, decode func(classic.Generation, []byte) (T, error), body func(*T) schema.Body) classicCommand {
 	return classicCommand{kind: broker.KindChange, serve: taking(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
 		_, code := c.change(ctx, r, broker.ChangeOf(op, body(m)))

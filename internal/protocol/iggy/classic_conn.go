@@ -16,48 +16,50 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// classicConn is a connection that speaks the dialect before protocol 0.11. Its client knows answers by nothing but
-// their order: one request is read, served and answered after the other, and nothing is sent unasked.
+// classicConn is a connection in the classic dialect, which predates protocol 0.11. Its client
+// matches responses to requests only by order. So the connection serves one request at a time and
+// sends no unsolicited frames.
 //
-// Such a client knows neither sessions nor request numbers, and cannot send again what may have been done. So the
-// connection has both: a login opens a session under a client id of its own, each request gets a number, and what the
-// node has not accepted or not decided is repeated here, under the same number.
+// A classic client has neither sessions nor request numbers, so it cannot safely retry a write with
+// an unknown outcome. The connection does that on its behalf: a login opens a session under a
+// random client id, each request gets a number, and a request that is not accepted or not committed
+// is retried here under the same number.
 type classicConn struct {
 	*line
-	ended atomic.Bool // the node has ended the session, and the client was not told yet
+	ended atomic.Bool // the node has ended the session, and the client does not know yet
 
-	// Of the reader alone.
+	// Used only by the reading goroutine.
 	detector classic.Detector
-	host     netip.Addr                   // of the client; the zero address if it has none
-	others   kin                          // what other clients of the host are
-	resolved bool                         // others of the host are taken for what this one is
+	host     netip.Addr                   // the client's IP address; zero if it has none
+	others   kin                          // the generation of other clients on that host
+	resolved bool                         // this client's generation has been recorded for its host
 	number   uint64                       // of the last request
-	turns    map[broker.Membership]uint32 // the partition of each group that was polled last
-	rejoin   []broker.Membership          // groups that the next session is to join
+	turns    map[broker.Membership]uint32 // the partition polled last, for each consumer group
+	rejoin   []broker.Membership          // groups that the next session will join
 	header   [classic.RequestHeaderSize]byte
-	body     []byte // memory for the next request
-	answer   []byte // and its answer
+	body     []byte // buffer for the next request
+	answer   []byte // buffer for the next response
 }
 
-// classicRequest is a request in the hands of the reader.
+// classicRequest is the request being served.
 type classicRequest struct {
 	classic.RequestHeader
 	command    classicCommand
 	generation classic.Generation
 	body       []byte
 	number     uint64
-	session    *broker.Session // nil: nobody is signed in
-	charge     int64           // what the request holds of the byte budget
+	session    *broker.Session // nil before login
+	charge     int64           // bytes reserved from the memory budget
 
-	// What follows is for functions that serve a request, which may run several times.
-	open    bool          // an earlier run may have done it
-	place   *broker.Place // of the first run of a send
+	// State of the handler, which survives retries.
+	open    bool          // an earlier try may have taken effect
+	place   *broker.Place // the partition chosen by the first try of a send
 	firstID galgo.MessageID
-	answer  []byte // whole; none: the answer has no body
-	release func() // lets go of what the answer is made of; nil if that is nothing
+	answer  []byte // including the header; nil for an empty body
+	release func() // frees the data from which the response was built; may be nil
 }
 
-// What ends a connection of this dialect.
+// Errors that close a classic connection.
 var (
 	errClassicTooLong = errors.New("iggy: request is too long")
 	errSessionEnded   = errors.New("iggy: session has ended")
@@ -103,9 +105,9 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	return c.serve(ctx, r)
 }
 
-// kept is how much of the body is worth the memory, and what it takes of the byte budget. Messages are copied into a
-// batch, so they count twice. What only reads counts nothing: its answer does, and nobody may wait for that while he
-// holds something else.
+// kept returns how many bytes of the body to keep, and how many to reserve from the memory budget.
+// A send counts twice, because its messages are copied into a batch. A read reserves nothing here:
+// it later waits for memory for its response, and waiting while holding memory could deadlock.
 func (r *classicRequest) kept() (bytes int, weight int64) {
 	switch {
 	case r.command.serve == nil, r.session == nil && !r.command.guest:
@@ -120,8 +122,8 @@ func (r *classicRequest) kept() (bytes int, weight int64) {
 	return r.BodySize, int64(r.BodySize)
 }
 
-// readBody reads the first bytes of the body into the memory of the connection, since nobody keeps them, and throws the
-// rest away.
+// readBody reads the first kept bytes of the body into the connection's reusable buffer, and
+// discards the rest.
 func (c *classicConn) readBody(r *classicRequest, kept int) error {
 	if cap(c.body) < kept {
 		c.body = make([]byte, kept)
@@ -136,12 +138,12 @@ func (c *classicConn) readBody(r *classicRequest, kept int) error {
 	return c.discard(int64(r.BodySize - kept))
 }
 
-// refuseLong answers a request that is longer than any may be, and has the connection end. Clients that do not get to
-// read the answer would connect again and send the same.
+// refuseLong responds to an oversized request and returns the error that closes the connection. A
+// client that did not get the response would reconnect and send the same request again.
 func (c *classicConn) refuseLong(err error) error {
 	length := binary.LittleEndian.Uint32(c.header[:])
 	if length < 4 {
-		return err // this is no request
+		return err // too short to be a request
 	}
 	c.Begin()
 	c.write(classic.AppendError(nil, classic.StatusOf(galgo.CodeInvalidCommand)))
@@ -151,10 +153,11 @@ func (c *classicConn) refuseLong(err error) error {
 	return errClassicTooLong
 }
 
-// lingerPause is how long a peer that is no longer listened to may pause.
+// lingerPause is how long drain waits for more bytes from the peer.
 const lingerPause = time.Second
 
-// hearOut reads past what the peer is still writing. A socket that is closed before that drops the answer too.
+// drain discards what the peer is still sending. Closing the socket with unread data would reset
+// the connection, and the peer would lose the response.
 func (c *classicConn) hearOut(size int64) {
 	for size > 0 && c.socket.SetReadDeadline(time.Now().Add(lingerPause)) == nil {
 		n, err := io.CopyN(io.Discard, c.in, min(size, slowestRate))
@@ -165,10 +168,10 @@ func (c *classicConn) hearOut(size int64) {
 	}
 }
 
-// serve answers a request. It returns an error only when the connection has to end.
+// serve responds to a request. It returns an error only when the connection must close.
 func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	if r.session != nil {
-		r.session = c.Session() // it may have ended while the body came
+		r.session = c.Session() // it may have ended while the body was being read
 	}
 	c.Begin()
 	code := c.dispatch(ctx, r)
@@ -182,7 +185,7 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	}
 	copied := int64(0)
 	if r.release != nil {
-		copied = int64(len(r.answer)) // What the answer was made of is held until the client has read it.
+		copied = int64(len(r.answer)) // the source data stays in memory until the client has read the response
 	}
 	c.out.transfer.Add(copied)
 	c.write(r.answer)
@@ -204,13 +207,14 @@ func (c *classicConn) count(kind broker.Kind, code galgo.Code) {
 	c.Served(broker.Served{Kind: kind, Begun: c.Begun(), Code: code})
 }
 
-// write writes an answer. Nobody else writes to the connection, so it has left when write returns.
+// write sends a response. No other goroutine writes to a classic connection, so the response is
+// written when write returns.
 func (c *classicConn) write(answer []byte) {
 	c.out.push(answer[:classic.ReplyHeaderSize], nil, [][]byte{answer[classic.ReplyHeaderSize:]}, nil)
 	c.out.flush()
 }
 
-// reply makes the answer to a request that succeeded.
+// reply encodes the response to a successful request.
 func (c *classicConn) reply(r *classicRequest, body classic.Reply) galgo.Code {
 	r.answer = classic.AppendReply(c.answer[:0], r.generation, body)
 	if len(r.answer) > c.answerMax {
@@ -219,7 +223,7 @@ func (c *classicConn) reply(r *classicRequest, body classic.Reply) galgo.Code {
 	return galgo.CodeOK
 }
 
-// drop lets go of what an answer was made of.
+// drop discards the response and frees its source data.
 func (r *classicRequest) drop() {
 	if r.release != nil {
 		r.release()
@@ -227,7 +231,8 @@ func (r *classicRequest) drop() {
 	r.answer, r.release = nil, nil
 }
 
-// dispatch serves a request until it is decided, for some seconds at most.
+// dispatch runs the request's handler, and retries it for a few seconds while the code is
+// retriable.
 func (c *classicConn) dispatch(ctx context.Context, r *classicRequest) galgo.Code {
 	if err := c.observe(r); err != nil {
 		return c.refuseRelease(r, err)
@@ -251,14 +256,14 @@ func (c *classicConn) dispatch(ctx context.Context, r *classicRequest) galgo.Cod
 	})
 	if r.open && code == galgo.CodeStaleClient {
 		c.ended.Store(true)
-		return galgo.CodeTransientNotCommitted // else the client would send it again
+		return galgo.CodeTransientNotCommitted // after CodeStaleClient the client would retry, and could cause a duplicate
 	}
 	return code
 }
 
-// refuseRelease refuses a client that is too old, and names it in the log.
+// refuseRelease rejects and logs a client that is too old.
 func (c *classicConn) refuseRelease(r *classicRequest, err error) galgo.Code {
-	m, _ := classic.DecodeLoginRequest(r.generation, r.body) // it was decoded before
+	m, _ := classic.DecodeLoginRequest(r.generation, r.body) // the detector has already decoded it
 	c.refusedRelease("of-an-early-release", m.Version)
 	code, _ := galgo.CodeOf(err)
 	return code

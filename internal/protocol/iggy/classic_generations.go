@@ -8,27 +8,30 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// Some clients can be of two generations, which read messages differently, and nothing tells them apart until they ping or
-// send. One that connects anew may poll before that, and would take what it gets for other messages than it was sent. What
-// others of the same host were decides then. A server that has just started does not know that, and everybody who was
-// connected comes again: it gives no messages to who is in doubt, for as long as that can last. Nor does one that has seen
-// both at a host.
+// Some G6 and G7 clients send identical logins but decode messages differently, and only a ping or
+// a send tells them apart (see classic.Detector). A client that reconnects may poll before either,
+// and would misread messages in the wrong layout. The server therefore assumes the generation of
+// earlier clients from the same host.
+//
+// That fails in two cases: right after a start, when all clients reconnect and no host is known,
+// and for a host with clients of both generations. Then an ambiguous client gets empty polls until
+// it has had time to ping.
 const (
-	generationsMax = 4096                    // hosts that are remembered
-	returnMax      = 15 * time.Second        // in which clients come again
-	doubtMax       = 5500 * time.Millisecond // in which each has pinged
+	generationsMax = 4096                    // remembered hosts
+	returnMax      = 15 * time.Second        // time after a start in which clients reconnect
+	doubtMax       = 5500 * time.Millisecond // time after connecting by which every client has pinged
 )
 
-// generations knows the hosts of clients that were in doubt, and what these clients were.
+// generations remembers, for each host, what its ambiguous clients turned out to be.
 type generations struct {
 	mu sync.Mutex
 	of map[netip.Addr]kin
 }
 
-// kin is what clients of a host were.
+// hostGeneration is the generation of a host's clients.
 type kin struct {
-	is    classic.Generation // 0 if that is not known, or if there are several
-	mixed bool               // there are several
+	is    classic.Generation // 0 if unknown or mixed
+	mixed bool               // the host has clients of several generations
 }
 
 func (g *generations) at(host netip.Addr) kin {
@@ -55,7 +58,7 @@ func (g *generations) learn(host netip.Addr, is classic.Generation) {
 	g.of[host] = kin{is: is}
 }
 
-// observe finds out of which generation the client is that sent a request.
+// observe determines the generation in which to decode a request.
 func (c *classicConn) observe(r *classicRequest) (err error) {
 	if !c.resolved {
 		c.others = c.server.generations.at(c.host)
@@ -69,7 +72,8 @@ func (c *classicConn) observe(r *classicRequest) (err error) {
 	return err
 }
 
-// isInDoubt reports whether the client may read messages in another way than they would be written.
+// isAmbiguous reports whether the client might misread polled messages, so that it must not get any
+// yet.
 func (c *classicConn) isInDoubt() bool {
 	return c.detector.InDoubt() && c.others.is == 0 && time.Since(c.began) < doubtMax &&
 		(c.others.mixed || c.began.Sub(c.server.began) < returnMax)

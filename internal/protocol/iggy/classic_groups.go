@@ -11,14 +11,16 @@ import (
 )
 
 const (
-	// shareTries bounds how often a poll starts over because the partitions were assigned anew meanwhile.
+	// assignmentTries limits how often a poll starts over because of a concurrent rebalance.
 	shareTries = 3
-	// turnsKept bounds the groups whose turn is remembered. Beyond it all start anew.
+	// lastPolledMax limits the groups whose round-robin position is remembered. At the limit all
+	// positions are reset.
 	turnsKept = 1024
 )
 
-// pollAsMember serves a poll of a consumer group. Clients know nothing of assignments: if they name no partition, theirs
-// take turns, and a partition that they may not poll looks empty.
+// pollAsMember serves a poll of a consumer group. Classic clients do not know their assignment. If
+// they name no partition, their assigned partitions are polled round-robin. A partition that is not
+// assigned to them appears empty.
 func (c *classicConn) pollAsMember(ctx context.Context, r *classicRequest, p *broker.Poll) galgo.Code {
 	for range shareTries {
 		share, code := c.share(r, p.Stream, p.Topic, p.Consumer.ID)
@@ -44,13 +46,14 @@ func (c *classicConn) pollAsMember(ctx context.Context, r *classicRequest, p *br
 	return galgo.CodeOK
 }
 
-// share is what the client has of a consumer group. If it is no member because its session has ended, it is told that:
-// some clients sign in and join again then.
+// assignment returns the client's partitions in a consumer group. If the client lost its membership
+// because its session ended, the code is CodeStaleClient, after which some clients sign in and join
+// again.
 func (c *classicConn) share(r *classicRequest, stream, topic, group galgo.Identifier) (broker.Share, galgo.Code) {
 	share, code := c.Share(r.session, stream, topic, group)
 	switch {
 	case code == galgo.CodeConsumerGroupNameNotFound:
-		code = galgo.CodeConsumerGroupIDNotFound // clients get the same code for both
+		code = galgo.CodeConsumerGroupIDNotFound // classic clients expect one code for ids and names
 	case code == galgo.CodeConsumerGroupMemberNotFound && !c.IsAlive(r.session):
 		c.EndSession(r.session)
 		code = galgo.CodeStaleClient
@@ -58,8 +61,8 @@ func (c *classicConn) share(r *classicRequest, stream, topic, group galgo.Identi
 	return share, code
 }
 
-// next is the partition whose turn it is: that with the next number behind the one that was polled last. It is absent if
-// the member has none.
+// next returns the assigned partition that follows the one polled last, round-robin. It is absent
+// if the member has no partitions.
 func (c *classicConn) next(share *broker.Share) broker.Chosen {
 	if len(share.Partitions) == 0 {
 		return broker.Chosen{}
@@ -72,7 +75,7 @@ func (c *classicConn) next(share *broker.Share) broker.Chosen {
 	return codec.Partition(share.Partitions[i%len(share.Partitions)])
 }
 
-// polled notes whose turn it was.
+// polled records the partition that was polled last.
 func (c *classicConn) polled(group broker.Membership, partition uint32) {
 	if _, known := c.turns[group]; !known && len(c.turns) >= turnsKept {
 		clear(c.turns)

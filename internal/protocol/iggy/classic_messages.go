@@ -12,12 +12,12 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// send stores messages. The target and the right to send there are checked first, then the messages.
+// send stores messages. It checks the target and the permission first, then the messages.
 func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.SendRequest) galgo.Code {
 	to, code := c.Destination(r.session, m.Stream, m.Topic, m.Partitioning)
 	switch {
 	case code == galgo.CodePartitionNotFound && m.Partitioning.Kind != galgo.PartitioningPartition:
-		return galgo.CodeTopicIDNotFound // it has no partitions, which clients do not know how to choose from
+		return galgo.CodeTopicIDNotFound // the topic has no partitions, for which classic clients have no code
 	case code != galgo.CodeOK:
 		return code
 	}
@@ -27,7 +27,7 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 			return code
 		}
 		rand.Read(r.firstID[:]) // never fails: the runtime ends the process instead
-		// A repetition goes to the same partition, which knows it, and has the same ids.
+		// A retry uses the same message ids and the same partition, which detects the duplicate.
 		r.place = &place
 	}
 	records, err := m.Messages.AppendBatch(nil, idsFrom(r.firstID))
@@ -35,14 +35,14 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 		return codeOf(err, galgo.CodeInvalidCommand)
 	}
 	if wire.HeaderSize+wire.PollPrefixSize+len(records) > int(c.server.options.FrameMax) {
-		return galgo.CodeTooBigMessagePayload // clients of the other dialect could not poll it
+		return galgo.CodeTooBigMessagePayload // clients of protocol 0.11 could not poll the batch
 	}
 	charge := r.charge
 	reply, ok := broker.Ask(ctx, c.Conn, func(done func(partition.SendReply)) {
 		c.Send(r.session, *r.place, broker.Batch{Records: records, Number: r.number, Once: true}, done)
 	}, func(partition.SendReply) { c.Release(charge) })
 	if !ok {
-		r.charge = 0 // the node still has the messages
+		r.charge = 0 // the node still holds the messages; the callback above releases the memory
 		return galgo.CodeTransientNotCommitted
 	}
 	return reply.Code
@@ -56,7 +56,8 @@ func idsFrom(id galgo.MessageID) func() galgo.MessageID {
 	}
 }
 
-// flush has nothing to do: what was acknowledged is as durable as its topic asks. It tells what does not exist.
+// flush only checks that the partition exists: acknowledged messages are already as durable as
+// their topic requires.
 func (c *classicConn) flush(_ context.Context, r *classicRequest, m *classic.FlushRequest) galgo.Code {
 	_, code := c.Destination(r.session, m.Stream, m.Topic, galgo.ToPartition(m.PartitionID))
 	return code
@@ -76,8 +77,9 @@ func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.Po
 	return c.pollPartition(ctx, r, &p)
 }
 
-// pollBytes is how many bytes of batches fit into an answer: a message grows by 16 bytes, by a third at most. The broker
-// commits what it returns, so all of that has to get into the answer.
+// pollBytes returns how many stored bytes fit into a response. The classic layout adds up to 16
+// bytes to a message, which is at most a third. The broker auto-commits all that it returns, so all
+// of it must fit.
 func (c *classicConn) pollBytes() int {
 	return (c.answerMax - classic.ReplyHeaderSize - wire.PollPrefixSize) / 4 * 3
 }
@@ -85,7 +87,7 @@ func (c *classicConn) pollBytes() int {
 func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *broker.Poll) galgo.Code {
 	messages, code := c.Poll(ctx, r.session.Caller(r.number), p)
 	if code == galgo.CodeTooManyConsumerOffsets {
-		code = galgo.CodeOK // clients do not know that code, and get the messages again
+		code = galgo.CodeOK // classic clients do not know this code; they will get the messages again
 	}
 	if code != galgo.CodeOK {
 		return code

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// getOffset tells the stored offset of a consumer. If nothing is stored, or anything does not exist, the answer has no
-// body.
+// getOffset responds with the stored offset of a consumer. The body is empty if no offset is stored
+// or a resource does not exist.
 func (c *classicConn) getOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
 	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
 	if code == galgo.CodeOK && !o.Found {
@@ -33,12 +33,12 @@ func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *cl
 		c.DeleteOffset(to, done)
 	})
 	if r.open && code == galgo.CodeConsumerOffsetNotFound {
-		return galgo.CodeOK // an earlier run has deleted it
+		return galgo.CodeOK // an earlier try has deleted it
 	}
 	return code
 }
 
-// writeOffset finds the offset of a consumer, and writes it.
+// writeOffset resolves the consumer and the partition, calls write, and waits for the result.
 func (c *classicConn) writeOffset(
 	ctx context.Context, r *classicRequest, m *classic.ConsumerTarget, write func(*broker.OffsetTarget, func(partition.OffsetReply)),
 ) galgo.Code {
@@ -57,8 +57,8 @@ func (c *classicConn) writeOffset(
 	return ownedElsewhere(reply.Code)
 }
 
-// partitionOf is the partition whose offset is meant if a client names none: the first one, or for a member of a group that
-// which it has polled last.
+// partitionOf returns the partition of an offset request. If the client names none, that is
+// partition 0, or for a group member the partition that it polled last.
 func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) (broker.Chosen, galgo.Code) {
 	if m.Consumer.Kind != galgo.ConsumerGroup {
 		return codec.Partition(m.Partition.ID), galgo.CodeOK // 0 if absent
@@ -76,7 +76,7 @@ func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) 
 	return broker.Chosen{}, galgo.CodeNotResolvedConsumer
 }
 
-// ownedElsewhere is the code for a member whose partition is another's.
+// ownedElsewhere translates the code for a partition that is assigned to another member.
 func ownedElsewhere(code galgo.Code) galgo.Code {
 	if code == galgo.CodeResourceNotFound {
 		return galgo.CodeNotResolvedConsumer

@@ -10,7 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// reading makes a function of one that reads the metadata. The request holds the query until the answer was written.
+// reading adapts a handler that reads the metadata. The request holds the query until the response
+// is written.
 func reading(serve func(*classicConn, *broker.Query, *classicRequest) galgo.Code) classicServe {
 	return func(c *classicConn, ctx context.Context, r *classicRequest) galgo.Code {
 		q, code := c.Query(ctx, r.session)
@@ -22,14 +23,14 @@ func reading(serve func(*classicConn, *broker.Query, *classicRequest) galgo.Code
 	}
 }
 
-// readingOf is reading for a function that wants the fields of the request too.
+// readingOf is reading for a handler that also takes the decoded request.
 func readingOf[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, *broker.Query, *classicRequest, *T) galgo.Code) classicServe {
 	return taking(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
 		return reading(func(c *classicConn, q *broker.Query, r *classicRequest) galgo.Code { return serve(c, q, r, m) })(c, ctx, r)
 	})
 }
 
-// find answers about one thing. What does not exist is answered without a body.
+// find responds with one resource, or with an empty body if it does not exist.
 func find[T any, R classic.Reply](c *classicConn, r *classicRequest, found T, code galgo.Code, as func(*T) R) galgo.Code {
 	switch {
 	case isPlaceMissing(code), isGroupMissing(code), code == galgo.CodeResourceNotFound, code == galgo.CodeClientNotFound:
@@ -40,8 +41,8 @@ func find[T any, R classic.Reply](c *classicConn, r *classicRequest, found T, co
 	return c.reply(r, as(&found))
 }
 
-// list answers with things back to back, until there are more than an answer can hold. Those of what does not exist are
-// none.
+// list responds with a list of resources, and stops encoding once it exceeds the response limit.
+// The list is empty if its stream or topic does not exist.
 func list[T any, R classic.Reply](c *classicConn, r *classicRequest, all iter.Seq[T], code galgo.Code, as func(*T) R) galgo.Code {
 	switch {
 	case isPlaceMissing(code):
@@ -59,7 +60,7 @@ func list[T any, R classic.Reply](c *classicConn, r *classicRequest, all iter.Se
 	}))
 }
 
-// listing is an answer that is written while it is read.
+// listing is a response that is encoded during the iteration over its elements.
 type listing func(b []byte, g classic.Generation) []byte
 
 // Append implements classic.Reply.
@@ -110,7 +111,7 @@ func (c *classicConn) getGroups(q *broker.Query, r *classicRequest, m *classic.T
 	return list(c, r, all, code, func(g *schema.GroupInfo) classic.Groups { return classic.Groups{*g} })
 }
 
-// What follows leaves out what this dialect does not know: options.
+// The following functions convert resources to the classic layout, which has no options.
 
 func classicUser(u *schema.UserDetails) classic.UserDetails {
 	return classic.UserDetails{UserInfo: classicUserInfo(&u.UserInfo), Permissions: u.Permissions}

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// node begins to read what tells of this node, which may be of any time.
+// node starts a query about this node, which does not need up-to-date metadata.
 func (c *classicConn) node(ctx context.Context, r *classicRequest) *broker.Query {
 	q := c.QueryNode(ctx, r.session)
 	r.release = q.Done
@@ -28,7 +28,8 @@ func (c *classicConn) getSnapshot(ctx context.Context, r *classicRequest, m *wir
 	return find(c, r, archive, code, func(b *[]byte) classic.Archive { return *b })
 }
 
-// getCluster names this node alone, and as the leader: clients stay with it then. Any node takes any request.
+// getCluster lists only this node, as the leader, so that clients stay connected to it. Every node
+// serves every request.
 func (c *classicConn) getCluster(_ context.Context, r *classicRequest) galgo.Code {
 	roster := c.Cluster()
 	self := nodeOf(&roster.Nodes[roster.Self])

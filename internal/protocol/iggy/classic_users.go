@@ -11,13 +11,14 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// tokenNameMin and tokenNameMax bound the names of access tokens, in bytes, as clients of this dialect know them.
+// tokenNameMin and tokenNameMax are the classic dialect's limits for the name of an access token,
+// in bytes.
 const (
 	tokenNameMin = 3
 	tokenNameMax = 30
 )
 
-// login signs in with a password. Clients are told whether a name or a password can be one at all.
+// login signs in with a password. A malformed name or password gets its own error code.
 func (c *classicConn) login(ctx context.Context, r *classicRequest, m *classic.LoginRequest) galgo.Code {
 	if code := checkSecrets(&m.Username, m.Password); code != galgo.CodeOK {
 		return code
@@ -30,7 +31,7 @@ func (c *classicConn) loginWithToken(ctx context.Context, r *classicRequest, m *
 	return c.signIn(ctx, r, broker.Credentials{Token: &m.Token}, "")
 }
 
-// checkSecrets tells by codes of their own what is wrong with a name or a password.
+// checkSecrets returns the error code for a malformed name or password. name may be nil.
 func checkSecrets(name *string, password string) galgo.Code {
 	if name != nil && schema.ValidateUsername(*name) != nil {
 		return galgo.CodeInvalidUsername
@@ -41,11 +42,13 @@ func checkSecrets(name *string, password string) galgo.Code {
 	return galgo.CodeOK
 }
 
-// signIn opens a session of its own for the connection. It takes the place of a former one, and its groups.
+// signIn opens a new session for the connection. It replaces any previous session and rejoins its
+// consumer groups.
 func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.Credentials, version string) galgo.Code {
 	who, no := c.Authenticate(ctx, by)
 	if !no.Refused() {
-		// A former session may be gone already if an earlier login did not get further than that.
+		// A failed login may already have ended the previous session. c.rejoin then still has its
+		// groups.
 		if former := c.Session(); former != nil && c.IsAlive(former) {
 			c.rejoin = c.QueryNode(ctx, former).Me().Groups
 		}
@@ -62,7 +65,8 @@ func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.C
 	return c.reply(r, classic.LoggedIn{UserID: who.Actor.User})
 }
 
-// classicRefusal is the code with which a login is refused. One whose outcome is open may come again without harm.
+// classicRefusal returns the code for a failed login. A login with an unknown outcome is safe to
+// retry, so it counts as not accepted.
 func classicRefusal(no broker.Refusal) galgo.Code {
 	switch {
 	case no.Code != galgo.CodeOK:
@@ -81,7 +85,8 @@ func classicRefusal(no broker.Refusal) galgo.Code {
 	return galgo.CodeUnauthenticated
 }
 
-// joinAgain makes a new session a member of the groups of the one before. Those that its user may not see are left.
+// joinAgain joins the new session to the groups of the previous one, except those that its user may
+// not access.
 func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
 	for _, g := range c.rejoin {
 		body := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NumericID(g.Group)}
@@ -95,7 +100,8 @@ func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
 	c.rejoin = nil
 }
 
-// logout ends the session. The connection stays open. If the node cannot decide that now, it does later.
+// logout ends the session and keeps the connection open. If the logout cannot commit now, the
+// session is ended in the background.
 func (c *classicConn) logout(ctx context.Context, r *classicRequest) galgo.Code {
 	if _, code := c.SignOut(ctx, r.session, broker.Repeat{Number: r.number}); code != galgo.CodeOK {
 		c.EndSession(r.session)
@@ -141,9 +147,9 @@ func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *cla
 	})
 	switch {
 	case code == galgo.CodeTransientNotCommitted:
-		return galgo.CodeError // a repetition would make another token, or be told that there is one
+		return galgo.CodeError // a retry would create another token, or fail because the name exists
 	case code == galgo.CodeOK && token == "":
-		return galgo.CodeError // it was made before, and nobody knows it
+		return galgo.CodeError // an earlier try created the token, and its secret is lost
 	case code != galgo.CodeOK:
 		return code
 	}

@@ -2,15 +2,15 @@ package iggy
 
 import "galgo"
 
-// Stable releases of clients know more codes than the builds before them. When an offset is read or deleted,
-// they are told which thing does not exist; older clients are told that nothing is stored, or get one code for
-// all. The code for a partition without room for another offset differs too.
+// Stable client releases know more error codes than earlier builds. When an offset is read or
+// deleted, stable clients learn which resource is missing; older clients get "nothing stored" or
+// one generic code. The code for too many consumer offsets in a partition differs too.
 
 func isGroupMissing(code galgo.Code) bool {
 	return code == galgo.CodeConsumerGroupIDNotFound || code == galgo.CodeConsumerGroupNameNotFound
 }
 
-// missingAtStore is what every client is told.
+// missingAtStore translates the code of a failed offset store, for all clients.
 func missingAtStore(code galgo.Code) galgo.Code {
 	if isGroupMissing(code) {
 		return galgo.CodeResourceNotFound
@@ -25,7 +25,7 @@ func (c *conn) missingAtDelete(code galgo.Code) galgo.Code {
 	return missingAtStore(code)
 }
 
-// missingAtGet is CodeOK for a client that is answered as if nothing were stored.
+// missingAtGet returns CodeOK for an older client, which gets the response for "nothing stored".
 func (c *conn) missingAtGet(code galgo.Code) galgo.Code {
 	if c.stable {
 		return code
@@ -33,7 +33,7 @@ func (c *conn) missingAtGet(code galgo.Code) galgo.Code {
 	return galgo.CodeOK
 }
 
-// refusedOffset is the code of the node, as the client knows it.
+// refusedOffset translates the code of a failed offset write to one that the client knows.
 func refusedOffset(code galgo.Code, stable bool) galgo.Code {
 	if code == galgo.CodeTooManyConsumerOffsets && !stable {
 		return galgo.CodeCannotOpenConsumerOffsetsFile
@@ -41,8 +41,8 @@ func refusedOffset(code galgo.Code, stable bool) galgo.Code {
 	return code
 }
 
-// missingPlace is the one code that clients know for a stream, topic or partition that does not exist where something
-// is to be written.
+// missingTarget translates a missing stream, topic or partition to the one code that clients expect
+// from a write.
 func missingPlace(code galgo.Code) galgo.Code {
 	if isPlaceMissing(code) {
 		return galgo.CodeResourceNotFound

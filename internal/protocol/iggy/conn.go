@@ -10,30 +10,30 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// conn is a connection that speaks the dialect of 256-byte headers, and the session that may be bound to it.
+// conn is a connection of protocol 0.11, with the session that may be bound to it.
 type conn struct {
 	*line
 	sends *sends
 
-	// Of the reader alone.
+	// Used only by the reading goroutine.
 	stable   bool       // the client is of a stable release, see wire.ClientVersion
-	attached attachment // another session that is served too
+	attached attachment // a second session that this connection serves
 	header   [wire.HeaderSize]byte
-	scratch  []byte // bodies that nobody keeps
+	scratch  []byte // reusable buffer for the bodies of non-replicated commands
 }
 
-// request is a frame in the hands of the reader.
+// request is the request being served.
 type request struct {
 	wire.RequestHeader
 	body []byte
-	// whole is false if some of the body was thrown away, because nobody needs it.
+	// whole is false if part of the body was discarded as unneeded.
 	whole bool
-	// session is what the connection was bound to when the request came; nil if
-	// it was not.
+	// session is the connection's session when the request arrived, or nil.
 	session *broker.Session
-	// charge is what the request holds of the byte budget.
+	// charge is the number of bytes reserved from the memory budget.
 	charge int64
-	// code is how it was answered; a write that the node has is counted when it is done.
+	// code is the result for metrics. If async is set, the request is a pending write, which is
+	// counted when it completes.
 	code   galgo.Code
 	handed bool
 }
@@ -62,13 +62,13 @@ func (c *conn) readFrame(ctx context.Context) error {
 	return c.readRequest(ctx)
 }
 
-// drop tells that a request gets no answer.
+// drop logs that a request gets no response, and abandons its frame.
 func (c *conn) drop(why string) {
 	c.ignored(why)
 	c.socket.Drop()
 }
 
-// readRequest reads the body behind a header and serves the request.
+// readRequest reads the body that follows the header and serves the request.
 func (c *conn) readRequest(ctx context.Context) error {
 	size := int64(wire.FrameSize(c.header[:])) - wire.HeaderSize
 	r, why := c.triage()
@@ -97,8 +97,8 @@ func (c *conn) readRequest(ctx context.Context) error {
 	return c.serve(ctx, r)
 }
 
-// bodyMax bounds the body that is read of a request: whatever is known to be longer than
-// any of its kind can be is not worth the memory. Sends are bounded by the largest frame.
+// bodyMax returns the size above which a body cannot be valid, and is discarded instead of
+// buffered. Sends are limited only by the maximum frame size.
 func (r *request) bodyMax() int64 {
 	switch {
 	case r.session == nil, r.Operation == wire.OperationRegister, r.Operation == wire.OperationLogout:
@@ -109,8 +109,8 @@ func (r *request) bodyMax() int64 {
 	return math.MaxInt64
 }
 
-// triage looks at the header alone. For a frame that gets no answer, as no client sends it, triage returns
-// the reason instead of a request.
+// triage validates the header. A frame that no real client sends gets no response; for such a frame
+// triage returns the reason instead of a request.
 func (c *conn) triage() (r *request, why string) {
 	if kind := wire.FrameCommandOf(c.header[:]); kind != wire.FrameRequest {
 		return nil, "not a request"
@@ -131,7 +131,7 @@ func (c *conn) triage() (r *request, why string) {
 	return &request{RequestHeader: h, session: c.Session()}, ""
 }
 
-// room waits until the connection and the server may hold another body.
+// reserve waits until the limits of the connection and the memory budget allow another body.
 func (c *conn) room(ctx context.Context, r *request, size int64) bool {
 	o := &c.server.options
 	if !c.waitUntil(ctx, func() bool { return c.out.backlog() <= o.ReplyQueueBytes }) {
@@ -141,16 +141,15 @@ func (c *conn) room(ctx context.Context, r *request, size int64) bool {
 		return false
 	}
 	if r.Operation == wire.OperationNonReplicated {
-		return true // goes to the scratch, which is part of the connection
+		return true // uses the connection's scratch buffer
 	}
 	charge, ok := c.Acquire(ctx, size)
 	r.charge = charge
 	return ok
 }
 
-// readLocal reads the body of a command that is not replicated into the scratch,
-// as nobody keeps it. No such command has fields beyond the scratch, and what is
-// behind the last field is ignored.
+// readLocal reads the body of a non-replicated command into the scratch buffer and serves it. The
+// fields of every such command fit into that buffer, and trailing bytes are ignored.
 func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
 	if c.scratch == nil {
 		c.scratch = make([]byte, localBodyMax)
@@ -166,8 +165,7 @@ func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
 	return c.serve(ctx, r)
 }
 
-// readBody reads the body into memory of its own, which whoever takes the request
-// may keep.
+// readBody reads the body into a new buffer, which the node may keep.
 func (c *conn) readBody(r *request, size int) error {
 	r.whole = true
 	r.body = make([]byte, size)

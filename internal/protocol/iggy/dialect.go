@@ -11,24 +11,25 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// dialect is how a client speaks. It belongs to the reader, but for sessionEnded.
+// dialect is one of the two versions of the protocol: conn or classicConn. Only the reading
+// goroutine calls it, except for sessionEnded.
 type dialect interface {
 	// readFrame reads a request and serves it. The error is io.EOF when the peer ended the stream between two
 	// frames.
 	readFrame(ctx context.Context) error
-	// idle reports whether no request waits for its answer.
+	// idle reports whether no request waits for its response.
 	idle() bool
-	// sessionEnded tells the client that its session has ended although it did not ask for that.
+	// sessionEnded notifies the client that the server has ended its session.
 	sessionEnded(why schema.SessionEnd)
 }
 
-// dialectSize is how many bytes of a connection tell its dialect.
+// dialectSize is the number of bytes that identify the dialect of a connection.
 const dialectSize = 4
 
-// findDialect waits for the first bytes, which tell what the client speaks. If nobody here speaks that, the
-// connection ends.
+// findDialect detects the dialect from the client's first bytes. If they match neither dialect, it
+// closes the connection.
 func (l *line) findDialect() error {
-	if _, err := l.in.Peek(1); err != nil { // a connection may be quiet for ever
+	if _, err := l.in.Peek(1); err != nil { // no deadline: a connection may be idle indefinitely
 		return err
 	}
 	var first []byte
@@ -51,7 +52,7 @@ func (l *line) findDialect() error {
 	return nil
 }
 
-// works says what somebody could do who sent something else than a client does.
+// hintFor returns advice for a peer whose first bytes are not Iggy's protocol.
 func works(first []byte) string {
 	switch transport.Spoken(first) {
 	case transport.SpokenHTTP:
@@ -62,17 +63,17 @@ func works(first []byte) string {
 	return clientsThatWork
 }
 
-// clientsThatWork are told to who comes with another.
+// supportedClients appears in the log line about an unsupported client.
 const clientsThatWork = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Python 0.5 to 0.9, for other languages 0.5 to 0.8"
 
-// refusedRelease writes that a client cannot be served because of its release.
+// refusedRelease logs that a client's release is not supported.
 func (l *line) refusedRelease(software, version string, more ...slog.Attr) {
 	l.Fault("client refused: its release is not served here", append(more,
 		slog.String("client", printable(software)), slog.String("version", printable(version)), slog.String("works", clientsThatWork))...)
 }
 
-// printable is a name that a peer gave itself, if it looks like one. Somebody who is not signed in must not write what he
-// likes into the log.
+// printable returns a name that a peer sent, or a placeholder if it is long or has unusual
+// characters. This keeps unauthenticated peers from injecting text into the log.
 func printable(name string) string {
 	const most = 64
 	odd := func(r rune) bool {

@@ -16,9 +16,9 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// line is the connection of a client, whichever dialect it speaks: the bytes that come, the answers that leave, and
-// the deadlines of both. Two goroutines belong to it: the reader, which takes one request after the other and does
-// all that may wait, and the writer, which sends what the node hands over meanwhile.
+// baseConn is the part of a connection that both dialects share: buffered input, queued output and
+// their deadlines. It has two goroutines. The reader handles one request at a time and does all the
+// blocking work. The writer sends the responses that the node completes in the meantime.
 type line struct {
 	*broker.Conn
 	server *Server
@@ -26,18 +26,19 @@ type line struct {
 	in     *bufio.Reader
 	out    *outbox
 	body   *broker.Transfer // the body that is being read
-	freed  chan struct{}    // holds a token when queues got shorter
+	freed  chan struct{}    // holds a token after a queue has shrunk
 	end    context.CancelFunc
 	began  time.Time
-	// answerMax is how many bytes of an answer a client reads, header included, unless its user has set more.
+	// responseMax is the largest response that clients accept by default, in bytes, header
+	// included.
 	answerMax int
-	speaks    dialect // nil until the first bytes have come; before there is a session
+	speaks    dialect // nil until the first bytes arrive; set before there is a session
 }
 
-// quicAnswerMax is the most bytes that clients read of an answer over QUIC, unless they are told otherwise.
+// quicResponseMax is the largest response that clients accept over QUIC by default, in bytes.
 const quicAnswerMax = 10_000_000
 
-// What ends a connection.
+// Errors that close a connection.
 var (
 	errPeerTooSlow = errors.New("iggy: frame took too long to arrive")
 	errStopped     = errors.New("iggy: server stops")
@@ -78,7 +79,7 @@ func (l *line) run(ctx context.Context, cancel context.CancelFunc) {
 	writer.Go(func() { l.out.run(ctx) })
 	err := l.read(ctx)
 	if errors.Is(err, io.EOF) && l.speaks != nil {
-		// The peer has said all it had to say. It may still listen for what it asked, which the writer may be sending.
+		// The peer has half-closed the connection and may still be waiting for its responses.
 		l.waitUntil(ctx, func() bool { return l.speaks.idle() && l.out.backlog() == 0 })
 	}
 	l.out.flush()
@@ -116,13 +117,13 @@ func (l *line) readFrame(ctx context.Context) error {
 	return l.speaks.readFrame(ctx)
 }
 
-// taken is called when the peer has taken answers.
+// taken is called when responses have been written to the peer.
 func (l *line) taken() {
 	l.Taken()
 	l.notify()
 }
 
-// notify tells the reader that queues got shorter.
+// notify wakes the reader after a queue has shrunk.
 func (l *line) notify() {
 	select {
 	case l.freed <- struct{}{}:
@@ -130,8 +131,8 @@ func (l *line) notify() {
 	}
 }
 
-// waitUntil blocks the reader until a condition that notify announces holds. It
-// reports false if the connection ended first.
+// waitUntil blocks the reader until a condition holds, checking it after each notify. It reports
+// false if the connection ends first.
 func (l *line) waitUntil(ctx context.Context, holds func() bool) bool {
 	for !holds() {
 		l.out.flush()
@@ -149,8 +150,9 @@ func (l *line) waitUntil(ctx context.Context, holds func() bool) bool {
 
 func (l *line) ignored(why string) { l.Fault("frame ignored", slog.String("reason", why)) }
 
-// waitForFrame waits for the next frame and fills its header; a connection may be quiet for ever, but not within a
-// header. While more requests are at hand, their answers join in one write.
+// waitForFrame waits for the next frame and reads its header. A connection may be idle
+// indefinitely, but not within a header. Responses are flushed only when no further request is
+// buffered, so that they share one write.
 func (l *line) waitForFrame(header []byte) error {
 	if l.in.Buffered() < len(header) {
 		l.out.flush()
@@ -172,7 +174,7 @@ func (l *line) fill(b []byte, size int) error {
 	})
 }
 
-// fillCharged is fill for a body that holds charge bytes of the byte budget.
+// fillCharged is fill for a body that has reserved charge bytes of the memory budget.
 func (l *line) fillCharged(b []byte, size int, charge int64) error {
 	if charge == 0 || l.in.Buffered() >= len(b) {
 		return l.fill(b, size)
@@ -184,7 +186,7 @@ func (l *line) fillCharged(b []byte, size int, charge int64) error {
 	return l.within(size, func() error { return l.body.ReadFull(l.in, b, charge) })
 }
 
-// discard reads past a body.
+// discard skips a body.
 func (l *line) discard(size int64) error {
 	if size == 0 {
 		return nil
@@ -195,8 +197,8 @@ func (l *line) discard(size int64) error {
 	})
 }
 
-// within runs a read of n bytes under the deadline of a frame that has begun. A
-// peer that keeps one back would hold memory for ever.
+// within runs a read of n bytes under the frame timeout. Without it, a peer that never completes a
+// frame would hold memory forever.
 func (l *line) within(n int, read func() error) error {
 	if l.in.Buffered() >= n {
 		return read()

@@ -16,7 +16,7 @@ func (c *conn) register(ctx context.Context, r *request) {
 	readable := r.whole && err == nil
 	switch {
 	case readable && !version.Protocol.Accepted():
-		// Before the checksum, which another protocol may compute in its own way.
+		// Checked before the checksum, which another protocol version may compute differently.
 		c.refusedRelease(version.SDKName, version.SDKVersion, slog.String("protocol", version.Protocol.String()))
 		c.refuseLogin(r, wire.EvictionIncompatibleProtocol)
 		return
@@ -50,7 +50,8 @@ func (c *conn) register(ctx context.Context, r *request) {
 	}
 }
 
-// credentials are what the client signs in with. The bytes do not tell a password from a token.
+// credentials decodes a login. The encoding does not distinguish a password from a token, so both
+// may be set.
 func credentials(rest []byte) (by broker.Credentials, ok bool) {
 	password, token := wire.DecodeLogin(rest)
 	if password != nil {
@@ -62,7 +63,8 @@ func credentials(rest []byte) (by broker.Credentials, ok bool) {
 	return by, password != nil || token != nil
 }
 
-// refuseLogin refuses a sign-in by an eviction. Clients then drop the session that they had, so it ends.
+// refuseLogin rejects a login with an eviction. Clients then drop their previous session, so the
+// server ends it too.
 func (c *conn) refuseLogin(r *request, reason wire.EvictionReason) {
 	c.EndSession(r.session)
 	c.refuseSession(r, r.Client, reason)

@@ -20,47 +20,44 @@ const (
 	DefaultWriteTimeout    = 30 * time.Second
 )
 
-// Fixed bounds of the edge.
+// Limits that cannot be configured.
 const (
 	// readBufferSize holds a header and the body of most requests, so that they
 	// take one read. Larger bodies are read straight into their own buffer.
 	readBufferSize = 4 << 10
-	// localBodyMax is more than the fields of any command that is not replicated.
+	// localBodyMax exceeds the fields of any non-replicated command.
 	localBodyMax = 2 << 10
-	// unboundFrameMax bounds the frames that a connection without a session can
-	// make the server keep, and sign-ins and sign-outs of one that has. The body of a
-	// longer one is read and thrown away: none needs more.
+	// unboundFrameMax limits the body of any request before login, and of logins and logouts after
+	// it. No valid request needs more, so a longer body is discarded.
 	unboundFrameMax = 16 << 10
-	// metadataBodyMax is more than the fields of any request of the metadata group: the
-	// permissions of a user, or the options of a topic.
+	// metadataBodyMax exceeds the fields of any metadata request. The largest are a user's
+	// permissions and a topic's options.
 	metadataBodyMax = codec.PermissionsMax + codec.OptionsBytesMax + 1<<10
-	// slowestRate is the bytes per second that a peer must take or give while a
-	// frame is under way; longer frames have that much longer than the timeout.
+	// slowestRate is the minimum rate, in bytes per second, at which a peer must send or receive a
+	// frame. The time that a frame takes at this rate is added to its timeout.
 	slowestRate = 1 << 20
-	// openSendsMax bounds the sends of a connection whose outcome a client was
-	// told to be open, and which it may therefore send again.
+	// unresolvedSendsMax limits how many sends with an unknown outcome a connection remembers in
+	// order to recognise their retries.
 	openSendsMax = 64
 )
 
-// Options bound the connections of clients. Everything has a default.
+// Options sets the limits of client connections. Every field has a default.
 type Options struct {
 	// FrameMax is the largest frame in bytes, both ways, header included. 0: 64 MiB.
 	FrameMax uint32
-	// InflightSends and InflightBytes bound the sends and offset writes of one
-	// connection that wait for their answer. A single one may exceed
-	// InflightBytes. 0: 256, 128 MiB.
+	// InflightSends and InflightBytes limit the pending sends and offset writes of one connection.
+	// A single one may exceed InflightBytes. 0: 256, 128 MiB.
 	InflightSends int
 	InflightBytes int64
-	// ReplyQueueBytes of answers may wait for a slow reader before the edge stops
-	// reading from its connection. 0: 1 MiB.
+	// ReplyQueueBytes is how many bytes of responses may queue up for a slow client before the
+	// server stops reading from its connection. 0: 1 MiB.
 	ReplyQueueBytes int
 
-	// FrameTimeout and WriteTimeout are how long a frame that has begun may take to
-	// arrive, and answers to be taken, beyond what 1 MiB/s needs. 0: 30 s.
+	// FrameTimeout limits the time to receive a frame after its first byte, and WriteTimeout the
+	// time to write responses. Both are extended by one second per MiB. 0: 30 s.
 	FrameTimeout time.Duration
 	WriteTimeout time.Duration
-	// HandshakeTimeout is how long a peer may take for what its transport begins with,
-	// as TLS or the upgrade to WebSocket. 0: 10 s.
+	// HandshakeTimeout limits the TLS handshake or the upgrade to WebSocket. 0: 10 s.
 	HandshakeTimeout time.Duration
 }
 
@@ -75,7 +72,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Validate returns all that is wrong with the options, each with its field.
+// Validate returns an error for every invalid field.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	var errs []error
@@ -94,7 +91,7 @@ func (o Options) Validate() error {
 	return errors.Join(errs...)
 }
 
-// allowance is how long n bytes may take.
+// allowance returns the time limit for transferring n bytes.
 func allowance(timeout time.Duration, n int64) time.Duration {
 	return timeout + time.Duration(n)*time.Second/slowestRate
 }

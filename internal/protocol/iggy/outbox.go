@@ -10,38 +10,37 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// arenaKept bounds the memory that an idle connection keeps for its next answers.
+// bufferKeepMax limits the size of a buffer that a connection keeps for reuse.
 const arenaKept = 64 << 10
 
-// outbox holds the frames that are to leave on a connection and writes them, many
-// with one call. Any goroutine may push; the writes are done by whoever flushes,
-// one at a time, in the order of the pushes.
+// outbox queues the outgoing frames of a connection and writes them in batches, in the order of the
+// pushes. Any goroutine may push or flush; only one writes at a time.
 //
-// Goroutines of the node push and wake the connection's writer. The reader pushes and flushes its own answers,
-// which saves waking the writer.
+// The node's goroutines push and then wake the connection's writer. The reader flushes its own
+// responses, which saves that wake-up.
 type outbox struct {
 	conn     transport.Conn
 	timeout  time.Duration
 	fail     context.CancelFunc // ends the connection
 	transfer *broker.Transfer   // what is being written
-	changed  func()             // called when queued bytes have left
+	changed  func()             // called after queued bytes are written
 
-	wake chan struct{} // holds a token when there is something for the writer
+	wake chan struct{} // holds a token when the writer has work
 
 	mu      sync.Mutex
 	pending bundle
 	spare   bundle // memory for the next pending
-	writing bool   // somebody is flushing
-	closed  bool   // nothing is taken any more
+	writing bool   // a goroutine is flushing
+	closed  bool   // further pushes are dropped
 	queued  int    // bytes pending and being written
 
-	// Of the flusher alone.
+	// Used only by the flushing goroutine.
 	vector  [][]byte
 	buffers net.Buffers
 }
 
-// bundle is a sequence of frames. Headers and short bodies are copied into the
-// arena; long ones are referred to.
+// frameBatch is a sequence of frames. Headers and short bodies are copied into the arena; long
+// bodies are referenced.
 type bundle struct {
 	arena    []byte
 	pieces   []piece
@@ -102,7 +101,7 @@ func (b *bundle) refer(tail [][]byte) {
 	}
 }
 
-// signal has the writer flush.
+// signal wakes the writer.
 func (o *outbox) signal() {
 	select {
 	case o.wake <- struct{}{}:
@@ -165,7 +164,8 @@ func (o *outbox) write(b *bundle) error {
 		return err
 	}
 	if b.bytes > readBufferSize {
-		// A write shows no progress, so the client is judged by the time that all of it takes.
+		// A single write reports no progress, so stall detection goes by the duration of the whole
+		// write.
 		o.transfer.Begin(int64(b.bytes), b.bytes/8)
 		defer o.transfer.End(int64(b.bytes))
 	}
@@ -176,7 +176,7 @@ func (o *outbox) write(b *bundle) error {
 	return err
 }
 
-// done releases what the batch refers to and empties it for its next use.
+// done releases the referenced buffers and empties the batch for reuse.
 func (b *bundle) done() {
 	for _, release := range b.releases {
 		release()
@@ -190,22 +190,21 @@ func (b *bundle) done() {
 	}
 }
 
-// busy reports whether the peer is being written to: at most for as long as the deadline of
-// the write lets it take.
+// busy reports whether a write is in progress. The write deadline limits how long that can last.
 func (o *outbox) busy() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.writing
 }
 
-// backlog is the number of bytes that wait to be taken by the peer.
+// backlog returns the number of bytes not yet written.
 func (o *outbox) backlog() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.queued
 }
 
-// close drops what was not written and takes nothing more.
+// close drops the unwritten frames and all later pushes.
 func (o *outbox) close() {
 	o.mu.Lock()
 	b := o.pending

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// poll serves messages. A poll for a consumer group is one of who.Member.
+// poll serves messages. For a consumer group it polls as who.Member.
 func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	isMember := m.Consumer.Kind == galgo.ConsumerGroup
@@ -44,8 +44,8 @@ func (c *conn) pollOf(m *wire.PollMessagesRequest) broker.Poll {
 	}
 }
 
-// refusePoll answers a poll that fails. A member that does not have the partition is told to ask for its assignment
-// again, also if anything does not exist.
+// refusePoll responds to a failed poll. A group member is told to refresh its assignment if it does
+// not own the partition or if a resource is missing.
 func (c *conn) refusePoll(r *request, isMember bool, code galgo.Code) {
 	if isMember && isAssignmentOld(code) {
 		r.code = code

@@ -9,8 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serveLocal answers a command that is not replicated, from the committed state
-// of this node.
+// serveLocal serves a non-replicated command from this node's committed state.
 func (c *conn) serveLocal(ctx context.Context, r *request) {
 	switch r.Command {
 	case wire.CommandPing:
@@ -43,14 +42,14 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		c.EndSession(r.session)
 		c.refuseSession(r, r.Client, wire.EvictionMalformedLogin)
 	case wire.CommandLogout, wire.CommandLoginRegister, wire.CommandLoginRegisterWithToken:
-		// They have operations of their own; sent like this they do nothing.
+		// These commands have their own operations. Sent as non-replicated, they do nothing.
 		c.answer(r, nil)
 	default:
 		c.serveRead(ctx, r)
 	}
 }
 
-// reads are the commands that need no more than one look at what the node knows. What is missing here is refused by
+// reads lists the commands that a single broker query serves. Any other command gets the status of
 // refusal.
 var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetStats:           (*reader).stats,
@@ -75,28 +74,28 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
 }
 
-// timeless are the reads that may be answered from any state: they tell of this node, or
-// help to find another one.
+// staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help
+// to find another one.
 var timeless = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
 }
 
-// refusal is the status of a command that no read answers.
+// refusal returns the status for an unsupported command.
 func refusal(command wire.Command) galgo.Code {
 	if command.Known() {
-		// Known, but not offered this way: it has an operation of its own, it is
-		// never done (flush), or it comes with a later release.
+		// The command has its own operation, is never supported (flush), or belongs to a later
+		// release.
 		return galgo.CodeFeatureUnavailable
 	}
 	return galgo.CodeInvalidCommand
 }
 
-// codeReplyTooLong is the status in place of a reply that would pass the largest
-// frame.
+// codeReplyTooLong replaces a reply that would exceed the maximum frame size.
 const codeReplyTooLong = galgo.CodeInvalidSizeBytes
 
-// reader makes the body of an answer from what the broker tells. No body is the answer about what does not exist.
+// reader builds a response body from a broker query. An empty body means that the resource does not
+// exist.
 type reader struct {
 	*broker.Query
 	conn    *conn
@@ -127,11 +126,13 @@ func (c *conn) serveRead(ctx context.Context, r *request) {
 	c.answerQuery(r, q, answer.body)
 }
 
-// longReply is the length in bytes from which a body is not copied. A shorter one gives back at once what was reserved
-// for it, which may be far more.
+// longReply is the size from which a body is queued without copying, and keeps its memory
+// reservation until it is written. A shorter body is copied and releases the reservation at once,
+// which may be far larger than the body.
 const longReply = 16 << 10
 
-// answerQuery answers with a body that may be long; one that passes the largest frame is refused.
+// respondToQuery responds with a body that may be long, and ends the query. A body above the
+// maximum frame size gets codeReplyTooLong.
 func (c *conn) answerQuery(r *request, q *broker.Query, body []byte) {
 	switch {
 	case wire.HeaderSize+len(body) > int(c.server.options.FrameMax):
@@ -145,11 +146,10 @@ func (c *conn) answerQuery(r *request, q *broker.Query, body []byte) {
 	q.Done()
 }
 
-// full reports whether the body has passed the largest frame, so that building it
-// can end.
+// full reports whether the body exceeds the maximum frame size, so that encoding can stop.
 func (a *reader) full() bool { return len(a.body) > int(a.conn.server.options.FrameMax) }
 
-// orNothing answers about what does not exist as if there were nothing to say.
+// orNothing turns the code for a missing resource into a success with an empty body.
 func orNothing(code, missing galgo.Code) galgo.Code {
 	if code == missing {
 		return galgo.CodeOK
@@ -283,8 +283,8 @@ func (a *reader) groups(body []byte) galgo.Code {
 	return galgo.CodeOK
 }
 
-// syncGroup tells a member its partitions, under the client id that the header names.
-// An empty body says that it is none, whatever is missing.
+// syncGroup responds with the partitions assigned to the client id in the request header. An empty
+// body means that the client is not a member, or that a resource is missing.
 func (a *reader) syncGroup(body []byte) galgo.Code {
 	m, err := schema.DecodeGroupRequest(body)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// transportID is the id of the connection where a header wants a client id, as
-// the reference server puts it there.
+// transportID returns the connection id as a client id, which is what Iggy's server puts into reply
+// headers.
 func (c *conn) transportID() (id galgo.ClientID) {
 	binary.LittleEndian.PutUint32(id[:], c.ID)
 	return id
@@ -29,7 +29,7 @@ func (c *conn) push(h *wire.ReplyHeader, body []byte, tail [][]byte, release fun
 	c.out.push(head[:], body, tail, release)
 }
 
-// answer gives a command that is not replicated its body.
+// respond queues the successful reply to a non-replicated command.
 func (c *conn) answer(r *request, body []byte) { c.answerLong(r, body, nil, nil) }
 
 func (c *conn) answerLong(r *request, body []byte, tail [][]byte, release func()) {
@@ -38,13 +38,13 @@ func (c *conn) answerLong(r *request, body []byte, tail [][]byte, release func()
 	c.push(&h, body, tail, release)
 }
 
-// refuse refuses a request by status, which comes without a body.
+// refuse fails a request with an error status and no body.
 func (c *conn) refuse(r *request, code galgo.Code) {
 	r.code = code
 	c.deny(&r.RequestHeader, code)
 }
 
-// deny is refuse for any goroutine. Before the sign-in nothing is disclosed of how far the log has come.
+// deny is refuse for use from any goroutine. Before login it does not disclose the commit number.
 func (c *conn) deny(r *wire.RequestHeader, code galgo.Code) {
 	h := wire.ReplyTo(r, code)
 	h.Client = c.transportID()
@@ -54,8 +54,8 @@ func (c *conn) deny(r *wire.RequestHeader, code galgo.Code) {
 	c.push(&h, nil, nil, nil)
 }
 
-// reject refuses a request by a result section. What never reached the log is
-// told under the request's own operation, if that one is result framed.
+// reject fails a request with an error in the result section. The request never reached the log, so
+// the reply carries its own operation, provided that this operation has a result section.
 func (c *conn) reject(r *request, code galgo.Code) {
 	r.code = code
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
@@ -69,13 +69,13 @@ func (c *conn) reject(r *request, code galgo.Code) {
 	c.push(&h, schema.AppendResultError(body[:0], code), nil, nil)
 }
 
-// refuseSession answers a request by an eviction.
+// refuseSession responds to a request with an eviction.
 func (c *conn) refuseSession(r *request, client galgo.ClientID, reason wire.EvictionReason) {
 	r.code = reason.Code()
 	c.evict(client, reason)
 }
 
-// evict tells the client that it has no session. The connection stays.
+// evict notifies the client that it has no session. The connection stays open.
 func (c *conn) evict(client galgo.ClientID, reason wire.EvictionReason) {
 	c.Fault("session refused or ended", slog.String("reason", reason.String()))
 	h := wire.Eviction(client, reason)

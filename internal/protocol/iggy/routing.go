@@ -8,19 +8,20 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Among several nodes a stable client polls with auto commit, and writes offsets, over a
-// second connection: it asks here which node to use, signs in there under another client id,
-// attaches its first session to that connection, and is served as that session.
+// In a cluster, a stable client uses a second connection for polls with auto commit and for offset
+// writes. It asks which node to use, signs in there under another client id, and attaches its first
+// session to that connection, which then acts as that session.
 //
-// This node always names itself, even if another one leads the partition: it forwards requests, and only it
-// knows which messages the members connected here have got. Over another node a partition could be handed over
-// before its owner has committed.
+// This node always names itself, even if another node is the partition's primary. It can forward
+// the requests, and only it knows which messages its connected members have received. If the client
+// polled through another node, a rebalance could move a partition before its owner has committed.
 
-// attachment is a session that a connection serves besides its own, for as long as it has its own.
+// attachment is a second session that a connection serves, valid while the connection's own session
+// is to.
 type attachment struct{ to, session *broker.Session }
 
-// getPollRouting answers for a poll with auto commit. What is missing is told as the poll
-// would tell it.
+// getPollRouting responds with the node for a poll with auto commit. A missing resource gives the
+// same error as the poll would.
 func (c *conn) getPollRouting(r *request) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	if err != nil || !m.AutoCommit {
@@ -35,7 +36,7 @@ func (c *conn) getPollRouting(r *request) {
 	c.answerRouting(r, code)
 }
 
-// getOffsetRouting answers for the write of an offset.
+// getOffsetRouting responds with the node for an offset write.
 func (c *conn) getOffsetRouting(r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
 	if err != nil {
@@ -74,7 +75,7 @@ func (c *conn) attachSession(ctx context.Context, r *request) {
 	c.answer(r, nil)
 }
 
-// attachedTo is the other session that is served for a session of this connection; nil if there is none.
+// attachedTo returns the session attached to own, or nil.
 func (c *conn) attachedTo(own *broker.Session) *broker.Session {
 	if c.attached.to != own {
 		return nil
@@ -82,8 +83,9 @@ func (c *conn) attachedTo(own *broker.Session) *broker.Session {
 	return c.attached.session
 }
 
-// caller is for whom a connection polls with auto commit and writes offsets: the attached session, or else its own.
-// It returns false if the attached one has ended: the client then asks for a new routing.
+// caller returns the identity for polls with auto commit and for offset writes: the attached
+// session if there is one, otherwise the connection's own. alive is false if the attached session
+// has ended; the client then requests a new routing.
 func (c *conn) caller(r *request) (who broker.Caller, alive bool) {
 	who = r.session.Caller(r.Request)
 	if other := c.attachedTo(r.session); other != nil {

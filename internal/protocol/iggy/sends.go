@@ -14,50 +14,52 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// sends are the sends and offset writes of a connection that wait for the node, and the sends of which the
-// client was told that the outcome is open. If such a client sends the same bytes again on the same
-// connection, that is a repetition: it gets the outcome of the first send, and nothing is stored twice.
+// sends tracks a connection's pending sends and offset writes, and its sends whose outcome was
+// reported as unknown.
+//
+// The second set deduplicates the retries of clients that send no request checksum. Such a client
+// gets CodeTransientNotCommitted, while its batch may still commit, and sends the same bytes again
+// on the same connection. The retry is not stored; it gets the outcome of the first send.
 type sends struct {
 	conn *conn
 
 	mu      sync.Mutex
 	count   int
 	bytes   int64
-	open    []*write // oldest first
-	telling int      // answers that goroutines of the node are about to queue
+	open    []*write // sends with an unknown outcome, oldest first
+	telling int      // responses that the node's goroutines are about to queue
 }
 
 func newSends(c *conn) *sends { return &sends{conn: c} }
 
-// write is one send or offset write in the hands of the node.
+// write is a send or offset write that was passed to the node.
 type write struct {
 	conn   *conn
-	stable bool // of the client, when it asked
+	stable bool // conn.stable at the time of the request
 	begun  time.Time
 	kind   broker.Kind
 	place  broker.Place
-	mark   mark  // zero unless the bytes, seen again, mean this send
-	charge int64 // of the byte budget, until the node is done
+	mark   mark  // identifies a retry of this send; zero if the connection does not deduplicate it
+	charge int64 // bytes reserved from the memory budget until the node is done
 	timer  *time.Timer
 
-	// Under the lock of sends.
-	head     wire.RequestHeader // of the frame that waits for an answer
-	waiting  bool               // a frame waits
-	done     bool               // the node is done with it
+	// Guarded by sends.mu.
+	head     wire.RequestHeader // of the request that waits for a response
+	waiting  bool               // a request waits for a response
+	done     bool               // the node has returned an outcome
 	outcome  outcome            // valid once done
-	recorded bool               // it is in sends.open
+	recorded bool               // the write is in sends.unresolved
 }
 
-// outcome is what the node said.
+// outcome is the node's result for a write.
 type outcome struct {
 	code galgo.Code
 	base uint64
 	op   uint64
 }
 
-// mark tells the bytes of one send from those of another on the same connection.
-// The checksum of a batch covers ids, payloads and times; target covers where it
-// was to go.
+// fingerprint identifies the bytes of a send on one connection. The batch checksum covers ids,
+// payloads and timestamps; target covers stream, topic and partitioning.
 type mark struct {
 	request  uint64
 	target   uint64
@@ -70,14 +72,14 @@ func markOf(r *request, b batch.Batch) mark {
 	return mark{r.Request, xxh3.Hash(target), b.Checksum(), b.Length()}
 }
 
-// idle reports whether nothing waits for the node, and all answers are queued.
+// idle reports whether no write is pending and all responses are queued.
 func (s *sends) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.count == 0 && s.telling == 0
 }
 
-// told is called when an answer was queued that telling counts.
+// responded is called after a response that responding counts has been queued.
 func (s *sends) told() {
 	s.mu.Lock()
 	s.telling--
@@ -85,7 +87,7 @@ func (s *sends) told() {
 	s.conn.handedOver()
 }
 
-// fits reports whether a body may be read beside those that wait.
+// fits reports whether the in-flight limits allow another body of this size.
 func (s *sends) fits(size int64) bool {
 	o := &s.conn.server.options
 	s.mu.Lock()
@@ -93,8 +95,8 @@ func (s *sends) fits(size int64) bool {
 	return s.count == 0 || s.count < o.InflightSends && s.bytes+size <= o.InflightBytes
 }
 
-// begin registers a write that is about to go to the node; what it then says goes
-// to finish. The charge is the request's, and becomes the write's.
+// begin registers a write before it is passed to the node, whose result must go to finish. The
+// write takes over the request's memory reservation.
 func (s *sends) begin(r *request, place broker.Place, m mark) *write {
 	w := &write{
 		conn: s.conn, stable: s.conn.stable, begun: s.conn.Begun(), kind: r.kind(),
@@ -109,13 +111,13 @@ func (s *sends) begin(r *request, place broker.Place, m mark) *write {
 	return w
 }
 
-// sent and stored are the done functions of the two kinds of writes.
+// sent and stored are the completion callbacks of sends and offset writes.
 func (w *write) sent(r partition.SendReply) { w.finish(outcome{r.Code, r.Base, r.Op}) }
 func (w *write) stored(r partition.OffsetReply) {
 	w.finish(outcome{code: refusedOffset(r.Code, w.stable), op: r.Op})
 }
 
-// finish takes the outcome from the node, and answers if a frame waits for it.
+// finish records the node's outcome, and responds if a request is still waiting.
 func (w *write) finish(o outcome) {
 	s := w.conn.sends
 	w.timer.Stop()
@@ -139,7 +141,7 @@ func (w *write) count(code galgo.Code) {
 	w.conn.Served(broker.Served{Kind: w.kind, Begun: w.begun, Code: code})
 }
 
-// expire answers that the outcome is open.
+// expire responds that the outcome is unknown, after the reply timeout.
 func (w *write) expire() {
 	s := w.conn.sends
 	s.mu.Lock()
@@ -157,8 +159,8 @@ func (w *write) expire() {
 	}
 }
 
-// repeated looks for a send of the same bytes whose outcome was open. If there is
-// one, the frame is answered by what becomes of that send.
+// handleRetry reports whether the request retries a send with an unknown outcome. If so, the
+// request gets the outcome of that send, now or when it completes.
 func (s *sends) repeated(r *request, m mark) bool {
 	s.mu.Lock()
 	w := s.find(m)
@@ -166,7 +168,7 @@ func (s *sends) repeated(r *request, m mark) bool {
 		s.mu.Unlock()
 		return false
 	}
-	again := w.waiting // a third frame while the second still waits
+	again := w.waiting // a second retry while the first one still waits
 	if !again {
 		w.head, w.waiting = r.RequestHeader, true
 		s.count++
@@ -202,8 +204,8 @@ func (s *sends) find(m mark) *write {
 	return nil
 }
 
-// endWait ends the wait of a frame for a write that is done. An outcome that stays
-// open is remembered, so that the same bytes get the same answer.
+// endWait ends a request's wait for a completed write. If the outcome is still unknown, the write
+// is remembered so that a retry gets the same response.
 func (w *write) endWait() {
 	w.leave()
 	if w.outcome.code == galgo.CodeTransientNotCommitted {
@@ -245,7 +247,7 @@ func (w *write) forget() {
 	}
 }
 
-// answerWrite answers a send or an offset write.
+// respondToWrite responds to a send or an offset write.
 func (c *conn) answerWrite(head *wire.RequestHeader, w *write, o outcome) {
 	if o.code != galgo.CodeOK {
 		c.deny(head, o.code)
@@ -263,8 +265,8 @@ func (c *conn) answerWrite(head *wire.RequestHeader, w *write, o outcome) {
 	}
 }
 
-// handedOver has the writer send what a goroutine of the node has queued, and the
-// reader see that there is room again.
+// wake is called after one of the node's goroutines has queued a frame. It wakes the writer to send
+// it, and the reader to recheck the in-flight limits.
 func (c *conn) handedOver() {
 	c.out.signal()
 	c.notify()

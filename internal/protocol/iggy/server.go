@@ -17,12 +17,12 @@ type Server struct {
 	broker      *broker.Broker
 	generations generations
 	start       sync.Once
-	began       time.Time   // when the first listener was served
-	opened      func(*conn) // of tests: gets each connection that speaks the dialect of long headers
+	began       time.Time   // when Serve was first called
+	opened      func(*conn) // test hook, called for each connection of protocol 0.11
 }
 
-// New returns a server of a broker. It panics if the options do not validate: they come from configuration that was
-// checked.
+// New returns a server for a broker. It panics on invalid options, because they come from validated
+// configuration.
 func New(options Options, b *broker.Broker) *Server {
 	if err := options.Validate(); err != nil {
 		panic(fmt.Sprintf("iggy: new server: %v", err))

@@ -9,12 +9,12 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serve answers a request, or hands it to the node. It returns an error only when
-// the connection has to end. What the request holds of the byte budget is given
-// back here, unless a write took it over.
+// serve responds to a request or passes it to the node. It returns an error only when the
+// connection must close. It releases the request's memory reservation, unless a pending write has
+// taken it over.
 func (c *conn) serve(ctx context.Context, r *request) error {
 	if r.session != nil {
-		// It may have been bound elsewhere while the body came.
+		// The session may have moved to another connection while the body was being read.
 		r.session = c.Session()
 	}
 	c.Begin()
@@ -46,7 +46,7 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.EndSession(r.session)
 		c.refuseSession(r, r.session.Client, wire.EvictionInvalidRequestOperation)
 	case !r.whole && r.Operation != wire.OperationNonReplicated:
-		c.refuse(r, galgo.CodeInvalidCommand) // too long, and thrown away
+		c.refuse(r, galgo.CodeInvalidCommand) // the body was too long and has been discarded
 	case r.RequestChecksum != [16]byte{} && (!r.whole || !r.ChecksumMatches(r.body)):
 		c.refuse(r, galgo.CodeInvalidFormat)
 	case r.Operation == wire.OperationLogout:
@@ -62,7 +62,7 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 	}
 }
 
-// kind is what the request is counted as.
+// kind returns the request's category in metrics.
 func (r *request) kind() broker.Kind {
 	switch {
 	case r.Operation == wire.OperationRegister:
@@ -85,8 +85,8 @@ func (r *request) kind() broker.Kind {
 	return broker.KindRead
 }
 
-// answerUnframed answers a DeleteSegments that does not decode with an empty success, as clients expect. A
-// reply under this operation has no result section, so it cannot hold a code.
+// respondUnframed responds to a malformed DeleteSegments with an empty success, as clients expect.
+// A reply under this operation has no result section, so it cannot carry a code.
 func (c *conn) answerUnframed(r *request) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Operation, h.Client, h.Commit = r.Operation, c.transportID(), c.server.broker.CommitOp()
@@ -99,8 +99,8 @@ func decodes[T any](body []byte, decode func([]byte) (T, error)) bool {
 	return err == nil
 }
 
-// serveUnbound answers a connection that is not signed in. Besides signing in, it may ping and sign out; all
-// else is refused. The body was thrown away, since no answer depends on it.
+// serveUnbound serves a connection that is not signed in. Besides signing in, it may only ping and
+// sign out. The body has been discarded, because no response depends on it.
 func (c *conn) serveUnbound(r *request) {
 	switch {
 	case r.Operation == wire.OperationLogout:

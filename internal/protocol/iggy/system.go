@@ -19,7 +19,7 @@ func (a *reader) stats([]byte) galgo.Code {
 	return code
 }
 
-// StatsOf is what clients are told of the numbers of a node.
+// StatsOf converts a node's statistics to their wire format.
 func StatsOf(s *backend.Stats) wire.Stats {
 	return wire.Stats{
 		ProcessID: s.ProcessID, CPUUsage: s.CPUUsage, TotalCPUUsage: s.TotalCPUUsage,
@@ -121,13 +121,13 @@ func (a *reader) snapshot(body []byte) galgo.Code {
 	return code
 }
 
-// snapshot packs what a request asks for.
+// snapshot builds the requested diagnostic archive.
 func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) {
 	if code := q.CanSnapshot(); code != galgo.CodeOK {
 		return nil, code
 	}
 	if m.Compression > wire.SnapshotDeflated {
-		// The other methods are known to clients, and have no writer here.
+		// Clients know further compression methods, which galgo does not implement.
 		return nil, galgo.CodeFeatureUnavailable
 	}
 	var sections []broker.Section
@@ -141,7 +141,7 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 	return q.Snapshot(sections, m.Compression == wire.SnapshotDeflated)
 }
 
-// getDamage tells what this node has found damaged, and mended.
+// getDamage responds with the corruption that this node has found and repaired.
 func (c *conn) getDamage(ctx context.Context, r *request) {
 	damage, code := c.Damage(ctx, r.session)
 	c.answerJSON(ctx, r, damage, code)
@@ -152,7 +152,7 @@ func (c *conn) getLevel(ctx context.Context, r *request) {
 	c.answerJSON(ctx, r, level, code)
 }
 
-// answerJSON answers with a value as JSON, or refuses with a code other than CodeOK.
+// respondJSON responds with a value as JSON, or with the error if code is not CodeOK.
 func (c *conn) answerJSON(ctx context.Context, r *request, value any, code galgo.Code) {
 	body, err := json.Marshal(value)
 	if err != nil {
@@ -165,7 +165,7 @@ func (c *conn) answerJSON(ctx context.Context, r *request, value any, code galgo
 	c.answerBounded(ctx, r, body)
 }
 
-// getGroups tells how this node stands in its consensus groups.
+// getGroups responds with this node's status in each of its consensus groups.
 func (c *conn) getGroups(ctx context.Context, r *request) {
 	replica, groups, code := c.Groups(ctx, r.session)
 	if code != galgo.CodeOK {
@@ -194,7 +194,7 @@ func groupStatus(g *backend.GroupStatus) wire.GroupStatus {
 	return s
 }
 
-// stepDown has this node give up what it leads.
+// stepDown makes this node give up being primary.
 func (c *conn) stepDown(ctx context.Context, r *request) {
 	m, err := wire.DecodeStepDownRequest(r.body)
 	if err != nil {
@@ -213,8 +213,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 	c.answerBounded(ctx, r, told.Append(nil))
 }
 
-// answerBounded answers with a body that may be long: it takes its share of the byte
-// budget first.
+// respondBounded reserves memory for a body that may be long, and responds with it.
 func (c *conn) answerBounded(ctx context.Context, r *request, body []byte) {
 	q, ok := c.Reserve(ctx, r.session, len(body))
 	if !ok {

@@ -6,8 +6,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serveWrite hands a send or an offset write to the broker. It is answered when the node is done; meanwhile
-// the connection serves the next request.
+// serveWrite passes a send or an offset write to the broker without waiting. The response is queued
+// when the write completes; meanwhile the connection serves the next request.
 func (c *conn) serveWrite(r *request) {
 	code := galgo.CodeInvalidCommand
 	switch r.Operation {
@@ -23,8 +23,8 @@ func (c *conn) serveWrite(r *request) {
 	}
 }
 
-// send checks a batch and hands it on. Clients rely on the order of the checks: first the target, then the
-// right, then the batch.
+// send validates a batch and passes it to the broker. Clients rely on the order of the checks:
+// target, permission, batch.
 func (c *conn) send(r *request) galgo.Code {
 	m, err := wire.DecodeSendMessagesRequest(r.body)
 	if err != nil {
@@ -36,7 +36,7 @@ func (c *conn) send(r *request) galgo.Code {
 	}
 	numbered := r.RequestChecksum != [16]byte{}
 	if numbered && r.Client != r.session.Client {
-		// The number would be remembered under an id that is not this session's.
+		// The request number would be recorded under a client id other than the session's.
 		return galgo.CodeInvalidCommand
 	}
 	if err := m.CheckBatch(); err != nil {
@@ -44,7 +44,7 @@ func (c *conn) send(r *request) galgo.Code {
 	}
 	var seen mark
 	if !numbered {
-		// A send whose outcome this connection was told to be open may come again in the same bytes.
+		// The client may be retrying a send whose outcome was reported as unknown.
 		seen = markOf(r, m.Batch)
 		if c.sends.repeated(r, seen) {
 			return galgo.CodeOK
@@ -66,7 +66,6 @@ func codeOf(err error, otherwise galgo.Code) galgo.Code {
 	return otherwise
 }
 
-// storeOffset and deleteOffset hand an offset write on.
 func (c *conn) storeOffset(r *request) galgo.Code {
 	m, err := wire.DecodeStoreOffsetRequest(r.body)
 	if err != nil {

@@ -62,7 +62,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	return nil, deny(kerr.InvalidRequest, "only topics and brokers have configs")
 }
 
-// usualConfigs are the defaults that depend on the server or the topic.
+// defaultConfigs returns the config defaults that depend on the server or the topic.
 func (s *Server) usualConfigs(o *schema.TopicOptions) map[string]string {
 	return map[string]string{
 		"max.message.bytes":   strconv.Itoa(int(s.cfg.MessageBus.MaxMessageSize)),
@@ -76,7 +76,7 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 	all := make([]describedConfig, 0, len(topicConfigs))
 	for _, name := range slices.Sorted(maps.Keys(topicConfigs)) {
 		value, isSet := set[name]
-		if !isSet && name == schema.ConfigKeepUnread { // Kafka would refuse a copy of the configs with this name
+		if !isSet && name == schema.ConfigKeepUnread { // Kafka would reject a copy of the configs that has this name
 			continue
 		}
 		source := kmsg.ConfigSourceDynamicTopicConfig
@@ -88,13 +88,13 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 	return all
 }
 
-// describeNode tells settings of this node under Kafka's names.
+// describeNode returns this node's settings under Kafka's names.
 func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
 	s, self := r.server, r.cluster().self
 	switch {
 	case !r.seesServer():
 		return nil, deny(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
-	case name == "": // what was changed for all brokers while they run
+	case name == "": // the cluster-wide dynamic configs, of which there are none
 		return nil, denial{}
 	case name != fmt.Sprint(self.id):
 		return nil, deny(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self.id, name)
@@ -124,7 +124,7 @@ func (s *Server) securityProtocol() string {
 	return "SASL_PLAINTEXT"
 }
 
-// brokerNames are what a broker calls the defaults of topics.
+// brokerNames maps topic configs to the broker configs that hold their defaults.
 var brokerNames = map[string]string{
 	"cleanup.policy": "log.cleanup.policy", "compression.type": "compression.type", "max.message.bytes": "message.max.bytes",
 	"message.timestamp.type": "log.message.timestamp.type", "min.insync.replicas": "min.insync.replicas",
@@ -171,7 +171,7 @@ func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest)
 func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) denial {
 	c, known := topicConfigs[edit.Name]
 	switch {
-	case edit.Op == kmsg.IncrementalAlterConfigOpDelete: // of any name: MirrorMaker deletes those of a newer Kafka too
+	case edit.Op == kmsg.IncrementalAlterConfigOpDelete: // accepts any name: MirrorMaker also deletes configs of newer Kafka versions
 		delete(configs, edit.Name)
 		return denial{}
 	case !known:
@@ -197,7 +197,8 @@ func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsReq
 	return setConfig(configs, edit.Name, new(strings.Join(items, ",")))
 }
 
-// editConfigs changes those of a topic. edit runs again if somebody else has changed the topic meanwhile.
+// editConfigs changes the configs of a topic. edit runs again if the topic was changed
+// concurrently.
 func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) denial) denial {
 	if kind != kmsg.ConfigResourceTypeTopic {
 		return deny(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts")

@@ -9,10 +9,11 @@ import (
 	"galgo/internal/metadata"
 )
 
-// brokerEndpoints is what DescribeCluster is asked for, unless it is Kafka's controllers.
+// brokerEndpoints is the EndpointType with which DescribeCluster asks for brokers rather than
+// controllers.
 const brokerEndpoints = 1
 
-// replicas is how many each partition has.
+// replicas returns the replication factor, which is the same for all partitions.
 func (s *Server) replicas() int {
 	if !s.cfg.Cluster.Enabled {
 		return 1
@@ -42,7 +43,8 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	return answer
 }
 
-// listReassignments has none to tell: partitions never move. Tools ask for them whenever they describe a topic.
+// listReassignments returns an empty list, because partitions never move. Kafka's tools call it
+// whenever they describe a topic.
 func listReassignments(*request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
 	return kmsg.NewPtrListPartitionReassignmentsResponse()
 }
@@ -60,7 +62,7 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	}
 	query := r.conn.QueryNode(r.ctx, r.session)
 	defer query.Done()
-	stats, _ := query.Stats() // the right was checked
+	stats, _ := query.Stats() // the permission was checked above
 	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(stats.TotalDiskSpace), UsableBytes: int64(stats.FreeDiskSpace)}
 	wanted := wantedPartitions(q)
 	for _, e := range topics {

@@ -12,10 +12,11 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// usualReplicas is accepted by a single node too: many programs ask for it, and do not start without their topics.
+// commonReplicationFactor is accepted even by a single node: many applications request it, and do
+// not start without their topics.
 const usualReplicas = 3
 
-// topicPlan is a topic to be made.
+// topicPlan is a validated topic that is about to be created.
 type topicPlan struct {
 	name       string
 	partitions uint32
@@ -36,7 +37,7 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		if !d.denied() {
 			d = r.persist(func() denial { return r.createTopic(plan, q.ValidateOnly) })
 		}
-		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // it was refused before it became a change
+		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // rejected before it reached the broker's audit log
 			r.audit(galgo.CodeUnauthorized, asked.Topic)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
@@ -88,7 +89,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 	return plan, d
 }
 
-// createTopic makes the stream too, if there is none.
+// createTopic creates a topic, and its stream if that does not exist.
 func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 	path, ok := pathOf(plan.name)
 	if !ok {
@@ -121,7 +122,8 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 	return r.deniedBy(code, plan.name)
 }
 
-// change is one that earlier releases know, unless the topic has configs.
+// change returns the metadata change that creates the topic. Without configs it uses the operation
+// that earlier releases know.
 func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	stream := galgo.NamedID(path.Stream)
 	if p.options.Configs == "" {
@@ -130,7 +132,7 @@ func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}
 }
 
-// autoCreate makes a topic that Metadata was asked for.
+// autoCreate creates a topic that a Metadata request names.
 func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	r.outcome = galgo.CodeOK
 	switch d := r.createTopic(topicPlan{name: name, partitions: uint32(r.server.cfg.Kafka.Partitions)}, false); d.code {
@@ -141,7 +143,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
 		if path, _ := pathOf(name); !r.conn.WouldAllow(r.session, metadata.RuleSend, path) {
-			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before somebody else makes its topic
+			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Fault("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",
 			slog.String("topic", name))

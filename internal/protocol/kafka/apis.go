@@ -10,7 +10,7 @@ import (
 	"galgo/internal/broker"
 )
 
-// api is a row of the table of APIs. It has serve or start.
+// api describes one of Kafka's APIs. Exactly one of serve and start is set.
 type api struct {
 	key, oldest, newest int16
 	kind                broker.Kind
@@ -18,16 +18,18 @@ type api struct {
 	start               func(*request) (finish func() kmsg.Response)
 }
 
-// handle makes the row of an API whose requests are served alone: all answers before have left, and the next request waits.
-// The connection sets the version of the answer. A nil answer sends nothing.
+// handle defines an API whose requests run exclusively: all earlier responses have been written,
+// and the next request waits. The connection sets the response's version. A nil response sends
+// nothing.
 func handle[Q kmsg.Request](oldest, newest int16, kind broker.Kind, serve func(*request, Q) kmsg.Response) api {
 	var none Q
 	return api{key: none.Key(), oldest: oldest, newest: newest, kind: kind,
 		serve: func(r *request) kmsg.Response { return serve(r, r.body.(Q)) }}
 }
 
-// pipeline makes the row of an API with several requests in flight. start runs in the order of arrival. What it returns waits
-// for the outcome: it runs once, in the same order, on another goroutine, also if the connection has ended.
+// pipeline defines an API with several requests in flight. start runs in arrival order and returns
+// a function that waits for the response. That function runs exactly once, in the same order, on
+// another goroutine, even if the connection has closed.
 func pipeline[Q kmsg.Request](oldest, newest int16, kind broker.Kind, start func(*request, Q) func() kmsg.Response) api {
 	var none Q
 	return api{key: none.Key(), oldest: oldest, newest: newest, kind: kind,
@@ -58,7 +60,7 @@ func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
 		a := r.server.apis[key]
 		answer.ApiKeys = append(answer.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.oldest, MaxVersion: a.newest})
 	}
-	if r.version > r.api.newest { // the client asks again with the version that it finds here
+	if r.version > r.api.newest { // the client retries with a version from this response
 		r.version, answer.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		answer.ApiKeys = slices.DeleteFunc(answer.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })
 	}

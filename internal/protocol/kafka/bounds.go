@@ -8,14 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kmsg makes a struct of each entry of a list, and a map of each set of unknown tags, though they may have two bytes on the
-// wire. These bounds keep that from taking the memory of the node.
+// kmsg allocates a struct for each list entry and a map for each set of unknown tags, although
+// these may take only two bytes on the wire. These limits keep a small request from exhausting the
+// node's memory.
 const (
 	entriesMax       = 1 << 16 // in all lists of a request
 	answerEntriesMax = 1 << 19
-	entrySize        = 256 // about what an entry takes, with that of the answer
-	growthMax        = 128 // bytes that one byte of a body is decoded to
-	// A Produce has no more entries than its batches explain: each has 61 bytes and more.
+	entrySize        = 256 // approximate memory of an entry, including its entry in the response
+	growthMax        = 128 // maximum decoded bytes per byte of a body
+	// The entries of a Produce request are limited by its size, because each batch has at least 61
+	// bytes.
 	produceEntriesFree = 16
 	produceEntryBytes  = 32
 )
@@ -25,7 +27,7 @@ var (
 	errEntries  = errors.New("the lists of the request have too many entries: ask for less at a time")
 )
 
-// decodedMax is how much room a request takes until its entries are counted.
+// decodedMax returns the memory to reserve for a request until its entries are counted.
 func decodedMax(key int16, size int) int64 {
 	if key == kmsg.Produce.Int16() {
 		return int64(size)
@@ -33,7 +35,8 @@ func decodedMax(key int16, size int) int64 {
 	return int64(size) * growthMax
 }
 
-// decodeBody reads a body, and counts its entries. A Produce may be too long to decode it first.
+// decodeBody decodes a body and counts its entries. A Produce request can be large, so its entries
+// are counted before it is decoded.
 func decodeBody(body kmsg.Request, src []byte) (entries int, err error) {
 	produce, long := body.(*kmsg.ProduceRequest)
 	if long {
@@ -112,7 +115,7 @@ func (s *skimmer) count(n int) int {
 	return n
 }
 
-// length reads that of a list or of bytes. Null is 0.
+// length reads the length of an array or a byte string. Null counts as 0.
 func (s *skimmer) length() int {
 	if s.flexible {
 		return max(0, int(s.Uvarint())-1)

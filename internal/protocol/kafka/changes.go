@@ -14,7 +14,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// denial is why a part of an administrative request was not done. The zero value says that it was.
+// apiError is the error code and message for one item of an admin request. The zero value means
+// success.
 type denial struct {
 	code int16
 	text *string
@@ -28,7 +29,7 @@ func deny(e *kerr.Error, format string, args ...any) denial {
 
 var namedTwice = deny(kerr.InvalidRequest, "the request names the topic more than once")
 
-// denialOf puts Kafka's code about a topic into words.
+// topicError adds a message to a Kafka error code about a topic.
 func denialOf(code int16, name string) denial {
 	switch e := kerr.TypedErrorForCode(code); e {
 	case nil:
@@ -38,7 +39,7 @@ func denialOf(code int16, name string) denial {
 	case kerr.RequestTimedOut:
 		return deny(e, "the change of topic %.249q may have been made: look before you try again", name)
 	case kerr.TopicAlreadyExists:
-		return deny(e, "Topic '%s' already exists.", name) // scripts look for Kafka's words
+		return deny(e, "Topic '%s' already exists.", name) // scripts match on Kafka's exact text
 	case kerr.TopicAuthorizationFailed:
 		return deny(e, "the user may not do that with topic %.249q: see galgo user get", name)
 	case kerr.InvalidTopicException:
@@ -48,10 +49,10 @@ func denialOf(code int16, name string) denial {
 	}
 }
 
-// deniedBy is the denial for a code of the broker.
+// brokerError converts a code of the broker to an apiError.
 func (r *request) deniedBy(code galgo.Code, name string) denial {
 	told := r.code(code)
-	if code == galgo.CodeTooManyPartitions { // the number of one request was checked before
+	if code == galgo.CodeTooManyPartitions { // the per-request limit was checked earlier, so this is the cluster's limit
 		return deny(kerr.PolicyViolation, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
 	}
 	if told == kerr.UnknownServerError.Code {
@@ -78,7 +79,8 @@ func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
 	return answer.Code
 }
 
-// persist tries a part of a request for some seconds while nothing was done. Each try looks at the newest metadata.
+// retry runs one item of a request, and retries it for a few seconds while it fails without effect.
+// Each try refreshes the metadata.
 func (r *request) persist(try func() denial) (d denial) {
 	before := r.outcome
 	r.conn.Insist(r.ctx, func() galgo.Code {
@@ -92,7 +94,7 @@ func (r *request) persist(try func() denial) (d denial) {
 		return galgo.CodeOK
 	})
 	if !d.denied() {
-		r.conn.Begin() // the next part of a long list has its own time
+		r.conn.Begin() // each item of a long request gets its own timeout
 	} else if r.outcome == galgo.CodeOK {
 		r.outcome = galgo.CodeInvalidCommand
 	}
@@ -111,12 +113,14 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
 	return e, denialOf(code, name)
 }
 
-// audit records a change of a topic that does not pass the broker's Change, under the name of the request.
+// audit writes an audit record, named after the Kafka request, for a topic change that does not go
+// through the broker's Change.
 func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
 	r.conn.Audit(r.who.Actor, kmsg.NameForKey(r.api.key), code, append(about, slog.String("topic", fmt.Sprintf("%.249s", topic)))...)
 }
 
-// upgraded refuses what a node of an earlier release would stop at.
+// checkUpgraded rejects a change while the cluster has nodes of an earlier release, which would
+// stop at the unknown operation.
 func (r *request) upgraded() denial {
 	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 {
 		return deny(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
@@ -124,7 +128,7 @@ func (r *request) upgraded() denial {
 	return denial{}
 }
 
-// alter gives a topic other configs, and more partitions.
+// alter replaces the configs of a topic and adds partitions to it.
 func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) denial {
 	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
 	if d.denied() || added == 0 && to == e.Topic.Options {

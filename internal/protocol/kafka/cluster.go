@@ -7,18 +7,18 @@ import (
 	"galgo/internal/backend"
 )
 
-// node is a node as this client reaches it. Its id is that of the replica.
+// node is a node with the address at which this client can reach it. Its id is the replica id.
 type node struct {
 	id   int32
 	host string
 	port int32
 }
 
-// cluster is the roster as this client is told of it.
+// cluster is the membership as it is reported to this client.
 type cluster struct {
-	id       string // the name of the cluster below level 3
+	id       string // the cluster's name below feature level 3
 	self     node
-	live     []node  // that serve Kafka's clients, and that this node hears
+	live     []node  // reachable nodes with a Kafka listener
 	replicas []int32 // all nodes
 	heard    []int32
 	primary  int32 // of the metadata; -1 if none is known
@@ -46,7 +46,7 @@ func (r *request) cluster() cluster {
 	return c
 }
 
-// node finds a node that the client can go to.
+// node finds a live node.
 func (c *cluster) node(id int32) (node, bool) {
 	if i := slices.IndexFunc(c.live, func(n node) bool { return n.id == id }); i >= 0 {
 		return c.live[i], true
@@ -54,7 +54,8 @@ func (c *cluster) node(id int32) (node, bool) {
 	return node{}, false
 }
 
-// orSelf is the id of a node that the client can go to, or else that of this one: every node passes requests on.
+// orSelf returns id if that node is live, and otherwise this node's id, because every node forwards
+// requests.
 func (c *cluster) orSelf(id int32) int32 {
 	if _, ok := c.node(id); ok {
 		return id

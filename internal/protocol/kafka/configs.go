@@ -16,7 +16,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The configs that stand for options of a topic.
+// The Kafka configs that map to options of a galgo topic.
 const (
 	retentionMs    = schema.ConfigRetentionMs
 	retentionBytes = schema.ConfigRetentionBytes
@@ -31,9 +31,9 @@ const (
 // topicConfig is one of Kafka's configs of a topic. schema.ConfigEffect says what it does.
 type topicConfig struct {
 	kind  kmsg.ConfigType
-	usual string // see also Server.usualConfigs
-	least int64  // of a number
-	oneOf string // words; empty: any
+	usual string // the default; see also Server.defaultConfigs
+	least int64  // minimum of a numeric value
+	oneOf string // allowed values, separated by spaces; empty allows any
 }
 
 var topicConfigs = map[string]topicConfig{
@@ -85,7 +85,7 @@ func unknownConfig(name string) denial {
 	return deny(kerr.InvalidConfig, "Unknown topic config name: %.100s", name)
 }
 
-// setConfig checks a value, and stores it in its one spelling.
+// setConfig validates a value and stores it in canonical form.
 func setConfig(configs map[string]string, name string, value *string) denial {
 	c, known := topicConfigs[name]
 	switch {
@@ -110,7 +110,7 @@ func setConfig(configs map[string]string, name string, value *string) denial {
 	return denial{}
 }
 
-// itemsOf has each item of a list once.
+// itemsOf splits a comma-separated list and removes duplicates.
 func itemsOf(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {
 		if item = strings.TrimSpace(item); item != "" && !slices.Contains(items, item) {
@@ -136,8 +136,9 @@ func (c *topicConfig) accepts(item string) (ok bool, want string) {
 	return c.oneOf == "" || slices.Contains(strings.Fields(c.oneOf), item), "one of: " + c.oneOf
 }
 
-// checkPromises refuses the values that promise what this server does not keep for a topic with the options. Values
-// that the topic has already are not checked, so that they do not stand in the way of other changes.
+// checkGuarantees rejects config values that promise more than this server provides for a topic
+// with these options. Values that the topic already has are not checked, so that they do not block
+// other changes.
 func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions) denial {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		n, err := strconv.ParseInt(configs[name], 10, 64)
@@ -156,7 +157,8 @@ func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions
 	return denial{}
 }
 
-// syncs reports whether the batches of a topic are synced before they are acknowledged. In a cluster all are.
+// syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster
+// they always are.
 func (s *Server) syncs(o *schema.TopicOptions) bool {
 	if s.replicas() > 1 || o.Durability() == schema.DurabilityFsync {
 		return true
@@ -164,7 +166,8 @@ func (s *Server) syncs(o *schema.TopicOptions) bool {
 	return o.Durability() == schema.DurabilityDefault && s.cfg.Partition.Durability != config.DurabilityMemory
 }
 
-// firstOptions are those of a new topic that cannot change later.
+// initialOptions returns the options of a new topic, including the segment size, which cannot
+// change later.
 func firstOptions(configs map[string]string) schema.TopicOptions {
 	o := schema.DefaultTopicOptions()
 	size := min(max(schema.NewTopicConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
@@ -172,11 +175,13 @@ func firstOptions(configs map[string]string) schema.TopicOptions {
 	return o
 }
 
-// setElsewhere is the value of retention.ms or retention.bytes where another protocol has set the limit. Such a limit
-// has another meaning than the config, so it must not become one unless a client asks for that.
+// setElsewhere is the placeholder value of retention.ms or retention.bytes when the limit was set
+// through another protocol. Such a limit has different semantics from the Kafka config, so it must
+// not turn into one unless a client sets the config.
 const setElsewhere = "set elsewhere"
 
-// withConfigs replaces all configs in the options of a topic, and the retention with them.
+// withConfigs replaces all Kafka configs in a topic's options, and updates the retention options to
+// match.
 func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, denial) {
 	stored, deletedNothing := maps.Clone(configs), o.Configs.DeletesNothing()
 	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
@@ -215,7 +220,7 @@ func isSetElsewhere(configs map[string]string, name string) bool {
 	return (name == retentionMs || name == retentionBytes) && configs[name] == setElsewhere
 }
 
-// configsOf is what is set for a topic, as withConfigs takes it.
+// configsOf returns the explicitly set configs of a topic, in the form that withConfigs takes.
 func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
 	configs := maps.Collect(o.Configs.All)
 	expiry, size := o.ConfiguredRetention(partitions)
@@ -228,7 +233,8 @@ func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
 	return configs
 }
 
-// shownConfigs is what clients read back. A limit that another protocol has set shows as the nearest config.
+// shownConfigs returns the configs as clients see them. A limit that was set through another
+// protocol appears as the closest Kafka config.
 func shownConfigs(o *schema.TopicOptions, partitions uint32) map[string]string {
 	configs := configsOf(o, partitions)
 	if isSetElsewhere(configs, retentionMs) {
@@ -240,7 +246,8 @@ func shownConfigs(o *schema.TopicOptions, partitions uint32) map[string]string {
 	return configs
 }
 
-// unscaled rounds up, so that a limit that is read and written back deletes nothing more.
+// unscaled divides a limit and rounds up, so that writing the result back deletes no additional
+// messages.
 func unscaled(limit, by uint64) string {
 	if limit > math.MaxInt64 {
 		return "-1"

@@ -17,15 +17,16 @@ import (
 )
 
 const (
-	// frameTime bounds how long a frame may take, either way: it holds memory meanwhile.
+	// frameTime limits the time to read or write a frame, which holds memory meanwhile.
 	frameTime = time.Minute
-	// lingerTime is how long requests are still served whose client has gone. Clients commit or leave, and close at once.
+	// lingerTime is how long requests are still served after their client has disconnected. Clients
+	// send a commit or LeaveGroup and close at once.
 	lingerTime = time.Second
 	readBuffer = 8 << 10
 )
 
-// connection is that of a client. One goroutine reads requests and starts those of pipelined APIs. Another one serves all
-// others, and writes the answers in order.
+// connection is a client connection with two goroutines. The reader reads requests and starts the
+// pipelined ones. The writer serves all other requests, and writes all responses in request order.
 type connection struct {
 	server *Server
 	socket transport.Conn
@@ -34,10 +35,10 @@ type connection struct {
 	in     *bufio.Reader
 	queue  chan *request
 	held   *semaphore.Weighted // bytes of the requests in flight
-	alone  sync.WaitGroup      // the request that is served alone
-	login  login               // changed by such requests, and by the reader between them
+	alone  sync.WaitGroup      // counts the exclusive request in progress
+	login  login               // changed by exclusive requests, and by the reader between them
 
-	lanes   lanes // of the reader
+	lanes   lanes // used only by the reader
 	fetches fetchSession
 	starved *partitionName // see fetching.noteStarved
 	stalls  stalls
@@ -70,7 +71,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 
 func (c *connection) readAll(ctx context.Context) error {
 	for {
-		if _, err := c.in.Peek(1); err != nil { // before the wait, so that a request that waits ends with its client
+		if _, err := c.in.Peek(1); err != nil { // before the wait below, so that a disconnect also ends a request that is waiting
 			return err
 		}
 		if c.alone.Wait(); ctx.Err() != nil {
@@ -124,8 +125,8 @@ func (c *connection) answerAll() {
 	}
 }
 
-// finish returns the response. A request that is served alone waits for as long as its client asks, as a fetch or a
-// join does, so its memory counts as held by the client meanwhile.
+// finish returns the response. An exclusive request, such as a Fetch or JoinGroup, waits for as
+// long as its client chooses, so stall detection attributes its memory to the client meanwhile.
 func (c *connection) finish(r *request) kmsg.Response {
 	if r.api.start == nil && r.charged {
 		c.stalls.begin(0)
@@ -134,7 +135,7 @@ func (c *connection) finish(r *request) kmsg.Response {
 	return r.finish()
 }
 
-// report writes why the connection ends.
+// report logs why the connection closes.
 func (c *connection) report(err error) {
 	if _, ok := errors.AsType[fault](err); ok {
 		c.conn.Fault("connection closed at kafka.address", slog.String("reason", err.Error()))
@@ -146,10 +147,11 @@ func (c *connection) report(err error) {
 // Close implements broker.Link.
 func (c *connection) Close() { c.cancel() }
 
-// Flush implements broker.Link. No answer waits in a buffer.
+// Flush implements broker.Link. Responses are never buffered.
 func (*connection) Flush() {}
 
-// Writing implements broker.Link. The broker asks it only of connections with a session.
+// Writing implements broker.Link. The broker calls it only for connections with a session, which
+// Kafka's do not have.
 func (*connection) Writing() bool { return false }
 
 // SessionEnded implements broker.Link.

@@ -14,7 +14,7 @@ import (
 
 func dataAPIs() []api {
 	return []api{
-		pipeline(0, 13, broker.KindSend, produce), // from 0, or librdkafka before 2.11.1 does not compress
+		pipeline(0, 13, broker.KindSend, produce), // from version 0, or librdkafka before 2.11.1 does not compress
 		handle(0, 5, broker.KindRead, initProducerID),
 		handle(4, 18, broker.KindPoll, fetch),
 		handle(1, 10, broker.KindRead, listOffsets),
@@ -23,11 +23,12 @@ func dataAPIs() []api {
 	}
 }
 
-// dataState is what the APIs of this file share over all connections.
+// dataState is the state of the produce, fetch and offset APIs that all connections share.
 type dataState struct {
 	decoders decoders
-	// windows bound the batches in flight to a partition, by its group, to what its queue takes. Producers then wait,
-	// where a refusal would cost them a pause or, with acks 0, their records.
+	// windows limit the batches in flight to a partition to the depth of its prepare queue. They
+	// are indexed by consensus group. Producers then wait instead of getting an error, which would
+	// cost them a backoff or, with acks=0, their records.
 	windows    [1024]chan struct{}
 	remembered atomic.Int64 // partitions in fetch sessions
 	times      timeIndex
@@ -41,20 +42,20 @@ func newDataState(cfg *config.Config) *dataState {
 	return s
 }
 
-// partitionName is a partition as a request names it: by the name of its topic, or by the id.
+// partitionName identifies a partition as a request does: by topic name or topic id, and index.
 type partitionName struct {
 	topic string
 	id    [16]byte
 	index int32
 }
 
-// partitionLog is a partition that was found, with what its topic says about records.
+// partitionLog is an opened partition with its topic, whose configs affect the records.
 type partitionLog struct {
 	broker.Log
 	topic *metadata.Topic
 }
 
-// openLog finds a partition and checks a right on it. The code is Kafka's.
+// openLog finds a partition and checks a permission on it. It returns a Kafka error code.
 func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, int16) {
 	e, told := r.topic(n.topic, n.id)
 	if told != 0 {
@@ -79,8 +80,9 @@ func (l *partitionLog) batchMax() (bytes int, set bool) {
 	return 0, false
 }
 
-// offsetForLeaderEpoch is asked by a client that has an epoch from elsewhere, as with a committed offset that was
-// copied. Nothing that was served is ever cut off, so every epoch ends where the partition does.
+// offsetForLeaderEpoch serves clients that got a leader epoch elsewhere, for example with a
+// committed offset copied from Kafka. galgo never truncates records that it has served, so every
+// epoch ends at the end of the partition.
 func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
 	answer := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for _, t := range q.Topics {

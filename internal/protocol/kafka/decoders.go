@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// decodersMax bounds the compressed batches of each size class that are open at a time.
+	// decodersMax limits the concurrent decompressions in each size class.
 	decodersMax = 4
-	// smallBatchMax is the size without compression up to which a batch is small.
+	// smallBatchMax is the uncompressed size up to which a batch counts as small.
 	smallBatchMax = 4 << 20
 )
 
-// decoders bound the memory of compressed batches that are being opened. A large batch may take as much as a frame, and
-// keeps its decoder for long, so small ones have their own.
+// decoders limit the memory used for decompression. A large batch can be as large as a frame and
+// occupies its decoder for a long time, so small batches have their own pool.
 type decoders struct{ small, large chan *records.Decoder }
 
 func newDecoders() decoders {
@@ -29,8 +29,8 @@ func newDecoders() decoders {
 	return d
 }
 
-// measure checks a batch, and returns its size as it is stored, at most limit. Without an error the caller builds it
-// with the decoder and then calls done.
+// measure validates a batch and returns its stored size, at most limit. On success the caller
+// builds the batch with the decoder and then calls done.
 func (r *request) measure(ctx context.Context, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
 	if p.Codec == records.None {
 		d = new(records.Decoder)

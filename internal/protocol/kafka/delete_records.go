@@ -39,10 +39,10 @@ func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 		audit(galgo.CodeInvalidCommand)
 		return -1, kerr.PolicyViolation.Code
 	}
-	// Without its sign -1 is partition.TrimAll, and other negative offsets are beyond the end.
+	// As a uint64, -1 means all records, and other negative offsets lie beyond the end.
 	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
 	audit(code)
-	if code == galgo.CodeFeatureUnavailable { // the answer has no room for a text
+	if code == galgo.CodeFeatureUnavailable { // the response has no error message, so the log explains it
 		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
 		r.outcome = code
 		return -1, kerr.PolicyViolation.Code

@@ -1,21 +1,11 @@
-// Package kafka serves clients of Apache Kafka's protocol from the broker, on the same topics as all other protocols.
-// Package kmsg reads and writes the bodies.
+// Package kafka serves Apache Kafka's protocol from the broker, on the same topics as all other
+// protocols. Package kmsg encodes and decodes the bodies.
 //
-//	server.go       what all connections share
-//	conn.go         a connection: the order of its requests and answers; frames.go reads and writes them
-//	apis.go         the table of APIs and ApiVersions; request.go is what a handler is given
-//	sasl.go         who a client is; strangers.go refuses the others
-//	bounds.go       what a request may grow to when it is decoded
-//	names.go        streams and topics as flat names, and their ids; topics.go finds them
-//	metadata.go     topics and their leaders; cluster.go has the nodes
-//	admin_*.go      requests of administrators; changes.go runs them, configs.go has the configs of topics
-//	errors.go       the broker's codes as Kafka's
+// A connection responds in request order. Produce requests are pipelined; every other request runs
+// exclusively on its connection. Clients authenticate with SASL PLAIN or act as
+// kafka.anonymous_user, and have no session in the replicated state.
 //
-// Records:
-//
-//	data.go            the table of their APIs, and what these share
-//	produce.go         Produce; producers.go for idempotence, frame_pool.go for the memory of requests
-//	fetch.go           Fetch; fetch_session.go
-//	list_offsets.go    ListOffsets; list_times.go searches by time
-//	delete_records.go  DeleteRecords
+// A Kafka topic name maps to a stream and a topic by the name alone (decision 30). Every node
+// forwards writes, so a client may use any node. The memory of requests, both encoded and decoded,
+// is bounded for the node and for each connection.
 package kafka

@@ -6,7 +6,8 @@ import (
 	"galgo"
 )
 
-// code is Kafka's code for the broker's, about a topic or a partition. The request counts as refused with it.
+// code converts a broker code about a topic or partition to Kafka's, and records it as the
+// request's outcome for metrics.
 func (r *request) code(code galgo.Code) int16 {
 	if code == galgo.CodeOK {
 		return 0

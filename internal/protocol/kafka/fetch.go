@@ -15,37 +15,39 @@ import (
 )
 
 const (
-	// fetchBytesMax bounds an answer, but for its first record. A longer one is no faster.
+	// fetchBytesMax limits a response, except for its first record. Larger responses do not improve
+	// throughput.
 	fetchBytesMax = 8 << 20
 	fetchWaitMax  = time.Minute
-	// fetchCopies is how often the bytes of an answer are in memory: as they are read, as records, in the frame.
+	// fetchCopies is the number of copies of a response's data in memory: as read, as records, and
+	// in the frame.
 	fetchCopies   = 3
 	fetchZstdFrom = 10
 )
 
-// wanted is a partition that a consumer fetches.
+// fetchPartition is a partition that a consumer fetches.
 type wanted struct {
 	partitionName
 	offset int64
 	bytes  int
-	told   offsets // in the last answer of its session
+	told   offsets // as reported in the session's last response
 }
 
 type offsets struct{ first, end int64 }
 
 var noOffsets = offsets{-1, -1}
 
-// fetched is what a fetch has found in a partition.
+// fetched is the result of a fetch for one partition.
 type fetched struct {
 	*wanted
 	log      partitionLog
 	code     int16
 	has      offsets
-	from, to int // in the buffer
+	from, to int // the range of its records in the buffer
 }
 
-// fetching is a fetch that is being served. It looks at all its partitions, and if they have too little it lets go of
-// that, waits, and looks again.
+// fetching is a fetch in progress. It reads all its partitions. If they yield less than MinBytes,
+// it releases the data, waits, and reads again.
 type fetching struct {
 	*request
 	parts []fetched
@@ -54,15 +56,15 @@ type fetching struct {
 	harvest
 }
 
-// harvest is what one look has found.
+// fetchResult is the result of one pass over the partitions.
 type harvest struct {
 	*fetchBuffer // nil while nothing was read
 	charge       int64
 	room         int // bytes that may still be read
 	messages     int
-	stored       int  // their bytes as they are stored, which the limits count
-	plain        int  // as records without compression, which the minimum counts
-	urgent       bool // waiting would not help: there is an error, or more than fits
+	stored       int  // stored size of the messages, which MaxBytes limits
+	plain        int  // uncompressed size as records, which counts towards MinBytes
+	urgent       bool // respond without waiting: there is an error, or more data than fits
 }
 
 type fetchBuffer struct {
@@ -98,7 +100,8 @@ func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	return answer
 }
 
-// look reads the partitions whose figures show news. The last look reads all: only that shows a replica that is cut off.
+// readAll reads the partitions whose statistics show new records. The last pass reads all
+// partitions, because only a read detects that this replica is cut off from its primary.
 func (f *fetching) look(all []*wanted, last bool) {
 	expected, first, messageSize := 0, 0, int64(0)
 	for i, w := range all {
@@ -132,14 +135,14 @@ func (f *fetching) look(all []*wanted, last bool) {
 	f.keep(int64(f.plain) * (fetchCopies - 1))
 }
 
-// hold waits for the memory of a response, which gets less room than expected when memory is short. It gets none only
-// if the connection ends.
+// reserveMemory waits for memory for the response. Under memory pressure it gets less than
+// expected, and nothing only if the connection closes.
 func (f *fetching) hold(messageSize, expected int64) {
 	charge, _, _ := f.conn.AcquireResponse(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
 	f.charge, f.room = charge, int(min(expected, charge/fetchCopies))
 }
 
-// keep corrects what the fetch holds of the budget to so many bytes.
+// keep adjusts the fetch's reservation in the memory budget to bytes.
 func (f *fetching) keep(bytes int64) {
 	f.server.broker.Memory().Adjust(bytes - f.charge)
 	f.charge = bytes
@@ -153,8 +156,9 @@ func (f *fetching) keepFrame(size int) {
 	}
 }
 
-// noteStarved has the next fetch begin at the first partition whose records did not fit. A session does that by the order
-// of its partitions, but some clients have none and always name theirs in the same order.
+// noteStarved makes the next fetch start at the first partition whose records did not fit. A fetch
+// session rotates its partitions for that purpose, but some clients use no session and always list
+// their partitions in the same order.
 func (f *fetching) noteStarved(inSession bool) {
 	f.link.starved = nil
 	if inSession {
@@ -171,7 +175,8 @@ func (f *fetching) noteStarved(inSession bool) {
 
 func (p *fetched) hasNews() bool { return p.offset != p.has.end || p.log.Figures.Behind }
 
-// read says that an offset is out of range only after the primary has confirmed it: a consumer would begin anew.
+// read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
+// partition's end, because that error makes a consumer reset its offset.
 func (f *fetching) read(p *fetched) int16 {
 	if p.log.style().Codec == records.Zstd && f.version < fetchZstdFrom {
 		return kerr.UnsupportedCompressionType.Code
@@ -209,7 +214,7 @@ func (f *fetching) take(p *fetched, m *broker.Messages) {
 		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
 	}
 	style := p.log.style()
-	if style.Codec == records.AsProduced && f.version < fetchZstdFrom { // it might be one that this client cannot read
+	if style.Codec == records.AsProduced && f.version < fetchZstdFrom { // the producer's codec might be zstd, which this client cannot read
 		style.Codec = records.None
 	}
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
@@ -218,7 +223,8 @@ func (f *fetching) take(p *fetched, m *broker.Messages) {
 	f.messages, f.stored, f.room = f.messages+int(m.Count), f.stored+m.Bytes, f.room-m.Bytes
 }
 
-// readCode is code for a read. Java's consumer fails at the code of an open outcome, and a read has none.
+// readCode is code for a read. A read has no unknown outcome, and the Java consumer fails on that
+// code, so it becomes a retriable error.
 func (r *request) readCode(code galgo.Code) int16 {
 	if code == galgo.CodeTransientNotCommitted {
 		code = galgo.CodeTransientNotAccepted
@@ -249,10 +255,10 @@ func (f *fetching) recycleBuffer() {
 	f.fetchBuffer = nil
 }
 
-// tell adds a partition to the answer.
+// appendPartition adds a partition to the response.
 func (f *fetching) tell(answer *kmsg.FetchResponse, p *fetched) {
 	a := kmsg.NewFetchResponseTopicPartition()
-	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail at null
+	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
 	if p.told = p.has; p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]

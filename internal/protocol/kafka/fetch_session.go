@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// rememberedMax bounds the partitions in all fetch sessions of a node. Beyond it clients name theirs each time.
+	// sessionPartitionsMax limits the partitions in all fetch sessions of a node. Beyond it,
+	// clients get no session and send full requests.
 	rememberedMax      = 1 << 17
 	limitFetchSessions = "kafka_fetch_session_partitions"
 	fetchIDsFrom       = 13
@@ -23,17 +24,19 @@ func (d *dataState) limits() []broker.Limit {
 	return []broker.Limit{{Name: limitFetchSessions, Used: uint64(d.remembered.Load()), Max: rememberedMax}}
 }
 
-// fetchSession remembers what a consumer fetches, so that requests and answers name only what has changed. A connection
-// has one at most, which ends with it: clients begin a new one after any failure.
+// fetchSession is an incremental fetch session (KIP-227): requests and responses list only the
+// partitions that changed. A connection has at most one, which ends with the connection; clients
+// start a new session after any failure.
 type fetchSession struct {
 	id, epoch int32 // id 0: there is none
 	byID      bool
 	order     []*wanted
 	byName    map[partitionName]*wanted
-	counted   int // in dataState.remembered
+	counted   int // this session's part of dataState.sessionPartitions
 }
 
-// begin returns the partitions of a fetch, in the order in which they get their turn.
+// begin applies a request to the session, and returns the partitions in the order in which to read
+// them.
 func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*wanted, *kerr.Error) {
 	byID, data := q.Version >= fetchIDsFrom, r.server.data
 	switch {
@@ -85,14 +88,15 @@ func (s *fetchSession) update(q *kmsg.FetchRequest) {
 	}
 }
 
-// count reports whether the node has room for a session of this size.
+// count records the session's new size, and reports whether that is within the node's limit.
 func (s *fetchSession) count(data *dataState, partitions int) bool {
 	more := partitions - s.counted
 	s.counted = partitions
 	return data.remembered.Add(int64(more)) <= rememberedMax || more <= 0
 }
 
-// end moves the partitions that gave records behind the others, so that all get their turn. It returns the session's id.
+// end moves the partitions that returned records to the back, so that no partition starves. It
+// returns the session id.
 func (s *fetchSession) end(parts []fetched) int32 {
 	if s.id == 0 {
 		return 0

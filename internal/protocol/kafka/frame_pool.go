@@ -5,11 +5,13 @@ import (
 	"sync"
 )
 
-// framePools keep the frames of pipelined requests, by powers of two up to 8 MiB. Records are copied out of their
-// frame at once, so it is still in the processor's cache for the next request, and makes no garbage.
+// framePools recycle the frames of pipelined requests, in power-of-two sizes up to 8 MiB. Records
+// are copied out of their frame at once, so the frame is still in the CPU cache for the next
+// request, and creates no garbage.
 var framePools [24]sync.Pool
 
-// newFrame returns memory for the request. That of a pipelined one is valid until its start has returned.
+// newFrame returns a buffer for the request. For a pipelined request it is valid only until
+// api.start returns.
 func (r *request) newFrame(size int) []byte {
 	class := bits.Len(uint(size))
 	if r.api.start == nil || class >= len(framePools) {

@@ -20,17 +20,17 @@ const (
 	startSize  = 8  // length, key and version
 	headerMin  = 10 // key, version, correlation, length of the client id
 
-	strangerFrameMax = 16 << 10 // before the client is known
+	strangerFrameMax = 16 << 10 // before authentication
 	plainFrameMax    = 2 << 20  // of all requests but Produce
-	smallFrame       = 1 << 10  // takes no room, so that heartbeats never wait behind messages
+	smallFrame       = 1 << 10  // reserves no memory, so that heartbeats never wait behind Produce requests
 )
 
-// fault is what a client did wrong. The protocol has no answer for it, so the log tells.
+// fault is a protocol violation by a client. The protocol has no response for it, so it is logged.
 type fault struct{ error }
 
 func faultf(format string, args ...any) error { return fault{fmt.Errorf(format, args...)} }
 
-// read reads a request of which the first byte has come.
+// read reads a request whose first byte has arrived.
 func (c *connection) read(r *request) error {
 	c.socket.SetReadDeadline(time.Now().Add(frameTime))
 	size, err := c.readStart(r)
@@ -59,7 +59,7 @@ func (c *connection) read(r *request) error {
 	return nil
 }
 
-// fill reads a frame for which the request holds so many bytes of the server's room.
+// fill reads a frame for which the request has reserved held bytes of Server.requestMemory.
 func (c *connection) fill(frame []byte, held int64) error {
 	if held > 0 && c.in.Buffered() < len(frame) {
 		return c.stalls.reading.ReadFull(c.in, frame, held)
@@ -68,7 +68,8 @@ func (c *connection) fill(frame []byte, held int64) error {
 	return err
 }
 
-// readStart finds the API and the length of a request, before any memory is spent on it.
+// readStart reads and checks the API key and size of a request, before any memory is reserved for
+// it.
 func (c *connection) readStart(r *request) (size int, err error) {
 	start, err := c.in.Peek(startSize)
 	if err != nil {
@@ -114,12 +115,14 @@ func foreign(start []byte) error {
 	return e
 }
 
-// isFree reports whether a request takes no room. Strangers must not keep others waiting.
+// isFree reports whether a request needs no memory reservation. Unauthenticated clients reserve
+// none, so that they cannot make others wait.
 func (c *connection) isFree(size int) bool {
 	return size <= smallFrame || c.login.session == nil && size <= strangerFrameMax
 }
 
-// takeRoom waits until there is room for the bytes of a request, and returns what it holds of the server's room.
+// reserveFrame waits for memory for the bytes of a request, and returns how much of
+// Server.requestMemory it has reserved.
 func (c *connection) takeRoom(r *request, size int) (held int64, err error) {
 	if c.isFree(size) {
 		return 0, nil
@@ -142,8 +145,8 @@ func (c *connection) takeRoom(r *request, size int) (held int64, err error) {
 	return shared, nil
 }
 
-// takeGrowth waits until there is room for the most that a request can grow to. It comes after the last byte, so that a
-// client that stalls holds none. settle gives back what was not needed.
+// reserveDecoded waits for the maximum memory that the decoded request can take. It runs after the
+// last byte has arrived, so that a stalled client holds none. settle releases the excess.
 func (c *connection) takeGrowth(r *request, size int) (settle func(entries int), err error) {
 	s := c.server
 	taken := min(decodedMax(r.api.key, size)-int64(size), s.shareMax)
@@ -192,7 +195,7 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 
 var answerBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// pooledMax is the size of the largest buffer that is used again.
+// pooledMax is the size of the largest buffer that is reused.
 const pooledMax = 16 << 20
 
 func (c *connection) write(r *request, answer kmsg.Response) error {
@@ -233,7 +236,8 @@ func (c *connection) writeFrame(frame []byte) error {
 	return nil
 }
 
-// encode writes the frame of an answer into an empty buffer. It returns nil if a field is longer than the protocol allows.
+// encode writes a response frame into an empty buffer. It returns nil if a field is longer than the
+// protocol allows.
 func (r *request) encode(b []byte, answer kmsg.Response) []byte {
 	if b = kbin.AppendInt32(b, 0); r.bare {
 		return b

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/broker"
 )
 
-// What ListOffsets asks for in place of a time.
+// Special timestamps of ListOffsets.
 const (
 	listEnd        = -1
 	listStart      = -2
@@ -17,10 +17,10 @@ const (
 	listTieredEnd  = -5
 )
 
-// listFrom has the first version that may ask for each.
+// listFrom has the first API version that allows each special timestamp.
 var listFrom = map[int64]int16{listEnd: 0, listStart: 0, listNewest: 7, listLocalStart: 8, listTieredEnd: 9}
 
-// spot is a record, with its time in ms.
+// timedOffset is the offset of a record and its timestamp in ms.
 type spot struct{ offset, time int64 }
 
 var nowhere = spot{-1, -1}
@@ -49,7 +49,7 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 		return nowhere, told
 	}
 	read := r.span
-	if !r.conn.LeadsLog(r.ctx, &l.Log) { // who reads up to the end must get all that was acknowledged
+	if !r.conn.LeadsLog(r.ctx, &l.Log) { // a client that reads up to this end offset must get all acknowledged records
 		read = r.confirmedSpan
 	}
 	span, told := read(&l)
@@ -64,7 +64,8 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 	return r.searchTime(&l, span, time)
 }
 
-// describeLog is openLog for a request about offsets alone. As in Kafka, any right on the topic allows that.
+// describeLog is openLog for a request that reads only offsets. As in Kafka, any permission on the
+// topic allows that.
 func (r *request) describeLog(n partitionName) (partitionLog, int16) {
 	e, told := r.topic(n.topic, n.id)
 	if told != 0 {
@@ -73,7 +74,8 @@ func (r *request) describeLog(n partitionName) (partitionLog, int16) {
 	return r.openLog(n, r.conn.OffsetsRule(r.session, e.Topic))
 }
 
-// span waits for a partition that was just made, or has an election: tools do not ask again.
+// span returns the first and end offset of a partition. It waits for a new partition or an
+// election, because Kafka's tools do not retry.
 func (r *request) span(l *partitionLog) (span broker.Span, told int16) {
 	told = r.readCode(r.conn.Insist(r.ctx, func() (code galgo.Code) {
 		span, code = r.conn.ReadLog(r.ctx, &l.Log, galgo.FromFirst(), 0, 0, nil)

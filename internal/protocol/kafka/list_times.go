@@ -13,35 +13,36 @@ import (
 	"galgo/internal/protocol/kafka/records"
 )
 
-// Kafka searches by the times that producers gave, which come in any order. Segments have an index of the server's
-// times only. So the first search in a partition reads it from the start, and notes the newest time of each block.
-// Later searches skip the blocks that are too old, and so does one that ran out of time and comes again.
+// Kafka searches by producer timestamps, which can be in any order, while segments index only the
+// server's timestamps. So the first search in a partition scans it from the start and records the
+// maximum timestamp of each block. Later searches skip the blocks that are too old. That includes
+// the retry of a search that timed out.
 const (
 	searchRead = 1 << 20 // bytes
 	blockBytes = 8 << 20
 	blocksMax  = 1 << 18 // of all partitions together
 )
 
-// block is the records from an offset to before another, which never change.
+// block is the immutable range of records [from, to).
 type block struct {
 	from, to uint64
 	newest   spot
 }
 
-// indexedLog names the records of a partition since its last purge, with one kind of time.
+// indexedLog identifies the records of a partition since its last purge, under one timestamp type.
 type indexedLog struct {
 	group, generation uint64
 	appendTime        bool
 }
 
-// timeIndex has the blocks that were read, without a gap in each log.
+// timeIndex holds the scanned blocks. The blocks of each log are contiguous.
 type timeIndex struct {
 	mu    sync.Mutex
 	logs  map[indexedLog][]block
 	count int
 }
 
-// blocks returns those of a log that end after its first offset, and forgets the others.
+// blocks returns the blocks of a log that end after its first offset, and drops the others.
 func (x *timeIndex) blocks(l indexedLog, first uint64) []block {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -56,7 +57,8 @@ func (x *timeIndex) blocks(l indexedLog, first uint64) []block {
 	return all[deleted:]
 }
 
-// add appends a block, unless another search has been there first. A full index forgets all other logs.
+// add appends a block, unless a concurrent search has already added it. A full index drops all
+// other logs.
 func (x *timeIndex) add(l indexedLog, b block) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -83,9 +85,10 @@ type timeSearch struct {
 	encoder       records.Encoder
 }
 
-// searchTime finds the first record of a time or later, or with listNewest the first one of the latest time.
+// searchTime finds the first record at or after a timestamp. With listNewest it finds the first
+// record that has the maximum timestamp.
 func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spot, int16) {
-	charge, _ := r.conn.Acquire(r.ctx, searchRead) // it fails only with the connection
+	charge, _ := r.conn.Acquire(r.ctx, searchRead) // fails only if the connection closes
 	defer r.conn.Release(charge)
 	s := timeSearch{request: r, log: l, time: time, found: nowhere, newest: nowhere}
 	search := s.scan
@@ -101,7 +104,7 @@ func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spo
 	return s.found, 0
 }
 
-// useIndex searches the index of the server's times.
+// useIndex searches the segments' index of server timestamps.
 func (s *timeSearch) useIndex(broker.Span) galgo.Code {
 	at := galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: uint64(min(s.time, math.MaxInt64/1000)) * 1000}
 	_, code := s.conn.ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *broker.Messages) {
@@ -112,7 +115,7 @@ func (s *timeSearch) useIndex(broker.Span) galgo.Code {
 
 func (s *timeSearch) wants(at spot) bool { return s.time >= 0 && at.time >= s.time }
 
-// scan goes through the blocks that are known, and then through the rest of the log.
+// scan searches the indexed blocks, and then the rest of the log.
 func (s *timeSearch) scan(span broker.Span) (code galgo.Code) {
 	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime}
 	next := span.First
@@ -150,8 +153,8 @@ func (s *timeSearch) pass(b block) uint64 {
 	return b.to
 }
 
-// read reads from an offset on: until the record is found, or up to the end, or until the block is full with so many
-// bytes. It passes over what retention deletes meanwhile.
+// read scans from an offset until it finds the record, reaches end, or has read bytes, which makes
+// the block full. It skips records that retention deletes meanwhile.
 func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
 	b = block{from, from, nowhere}
 	visit := func(offset, time int64) {

@@ -10,7 +10,8 @@ import (
 	"galgo/internal/broker"
 )
 
-// leaderEpoch says that there are none. Epochs let clients notice a truncation, and committed messages are never truncated.
+// leaderEpoch is -1, which means none. Epochs let clients detect a truncation, and committed
+// messages are never truncated.
 const leaderEpoch = -1
 
 var errCutOff = errors.New("this node hears no majority, so the client has to ask another one")
@@ -20,7 +21,7 @@ func wantsAllTopics(q *kmsg.MetadataRequest) bool {
 }
 
 func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
-	if !r.refresh() { // an answer would take the other nodes off the client's list
+	if !r.refresh() { // a response would remove the other nodes from the client's broker list
 		r.hangUp(errCutOff)
 		return nil
 	}
@@ -45,7 +46,7 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	return answer
 }
 
-// askedTopics finds each topic once, however often it is asked for.
+// requestedTopics looks up the topics of a request, and drops duplicates.
 func (r *request) askedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
 	creates := r.server.cfg.Kafka.AutoCreateTopics && (q.AllowAutoTopicCreation || q.Version < 4)
 	seen := map[[16]byte]bool{}
@@ -92,7 +93,8 @@ func partitionsOf(topics []broker.Entry) (n int) {
 	return n
 }
 
-// reserve holds room for an answer with so many entries. It reports false if the connection ends instead.
+// reserve reserves memory for a response with this many entries. It reports false if the connection
+// closes instead.
 func (r *request) reserve(entries int) bool {
 	if entries > answerEntriesMax {
 		r.hangUp(errors.New("the answer would be too long: ask for fewer topics at a time"))

@@ -11,14 +11,14 @@ import (
 	"galgo/internal/metadata"
 )
 
-// A name follows from the topic alone, and never from what else exists: see decision 30.
+// A Kafka name depends only on the topic, never on which other topics exist; see decision 30.
 const (
-	homeStream  = "kafka" // has the topics whose names tell no stream
-	escapedMark = "_x."   // begins the names of topics that have no plain one
+	homeStream  = "kafka" // holds the topics whose Kafka names have no stream prefix
+	escapedMark = "_x."   // prefix of the names that need escaping
 	nameMax     = 249
 )
 
-// topicName is what Kafka's clients call a topic.
+// topicName returns the Kafka name of a topic.
 func topicName(e broker.Entry) string {
 	if name := nameOf(broker.Path{Stream: e.Stream.Name, Topic: e.Topic.Name}); len(name) <= nameMax {
 		return name
@@ -39,7 +39,7 @@ func nameOf(p broker.Path) string {
 	return escapedMark + escape(p.Stream) + "." + escape(p.Topic)
 }
 
-// pathOf is the reverse of nameOf. It reports false for a name that no path has.
+// pathOf is the inverse of nameOf. It reports false for a name that nameOf never returns.
 func pathOf(name string) (p broker.Path, ok bool) {
 	if !isLegal(name) {
 		return p, false
@@ -83,7 +83,7 @@ func escape(name string) string {
 	return string(b)
 }
 
-// unescape returns "" for what is not escaped text.
+// unescape returns "" for invalid input.
 func unescape(part string) string {
 	name, err := url.PathUnescape(strings.ReplaceAll(part, "_", "%"))
 	if err != nil || !utf8.ValidString(name) {
@@ -92,7 +92,8 @@ func unescape(part string) string {
 	return name
 }
 
-// topicID tells a topic from one that is made later under its name or its numbers.
+// topicID returns Kafka's topic id. It includes the creation time, so it differs from that of a
+// later topic with the same name or numeric ids.
 func topicID(t *metadata.Topic) (id [16]byte) {
 	binary.BigEndian.PutUint64(id[:], t.CreatedAt)
 	binary.BigEndian.PutUint32(id[8:], t.Stream)
@@ -104,7 +105,7 @@ func numbersOf(id [16]byte) (stream, topic uint32) {
 	return binary.BigEndian.Uint32(id[8:]), binary.BigEndian.Uint32(id[12:])
 }
 
-// idIn finds the id in the name of a topic whose path is too long for one.
+// idIn extracts the topic id from the name of a topic whose path is too long for a Kafka name.
 func idIn(name string) (id [16]byte, ok bool) {
 	digits, marked := strings.CutPrefix(name, escapedMark)
 	if !marked || len(digits) != hex.EncodedLen(len(id)) {

@@ -26,14 +26,15 @@ const (
 	produceTimeMin     = time.Second
 )
 
-// delivery is a batch of a Produce request on its way to a partition.
+// delivery is one partition's batch in a Produce request.
 type delivery struct {
 	answer *kmsg.ProduceResponseTopicPartition
 	log    partitionLog
-	reply  chan partition.SendReply // nil: it was refused, and the answer says why
+	reply  chan partition.SendReply // nil if the batch was rejected; response then has the error
 }
 
-// produce hands all batches to the node. Whatever acks says, they are stored as durably as their topic asks.
+// produce submits all batches to the node. Regardless of acks, they are stored as durably as their
+// topic requires.
 func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	patience := r.server.broker.ReplyTimeout()
 	if q.Acks < 0 {
@@ -60,7 +61,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	return func() kmsg.Response {
 		defer cancel()
 		for _, d := range all {
-			if d.finish(ctx, r); q.Acks == 0 && d.answer.ErrorCode != 0 { // only that tells the client
+			if d.finish(ctx, r); q.Acks == 0 && d.answer.ErrorCode != 0 { // closing the connection is the only way to tell the client
 				r.hangUp(fmt.Errorf("records for partition %d with acks 0 may be lost: %w", d.answer.Partition, kerr.ErrorForCode(d.answer.ErrorCode)))
 			}
 		}
@@ -119,7 +120,7 @@ func (d *delivery) checkSize(p *records.Produced, size int) error {
 	return nil
 }
 
-// bounds are what the configs of the topic ask of records that come at a time, in ms.
+// bounds returns the limits that the topic's configs set for records that arrive at now, in ms.
 func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	configs := l.topic.Options.Configs
 	if size := configs.Scaled("max.decompressed.message.bytes", 1); size != galgo.Never {
@@ -144,9 +145,9 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 
 var errNoRoom = errors.New("the node had no room for the batch in time; it is not stored")
 
-// convert makes the batch that is stored. It holds charge bytes of the broker's budget.
+// convert builds the batch to store. It reserves charge bytes of the broker's memory budget.
 func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
-	// Clients of the binary protocol must be able to poll it.
+	// Clients of Iggy's protocol must be able to poll the batch.
 	decoder, size, done, err := r.measure(ctx, p, int(r.server.cfg.MessageBus.MaxMessageSize)-wire.HeaderSize-wire.PollPrefixSize)
 	if err != nil {
 		return nil, 0, err
@@ -173,7 +174,9 @@ func errorOfRecords(err error) *kerr.Error {
 	return kerr.RequestTimedOut
 }
 
-// send gives room and window back when the node answers, not the connection: the next batch may wait for them.
+// send submits the batch. The node's callback releases the memory and the window slot, rather than
+// the connection's writer, because the reader may be waiting for them with the next batch of the
+// same request.
 func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, judged *atomic.Bool) {
 	conn, windows := r.conn, &r.server.data.windows
 	window := windows[d.log.Group()%uint64(len(windows))]
@@ -212,7 +215,7 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	case galgo.CodeOK:
 		base := d.log.Base() + reply.Base
 		d.answer.BaseOffset, d.answer.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
-		if d.log.style().AppendTime { // if it cannot be read now, the producer keeps its own
+		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
 			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *broker.Messages) {
 				d.answer.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
 			})

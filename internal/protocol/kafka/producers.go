@@ -17,14 +17,14 @@ import (
 	"galgo/internal/protocol/kafka/records"
 )
 
-// initProducerID gives out 63 random bits. A counter would repeat itself after a restore from a backup, and partitions
-// would then acknowledge the batches of a new producer as those of an old one.
+// initProducerID returns a random 63-bit id. A counter would repeat after a restore from a backup,
+// and partitions would then treat a new producer's batches as duplicates of an old producer's.
 func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	refusal := &kmsg.InitProducerIDResponse{ProducerID: -1, ProducerEpoch: -1}
 	switch older := r.conn.Cluster().Lacking(schema.Level2); {
 	case q.TransactionalID != nil && *q.TransactionalID != "":
 		refusal.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
-	case len(older) > 0: // they would not check sequences; clients ask again
+	case len(older) > 0: // those nodes would not check sequence numbers; clients retry
 		r.conn.Fault("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
 		refusal.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 	default:
@@ -34,17 +34,17 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	return refusal
 }
 
-// lanesMax bounds the lanes that a connection remembers.
+// producerStatesMax limits the entries of producerStates.
 const lanesMax = 4096
 
-// lanes has the last batch that came over a connection for each producer and partition, by a hash of both. A partition
-// lets a producer that it does not know begin anywhere, so only the connection can tell that a batch would overtake
-// one that has failed.
+// producerStates holds a connection's last batch for each producer and partition, keyed by a hash
+// of both. A partition accepts any first sequence number from an unknown producer. So if a
+// producer's first batch fails, only the connection can tell that the second would overtake it.
 type lanes map[uint64]*lastBatch
 
 type lastBatch struct {
 	sequence partition.Sequence
-	judged   atomic.Bool // the partition has stored it, or found a gap before it: it knows the producer
+	judged   atomic.Bool // the partition has stored the batch or found a gap before it, so it knows the producer
 }
 
 type lane struct {
@@ -54,7 +54,8 @@ type lane struct {
 
 var laneSeed = maphash.MakeSeed()
 
-// number says as whom and under which number a batch is sent. The caller sets judged.
+// number returns the session and the sequence number under which to send a batch. The caller sets
+// checked from the partition's reply.
 func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, judged *atomic.Bool) {
 	if p.Producer < 0 {
 		return r.session, broker.Batch{}, new(atomic.Bool)

@@ -14,29 +14,29 @@ type request struct {
 	ctx      context.Context // ends with the connection
 	server   *Server
 	link     *connection
-	conn     *broker.Conn // of this request alone
+	conn     *broker.Conn // private to this request
 	who      *broker.Identity
-	session  *broker.Session // a guest, the same for all requests of the connection
+	session  *broker.Session // not replicated; the same for all requests of the connection
 	clientID string
 
-	// outcome is what metrics and traces are told. code sets it.
+	// outcome is the result for metrics and traces. The code method sets it.
 	outcome galgo.Code
 
 	api          *api
 	version      int16
 	correlation  int32
-	bare         bool         // neither request nor answer has a header: see saslHandshake
+	bare         bool         // neither request nor response has a header: see saslHandshake
 	body         kmsg.Request // its byte slices point into the frame: see newFrame
-	frame        *[]byte      // if it is of a pool
+	frame        *[]byte      // set if the frame is from framePools
 	finish       func() kmsg.Response
 	encoded      func(size int) // if set, it is called when the response has been copied into a frame of this size
 	cleanups     []func()
-	last         error // why the connection ends after this request
-	charged      bool  // it holds memory of the server's pools
+	last         error // if set, the connection closes after this request for this reason
+	charged      bool  // the request has reserved memory from the server's pools
 	asked, fresh bool  // see refresh
 }
 
-// afterwards runs f when the answer was written, or never will be.
+// afterwards runs f when the response has been written or abandoned.
 func (r *request) afterwards(f func()) { r.cleanups = append(r.cleanups, f) }
 
 func (r *request) cleanUp() {
@@ -45,10 +45,11 @@ func (r *request) cleanUp() {
 	}
 }
 
-// hangUp closes the connection after the answer, and writes why to the log.
+// hangUp closes the connection after the response, and logs the reason.
 func (r *request) hangUp(why error) { r.last = why }
 
-// refresh has this node catch up with what others have acknowledged, once for a request.
+// refresh makes this node catch up with the metadata changes that any node has acknowledged. It
+// does so once per request.
 func (r *request) refresh() bool {
 	if !r.asked {
 		r.asked, r.fresh = true, r.conn.Refresh(r.ctx)

@@ -15,32 +15,34 @@ import (
 
 const (
 	mechanism = "PLAIN"
-	// tokenName is the user name beside which the password is an access token.
+	// tokenName is the user name that marks the password as an access token.
 	tokenName = "token"
-	// loginTime is how long a connection may hold its place without a user.
+	// loginTime is how long a connection may hold its slot without authenticating.
 	loginTime = time.Minute
 )
 
-// step is how far SASL has come.
+// step is the state of the SASL exchange.
 type step uint8
 
 const (
 	stepNone      step = iota
-	stepToken          // SaslAuthenticate is due
+	stepToken          // SaslAuthenticate is expected
 	stepBareToken      // the same, as a frame without a header
 )
 
-// login is who the client of a connection is. It writes nothing to the log: a client has several connections, and never signs out.
+// login is the authentication state of a connection. It is not replicated, because a client has
+// several connections and never signs out.
 type login struct {
-	spoke   bool // a request has come
+	spoke   bool // a valid request has arrived
 	step    step
 	overdue *time.Timer
 	ticket  broker.Ticket
-	expires bool            // the client was told when its login ends, and may sign in again before that (KIP-368)
+	expires bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
 	session *broker.Session // nil until the user is known
 }
 
-// gate finds out on whose behalf a request is served. If it is not to be served, gate returns what refuses it.
+// gate authenticates a request. If the request must not be served, gate returns the handler that
+// rejects it.
 func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	switch kmsg.Key(r.api.key) {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
@@ -78,8 +80,8 @@ func closing(why error) func(*request) kmsg.Response {
 	}
 }
 
-// signIn reports false if the credentials have been replaced since they were checked. A client that signs in again keeps
-// its session, since its producers go on.
+// signIn reports false if the credentials have changed since they were checked. A client that
+// re-authenticates keeps its session, because its producers continue.
 func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
 	c.login.ticket, ok = r.conn.Ticket(who, "")
 	if !ok {
@@ -121,7 +123,7 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	}
 	who, no := authenticate(r, parts[1], parts[2])
 	switch {
-	case no.Code != galgo.CodeOK: // every error is final for clients, and after a close they come again
+	case no.Code != galgo.CodeOK: // clients treat every SASL error as fatal, but reconnect after a close
 		r.outcome = no.Code
 		r.hangUp(errors.New("the login cannot be checked now: there are too many, or this node hears no majority"))
 		return nil
@@ -135,7 +137,7 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	answer := kmsg.NewPtrSASLAuthenticateResponse()
 	expiry, expires := r.conn.Expiry(&r.link.login.ticket)
 	if expires {
-		answer.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean for ever
+		answer.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
 	}
 	r.link.login.expires = expires
 	return answer

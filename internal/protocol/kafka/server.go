@@ -16,11 +16,13 @@ type Server struct {
 	data   *dataState
 	groups groupHosts
 
-	// room bounds the requests that are held, growth what they are decoded to. Both are apart from the broker's budget,
-	// for which handlers wait while they hold their request.
+	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
+	// Both are separate from the broker's memory budget, because handlers wait for that budget
+	// while they hold their request.
 	room, growth *broker.MemoryPool
-	// shareMax is the half that one request may take. A join that waits for its group holds some, and the other members
-	// would wait behind a request for all.
+	// reservationMax, half of a pool, is the most that one request may reserve. A JoinGroup holds
+	// memory while it waits for its group. If another request could wait for the whole pool, the
+	// joins of the other members would queue behind it forever.
 	shareMax int64
 }
 

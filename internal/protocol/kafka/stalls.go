@@ -2,8 +2,8 @@ package kafka
 
 import "galgo/internal/broker"
 
-// stalls tells the memory pools what a connection holds while it waits for its client, so that they can close it if it
-// keeps others waiting.
+// stalls reports to the memory pools what a connection holds while it waits for its client, so that
+// they can close a stalled connection that keeps others waiting.
 type stalls struct {
 	reading *broker.Transfer // the frame that is being read
 
@@ -21,7 +21,7 @@ func newStalls(c *connection) stalls {
 	}
 }
 
-// begin starts a wait for the client, with a response of so many bytes.
+// begin starts a wait for the client. response is the size of the response in bytes.
 func (s *stalls) begin(response int) {
 	slack := min(response, broker.WritePiece)
 	s.room.Begin(0, slack)

@@ -12,9 +12,9 @@ import (
 
 const signInAdvice = "sign in with SASL PLAIN, or set kafka.anonymous_user of the server to the user that clients without SASL act as"
 
-// refuseStranger answers a client that has not signed in. Kafka closes the connection, which clients take for a fault of the
-// network and repeat for ever. So the requests that clients begin with get errors that they show. No answer depends on
-// what is stored.
+// refuseUnauthenticated responds to a client that has not authenticated. Kafka closes the
+// connection, which clients treat as a network error and retry forever. Here the requests that
+// clients start with get errors that they display. No response depends on stored data.
 func refuseStranger(r *request) kmsg.Response {
 	answer := strangerAnswer(r)
 	if answer == nil {
@@ -40,7 +40,7 @@ func strangerAnswer(r *request) kmsg.Response {
 		a := &kmsg.FindCoordinatorResponse{ErrorCode: kerr.GroupAuthorizationFailed.Code, ErrorMessage: advice, NodeID: -1}
 		for _, key := range q.CoordinatorKeys {
 			a.Coordinators = append(a.Coordinators, kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, ErrorCode: a.ErrorCode, ErrorMessage: advice})
-			advice = nil // once, or a short request would have a long answer
+			advice = nil // only once, or a short request would get a long response
 		}
 		return a
 	case *kmsg.CreateTopicsRequest:
@@ -53,10 +53,10 @@ func strangerAnswer(r *request) kmsg.Response {
 	return nil
 }
 
-// strangerMetadata names this node alone.
+// unauthenticatedMetadata lists only this node.
 func strangerMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	if wantsAllTopics(q) {
-		return nil // an empty list would pass for the truth
+		return nil // the client would believe an empty list
 	}
 	self := r.cluster().self
 	a := kmsg.NewPtrMetadataResponse()

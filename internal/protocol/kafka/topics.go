@@ -7,11 +7,11 @@ import (
 	"galgo/internal/broker"
 )
 
-// topic finds a topic by its id, or by its name if the id is zero. The user has some right on it; which one the request takes
-// is still to be checked. The code is Kafka's.
+// topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It
+// checks that the user has some permission on the topic; the caller checks the specific one.
 func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 	e, code := r.lookUp(name, id)
-	if code == galgo.CodeTopicIDNotFound || code == galgo.CodeUnauthorized { // another node may have just changed that
+	if code == galgo.CodeTopicIDNotFound || code == galgo.CodeUnauthorized { // the topic or the permission may have just been created through another node
 		if !r.refresh() {
 			return broker.Entry{}, r.code(galgo.CodeTransientNotAccepted)
 		}
@@ -34,7 +34,7 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 	if p, ok := pathOf(name); ok {
 		e, code := r.conn.Reach(r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
 		if code == galgo.CodeTopicIDNotFound && !r.conn.WouldReach(r.session, p) {
-			code = galgo.CodeUnauthorized // as in Kafka, a user without rights does not learn which topics exist
+			code = galgo.CodeUnauthorized // as in Kafka, a user without permission does not learn which topics exist
 		}
 		return e, code
 	}
@@ -55,7 +55,8 @@ func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 	return e, code
 }
 
-// identifiers name a topic to the broker. They are names: the numbers of a topic that is deleted go to the next one.
+// identifiers returns the names of a topic and its stream. Numeric ids would be unsafe, because a
+// new topic reuses the id of a deleted one.
 func identifiers(e broker.Entry) (stream, topic galgo.Identifier) {
 	return galgo.NamedID(e.Stream.Name), galgo.NamedID(e.Topic.Name)
 }

@@ -20,31 +20,32 @@ import (
 
 // CertificateSource says where the certificate of a listener or a node comes from.
 type CertificateSource struct {
-	// Setting is the section of the configuration. Errors and log lines name it.
+	// Setting is the configuration section, which errors and log lines name.
 	Setting string
 	// CertFile and KeyFile are PEM files.
 	CertFile, KeyFile string
-	// SelfSigned makes a certificate for localhost if there is no CertFile. Always makes it even
-	// if there is one. It is not stored: each process makes a new one.
+	// SelfSigned generates a certificate for localhost if CertFile is unset or missing. Always
+	// generates one even if CertFile exists. The certificate is not stored, so each process has a
+	// new one.
 	SelfSigned, Always bool
-	// Exposed says that other machines can connect.
+	// Exposed reports that other machines can connect.
 	Exposed bool
 }
 
-// selfSignedLife is longer than the process that made the certificate will run.
+// selfSignedValidity is long enough to outlast any process.
 const selfSignedLife = 10 * 365 * 24 * time.Hour
 
-// Certificate is a server's certificate. When its files change, new handshakes soon use the new
-// certificate. If that cannot be used, the log says so once and the old one stays in use.
+// Certificate is a server's TLS certificate, reloaded when its files change. If the new files are
+// unusable, the error is logged once and the old certificate stays in use.
 type Certificate struct {
 	source CertificateSource
 	followed[*tls.Certificate]
 }
 
-// ErrCertificate: a server cannot start, as it has no usable certificate.
+// ErrCertificate means that the server cannot start because it has no usable certificate.
 var ErrCertificate = errors.New("transport: no certificate")
 
-// OpenCertificate reads or makes the certificate.
+// OpenCertificate loads or generates the certificate.
 func OpenCertificate(source CertificateSource, log *slog.Logger) (*Certificate, error) {
 	c := &Certificate{source: source}
 	c.what, c.setting, c.log = "certificate", source.Setting, log
@@ -69,7 +70,7 @@ func (c *Certificate) Config() *tls.Config {
 	return &tls.Config{GetCertificate: c.get, MinVersion: tls.VersionTLS12}
 }
 
-// useSelfSigned reports whether to make a certificate instead of reading the files.
+// useSelfSigned reports whether to generate a certificate instead of reading the files.
 func (c *Certificate) useSelfSigned() (bool, error) {
 	s := &c.source
 	switch _, err := os.Stat(s.CertFile); {
@@ -102,7 +103,6 @@ func (c *Certificate) readPair() (*tls.Certificate, []*x509.Certificate, error) 
 	return &pair, []*x509.Certificate{pair.Leaf}, nil
 }
 
-// selfSign makes a certificate that is signed with its own key.
 func (c *Certificate) selfSign() error {
 	pair, err := SelfSigned("localhost")
 	if err != nil {
@@ -117,7 +117,7 @@ func (c *Certificate) selfSign() error {
 	return nil
 }
 
-// SelfSigned makes a certificate for names and for the loopback addresses, signed with its own key.
+// SelfSigned generates a self-signed certificate for the names and the loopback addresses.
 func SelfSigned(names ...string) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -131,7 +131,7 @@ func SelfSigned(names ...string) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: names[0], Organization: []string{"galgo"}},
 		DNSNames: names, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(selfSignedLife), // clocks differ
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(selfSignedLife), // allows for clock skew
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		BasicConstraintsValid: true,
 	}

@@ -8,11 +8,12 @@ import (
 	"os"
 )
 
-// Authorities are what the certificates of others are checked with. They follow their file as a
-// Certificate does.
+// Authorities is the CA pool that verifies the certificates of peers. It is reloaded when its file
+// changes.
 type Authorities struct{ followed[*x509.CertPool] }
 
-// OpenAuthorities reads a PEM file. Without a file it takes the authorities of the system, once.
+// OpenAuthorities reads a PEM file. Without a file it loads the system's CA pool, which is never
+// reloaded.
 func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, err error) {
 	a := &Authorities{}
 	a.what, a.setting, a.log = "certificate authority", setting, log
@@ -28,7 +29,7 @@ func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, er
 	return a, nil
 }
 
-// readPool passes over what is no certificate, as x509.CertPool.AppendCertsFromPEM does.
+// readPool skips PEM blocks that are not certificates, as x509.CertPool.AppendCertsFromPEM does.
 func (a *Authorities) readPool() (*x509.CertPool, []*x509.Certificate, error) {
 	text, err := os.ReadFile(a.files[0])
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// checkInterval is the least time between two checks of the files.
+	// checkInterval is the minimum time between two checks of the files.
 	checkInterval = time.Second
-	// expirySoon is how long before its end a certificate is warned of.
+	// expirySoon is how long before a certificate expires the warnings begin.
 	expirySoon = 14 * 24 * time.Hour
 	// warnInterval is how often that warning is repeated.
 	warnInterval = 24 * time.Hour
@@ -23,25 +23,25 @@ const (
 // readFunc reads a value from its files, and returns the certificates in it: at least one.
 type readFunc[T any] func() (T, []*x509.Certificate, error)
 
-// followed is a value that is read from files of certificates, and read again when they change.
-// Without files it stays as it is.
+// reloadable is a value that is loaded from certificate files and reloaded when they change.
+// Without files it is constant.
 type followed[T any] struct {
-	what    string // its name in the log
+	what    string // names the value in log lines
 	setting string
 	log     *slog.Logger
-	files   []string // the first has the certificates
+	files   []string // the first file contains the certificates
 	read    readFunc[T]
 
 	mu           sync.Mutex
 	current      T
-	certificates []*x509.Certificate // of current, the one that ends first before the others
-	seen         []os.FileInfo       // of the files when they were tried last; nil for a missing one
-	unusable     bool                // that attempt failed
+	certificates []*x509.Certificate // those in current, sorted by expiry
+	seen         []os.FileInfo       // the files at the last load attempt; nil for a missing file
+	unusable     bool                // the last load attempt failed
 	checked      time.Time
 	warned       time.Time
 }
 
-// follow reads the files for the first time.
+// watch sets the files and loads them for the first time.
 func (f *followed[T]) follow(read readFunc[T], files ...string) error {
 	f.read, f.files = read, files
 	f.seen, f.checked = f.versions(), time.Now()
@@ -60,8 +60,8 @@ func (f *followed[T]) Current() T {
 	return f.current
 }
 
-// Check reads the files if they have changed, and warns of a certificate that ends soon. A server
-// calls it from time to time, as it may have no handshake for months.
+// Check reloads changed files and warns about a certificate that expires soon. The server calls it
+// periodically, because months may pass without a handshake.
 func (f *followed[T]) Check() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -73,10 +73,10 @@ func (f *followed[T]) Check() {
 	f.warnOfEnd()
 }
 
-// refresh loads files that have changed. It also tries unusable ones again, as a change of their
-// owner or mode may mend them, but logs the error once for each change.
+// refresh reloads changed files. It also retries unusable files, because chown or chmod can fix
+// them without changing their size or time, but it logs the error only once per change.
 func (f *followed[T]) refresh() {
-	seen := f.versions() // before they are read, so that a change meanwhile is noticed later
+	seen := f.versions() // before the read, so that the next check notices a concurrent change
 	changed := !slices.EqualFunc(seen, f.seen, sameVersion)
 	if !changed && !f.unusable || slices.ContainsFunc(seen, isPipe) {
 		return
@@ -117,8 +117,8 @@ func (f *followed[T]) load() error {
 	return nil
 }
 
-// nextToEnd returns the certificate that ends next, or the last one if all have ended. An authority
-// that has ended often stays in the file beside its successor.
+// nextToExpire returns the certificate that expires next, or the last one if all have expired. An
+// expired CA certificate often stays in the file next to its successor.
 func (f *followed[T]) nextToEnd() *x509.Certificate {
 	for _, c := range f.certificates {
 		if time.Now().Before(c.NotAfter) {
@@ -128,7 +128,8 @@ func (f *followed[T]) nextToEnd() *x509.Certificate {
 	return f.certificates[len(f.certificates)-1]
 }
 
-// Expiry is when the next certificate of the files ends; the zero time without files.
+// Expiry returns when the next certificate in the files expires, or the zero time if there are no
+// files.
 func (f *followed[T]) Expiry() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -32,7 +32,7 @@ func DialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error
 	return dialQUIC(ctx, addr, named(config, addr))
 }
 
-// named returns a configuration that has a server name.
+// withServerName returns config with ServerName set, by default to the host of addr.
 func named(config *tls.Config, addr string) *tls.Config {
 	if config == nil {
 		config = new(tls.Config)
@@ -44,8 +44,8 @@ func named(config *tls.Config, addr string) *tls.Config {
 	return config
 }
 
-// DialWebSocket connects over WebSocket, under TLS if config is not nil. Answers have sizeMax bytes at
-// most; 0 stands for the largest frame.
+// DialWebSocket connects over WebSocket, under TLS if config is not nil. sizeMax limits the size of
+// a response; 0 means wire.FrameSizeMax.
 func DialWebSocket(ctx context.Context, addr string, config *tls.Config, sizeMax int64) (Conn, error) {
 	var beneath net.Conn
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {

@@ -9,20 +9,20 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// framing tells where frames end.
+// framing finds the end of a frame from its header.
 type framing struct {
-	headerSize int64 // bytes that tell the length of a frame
+	headerSize int64 // bytes needed to compute the frame's size
 	size       func(header []byte) int64
 }
 
-// dialect is how the frames of a connection look, both ways.
+// dialect is the framing of one version of Iggy's protocol, in both directions.
 type dialect struct {
 	requests, answers framing
-	// fits reports whether a frame may answer a request. Both are headers.
+	// matches reports whether a frame is a valid response to a request. Both arguments are headers.
 	fits func(answer, request []byte) bool
 }
 
-// The dialects of wire and of classic.
+// The dialects of the packages wire (long headers) and classic (short headers).
 var (
 	longFrames  = framing{wire.HeaderSize, func(header []byte) int64 { return int64(wire.FrameSize(header)) }}
 	longHeaders = &dialect{longFrames, longFrames, wire.Answers}
@@ -30,14 +30,15 @@ var (
 	shortHeaders = &dialect{
 		framing{classic.RequestHeaderSize, classic.RequestSize},
 		framing{classic.ReplyHeaderSize, classic.ReplySize},
-		func(_, _ []byte) bool { return true }, // requests have no numbers, and nothing is sent unasked
+		func(_, _ []byte) bool { return true }, // classic has no request numbers and no unsolicited frames
 	}
 )
 
-// dialectSize is how many bytes tell the dialect.
+// dialectSize is the number of bytes that identify the dialect.
 const dialectSize = 4
 
-// dialectOf is the dialect in which a connection begins with these bytes. Long headers begin with zeros.
+// dialectOf returns the dialect of a connection from its first bytes. Long headers start with
+// zeros.
 func dialectOf(first []byte) *dialect {
 	if binary.LittleEndian.Uint32(first) == 0 {
 		return longHeaders
@@ -45,11 +46,11 @@ func dialectOf(first []byte) *dialect {
 	return shortHeaders
 }
 
-// frameReader reads a frame from a message or stream of its own, and checks that the message ends
-// where the frame does. The zero value is ready for the first byte of a client.
+// frameReader reads one frame from a WebSocket message or a QUIC stream, and checks that both end
+// at the same byte. The zero value detects the dialect from the client's first bytes.
 type frameReader struct {
-	// speaks is the dialect of the connection; nil until a client's first bytes were read. The writer looks at
-	// it too: it has nothing to write before.
+	// dialect is nil until the client's first bytes are read. The writer reads it without a lock,
+	// which is safe because it has nothing to write before the first request.
 	speaks *dialect
 	header [wire.HeaderSize]byte
 	got    int64
@@ -59,8 +60,9 @@ type frameReader struct {
 // begin starts a new frame.
 func (i *frameReader) begin() { i.got = 0 }
 
-// read reads the next bytes. whole is true when the frame is complete and the message has ended. If
-// the message ends earlier the error is io.ErrUnexpectedEOF, if it goes on it is errLonger.
+// read reads the next bytes. whole is true when the frame is complete and the message has ended.
+// The error is io.ErrUnexpectedEOF if the message is shorter than the frame, and errLonger if it is
+// longer.
 func (i *frameReader) read(from io.Reader, p []byte) (n int, whole bool, err error) {
 	n, err = from.Read(p)
 	if i.got < wire.HeaderSize {
@@ -93,7 +95,7 @@ func (i *frameReader) read(from io.Reader, p []byte) (n int, whole bool, err err
 	return n, true, nil
 }
 
-// size is the length of the frame; that of a header while the header is not complete.
+// size returns the size of the frame, or that of a header while the header is incomplete.
 func (i *frameReader) size() int64 {
 	if i.speaks == nil {
 		return wire.HeaderSize
@@ -108,7 +110,6 @@ func (i *frameReader) size() int64 {
 // known reports whether the header is complete.
 func (i *frameReader) known() bool { return i.speaks != nil && i.got >= i.speaks.requests.headerSize }
 
-// errPieces: the bytes to write do not make whole frames.
 var errPieces = errors.New("transport: what is to be written is not made of whole frames")
 
 // each splits pieces into frames, and calls emit for each. A header must not be split over two

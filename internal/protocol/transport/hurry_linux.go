@@ -2,13 +2,13 @@ package transport
 
 import "syscall"
 
-// acknowledge has the system tell the peer at once what has come.
+// setQuickAck makes the kernel send pending TCP acknowledgements immediately.
 func acknowledge(conn syscall.Conn) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return
 	}
-	raw.Control(func(fd uintptr) { // an error shows again at the next read
+	raw.Control(func(fd uintptr) { // the next read reports any error
 		syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_QUICKACK, 1)
 	})
 }

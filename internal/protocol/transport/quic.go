@@ -12,33 +12,32 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Codes that connections and streams are closed with. They belong to the client
-// protocol.
+// Error codes for closing connections and streams. Iggy's protocol defines them.
 const (
 	quicShutdown          = 0x1003
 	quicProtocolViolation = 0x1004
 	quicNoError           = 0
 )
 
-// noReplyMax is how long a request may wait for its answer before its connection is closed. The
-// edge answers every request long before that.
+// noReplyMax is how long a request may wait for its response before the connection is closed. The
+// server's own request timeouts are much shorter.
 const noReplyMax = time.Minute
 
 var errNoReply = errors.New("transport: a request on a QUIC stream got no answer")
 
-// quicServerConn is a QUIC connection at the server. Each stream carries one request and its answer.
-// The server accepts the next stream when the answer on the last one was written.
+// quicServerConn is the server's end of a QUIC connection. Each stream carries one request and its
+// response. The server accepts the next stream only after it has written the previous response.
 type quicServerConn struct {
 	conn *quic.Conn
 
-	// Of the reader.
-	reading *quic.Stream // with the frame that is being read; nil between frames
+	// Used only by the reading goroutine.
+	reading *quic.Stream // carries the frame being read; nil between frames
 	frame   frameReader
 
-	free chan struct{} // holds a token while no request waits for its answer
+	free chan struct{} // holds a token while no request waits for its response
 
 	mu            sync.Mutex
-	stream        *quic.Stream // with the request that waits for its answer; nil if there is none
+	stream        *quic.Stream // carries the request that waits for its response; nil if there is none
 	headerRead    bool         // the header of that request is complete
 	writeDeadline time.Time
 }
@@ -49,7 +48,8 @@ func newQUICServerConn(conn *quic.Conn) *quicServerConn {
 	return r
 }
 
-// Read never returns io.EOF: a peer that has closed the connection does not read answers either.
+// Read never returns io.EOF, which would mean a half-close: a peer that has closed a QUIC
+// connection reads no more responses.
 func (r *quicServerConn) Read(p []byte) (int, error) {
 	if r.reading == nil {
 		if err := r.nextStream(); err != nil {
@@ -69,7 +69,7 @@ func (r *quicServerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// nextStream waits until the last request is answered, and then for the next stream.
+// nextStream waits for the response to the previous request, and then for the next stream.
 func (r *quicServerConn) nextStream() error {
 	late := time.NewTimer(noReplyMax)
 	defer late.Stop()
@@ -92,13 +92,13 @@ func (r *quicServerConn) nextStream() error {
 	return nil
 }
 
-// release lets the reader go on to the next stream, unless that has happened already.
+// release lets the reader accept the next stream. Further calls for the same stream do nothing.
 func (r *quicServerConn) release(stream *quic.Stream) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if stream != nil && r.stream == stream {
 		r.stream = nil
-		r.free <- struct{}{} // there is room: the token was taken with the stream
+		r.free <- struct{}{} // cannot block: nextStream took the token for this stream
 	}
 }
 
@@ -110,8 +110,8 @@ func (r *quicServerConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// WriteFrames writes the answer to the waiting request. Frames that do not answer it are dropped:
-// there is no stream for them.
+// WriteFrames writes the response to the waiting request. It drops all other frames, because they
+// have no stream.
 func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
 	err := r.frame.speaks.answers.each(*pieces, r.answer)
 	*pieces = nil
@@ -131,7 +131,7 @@ func (r *quicServerConn) answer(frame [][]byte, _ int) error {
 	for _, p := range frame {
 		if _, err := stream.Write(p); err != nil {
 			if _, gone := errors.AsType[*quic.StreamError](err); gone {
-				return nil // the peer does not want this answer any more
+				return nil // the peer has cancelled the stream
 			}
 			return err
 		}
@@ -175,7 +175,7 @@ func (r *quicServerConn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// SetWriteDeadline sets the deadline for the answers that are written from now on.
+// SetWriteDeadline sets the deadline for future responses.
 func (r *quicServerConn) SetWriteDeadline(t time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,23 +15,24 @@ import (
 )
 
 const (
-	// answersWaiting bounds the requests whose answers were not read. Beyond it, writing blocks.
+	// unreadResponsesMax limits the requests whose responses have not been read. At the limit,
+	// writes block.
 	answersWaiting = 1024
 	// quicKeepAlive is the interval of packets that keep servers from closing an idle connection.
 	quicKeepAlive = 10 * time.Second
-	// quicWindow is the flow control window in bytes. The largest answer fits.
+	// quicWindow is the flow control window in bytes. The largest response fits into it.
 	quicWindow = wire.FrameSizeMax
 )
 
-// quicClientConn is a QUIC connection at a client. Each request opens a stream, and its answer comes
-// over the same stream. Servers handle streams one after the other, so answers are read in the order
-// of the requests.
+// quicClientConn is the client's end of a QUIC connection. Each request opens a stream, which also
+// carries its response. Servers handle one stream at a time, so responses are read in request
+// order.
 type quicClientConn struct {
 	conn   *quic.Conn
 	unread chan *quic.Stream // in the order of the requests
 
-	current       *quic.Stream // of the reader
-	writeDeadline time.Time    // of the writer
+	current       *quic.Stream // used only by the reading goroutine
+	writeDeadline time.Time    // used only by the writing goroutine
 }
 
 func dialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error) {
@@ -61,7 +62,7 @@ func (a *quicClientConn) WriteFrames(pieces *net.Buffers) error {
 	return err
 }
 
-// ask opens a stream, waiting until the server admits one, and writes a request to it.
+// writeRequest opens a stream, waiting until the server allows one, and writes a request to it.
 func (a *quicClientConn) ask(frame [][]byte, _ int) error {
 	ctx := a.conn.Context()
 	if !a.writeDeadline.IsZero() {

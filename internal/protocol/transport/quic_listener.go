@@ -16,30 +16,31 @@ import (
 const (
 	// handshakesMax bounds the QUIC connections that Accept has not returned yet.
 	handshakesMax = 1024
-	// handshakesOfAnAddress is how many of them one address may have, so that it cannot keep all others out.
+	// handshakesPerAddress limits the pending handshakes of one IP address, so that it cannot lock
+	// out all others.
 	handshakesOfAnAddress = handshakesMax / 2
-	// handshakesTrusted: when there are this many, new peers have to prove their address, which
-	// takes them another round trip.
+	// handshakesTrusted is the number of pending handshakes from which new peers must validate
+	// their address with a Retry packet, which costs them a round trip.
 	handshakesTrusted = 64
-	// windowFirst is the flow control window, in bytes, that a connection begins with. It bounds
-	// what a peer that has not signed in can make the server hold. It grows as the server reads.
+	// initialWindow is the initial flow control window in bytes. It limits what an unauthenticated
+	// peer can make the server buffer. The window grows as the server reads.
 	windowFirst = 64 << 10
-	// datagramMax is the largest packet size that QUIC begins with.
+	// datagramMax is the upper limit of the initial packet size.
 	datagramMax = 1452
 	// streamsAhead is how many streams a client may open beyond QUICOptions.Streams. A stream
 	// counts until the peer has acknowledged its end, which may take a while, and the next request
 	// must not wait for that.
 	streamsAhead = 8
-	// never is an idle timeout that does not happen.
+	// never is the idle timeout when none is configured.
 	never = 10 * 365 * 24 * time.Hour
 )
 
-// QUICOptions shape QUIC connections of a server. Windows are in bytes.
+// QUICOptions configures the QUIC connections of a server. Windows are in bytes.
 type QUICOptions struct {
 	Streams       int // requests that a client may have in flight
 	InitialMTU    int
-	Window        int64         // of a connection, what it may grow to
-	StreamWindow  int64         // of a stream
+	Window        int64         // maximum for a connection
+	StreamWindow  int64         // maximum for a stream
 	KeepAlive     time.Duration // 0: none
 	IdleTimeout   time.Duration // 0: none
 	HandshakeTime time.Duration
@@ -51,7 +52,7 @@ func (o QUICOptions) config() *quic.Config {
 		idle = never
 	}
 	return &quic.Config{
-		HandshakeIdleTimeout:           max(o.HandshakeTime/2, time.Millisecond), // the library allows a handshake twice this
+		HandshakeIdleTimeout:           max(o.HandshakeTime/2, time.Millisecond), // quic-go allows a whole handshake twice this time
 		MaxIdleTimeout:                 idle,
 		KeepAlivePeriod:                o.KeepAlive,
 		MaxIncomingStreams:             int64(o.Streams) + streamsAhead,
@@ -70,7 +71,7 @@ type quicListener struct {
 	listener  *quic.Listener
 	socket    net.PacketConn
 	pending   atomic.Int64  // connections that Accept has not returned
-	byAddress addressCounts // those of them whose peers have proved their address
+	byAddress addressCounts // the pending connections with a validated address
 	accepting context.Context
 	stop      context.CancelFunc
 }
@@ -94,7 +95,7 @@ func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Liste
 // pendingHandshake is counted in quicListener.pending until it is accepted or ends.
 type pendingHandshake struct {
 	once    sync.Once
-	address netip.Addr // the zero address if it is not proved, since anybody could name that of another
+	address netip.Addr // zero if not validated, because a source address can be spoofed
 }
 
 // addressCounts counts handshakes by address.
@@ -172,7 +173,7 @@ func (l *quicListener) Close() error {
 
 func (l *quicListener) Addr() net.Addr { return l.socket.LocalAddr() }
 
-// incomingQUIC is a connection. Its handshake is done, so it has nothing to do in Open.
+// incomingQUIC is an accepted connection. Its handshake is already complete, so Open does nothing.
 type incomingQUIC struct{ *quicServerConn }
 
 func (i incomingQUIC) Open(context.Context) (Conn, error) { return i.quicServerConn, nil }

@@ -35,8 +35,11 @@ func (s stream) WriteFrames(pieces *net.Buffers) error {
 	return err
 }
 
-// Hurry asks a peer for the rest of a frame, if the connection is one over TCP. Some clients write a frame in pieces, and
-// their system keeps a short piece back until the one before is acknowledged, which ours delays by 40 ms.
+// QuickAck acknowledges the received TCP data immediately. It does nothing on other transports.
+//
+// Some clients write a frame in several pieces. Nagle's algorithm then holds back a short piece
+// until the previous one is acknowledged, and the server's kernel delays that acknowledgement by 40
+// ms.
 func Hurry(conn Conn) {
 	if s, ok := conn.(interface{ hurry() }); ok {
 		s.hurry()
@@ -53,7 +56,8 @@ func (s stream) hurry() {
 	}
 }
 
-// Drop returns false: without reading a frame to its end, nobody knows where the next one begins.
+// Drop returns false: on a byte stream the next frame cannot be found without reading this one to
+// its end.
 func (stream) Drop() bool { return false }
 
 func (stream) Transport() wire.Transport { return wire.TransportTCP }
@@ -86,7 +90,8 @@ func (s tlsStream) WriteFrames(pieces *net.Buffers) error {
 // process. Only the server's own program may call it: package socket says why.
 func AllowRawCalls() { socket.AllowRaw() }
 
-// streamListener accepts TCP connections. Its function open does what comes before the first frame.
+// streamListener accepts TCP connections. open performs the TLS handshake or the WebSocket upgrade,
+// if any.
 type streamListener struct {
 	net.Listener
 	open func(context.Context, net.Conn) (Conn, error)
@@ -133,7 +138,7 @@ type incomingStream struct {
 
 func (i incomingStream) Open(ctx context.Context) (Conn, error) {
 	if tcp, ok := i.Conn.(*net.TCPConn); ok {
-		tcp.SetNoDelay(true) // an error shows again at the first read
+		tcp.SetNoDelay(true) // the first read reports any error
 	}
 	return i.open(ctx, socket.Quick(i.Conn))
 }

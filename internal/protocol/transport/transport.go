@@ -1,21 +1,13 @@
-// Package transport carries frames of the client protocols over TCP, TLS, WebSocket and QUIC,
-// for servers and clients. It knows where a frame begins and ends, and nothing of what it says:
-// over TCP frames follow each other, a WebSocket message holds exactly one frame, and a QUIC
-// stream holds one request and its answer. At a server the first four bytes that a client sends
-// tell in which dialect its frames are; clients here speak that of package wire.
+// Package transport carries the frames of the client protocols over TCP, TLS, WebSocket and QUIC,
+// for servers and clients. It also loads and reloads TLS certificates.
 //
-//	transport.go      the interfaces that the edge and the client use; start here
-//	tcp.go            TCP, plain or under TLS
-//	hurry_*.go        what keeps clients from waiting that write frames in pieces
-//	websocket.go      WebSocket, both ends
-//	upgrade.go        the HTTP request that opens a WebSocket connection
-//	quic.go           QUIC connections at the server
-//	quic_listener.go  how the server accepts them
-//	quic_client.go    QUIC connections at the client
-//	frame.go          checks that a message holds exactly one frame; splits what is written
-//	foreign.go        what else than frames somebody may send
-//	certificate*.go   certificates and authorities, read again when their files change
-//	dial.go           connects a client, over each transport
+// It knows where a frame begins and ends, and nothing about its content. Over TCP, frames follow
+// each other. A WebSocket message holds exactly one frame, and a QUIC stream holds one request and
+// its response.
+//
+// Iggy's protocol has two dialects with different headers, those of the packages wire and classic.
+// A server detects the dialect from a client's first four bytes. The Dial functions always use that
+// of wire.
 package transport
 
 import (
@@ -34,10 +26,10 @@ type Conn interface {
 	// WriteFrames writes whole frames that are given in pieces. No header may be split over two
 	// pieces. It consumes the slice, as [net.Buffers] does.
 	WriteFrames(pieces *net.Buffers) error
-	// Drop gives up the frame that was read last, whole or in part: it gets no answer. Only the
-	// reader calls it. It reports whether the next frame can still be found.
+	// Drop abandons the frame that was read last, in whole or in part, without a response. Only the
+	// reader calls it. It reports whether the connection can continue with the next frame.
 	Drop() bool
-	// Transport is what clients are told when they ask how they are connected.
+	// Transport identifies the transport in client listings.
 	Transport() wire.Transport
 }
 
@@ -55,11 +47,10 @@ type Listener interface {
 // may be due. Call Open or Close.
 type Incoming interface {
 	RemoteAddr() net.Addr
-	// Open does what comes before the first frame, within ctx. After an error the connection is
-	// closed.
+	// Open performs the handshake within ctx. After an error the connection is closed.
 	Open(ctx context.Context) (Conn, error)
 	Close() error
 }
 
-// errLonger: a message or stream has bytes behind its frame.
+// errLonger means that a WebSocket message or QUIC stream continues after its frame.
 var errLonger = errors.New("transport: more bytes than the frame has")

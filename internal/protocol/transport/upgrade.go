@@ -17,8 +17,9 @@ import (
 const upgradeMax = 16 << 10
 
 // ListenWebSocket carries frames over WebSocket on the connections of a listener, under TLS if
-// config is not nil. Messages have sizeMax bytes at most. The checks decide which web pages may
-// connect. Without any, those may whose Origin equals Host, which does not stop DNS rebinding.
+// config is not nil. sizeMax limits the size of a message. The checks decide which web pages may
+// connect. Without checks, a page may connect if its Origin equals Host, which does not prevent DNS
+// rebinding.
 func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, checks ...func(*http.Request) error) Listener {
 	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
 		if config != nil {
@@ -37,8 +38,8 @@ func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, c
 	}}
 }
 
-// acceptWebSocket reads and answers the request to upgrade. It does without net/http's server,
-// which would own the deadlines and the goroutine of the connection.
+// acceptWebSocket reads the upgrade request and responds to it. It avoids net/http's server, which
+// would own the deadlines and the goroutine of the connection.
 func acceptWebSocket(ctx context.Context, conn net.Conn, checks []func(*http.Request) error) (*websocket.Conn, error) {
 	ended := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	in := bufio.NewReader(io.LimitReader(conn, upgradeMax))
@@ -77,7 +78,7 @@ func readUpgrade(in *bufio.Reader) (*http.Request, error) {
 	return request, nil
 }
 
-// upgrade is the http.ResponseWriter for a request to upgrade.
+// upgrade is the http.ResponseWriter for an upgrade request.
 type upgrade struct {
 	conn   net.Conn
 	in     *bufio.Reader
@@ -93,14 +94,14 @@ func (u *upgrade) WriteHeader(status int) {
 	}
 	out := bufio.NewWriter(u.conn)
 	fmt.Fprintf(out, "HTTP/1.1 %d %s\r\n", status, http.StatusText(status))
-	u.header.Write(out) // an error shows when out is flushed
+	u.header.Write(out) // Flush reports any error
 	io.WriteString(out, "\r\n")
 	u.err = out.Flush()
 }
 
 func (u *upgrade) Write(body []byte) (int, error) { return u.conn.Write(body) }
 
-// Hijack hands the connection over, with the bytes that came behind the request.
+// Hijack returns the connection, with any bytes that were read after the request.
 func (u *upgrade) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return u.conn, bufio.NewReadWriter(u.in, bufio.NewWriter(u.conn)), u.err
 }

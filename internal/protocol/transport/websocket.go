@@ -17,25 +17,24 @@ const (
 	// gatherMax is the largest frame, in bytes, whose pieces are copied together and sent as one
 	// fragment.
 	gatherMax = 32 << 10
-	// fragmentMax bounds a fragment, in bytes. It is half of what stock clients accept.
+	// fragmentMax limits a fragment, in bytes. It is half of what Iggy's clients accept.
 	fragmentMax = 8 << 20
-	// goodbyeTimeout bounds the write of the close frame.
+	// closeTimeout limits the write of the close frame.
 	goodbyeTimeout = time.Second
 )
 
-// goodbye is the close frame of a server, with code 1001, going away.
+// closeFrame is the server's close frame, with code 1001 (going away).
 var goodbye = []byte{0x88, 2, 0x03, 0xe9}
 
-// errText: only binary messages hold frames.
 var errText = errors.New("transport: a WebSocket message of text, want binary")
 
 // webSocketConn is a WebSocket connection. Each binary message is one frame.
 type webSocketConn struct {
-	net.Conn // the connection below, for deadlines and addresses
+	net.Conn // the underlying connection, for deadlines and addresses
 	ws       *websocket.Conn
 	server   bool
 
-	// Of the reader.
+	// Used only by the reading goroutine.
 	message io.Reader // nil between messages
 	frame   frameReader
 
@@ -52,7 +51,8 @@ func newWebSocketConn(ws *websocket.Conn, beneath net.Conn, sizeMax int64, serve
 	return m
 }
 
-// Read never returns io.EOF: a peer that has closed the connection does not read answers either.
+// Read never returns io.EOF, which would mean a half-close: a peer that has closed a WebSocket
+// reads no more responses.
 func (m *webSocketConn) Read(p []byte) (int, error) {
 	if m.message == nil {
 		kind, message, err := m.ws.Reader(context.Background())
@@ -132,13 +132,13 @@ func (m *webSocketConn) writeMessage(frame [][]byte, size int) error {
 	return w.Close()
 }
 
-// Drop returns false: a peer whose message is no frame is disconnected.
+// Drop returns false: a peer that sends a malformed message is disconnected.
 func (*webSocketConn) Drop() bool { return false }
 
 func (*webSocketConn) Transport() wire.Transport { return wire.TransportWebSocket }
 
-// Close sends a close frame if this is the server and nothing is being written. It does not wait for
-// an answer.
+// Close sends a close frame if this is the server's end and no write is in progress. It does not
+// wait for the peer's close frame.
 func (m *webSocketConn) Close() error {
 	if m.server && m.writing.TryLock() {
 		m.Conn.SetWriteDeadline(time.Now().Add(goodbyeTimeout))

@@ -19,12 +19,13 @@ import (
 //go:embed web
 var web embed.FS
 
-// policy lets the page run its own files and ask its own server. Trusted Types without a policy make the browser refuse every
-// assignment of markup, so stored text stays text even if a page has a bug.
+// policy lets the page load only its own files and contact only its own server. Trusted Types
+// without a policy make the browser reject every assignment of markup, so stored text stays text
+// even if a page has a bug.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// contentTypes stands in for package mime, whose answers depend on the machine.
+// contentTypes replaces package mime, whose results depend on the machine.
 var contentTypes = map[string]string{
 	".css":  "text/css; charset=utf-8",
 	".html": "text/html; charset=utf-8",
@@ -36,7 +37,8 @@ var contentTypes = map[string]string{
 
 const page = "index.html"
 
-// Routes are the page, its files, and the address at which Apache Iggy has its console.
+// Routes returns the routes of the page and its files, and a redirect from the path of Apache
+// Iggy's console.
 func Routes(s *httpapi.Server) []httpapi.Route {
 	route := func(pattern string, serve func(*httpapi.Request) error) httpapi.Route {
 		if !s.ServesConsole() {
@@ -79,7 +81,7 @@ func serveFile(name string) func(*httpapi.Request) error {
 		h.Set("Content-Security-Policy", policy)
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Referrer-Policy", "same-origin")
-		h.Set("Cache-Control", "no-cache") // browsers ask each time, so an upgrade shows at the next load
+		h.Set("Cache-Control", "no-cache") // browsers revalidate each time, so an upgrade shows at the next load
 		h.Set("ETag", tag)
 		if strings.Contains(r.Header.Get("If-None-Match"), tag) {
 			r.Begin(http.StatusNotModified, "")

@@ -14,7 +14,7 @@ import (
 
 const jsonType = "application/json"
 
-// change runs a change unless the request has a fault.
+// change runs a metadata change, unless a parameter was invalid.
 func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error) {
 	if p.err != nil {
 		return nil, p.err
@@ -22,7 +22,7 @@ func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error)
 	return p.r.Change(op, fields)
 }
 
-// changeBy is change for those that the broker has a function for.
+// changeBy is change for a change that has its own broker method.
 func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
 	if p.err != nil {
 		return nil, p.err
@@ -30,7 +30,7 @@ func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Resp
 	return p.r.ChangeBy(run)
 }
 
-// changing is the route for a change that has no answer.
+// changing returns the route for a change that responds with 204.
 func changing(op schema.Operation, fields func(*params) schema.Body) handler {
 	return func(r *httpapi.Request) error {
 		p := paramsOf(r)
@@ -41,7 +41,7 @@ func changing(op schema.Operation, fields func(*params) schema.Body) handler {
 	}
 }
 
-// creating is the route for a change that answers with what it has made.
+// creating returns the route for a change that responds with the created resource.
 func creating[T, J any](op schema.Operation, fields func(*params) schema.Body, decode func([]byte) (T, error), as func(T) J) handler {
 	return func(r *httpapi.Request) error {
 		p := paramsOf(r)
@@ -61,7 +61,7 @@ func answerMade[T, J any](r *httpapi.Request, payload []byte, decode func([]byte
 	return r.JSON(http.StatusOK, as(made))
 }
 
-// lookUp reads the metadata unless the request has a fault.
+// lookUp reads the metadata, unless a parameter was invalid.
 func lookUp[T any](p *params, find func(*broker.Query) (T, galgo.Code)) (found T, err error) {
 	if p.err != nil {
 		return found, p.err
@@ -82,7 +82,7 @@ func answerOne[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, g
 	return p.r.JSON(http.StatusOK, as(found))
 }
 
-// answerList writes an array while it reads it: the API has no pages.
+// respondList streams an array during the iteration, because the API has no pagination.
 func answerList[T, J any](p *params, as func(T) J, find func(*broker.Query) (iter.Seq[T], galgo.Code)) error {
 	all, err := lookUp(p, find)
 	if err != nil {

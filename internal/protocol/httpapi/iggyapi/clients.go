@@ -26,7 +26,7 @@ type membership struct {
 	JavaGroupID uint32 `json:"consumer_group_id"`
 }
 
-// transports are spelled as the SDKs spell the numbers of the binary protocol.
+// transports has the names that the SDKs use for the transport numbers of the binary protocol.
 var transports = map[broker.Transport]string{
 	broker.TransportTCP: "TCP", broker.TransportQUIC: "QUIC", broker.TransportHTTP: "HTTP", broker.TransportWebSocket: "WebSocket",
 }

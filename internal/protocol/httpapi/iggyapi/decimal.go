@@ -2,8 +2,8 @@ package iggyapi
 
 import "math/bits"
 
-// A polled message has some 100 digits. With strconv they take as long as the base64 of a payload of 1 KiB, so they are made
-// eight at a time here.
+// A polled message has about 100 digits. With strconv they take as long as the base64 encoding of a
+// 1 KiB payload, so this file formats eight digits at a time.
 
 const zeros = 0x3030303030303030
 

@@ -19,7 +19,8 @@ type cursor struct {
 	consumer      galgo.Consumer
 }
 
-// cursor is never that of a group, whose members are connections. To pass over the kind would move a single consumer's offset.
+// cursor rejects consumer groups, whose members must be connections. Ignoring the kind would move
+// the offset of a single consumer instead.
 func (p *params) cursor(kind, consumer string, partition uint32) cursor {
 	p.oneOf("consumer_kind", cmp.Or(kind, "consumer"), "consumer")
 	id, err := galgo.ParseIdentifier(cmp.Or(consumer, "1"))
@@ -77,7 +78,8 @@ func storeOffset(r *httpapi.Request) error {
 	offset := required(p, "offset", in.Offset)
 	c := p.cursor(in.Kind, consumer, in.PartitionID)
 	return writeOffset(p, c, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		// A consumer's commit follows its poll, and goes forward. Anything else is recorded as a seek.
+		// A consumer's commit follows its poll and moves forward. Any other store is recorded as a
+		// seek.
 		if before, _ := r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
 			r.Conn.ExpectSeek()
 		}
@@ -92,7 +94,7 @@ func deleteOffset(r *httpapi.Request) error {
 	})
 }
 
-// writeOffset need not recognise a repeat: the same write leaves the same offset.
+// writeOffset needs no deduplication, because offset writes are idempotent.
 func writeOffset(p *params, c cursor, write func(*broker.OffsetTarget, func(partition.OffsetReply))) error {
 	if p.err != nil {
 		return p.err

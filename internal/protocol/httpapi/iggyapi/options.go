@@ -12,7 +12,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// option is an option in an answer. Clients fail on a whole list of topics if one value is empty or not a string.
+// option is an option in a response. Clients fail on a whole list of topics if one value is empty
+// or not a string.
 type option struct {
 	Value    string `json:"value"`
 	Kind     string `json:"kind"`
@@ -22,7 +23,7 @@ type option struct {
 func optionsOf(explicit, derived codec.Options) map[string]option {
 	all := map[string]option{}
 	for i, block := range []codec.Options{explicit, derived} {
-		entries, _ := block.Entries() // the state has only blocks that decode
+		entries, _ := block.Entries() // stored blocks always decode
 		for _, e := range entries {
 			all[string(e.Key.Data)] = option{e.Value.String(), e.Value.Kind.String(), i == 0}
 		}
@@ -39,7 +40,8 @@ func (p *params) noOptions(sent sentOptions) {
 	}
 }
 
-// options adds those that were sent to values, and encodes all. They are sorted, so that a repeat has the same bytes.
+// options adds the request's options to values, and encodes them all. They are sorted, so that a
+// retry has the same bytes.
 func (p *params) options(values map[string]galgo.Value, sent sentOptions) codec.Options {
 	catalogue := galgo.TopicOptionCatalogue()
 	for key, member := range sent {
@@ -63,7 +65,7 @@ func (p *params) optionValue(o *galgo.TopicOption, text string) galgo.Value {
 	if len(text) < galgo.ValueMin || len(text) > galgo.ValueMax {
 		p.fail(refuseField(o.Key, galgo.CodeInvalidOptionValue, "option %q has %d bytes, want %d to %d", o.Key, len(text), galgo.ValueMin, galgo.ValueMax))
 	}
-	// Answers have an expiry as digits, which as text would lack a unit.
+	// Responses show an expiry as plain digits, which would lack a unit if parsed as text.
 	if n, err := strconv.ParseUint(text, 10, 64); err == nil && o.Default.Kind == galgo.KindUint64 {
 		return galgo.Uint64Value(n)
 	}

@@ -11,7 +11,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// params reads and checks what a request says. It keeps the first fault, and what it has returned counts only if there is none.
+// params reads and validates the parameters of a request. It keeps the first error, and its results
+// are valid only if there is none.
 type params struct {
 	r     *httpapi.Request
 	query url.Values
@@ -28,7 +29,7 @@ func paramsOf(r *httpapi.Request) *params {
 	return p
 }
 
-// fail keeps err if it is the first. It may be nil.
+// fail records err unless an error is already recorded. err may be nil.
 func (p *params) fail(err error) {
 	if p.err == nil {
 		p.err = err
@@ -37,7 +38,7 @@ func (p *params) fail(err error) {
 
 func (p *params) body(into any) { p.fail(p.r.Decode(into)) }
 
-// id reads a wildcard of the path. Digits are an id even if something has them as its name.
+// id parses a path wildcard. Digits are an id even if a resource has them as its name.
 func (p *params) id(wildcard string) galgo.Identifier {
 	id, err := p.r.Identifier(wildcard)
 	p.fail(err)
@@ -52,7 +53,7 @@ func (p *params) name(text string, code galgo.Code) string {
 	return text
 }
 
-// get is a parameter of the query.
+// get returns a query parameter, or otherwise.
 func (p *params) get(name, otherwise string) string { return cmp.Or(p.query.Get(name), otherwise) }
 
 func (p *params) number(field, text string, bits int) uint64 {
@@ -72,7 +73,7 @@ func (p *params) pathNumber(wildcard string) uint32 {
 	return uint32(p.number(wildcard, p.r.PathValue(wildcard), 32))
 }
 
-// oneOf returns the word that text is, in any case, as it is listed.
+// oneOf returns the word that equals text, ignoring case.
 func (p *params) oneOf(field, text string, words ...string) string {
 	for _, word := range words {
 		if strings.EqualFold(word, text) {
@@ -83,7 +84,7 @@ func (p *params) oneOf(field, text string, words ...string) string {
 	return ""
 }
 
-// required is a member of the body for which zero would be a harmful guess.
+// required returns a body member that must be present, because defaulting to zero would be harmful.
 func required[T any](p *params, field string, member *T) (value T) {
 	if member == nil {
 		p.fail(httpapi.Invalid(field, "the body has no %s", field))
@@ -106,7 +107,7 @@ func (p *params) scalar(field string, member json.RawMessage) (text string, ok b
 	return string(member), true
 }
 
-// refuseField is the refusal of a field for which the protocol has a code.
+// refuseField returns the error for a field that has its own code in the protocol.
 func refuseField(field string, code galgo.Code, format string, args ...any) *httpapi.Error {
 	e := httpapi.Coded(code, format, args...)
 	e.Field = field

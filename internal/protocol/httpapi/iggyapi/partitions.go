@@ -21,7 +21,7 @@ type partitionInfo struct {
 }
 
 func partitionOf(p schema.PartitionInfo) partitionInfo {
-	segments := max(p.SegmentsCount, 1) // as reads say; the log counts none for a new topic
+	segments := max(p.SegmentsCount, 1) // as reads report it; the result of a create counts no segment yet
 	return partitionInfo{p.ID, p.CreatedAt, segments, p.CurrentOffset, size(p.Size), p.MessagesCount}
 }
 
@@ -58,7 +58,8 @@ func oldestSegments(p *params) schema.Body {
 	}
 }
 
-// namePartition puts the number into the refusal of a partition that the path does not have. Other errors stay as they are.
+// namePartition adds the partition id to a "partition not found" error, for routes whose path does
+// not have it. Other errors are unchanged.
 func namePartition(err error, id uint32) error {
 	if e, ok := errors.AsType[*httpapi.Error](err); ok && e.Code == galgo.CodePartitionNotFound {
 		e.Reason += fmt.Sprintf(" (partition_id %d)", id)

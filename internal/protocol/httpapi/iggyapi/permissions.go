@@ -55,7 +55,8 @@ func permissionsOf(p *galgo.Permissions) *permissions {
 	})}
 }
 
-// byID is nil for none, as clients have it when they compare permissions with those they sent.
+// byID converts a list to a map by id. An empty list gives nil, which clients expect when they
+// compare permissions with those they sent.
 func byID[T, J any](all []T, as func(T) (uint32, J)) map[uint32]J {
 	if len(all) == 0 {
 		return nil

@@ -7,22 +7,22 @@ import (
 	"github.com/go-faster/jx"
 )
 
-// How much of a long answer is in memory at a time. Each piece costs two system calls and wakes the client twice, so a few
-// polls at a time get large ones: they take a quarter less time.
+// Buffer sizes for long responses. Each piece costs two system calls and wakes the client twice, so
+// a few concurrent polls get large pieces, which take 25% less time.
 const (
 	pieceSize      = 128 << 10
 	largePieceSize = 2 << 20
 	largePiecesMax = 8
 )
 
-// answerer is what pieces needs of an httpapi.Request.
+// responder is what pieces needs of an httpapi.Request.
 type answerer interface {
 	Begin(status int, contentType string)
 	Write([]byte) (int, error)
 	Bytes(status int, contentType string, body []byte) error
 }
 
-// pieces gathers JSON and writes it piece by piece.
+// pieces buffers JSON and writes it piece by piece.
 type pieces struct {
 	to    answerer
 	size  int
@@ -43,7 +43,7 @@ var (
 
 func answerInPieces(to answerer, fill func(*pieces)) error { return answerFrom(&smallPieces, to, fill) }
 
-// answerInLargePieces takes small ones while all large ones are in use.
+// respondInLargePieces falls back to small pieces while all large buffers are in use.
 func answerInLargePieces(to answerer, fill func(*pieces)) error {
 	select {
 	case largeInUse <- struct{}{}:
@@ -73,7 +73,7 @@ func answerFrom(pool *sync.Pool, to answerer, fill func(*pieces)) error {
 
 func (w *pieces) text(s string) { w.b = append(w.b, s...) }
 
-// spill writes what has gathered if it makes a piece.
+// spill writes the buffer once it holds a full piece.
 func (w *pieces) spill() {
 	if len(w.b) < w.size {
 		return

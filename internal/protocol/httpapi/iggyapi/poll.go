@@ -14,7 +14,7 @@ func poll(r *httpapi.Request) error {
 	request := broker.Poll{
 		Consumer: c.consumer, Stream: c.stream, Topic: c.topic, Partition: c.partition, Strategy: p.strategy(),
 		Count: p.queryNumber("count", "10"), Bytes: int(r.Server.Config.MessageBus.MaxMessageSize),
-		// The route serves HEAD too, whose client gets no messages.
+		// The route also serves HEAD, which returns no messages and so must not commit.
 		Commit: p.oneOf("auto_commit", p.get("auto_commit", "false"), "true", "false") == "true" && r.Method == http.MethodGet,
 	}
 	if p.err != nil {
@@ -27,7 +27,7 @@ func poll(r *httpapi.Request) error {
 	return answerInLargePieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
 }
 
-// strategy also reads the parameters under the names that Java up to 0.7 has for them.
+// strategy also accepts the parameter names of the Java SDK up to 0.7.
 func (p *params) strategy() galgo.PollingStrategy {
 	value := p.number("value", p.get("value", p.get("strategy_value", "0")), 64)
 	switch p.oneOf("kind", p.get("kind", p.get("strategy_kind", "offset")), "offset", "timestamp", "first", "last", "next") {

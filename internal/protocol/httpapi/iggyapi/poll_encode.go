@@ -30,7 +30,7 @@ func (w *pieces) polled(m *broker.Messages, forms headerForms) {
 func (w *pieces) message(of batch.Batch, at *batch.FrameIterator, forms headerForms) {
 	f := at.Frame()
 	form, headersLength := forms.choose(f.UserHeaders())
-	// Not by w.number: the compiler copies a constant without a call.
+	// Inlined instead of w.number, so that the compiler copies the constants without a call.
 	b := appendUint(append(w.b, `{"header":{"checksum":`...), f.Checksum())
 	b = appendID(append(b, `,"id":`...), f.ID())
 	b = appendUint(append(b, `,"offset":`...), of.BaseOffset()+uint64(f.OffsetDelta()))
@@ -44,7 +44,7 @@ func (w *pieces) message(of batch.Batch, at *batch.FrameIterator, forms headerFo
 	w.text("}")
 }
 
-// sharedMembers are those of a header that a message often has in common with the one before.
+// sharedMembers caches the encoded header members that consecutive messages often share.
 type sharedMembers struct {
 	of sharedValues
 	b  []byte

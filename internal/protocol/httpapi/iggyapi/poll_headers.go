@@ -33,14 +33,15 @@ func formsOf(c httpapi.Client) headerForms {
 	return listOrBase64
 }
 
-// choose returns what writes the headers, and their length in the client's own encoding. Without a form the member is left out,
-// which is the only way to say "none" that all clients read.
+// choose returns the function that writes the headers, and their length in the client's own
+// encoding. If form is nil the member is omitted, which is the only encoding of "none" that all
+// clients read.
 func (f headerForms) choose(stored []byte) (form func(*pieces, []byte), length int) {
 	typed, named := true, 0
 	for b := stored; typed && len(b) > 0; {
 		h, rest, ok := codec.CutHeader(b)
 		if h.Key.Kind == galgo.KindString {
-			named += len(b) - len(rest) - 1 // clients of the map have no byte for the kind of a key
+			named += len(b) - len(rest) - 1 // clients that use the map form have no byte for the key kind
 		}
 		typed, b = ok && isTyped(h.Key) && isTyped(h.Value), rest
 	}

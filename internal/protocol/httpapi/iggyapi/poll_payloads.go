@@ -6,18 +6,19 @@ import (
 	"galgo/internal/batch"
 )
 
-// aheadMax is how many bytes of payloads are encoded in one call; a multiple of 3 that fits the first cache with its base64.
+// aheadMax is how many payload bytes are encoded in one call. It is a multiple of 3 that fits into
+// the L1 cache together with its base64.
 const aheadMax = 9 << 10
 
-// payloadsAhead has the base64 of the next short payloads of a batch. To begin a call of the vector code takes longer than to
-// encode 1 KiB, so they are copied together and encoded at once.
+// payloadsAhead holds the base64 of the next short payloads of a batch. Starting a call of the SIMD
+// encoder takes longer than encoding 1 KiB, so the payloads are concatenated and encoded at once.
 type payloadsAhead struct {
-	raw     [aheadMax]byte // each payload is filled up with zeros to a multiple of 3
+	raw     [aheadMax]byte // each payload is padded with zeros to a multiple of 3
 	encoded [aheadMax / 3 * 4]byte
-	left    []byte // of encoded
+	left    []byte // the unconsumed part of encoded
 }
 
-// fill encodes the payloads from that of the iterator on, as far as they fit.
+// fill encodes as many payloads as fit, starting at the iterator's frame.
 func (a *payloadsAhead) fill(it batch.FrameIterator) {
 	raw := a.raw[:0]
 	for more := true; more && len(raw)+len(it.Frame().Payload()) <= aheadMax; more = it.Next() {
@@ -29,7 +30,7 @@ func (a *payloadsAhead) fill(it batch.FrameIterator) {
 	base64.StdEncoding.Encode(a.left, raw)
 }
 
-// payload writes that of the iterator's frame. It must be called for each frame in turn.
+// payload writes the payload of the iterator's frame. It must be called for each frame in order.
 func (w *pieces) payload(at *batch.FrameIterator) {
 	data, a := at.Frame().Payload(), &w.ahead
 	if len(data) == 0 || len(data) > aheadMax {

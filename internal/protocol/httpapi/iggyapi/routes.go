@@ -1,13 +1,8 @@
-// Package iggyapi has the HTTP API of Apache Iggy, as its published clients use it. docs/http-iggy.md describes it.
+// Package iggyapi implements the HTTP API of Apache Iggy, as its published clients use it.
+// docs/http-iggy.md describes it.
 //
-// Answers have the fields of all generations of clients, since each passes over those it does not know. Only the user headers
-// of polled messages depend on who asks.
-//
-//	routes.go   the table; params.go reads paths and queries, answers.go has what routes share to answer
-//	send.go     sends; send_decode.go and send_headers.go turn their JSON into a batch
-//	poll.go     polls; poll_encode.go and poll_headers.go turn batches into JSON
-//
-// Each other file has the routes and the JSON of one kind of thing.
+// Responses contain the fields of all client generations, because each ignores those it does not
+// know. Only the user headers of polled messages depend on the client.
 package iggyapi
 
 import (
@@ -24,7 +19,7 @@ const (
 
 type handler = func(*httpapi.Request) error
 
-// Routes are those of the API.
+// Routes returns the routes of the API.
 func Routes() []httpapi.Route {
 	const read, change = broker.KindRead, broker.KindChange
 	return []httpapi.Route{

@@ -25,7 +25,7 @@ func send(r *httpapi.Request) error {
 	}
 	header := r.Writer().Header()
 	switch {
-	case ack == "none": // it has waited all the same, which bounds what is in flight and reports refusals
+	case ack == "none": // the send has waited anyway, which limits the data in flight and reports errors
 		header.Set(durabilityHeader, "none")
 		return r.Bytes(http.StatusAccepted, "", nil)
 	case r.Conn.AsksPersisted(at.Place):
@@ -42,7 +42,8 @@ func store(r *httpapi.Request, stream, topic galgo.Identifier) (httpapi.Stored, 
 	if err != nil {
 		return httpapi.Stored{}, err
 	}
-	// Short messages grow: each has a frame header in the batch and in its copy, and begins with a brace.
+	// Short messages grow: each gets a frame header in the batch and in its copy. Counting braces
+	// bounds their number.
 	if err := r.ReserveGrowth(2 * batch.FrameHeaderSize * min(bytes.Count(body, []byte("{")), len(body)/len(`{"payload":""}`))); err != nil {
 		return httpapi.Stored{}, err
 	}
@@ -63,7 +64,8 @@ func store(r *httpapi.Request, stream, topic galgo.Identifier) (httpapi.Stored, 
 	return httpapi.Stored{}, err
 }
 
-// flush has nothing to do: what was acknowledged is as durable as its topic asks. It tells what does not exist.
+// flush only checks that the partition exists: acknowledged messages are already as durable as
+// their topic requires.
 func flush(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic, partition := p.id("stream"), p.id("topic"), p.pathNumber("partition")

@@ -26,8 +26,8 @@ type sendDecoder struct {
 
 	json   jx.Decoder
 	count  uint32
-	lastID galgo.MessageID // of those that the server makes
-	// Memory that serves each message in turn.
+	lastID galgo.MessageID // the last id that the server generated
+	// Buffers reused for each message.
 	text, headers, key, value []byte
 }
 
@@ -60,7 +60,8 @@ func (s *sendDecoder) decode(body []byte) error {
 	return nil
 }
 
-// badSend is the refusal of a part of the body, unless err is that of a part within it.
+// badSend returns the error for a part of the body. An error that already names a nested part is
+// kept.
 func badSend(field, part string, err error) error {
 	if e, ok := errors.AsType[*httpapi.Error](err); ok {
 		return e
@@ -123,10 +124,10 @@ func (s *sendDecoder) readTyped(d *jx.Decoder, value *[]byte) (kind []byte, err 
 	return kind, err
 }
 
-// sentMessage is what is known of the message that is being read, besides its bytes.
+// sentMessage is the decoding state of the current message.
 type sentMessage struct {
 	id         galgo.MessageID
-	headerID   galgo.MessageID // where Java has it
+	headerID   galgo.MessageID // the Java SDK sends the id inside "header"
 	hasPayload bool
 }
 
@@ -171,7 +172,7 @@ func (s *sendDecoder) readMessageMember(d *jx.Decoder, key []byte, m *sentMessag
 	return nil
 }
 
-// idOf is the sender's id. Those that the server makes count up from a random one.
+// idOf returns the sender's message id, or generates one by counting up from a random start.
 func (s *sendDecoder) idOf(m *sentMessage) galgo.MessageID {
 	switch {
 	case m.id != galgo.MessageID{}:
@@ -183,7 +184,8 @@ func (s *sendDecoder) idOf(m *sentMessage) galgo.MessageID {
 	return s.lastID
 }
 
-// appendBase64 does not use that of jx, which allocates for each string with an escape. Some encoders escape + or /.
+// appendBase64 avoids the base64 decoder of jx, which allocates for each string with an escape.
+// Some encoders escape + or /.
 func (s *sendDecoder) appendBase64(b []byte, d *jx.Decoder) (_ []byte, err error) {
 	if d.Next() != jx.String {
 		return b, errors.New("want a string of base64")

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// size is a number of bytes, which answers have as text.
+// size is a number of bytes, which responses show as text.
 type size uint64
 
 // sizeUnits end at TiB: the C# client fails on larger ones.

@@ -22,7 +22,7 @@ func snapshot(r *httpapi.Request) error {
 	if p.err != nil {
 		return p.err
 	}
-	r.Unburden() // the archive waits for its share of the memory budget
+	r.Unburden() // building the archive waits for memory
 	q := r.Conn.QueryNode(r.Context(), r.Session)
 	defer q.Done()
 	archive, code := q.Snapshot(sections, compress)

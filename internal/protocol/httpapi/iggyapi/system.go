@@ -14,7 +14,7 @@ func ping(r *httpapi.Request) error {
 	return r.Bytes(http.StatusOK, "text/plain; charset=utf-8", []byte("pong"))
 }
 
-// answerOfNode is answerOne for what tells of this node. It needs no majority.
+// respondFromNode is respondOne for data about this node. It needs no quorum.
 func answerOfNode[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
 	if p.err != nil {
 		return p.err

@@ -52,7 +52,7 @@ func createToken(r *httpapi.Request) error {
 		return a
 	})
 	if err != nil {
-		return err // also for a repeat: nobody keeps a token, so the log says that the name is taken
+		return err // also for a retry: the secret is not stored, so the retry fails because the name exists
 	}
 	return r.JSON(http.StatusOK, made)
 }

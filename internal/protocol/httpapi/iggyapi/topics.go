@@ -18,7 +18,7 @@ type topic struct {
 	MessageExpiry     uint64            `json:"message_expiry"`
 	Compression       string            `json:"compression_algorithm"`
 	MaxTopicSize      uint64            `json:"max_topic_size"`
-	ReplicationFactor uint8             `json:"replication_factor"` // 1, as in the binary protocol of the clients that need it
+	ReplicationFactor uint8             `json:"replication_factor"` // always 1, as in the classic protocol, whose clients need the field
 	MessagesCount     uint64            `json:"messages_count"`
 	PartitionsCount   uint32            `json:"partitions_count"`
 	Options           map[string]option `json:"options"`
@@ -60,7 +60,8 @@ func topicInPath(p *params) schema.Body {
 	return schema.TopicRequest{Stream: p.id("stream"), Topic: p.id("topic")}
 }
 
-// topicBody creates or updates a topic. A zero sets nothing: most clients send one wherever their program said nothing.
+// topicBody creates or updates a topic. Zero means unset, because most clients send it for omitted
+// values.
 type topicBody struct {
 	Name              string      `json:"name"`
 	PartitionsCount   *uint32     `json:"partitions_count"`
@@ -98,13 +99,13 @@ func (in *topicBody) options(p *params) codec.Options {
 func newTopic(p *params) schema.Body {
 	in := readTopicBody(p)
 	if in.Compression == galgo.CompressionNone.String() {
-		in.Compression = "" // the default, which is not to show as explicit
+		in.Compression = "" // the default must not show as explicitly set
 	}
 	t := schema.CreateTopicRequest{
 		Stream: p.id("stream"), Name: in.Name, Options: in.options(p),
 		Partitions: p.partitionsCount(required(p, "partitions_count", in.PartitionsCount), 0),
 	}
-	_, err := schema.ParseTopicOptions(t.Options, t.Partitions) // as the primary will, whose refusal does not name the option
+	_, err := schema.ParseTopicOptions(t.Options, t.Partitions) // the primary checks this too, but its error does not name the option
 	p.fail(err)
 	return t
 }

@@ -29,7 +29,7 @@ func userDetailsOf(u schema.UserDetails) userDetails {
 	return userDetails{userOf(u.UserInfo), permissionsOf(u.Permissions)}
 }
 
-// user is that of the path. "me" is too short to be the name of one.
+// user returns the user in the path. "me" is the caller; it is too short to be a user name.
 func (p *params) user() galgo.Identifier {
 	if p.r.PathValue("user") == "me" {
 		return galgo.NumericID(p.r.Who.Actor.User)

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// Bounds of answers, in bytes.
+// Limits of responses, in bytes.
 const (
 	pageMax    = 32 << 10 // unless the page has one row
 	payloadMax = 16 << 10
@@ -19,13 +19,13 @@ const (
 	answerMax  = 16 << 20 // of /v1, before it is shortened
 )
 
-// details are the members of answers and messages that no parameter of /v1 bounds.
+// details lists the members of responses and messages whose size no parameter of /v1 limits.
 var details = []string{"partitions", "members", "problems", "log", "gaps", "headers", "headers_base64"}
 
 // object is a JSON object whose values stay as they are written, so that numbers keep their digits.
 type object map[string]json.RawMessage
 
-// decodeAnswer returns the body of an answer, or its refusal.
+// decodeResponse returns the body of a response, or its error.
 func decodeAnswer(status int, body []byte) (answer object, _ error) {
 	refusal := &httpapi.Error{Status: status}
 	switch {
@@ -44,7 +44,7 @@ func encode(v any) json.RawMessage {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	_ = e.Encode(v) // texts, numbers, and values that were decoded
+	_ = e.Encode(v) // strings, numbers and decoded values always encode
 	return bytes.TrimSpace(b.Bytes())
 }
 
@@ -75,7 +75,7 @@ func (o object) skip(name string, n int) {
 	}
 }
 
-// shorten cuts the details of an answer and of its messages.
+// shorten truncates the details of a response and of its messages.
 func (o object) shorten() {
 	delete(o, "start_cursor") // as long as the cursor, and easily mistaken for it
 	for _, name := range details {
@@ -92,7 +92,8 @@ func (o object) shorten() {
 	}
 }
 
-// cut keeps the elements of a list that fit, and counts the others. It removes what is no list.
+// cut keeps the elements of a list that fit, and counts the others. It removes a member that is not
+// a list.
 func (o object) cut(name string) {
 	var list []json.RawMessage
 	if json.Unmarshal(o[name], &list) != nil {

@@ -22,8 +22,8 @@ const (
 	invalidRequest = -32600
 )
 
-// respond answers a message or a batch. It runs the messages of a batch one after the other: the SDK would run them all
-// at once, outside the bound on requests.
+// respond handles a JSON-RPC message or batch. It runs the messages of a batch sequentially: the
+// SDK would run them all at once, bypassing the concurrency limit.
 func respond(body []byte, version string, run func(message []byte) *recorder) *recorder {
 	if !json.Valid(body) {
 		return rpcError(nil, parseError, "the body is not JSON")
@@ -50,7 +50,7 @@ func respond(body []byte, version string, run func(message []byte) *recorder) *r
 	return jsonResponse(http.StatusOK, fmt.Appendf(nil, "[%s]", bytes.Join(responses, []byte(","))))
 }
 
-// respondToOne turns the refusals that the SDK writes as plain text into errors of JSON-RPC.
+// respondToOne handles one message, and converts the SDK's plain-text errors to JSON-RPC errors.
 func respondToOne(message []byte, run func([]byte) *recorder) *recorder {
 	var request struct{ ID json.RawMessage }
 	if json.Unmarshal(message, &request) != nil {

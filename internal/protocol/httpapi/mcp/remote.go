@@ -15,7 +15,8 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 )
 
-// Remote is a server that is asked over the network. It is first asked when a tool is called, so it may start later.
+// Remote serves the tools from a server on the network. It connects at the first tool call, so the
+// server may start later.
 type Remote struct {
 	// Locate returns the URLs at which the server may be, at least one. It is called again after a failure.
 	Locate func(context.Context) ([]string, error)
@@ -28,25 +29,25 @@ type Remote struct {
 	link   atomic.Pointer[link]
 }
 
-// link is a node and the credentials that it took last.
+// link is the URL of a node and the credentials that it last accepted.
 type link struct{ url, authorization string }
 
 // Serve offers the tools to one client, until in or ctx ends.
 func (r *Remote) Serve(ctx context.Context, version string, send bool, in io.Reader, out io.Writer) error {
 	r.client = http.Client{
 		Transport: &http.Transport{TLSClientConfig: r.TLS, IdleConnTimeout: time.Minute}, Timeout: r.Timeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a redirect would take the password along
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a redirect would forward the password
 	}
 	defer r.client.CloseIdleConnections()
 	server := newServer(version, send, func(ofCall context.Context, c call) (object, error) {
 		ofCall, cancel := context.WithCancel(ofCall)
 		defer cancel()
-		defer context.AfterFunc(ctx, cancel)() // the SDK waits for calls when it ends
+		defer context.AfterFunc(ctx, cancel)() // at shutdown the SDK waits for running calls
 		return r.ask(ofCall, c)
 	})
 	err := server.Run(ctx, &sdk.IOTransport{Reader: io.NopCloser(in), Writer: unclosed{out}})
 	if ctx.Err() != nil {
-		return nil // clients end a server by a signal too
+		return nil // clients also stop an MCP server with a signal
 	}
 	return err
 }
@@ -55,7 +56,8 @@ type unclosed struct{ io.Writer }
 
 func (unclosed) Close() error { return nil }
 
-// ask connects anew and repeats the call if the node has failed or the login has ended. Sends have a key, so that is safe.
+// do makes a call. If the node has failed or the login has ended, it reconnects and retries, which
+// is safe because sends have an idempotency key.
 func (r *Remote) ask(ctx context.Context, c call) (object, error) {
 	var first error
 	if l := r.link.Load(); l != nil {
@@ -64,7 +66,7 @@ func (r *Remote) ask(ctx context.Context, c call) (object, error) {
 		case err == nil || ctx.Err() != nil:
 			return answer, err
 		case status == 0 || status >= http.StatusInternalServerError:
-			first = err // its outcome may be open, whatever the repeat says
+			first = err // its outcome may be unknown, whatever the retry returns
 		case status != http.StatusUnauthorized:
 			return nil, err
 		}
@@ -78,7 +80,7 @@ func (r *Remote) ask(ctx context.Context, c call) (object, error) {
 		}
 		failures = append(failures, err)
 		if status := statusOf(err); status > 0 && status < http.StatusInternalServerError {
-			break // the other nodes would say the same
+			break // the other nodes would return the same error
 		}
 	}
 	return nil, errors.Join(failures...)
@@ -98,7 +100,8 @@ func (r *Remote) askAnew(ctx context.Context, url string, c call) (object, error
 	return r.askAt(ctx, l, c)
 }
 
-// recognise keeps the credentials from another program that has the port.
+// recognise checks that the server is galgo, so that the credentials are not sent to another
+// program on that port.
 func (r *Remote) recognise(ctx context.Context, l *link) error {
 	document, err := r.askAt(ctx, l, call{target: "/v1/openapi.json"})
 	var info struct{ Title string }

@@ -18,23 +18,25 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// A request can hold nothing of the memory budget while /v1 waits for its own share. These bound its memory instead.
+// A request to /mcp must hold none of the memory budget while its call to /v1 waits for memory.
+// These limits bound its memory instead.
 const (
 	requestsMax = 8
 	requestMax  = 256 << 10 // bytes
 	turnWait    = 10 * time.Second
 )
 
-// endpoint serves /mcp without sessions, so that any node takes any request.
+// endpoint serves /mcp without sessions, so that any node can serve any request.
 type endpoint struct {
-	handlers map[string]func() http.Handler // by the query; made at their first use
+	handlers map[string]func() http.Handler // by query string; created on first use
 	turns    *httpapi.Turns
 }
 
 // caller is the key of the *httpapi.Request in the context of a tool.
 type caller struct{}
 
-// Routes has /mcp. The server must have the routes of /v1 too, under which the calls of tools are counted.
+// Routes returns the route of /mcp. The server must also have the routes of /v1, under which
+// metrics count the tool calls.
 func Routes(version string) []httpapi.Route {
 	reading := sync.OnceValue(func() http.Handler { return newHandler(version, false) })
 	sending := sync.OnceValue(func() http.Handler { return newHandler(version, true) })
@@ -90,7 +92,7 @@ func readMessage(r *httpapi.Request) ([]byte, error) {
 	return message, nil
 }
 
-// askHere makes a call as if the client had sent it.
+// callLocal makes a call to this server's /v1 with the client's credentials.
 func askHere(ctx context.Context, c call) (object, error) {
 	outer := ctx.Value(caller{}).(*httpapi.Request)
 	// The SDK's context does not end when the client leaves or the server stops.
@@ -117,7 +119,7 @@ func recovering(next sdk.MethodHandler) sdk.MethodHandler {
 	}
 }
 
-// recorder keeps an answer, up to a byte more than answerMax.
+// recorder buffers a response, up to one byte more than responseMax.
 type recorder struct {
 	header http.Header
 	status int

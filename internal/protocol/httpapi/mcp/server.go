@@ -18,7 +18,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// Arguments that are no parameters of /v1.
+// Tool arguments that are not parameters of /v1.
 const (
 	firstPartition = "first_partition"
 	idempotencyKey = "idempotency_key"
@@ -47,7 +47,8 @@ func (c call) request(ctx context.Context, base, authorization string) (*http.Re
 	return r, nil
 }
 
-// api makes a call with the caller's credentials. A refusal is an *httpapi.Error.
+// api makes a call with the caller's credentials. An error response is returned as an
+// *httpapi.Error.
 type api func(context.Context, call) (object, error)
 
 func newServer(version string, send bool, ask api) *sdk.Server {
@@ -64,7 +65,7 @@ func newServer(version string, send bool, ask api) *sdk.Server {
 	return s
 }
 
-// add offers the tool. run gets the path, and the arguments that are not in it.
+// add registers the tool. run gets the path, and the arguments that are not part of it.
 func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string, object) (object, error), required ...string) {
 	inPath := slices.DeleteFunc(slices.Sorted(maps.Keys(t.properties)), func(name string) bool { return !strings.Contains(t.path, "{"+name+"}") })
 	sdk.AddTool(s, &sdk.Tool{
@@ -75,7 +76,7 @@ func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string
 		for _, name := range inPath {
 			part := url.PathEscape(arguments.take(name))
 			if t.properties[name]["type"] == "string" {
-				part = "%FF" + part // which /v1 takes off; without it the name .. would lead to another route
+				part = "%FF" + part // /v1 strips this prefix; without it the name .. would lead to another route
 			}
 			path = strings.Replace(path, "{"+name+"}", part, 1)
 		}
@@ -83,12 +84,14 @@ func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string
 		if err != nil {
 			return nil, nil, err
 		}
-		// Structured content would double the answer, and clients would round the large numbers of payloads.
+		// Structured content would double the response, and clients would round large numbers in
+		// payloads.
 		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(encode(answer))}}}, nil, nil
 	})
 }
 
-// read asks again for fewer rows if a page is too long: a cursor is only valid behind the last row.
+// read runs a reading tool. If a page is too long, it requests fewer rows instead of truncating,
+// because a cursor is only valid after the last row.
 func (ask api) read(ctx context.Context, path string, arguments object) (object, error) {
 	first, limit := arguments.takeNumber(firstPartition), arguments.takeNumber("limit")
 	query := queryOf(arguments)
@@ -110,7 +113,7 @@ func (ask api) read(ctx context.Context, path string, arguments object) (object,
 	}
 }
 
-// queryOf leaves out empty texts, which models give for arguments that they do not mean to set.
+// queryOf omits empty strings, which models pass for arguments that they do not mean to set.
 func queryOf(arguments object) url.Values {
 	query := url.Values{}
 	for name, value := range arguments {
@@ -133,7 +136,7 @@ func (ask api) send(ctx context.Context, path string, arguments object) (object,
 	return answer, nil
 }
 
-// statusOf is the status of a refusal, or 0.
+// statusOf returns the HTTP status of an error response, or 0.
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*httpapi.Error](err); ok {
 		return e.Status

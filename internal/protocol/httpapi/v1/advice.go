@@ -6,10 +6,10 @@ import (
 	"galgo/internal/observe/logging"
 )
 
-// advice is what to do about the records of the log that begin with one of some texts.
+// advice says what to do about the log messages that start with one of its prefixes.
 type advice struct {
 	next    string
-	grave   bool // a problem of the overview, although the node goes on and logs only a warning
+	grave   bool // the overview lists it as a problem, although the node keeps running and logs only a warning
 	records []string
 }
 

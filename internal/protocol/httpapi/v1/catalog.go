@@ -16,7 +16,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// rights says what the caller may do with a thing.
+// rights says what the caller may do with a resource.
 type rights map[string]bool
 
 type stream struct {
@@ -29,7 +29,7 @@ type stream struct {
 	Can       rights  `json:"can"`
 }
 
-// streamRow has no sizes, which would cost a look at every partition of the stream.
+// streamRow omits the sizes, which would require visiting every partition of the stream.
 func streamRow(q *broker.Query, e broker.Entry) stream {
 	return stream{
 		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: moment(e.Stream.CreatedAt), Topics: e.Stream.Topics,
@@ -105,7 +105,7 @@ func getTopic(r *request) error {
 	return r.JSON(http.StatusOK, t)
 }
 
-// optionsOf has the options in a form that makes an equal topic.
+// optionsOf returns the options in a form that creates an identical topic.
 func optionsOf(t *metadata.Topic) (map[string]string, error) {
 	info := metadata.TopicInfo(t)
 	info.AddDurabilityOptions()
@@ -116,7 +116,7 @@ func optionsOf(t *metadata.Topic) (map[string]string, error) {
 		all[o.Key.String()] = o.Value.String()
 	}
 	if !t.Options.Explicit(galgo.OptionEnforceFsync) {
-		delete(all, galgo.OptionEnforceFsync) // false, if it is given, turns syncs off
+		delete(all, galgo.OptionEnforceFsync) // an explicit false would turn syncs off
 	}
 	all[galgo.OptionMessageExpiry] = limitText(info.MessageExpiry, []unit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}})
 	all[galgo.OptionMaxTopicSize] = limitText(info.MaxTopicSize, []unit{{1 << 30, " GiB"}, {1 << 20, " MiB"}, {1, " B"}})
@@ -170,7 +170,7 @@ func createTopic(r *request) error {
 	}
 	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
 	if err == nil {
-		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would answer with the bare code
+		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would return only a code, without details
 	}
 	if err != nil {
 		return httpapi.Invalid("options", "options: %v", err).Advise("galgo options topic lists the options and their values")
@@ -184,7 +184,7 @@ func (r *request) create(kind, name string, op schema.Operation, fields schema.B
 	if r.checkName("name", name); r.wrong != nil {
 		return r.wrong
 	}
-	r.SetPathValue(kind, name) // for refusals
+	r.SetPathValue(kind, name) // for error responses
 	_, err := r.Change(op, fields)
 	if e, refused := errors.AsType[*httpapi.Error](err); refused {
 		switch e.Code {
@@ -198,10 +198,10 @@ func (r *request) create(kind, name string, op schema.Operation, fields schema.B
 	return r.JSON(http.StatusCreated, named{name})
 }
 
-// operate is the route of an operation that takes nothing but the thing in the path.
+// operate returns the route of an operation whose only argument is the resource in the path.
 func operate(op schema.Operation) func(*request) error {
 	return func(r *request) error {
-		if r.ContentLength != 0 { // whoever writes {"dry_run": true} must not lose messages
+		if r.ContentLength != 0 { // rejects a body such as {"dry_run": true}, whose sender does not expect a deletion
 			if err := r.decode(new(struct{})); err != nil {
 				return err
 			}

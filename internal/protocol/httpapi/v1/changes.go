@@ -9,7 +9,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// changeFeed tells that something has changed, and of which kind. It needs no quorum, and its stream and topic need not exist.
+// changeFeed streams an event when something has changed, with the kind of change. It needs no
+// quorum, and its stream and topic need not exist.
 type changeFeed struct {
 	eventFeed
 	api *api

@@ -33,7 +33,7 @@ func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
 	return base64.RawURLEncoding.AppendEncode(to, e.scratch)
 }
 
-// parseCursor returns nil marks if text is no cursor.
+// parseCursor returns nil marks if text is not a valid cursor.
 func parseCursor(text string) (marks []broker.Mark, created uint64) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size

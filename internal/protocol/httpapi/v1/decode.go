@@ -23,8 +23,8 @@ const (
 
 var errHeaderForm = errors.New(`want a list such as [{"key": "n", "type": "uint32", "value": "7"}]`)
 
-// eachValue calls take with the JSON value of the body, or with that of each line that is not blank. The values are valid, so what
-// reads them meets no error of syntax.
+// eachValue calls take with the JSON value of the body, or with that of each non-blank line. It
+// validates the values first, so take meets no syntax errors.
 func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) error {
 	if !lines {
 		return s.takeValue(body, take)
@@ -40,7 +40,7 @@ func (s *sending) eachValue(body []byte, lines bool, take func([]byte) error) er
 }
 
 func (s *sending) takeValue(text []byte, take func([]byte) error) error {
-	text = bytes.TrimPrefix(text, []byte("\ufeff")) // also of a later line, where files were joined
+	text = bytes.TrimPrefix(text, []byte("\ufeff")) // also on later lines, in case files were concatenated
 	value := bytes.Trim(text, jsonSpace)
 	switch {
 	case len(value) == 0:
@@ -57,10 +57,10 @@ func (s *sending) takeValue(text []byte, take func([]byte) error) error {
 	return no.Advise("send one value as " + jsonType + ", or one on each line as " + ndjsonType + "; curl keeps lines with --data-binary, not with -d; jq -c '.[]' makes lines of an array")
 }
 
-// brief is as much of a name in a body as a refusal repeats.
+// brief truncates a name from the body for an error message.
 func brief(name []byte) string { return string(name[:min(len(name), 60)]) }
 
-// within says where in the body a refusal is.
+// within prefixes an error with its position in the body.
 func within(err error, format string, n int) error {
 	if e, ok := errors.AsType[*httpapi.Error](err); ok {
 		e.Reason = fmt.Sprintf(format, n) + ": " + e.Reason
@@ -199,7 +199,7 @@ func (s *sending) text() (_ []byte, err error) {
 	if s.arena, err = s.parser.StrAppend(s.arena); err != nil {
 		return nil, err
 	}
-	if bytes.Contains(s.arena[start:], []byte("\ufffd")) { // which the parser puts in the place of half a pair
+	if bytes.Contains(s.arena[start:], []byte("\ufffd")) { // the parser substitutes U+FFFD for an unpaired surrogate
 		s.parser = before
 		if written, _ := s.raw(); hasHalfPair(written) {
 			return nil, errHalfPair
@@ -263,7 +263,8 @@ func (s *sending) decodeHeaders() ([]byte, error) {
 	return s.arena[start:], nil
 }
 
-// decodeHeader leaves the header at the end of the arena, in the place of its texts.
+// decodeHeader appends the encoded header to the arena, overwriting the texts that it was parsed
+// from.
 func (s *sending) decodeHeader() error {
 	members, err := s.parser.ObjIter()
 	if err != nil {

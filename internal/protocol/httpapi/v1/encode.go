@@ -18,7 +18,8 @@ import (
 
 const (
 	pooledMax = 4 << 20
-	// depthMax bounds the nesting of a payload that is shown as JSON. A deeper one could make a parser refuse the whole answer.
+	// depthMax limits the nesting of a payload that is embedded as JSON. A deeper one could make a
+	// parser reject the whole response.
 	depthMax = 48
 )
 
@@ -28,17 +29,17 @@ type style struct {
 	preview  uint64
 }
 
-// encoder builds an answer with messages.
+// encoder builds a response with messages.
 type encoder struct {
 	jx.Writer
 	parser       jx.Decoder
 	scratch      []byte
 	stored, sent timeText
-	count, bytes int  // of the messages in it
-	metBroken    bool // one of them only looked like JSON
+	count, bytes int  // of the messages encoded so far
+	metBroken    bool // a payload looked like JSON but was invalid
 }
 
-// timeText keeps the last time, since the messages of a batch have the same.
+// timeText caches the last formatted time, which the messages of a batch share.
 type timeText struct {
 	µs   uint64
 	text []byte
@@ -126,10 +127,10 @@ func (e *encoder) headers(rest []byte) (ok bool) {
 	return true
 }
 
-// endArray ends an array that has a comma behind each element.
+// endArray closes an array that has a comma after each element.
 func (e *encoder) endArray() { e.Buf = append(bytes.TrimSuffix(e.Buf, []byte(",")), ']') }
 
-// text is valid until the next use of the scratch.
+// text formats a value. The result is valid until the next use of the scratch buffer.
 func (e *encoder) text(v galgo.Value) []byte {
 	e.scratch = appendValue(e.scratch[:0], v)
 	return e.scratch
@@ -160,11 +161,11 @@ func (e *encoder) payload(whole []byte, s style) {
 	}
 }
 
-// isBinary reports whether a byte would take six in a JSON string.
+// isBinary reports whether a byte would need a six-byte escape in a JSON string.
 func isBinary(c byte) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' }
 
-// embeds reports whether a payload can stand in a line of JSON as it is, and be taken out with the same bytes. null is left out,
-// since many clients cannot tell it from an absent member.
+// embeds reports whether a payload can be embedded unchanged in a line of JSON, and extracted with
+// the same bytes. null is excluded, because many clients cannot tell it from an absent member.
 func (e *encoder) embeds(p []byte) bool {
 	if !mayBeJSON(p) || bytes.IndexByte(p, '\n') >= 0 || bytes.IndexByte(p, '\r') >= 0 {
 		return false
@@ -176,14 +177,14 @@ func (e *encoder) embeds(p []byte) bool {
 	return !e.metBroken && isPortable(p)
 }
 
-// isValue reports whether text is one JSON value with nothing behind it.
+// isValue reports whether text is exactly one JSON value.
 func isValue(parser *jx.Decoder, text []byte) bool {
 	parser.ResetBytes(text)
 	raw, err := parser.Raw()
 	return err == nil && len(raw) == len(text)
 }
 
-// mayBeJSON spares usual text the parser, whose errors allocate.
+// mayBeJSON is a quick check that keeps plain text away from the parser, whose errors allocate.
 func mayBeJSON(p []byte) bool {
 	if len(p) == 0 {
 		return false

@@ -13,18 +13,19 @@ import (
 )
 
 const (
-	eventBytes = 256 << 10 // of a round, and about those of a write
-	// idPartitionsMax is up to how many partitions each message has an id. An id takes some ten bytes for each partition.
+	eventBytes = 256 << 10 // bytes read per step, and roughly per write
+	// idPartitionsMax is the partition count up to which every message event has an id. An id takes
+	// about ten bytes per partition.
 	idPartitionsMax = 32
-	// positionInterval is how often a reader whose filter passes nothing is told how far it is.
+	// positionInterval is how often a client gets its position while its filter matches nothing.
 	positionInterval = time.Second
 )
 
-// eventFeed is what feeds of server-sent events share.
+// eventFeed is the common part of the feeds of server-sent events.
 type eventFeed struct {
 	httpapi.Feed
 	pulse *pulse
-	beat  int64 // of the last write; 0 before the first
+	beat  int64 // heartbeat number of the last write; 0 before the first
 }
 
 func (f *eventFeed) serve(r *request, p *pulse, feeder httpapi.Feeder) error {
@@ -36,7 +37,7 @@ func (f *eventFeed) serve(r *request, p *pulse, feeder httpapi.Feeder) error {
 
 var comment = []byte(":\n\n")
 
-// send writes events; without any, a comment if one is due.
+// send writes events. Without events it writes a keep-alive comment, if one is due.
 func (f *eventFeed) send(r *httpapi.Request, events []byte) error {
 	now := beat()
 	if len(events) == 0 {
@@ -60,7 +61,7 @@ func (f *eventFeed) End(r *httpapi.Request, why *httpapi.Error) {
 }
 
 func event(name string, data any) []byte {
-	text, _ := json.Marshal(data) // texts and numbers
+	text, _ := json.Marshal(data) // strings and numbers always encode
 	return fmt.Appendf(nil, "event: %s\ndata: %s\n\n", name, text)
 }
 
@@ -73,8 +74,8 @@ type messageFeed struct {
 	wake   func()
 
 	out    *encoder  // during a step
-	moved  bool      // the reader is beyond the last id
-	toldAt time.Time // of the last position
+	moved  bool      // the reader has advanced since the last id was written
+	toldAt time.Time // when the last position event was written
 }
 
 func followMessages(r *request) (err error) {
@@ -94,7 +95,7 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.out = nil
 		f.reader.Keep(0)
 	}()
-	if f.beat == 0 { // so that a client can resume before it has had any message, also if the first read fails
+	if f.beat == 0 { // so that a client can resume before its first message, even if the first read fails
 		f.tellGaps()
 		f.tellPosition()
 		f.Wake()
@@ -122,7 +123,7 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 }
 
 func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
-	f.tellGaps() // before any id that is beyond them
+	f.tellGaps() // before any id that is past the gaps
 	if f.moved = true; !f.filter.selects(f.out, m) {
 		return true
 	}

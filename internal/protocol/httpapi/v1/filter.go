@@ -15,12 +15,12 @@ import (
 	"galgo/internal/codec"
 )
 
-const containsMax = 1024 // letters
+const containsMax = 1024 // characters
 
-// filter selects messages. All of its conditions must hold, and nil selects all. One goroutine uses it at a time. It works in the
-// memory of an encoder, so that an idle reader holds none.
+// filter selects the messages that meet all its conditions; a nil filter selects all. It is not
+// safe for concurrent use. It borrows the buffers of an encoder, so that an idle reader holds none.
 type filter struct {
-	contains        []byte // folded
+	contains        []byte // case-folded
 	fields, headers []pair
 }
 
@@ -85,8 +85,9 @@ func anyHeader(m *galgo.Message, is func(galgo.Header) bool) bool {
 	return false
 }
 
-// findField looks for a value at a path below the next value of the parser. Keys may have dots themselves. If it finds none,
-// goOn says that the parser is behind the value.
+// findField looks for a value at a dotted path below the parser's next value. Keys may contain dots
+// themselves. If nothing is found, goOn reports that the parser has consumed the value and can
+// continue.
 func (e *encoder) findField(path, want string, depth int) (found, goOn bool) {
 	d := &e.parser
 	switch kind := d.Next(); {

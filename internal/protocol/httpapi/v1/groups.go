@@ -19,7 +19,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// lagTime is how long a request measures. A partition that cannot be read must not hold up the page that would show why.
+// lagTime limits how long a request measures lag. An unreadable partition must not block the page
+// that would show why.
 const lagTime = 5 * time.Second
 
 type lag struct {
@@ -79,7 +80,7 @@ func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
 		NoCommit: l.NoCommit, Abandoned: broker.Abandoned(e.Group),
-		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // who sees a group may delete it
+		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // a user who can see a group may delete it
 	}
 }
 
@@ -165,7 +166,7 @@ type seek struct {
 	To         *string   `json:"to"`
 	Offset     *uint64   `json:"offset"`
 	Time       *string   `json:"time"`
-	Partitions []*uint32 `json:"partitions"` // the decoder would make 0 of a null
+	Partitions []*uint32 `json:"partitions"` // pointers, because the decoder would turn null into 0
 	DryRun     bool      `json:"dry_run"`
 }
 
@@ -188,7 +189,7 @@ func seekGroup(r *request) error {
 	if in.DryRun {
 		answer, err = run()
 	} else {
-		answer, err = r.Remember(run) // a second seek to the end would skip what has come since the first
+		answer, err = r.Remember(run) // a retried seek to the end would skip the messages that arrived in between
 	}
 	if err != nil {
 		return err
@@ -231,7 +232,7 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 			ids = append(ids, id)
 		}
 	} else if last := ids[len(ids)-1]; last >= e.Topic.Partitions {
-		r.SetPathValue("partition", fmt.Sprint(last)) // for the refusal
+		r.SetPathValue("partition", fmt.Sprint(last)) // for the error response
 	}
 	err = r.Refusal(r.Try(func() (code galgo.Code) {
 		moves, code = q.PlanSeek(e, ids, to)
@@ -240,7 +241,7 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 	return e, moves, err
 }
 
-// seekPartitions returns each one once, ascending.
+// seekPartitions returns the partitions sorted and without duplicates.
 func (r *request) seekPartitions(given []*uint32) (ids []uint32) {
 	if given != nil && len(given) == 0 {
 		r.refuse("partitions", "partitions is empty; leave it out to move all")
@@ -258,7 +259,7 @@ func (r *request) seekPartitions(given []*uint32) (ids []uint32) {
 
 func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
 	if code.Retriable() && len(made) > 0 {
-		code = galgo.CodeTransientNotCommitted // the other one says that nothing was done
+		code = galgo.CodeTransientNotCommitted // CodeTransientNotAccepted would claim that nothing was done
 	}
 	e, _ := errors.AsType[*httpapi.Error](r.Refusal(code))
 	switch code {

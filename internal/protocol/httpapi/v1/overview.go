@@ -15,7 +15,7 @@ import (
 	"galgo/internal/observe/logging"
 )
 
-// From where on something is a problem.
+// Thresholds for reporting a problem.
 const (
 	diskLowPercent  = 10 // free
 	diskFullPercent = 3
@@ -57,7 +57,7 @@ type logEntry struct {
 	Next     string `json:"next"`
 }
 
-// getOverview asks no other node: it is needed most when none answers.
+// getOverview contacts no other node, because it is needed most when none responds.
 func getOverview(r *request) error {
 	c, err := r.cluster()
 	if err != nil {
@@ -92,7 +92,7 @@ func getOverview(r *request) error {
 	return r.JSON(http.StatusOK, o)
 }
 
-// judge finds the problems, errors first.
+// findProblems collects the problems, errors first.
 func (o *overview) judge(s *backend.Stats, warnings []logging.Warning) {
 	o.judgeCluster()
 	o.judgeHost(s)
@@ -161,7 +161,8 @@ func (o *overview) judgeGroup(g *group) {
 	o.report(severityWarning, "group_behind", fmt.Sprintf("group %q of topic %q of stream %q is %v behind", g.Name, g.Topic, g.Stream, time.Duration(*g.Seconds)*time.Second), next)
 }
 
-// addWarning lists a record of the log. Most warnings are no problems: any client can cause one.
+// addWarning lists a log message. Most warnings do not count as problems, because any client can
+// cause one.
 func (o *overview) addWarning(w *logging.Warning) {
 	a := adviceOn(w)
 	e := logEntry{severityWarning, w.Message, w.Details, w.Count, moment(w.Time.UnixMicro()), a.next}

@@ -35,7 +35,7 @@ type page struct {
 	after   pageCursor
 }
 
-// page begins a list. With whole, the entries before the cursor are in it too.
+// page starts a listing. With whole, it includes the entries before the cursor.
 func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 	p.limit = int(r.number("limit", pageDefault, 1, pageMax))
 	if cursor := r.query.Get("cursor"); cursor != "" {
@@ -58,7 +58,7 @@ func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 	return p, r.Refusal(code)
 }
 
-// list answers with a page in the order of names.
+// list responds with one page, sorted by name.
 func list[T any](r *request, member string, of broker.Level, row func(*broker.Query, broker.Entry) T) error {
 	p, err := r.page(of, false)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// digitsMax is how long a number without an exponent may be and surely fit a float64.
+// digitsMax is the length up to which a number without an exponent always fits a float64.
 const digitsMax = 308
 
 var errHalfPair = errors.New(`has half a surrogate pair (\ud800 to \udfff), which UTF-8 cannot hold; cut texts between letters`)

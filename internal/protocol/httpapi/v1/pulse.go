@@ -15,12 +15,12 @@ const (
 	heartbeat = 50 * time.Second
 )
 
-// state has numbers that change when something of their kind does.
+// state has one number for each kind of change, which differs after such a change.
 type state struct{ metadata, messages, cluster uint64 }
 
 type waker interface{ Wake() }
 
-// bell is a waker for a goroutine that waits. It has room for one.
+// wakeChan is a waker for a waiting goroutine. Its capacity is 1.
 type bell chan struct{}
 
 func (b bell) Wake() {
@@ -30,7 +30,8 @@ func (b bell) Wake() {
 	}
 }
 
-// pulse wakes its listeners when the state has changed, and at each heartbeat. It has one timer for all, and none without any.
+// notifier wakes its listeners when the state changes, and at each heartbeat. All listeners share
+// one timer, which runs only while there are any.
 type pulse struct {
 	look func() state
 
@@ -79,10 +80,10 @@ func (p *pulse) wake() {
 	p.mu.Unlock()
 	for i, w := range all {
 		if w.Wake(); i%64 == 63 {
-			runtime.Gosched() // or thousands of goroutines would queue up before those of producers
+			runtime.Gosched() // otherwise thousands of goroutines would be scheduled ahead of the producers'
 		}
 	}
 }
 
-// beat numbers the heartbeats.
+// beat returns the number of the current heartbeat interval.
 func beat() int64 { return time.Now().UnixNano() / int64(heartbeat) }

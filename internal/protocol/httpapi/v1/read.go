@@ -16,11 +16,11 @@ import (
 
 const (
 	messagesDefault = 100
-	messagesMax     = 10_000 // in a request, and in an answer
+	messagesMax     = 10_000 // in a request, and in a response
 	waitMax         = time.Minute
-	readBytes       = 2 << 20 // of a round
-	// A page takes no further round after readTime, or when it is longer than carriedMax: the byte budget does not count it while
-	// it waits for that round.
+	readBytes       = 2 << 20 // per round of reading
+	// A page starts no further round after readTime, or once it is longer than carriedMax, because
+	// the memory budget does not count the page while it waits for the next round.
 	readTime   = 500 * time.Millisecond
 	carriedMax = 64 << 10
 )
@@ -44,7 +44,8 @@ func (r *request) wait() time.Duration {
 	return d
 }
 
-// openReader completes a reading from the parameters, which are the last ones that the route reads.
+// openReader opens a reader from the request's parameters. It reports any earlier parameter error,
+// so a route calls it after it has read its other parameters.
 func (r *request) openReader(reading broker.Reading, cursor string) (reader *broker.Reader, _ error) {
 	_, byOffset := r.value("offset")
 	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
@@ -73,7 +74,7 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 	return r.Refusal(code)
 }
 
-// messagePage is the answer to a read while it is built.
+// messagePage is the response to a read while it is being built.
 type messagePage struct {
 	*encoder
 	reader    *broker.Reader
@@ -135,7 +136,7 @@ func (p *messagePage) answerJSON(r *request, wait time.Duration) error {
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
 
-// await fills the page, and waits for as long as there is nothing to tell.
+// await fills the page. While there is nothing to return, it waits, for at most wait.
 func (p *messagePage) await(r *request, wait time.Duration) error {
 	if wait == 0 {
 		return p.fill(r)
@@ -149,7 +150,7 @@ func (p *messagePage) await(r *request, wait time.Duration) error {
 		if err := p.fill(r); err != nil || p.count > 0 || len(p.gaps) > 0 || p.reader.Remaining() > 0 {
 			return err
 		}
-		p.Buf, p.scratch = append([]byte(nil), p.Buf...), nil // buffers from the pool may be long
+		p.Buf, p.scratch = append([]byte(nil), p.Buf...), nil // does not hold large pooled buffers while waiting
 		p.reader.Keep(0)
 		p.reader.Watch(woken.Wake)
 		select {
@@ -199,7 +200,8 @@ func getMessage(r *request) error {
 
 func getPayload(r *request) error {
 	return r.answerOne("application/octet-stream", func(e *encoder, partition uint32, m *galgo.Message) {
-		// A payload that a browser took for a page would run with the rights of the console.
+		// If a browser rendered a payload as a page, its scripts would run with the console's
+		// privileges.
 		h := r.Writer().Header()
 		h.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="message-%d-%d.bin"`, partition, m.Offset))
 		h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
@@ -207,7 +209,7 @@ func getPayload(r *request) error {
 	})
 }
 
-// answerOne answers with what write makes of the message in the path.
+// respondWithMessage responds with the message in the path, as encoded by write.
 func (r *request) answerOne(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
 	reader, err := r.openReader(broker.Reading{Bytes: eventBytes}, "")
 	if err != nil {

@@ -23,14 +23,16 @@ import (
 const (
 	jsonType   = "application/json"
 	ndjsonType = "application/x-ndjson"
-	// nameGuard may stand before a name in a path, since browsers drop the parts . and .. however they are escaped. No name has this byte.
+	// nameGuard may precede a name in a path, because browsers drop the segments . and .. however
+	// they are escaped. No name contains this byte.
 	nameGuard = "\xff"
 	// timeLayout has a fixed width, so that times sort as text.
 	timeLayout = "2006-01-02T15:04:05.000000Z"
 	timeMax    = 253402300799999999 // µs; RFC 3339 ends with the year 9999
 )
 
-// request reads parameters. It keeps the first refusal in wrong, which a route looks at when it has read them all.
+// request reads parameters. It keeps the first error in paramErr, which a route checks after it has
+// read them all.
 type request struct {
 	*httpapi.Request
 	*api
@@ -76,7 +78,7 @@ func (r *request) readPath() {
 	}
 }
 
-// value is a part of the path or a parameter.
+// value returns a path wildcard or a query parameter.
 func (r *request) value(name string) (_ string, given bool) {
 	if v := r.PathValue(name); v != "" {
 		return v, true
@@ -88,7 +90,7 @@ func (r *request) name(of string) string {
 	name, given := r.value(of)
 	if given {
 		name = r.checkName(of, strings.TrimPrefix(name, nameGuard))
-		r.SetPathValue(of, name) // for refusals
+		r.SetPathValue(of, name) // for error responses
 	}
 	return name
 }
@@ -115,15 +117,16 @@ func (r *request) number(name string, absent, least, most uint64) uint64 {
 func (r *request) partition() broker.Chosen {
 	text, given := r.value("partition")
 	if given {
-		r.SetPathValue("partition", text) // for refusals
+		r.SetPathValue("partition", text) // for error responses
 	}
 	return broker.Chosen{ID: uint32(r.number("partition", 0, 0, metadata.PartitionsMax-1)), Present: given}
 }
 
-// lostPlus is a zone whose + was not escaped in a query, and has become a space.
+// lostPlus matches a time zone whose + was not escaped in the query and has become a space.
 var lostPlus = regexp.MustCompile(`(:\d\d(?:\.\d+)? ?) (\d\d:?\d\d)$`)
 
-// start reads where to begin from at most one of a word, an offset and a time. The kind is 0 if none is given.
+// start parses the start position from at most one of a keyword, an offset and a time. The kind is
+// 0 if none is given.
 func (r *request) start(wordField string, word *string, offset *uint64, at *string) (s galgo.PollingStrategy) {
 	switch {
 	case word != nil && (offset != nil || at != nil), offset != nil && at != nil:
@@ -184,7 +187,7 @@ func (r *request) find() (*broker.Query, broker.Entry, error) {
 	return q, e, r.Refusal(code)
 }
 
-// moment is a time in µs since the epoch.
+// timestamp is a time in µs since the epoch.
 type moment uint64
 
 func (m moment) append(b []byte) []byte {

@@ -10,7 +10,8 @@ import (
 // heldTopicsShown bounds the problems about retention in the overview.
 const heldTopicsShown = 10
 
-// judgeHolds reports the topics that consumers keep above their retention, of those that the caller may see.
+// checkHolds reports the topics that consumers keep beyond their retention, if the caller may see
+// them.
 func (o *overview) judgeHolds(q *broker.Query, all []broker.HeldTopic) {
 	shown := 0
 	for _, t := range all {

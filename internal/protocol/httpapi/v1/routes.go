@@ -22,7 +22,7 @@ type api struct {
 	readers  *broker.Readers
 	lags     *broker.LagMeter
 	warnings *logging.Recent
-	// metadata wakes the feeds of messages, anything those of changes.
+	// metadata wakes the message feeds, and anything wakes the change feeds.
 	metadata, anything pulse
 }
 
@@ -33,7 +33,7 @@ const (
 	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
 )
 
-// Routes are those of the API.
+// Routes returns the routes of /v1.
 func Routes(b *broker.Broker, lags *broker.LagMeter, warnings *logging.Recent) []httpapi.Route {
 	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings}
 	a.metadata.look = func() state { return state{metadata: b.AppliedOp()} }
@@ -95,7 +95,7 @@ func uncounted(r httpapi.Route) httpapi.Route {
 	return r
 }
 
-// parameter is one of a query, as the document describes it.
+// parameter is a query parameter as openapi.json describes it.
 type parameter struct {
 	Name, In string
 	Schema   struct {
@@ -104,7 +104,7 @@ type parameter struct {
 	}
 }
 
-// parameters has those of each route, by its pattern.
+// parameters returns the query parameters of each route, by pattern.
 var parameters = sync.OnceValue(func() map[string][]parameter {
 	var d struct {
 		Components struct{ Parameters map[string]parameter }

@@ -25,7 +25,7 @@ const messageCost = 320
 // sending is the messages of a request. Their bytes are in the body or in the arena.
 type sending struct {
 	messages []outgoing
-	to       galgo.Partitioning // of all; the kind is 0 if each message has its own
+	to       galgo.Partitioning // for all messages; the kind is 0 if each message has its own
 	arena    []byte
 	parser   jx.Decoder
 }
@@ -54,7 +54,8 @@ func checkKey(key []byte) error {
 	return nil
 }
 
-// beginSend reads the last parameters and the body, and takes room for its messages. Each gets so many bytes of headers.
+// beginSend reads the remaining parameters and the body, and reserves memory for the messages, each
+// with headers bytes of user headers.
 func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 	s = new(sending)
 	key, keyed := r.value("key")
@@ -79,7 +80,7 @@ func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 	return s, body, r.ReserveGrowth(count*(messageCost+2*len(key)) + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
 }
 
-// mostMessages bounds how many a body has, without parsing it.
+// mostMessages returns an upper bound of the messages in a body, without parsing it.
 func mostMessages(body []byte, mediaType string) int {
 	switch {
 	case mediaType == jsonType:
@@ -90,7 +91,8 @@ func mostMessages(body []byte, mediaType string) int {
 	return 1
 }
 
-// isLines knows the usual spellings. Under any other, /payloads stores the whole file as one message.
+// isLines recognises the common media types of JSON Lines. Under any other type, /payloads stores
+// the whole body as one message.
 func isLines(mediaType string) bool {
 	_, subtype, _ := strings.Cut(mediaType, "/")
 	return slices.Contains([]string{"ndjson", "jsonl", "jsonlines", "json-lines"}, strings.TrimPrefix(subtype, "x-"))
@@ -122,7 +124,7 @@ func sendPayloads(r *request) error {
 	return r.store(s)
 }
 
-// headers reads those of the query, as they are stored.
+// headers returns the user headers given in the query, in the stored encoding.
 func (r *request) headers() (b []byte) {
 	for _, p := range r.pairs("header", "KEY=VALUE or KEY:TYPE=VALUE") {
 		key, name := p.key, galgo.KindString.String()
@@ -180,7 +182,7 @@ func (r *request) store(s *sending) error {
 			if id == anyPartition {
 				to = galgo.Balanced()
 			} else if id >= partitions {
-				r.SetPathValue("partition", fmt.Sprint(id)) // for the refusal
+				r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
 			}
 			told = append(told, sentPart{Count: len(messages)})
 			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
@@ -200,7 +202,8 @@ func (r *request) store(s *sending) error {
 
 const anyPartition = math.MaxUint32
 
-// split sorts the messages by partition. Those that name none go with the first one that does, so that no partition gets two batches.
+// split groups the messages by partition. Messages without a partition join the first message that
+// has one, so that no partition gets two batches.
 func (s *sending) split(partitions uint32) map[uint32][]galgo.Message {
 	choose := func(to galgo.Partitioning, otherwise uint32) uint32 {
 		if s.to.Kind != 0 {

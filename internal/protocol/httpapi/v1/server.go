@@ -50,7 +50,7 @@ type node struct {
 
 var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
 
-// rosterIndex is the place of a replica among the nodes.
+// nodeIndex returns the index of a replica in cluster.nodes.
 func (r *request) rosterIndex(replica uint8) int {
 	c := &r.Server.Config.Cluster
 	return max(0, slices.IndexFunc(c.Nodes, func(n config.Node) bool { return c.Enabled && n.ReplicaID == int(replica) }))

@@ -74,7 +74,8 @@ func float(v galgo.Value) float64 {
 	return math.Float64frombits(le.Uint64(v.Data))
 }
 
-// hasText reports whether a value has a text that gives its bytes back. Servers store any bytes.
+// hasText reports whether a value has a text form that parses back to the same bytes. Stored
+// headers can be any bytes.
 func hasText(v galgo.Value) bool {
 	switch width := v.Kind.Width(); {
 	case !v.Kind.Known() || width != 0 && width != len(v.Data):
@@ -87,7 +88,8 @@ func hasText(v galgo.Value) bool {
 	return v.Kind < galgo.KindFloat32 || !math.IsNaN(float(v))
 }
 
-// appendValue appends what Value.String returns, without allocating. The value has a text.
+// appendValue appends what Value.String returns, without allocating. hasText must hold for the
+// value.
 func appendValue(b []byte, v galgo.Value) []byte {
 	switch v.Kind {
 	case galgo.KindString:
@@ -129,7 +131,7 @@ func appendField(b []byte, kind galgo.ValueKind, text []byte) ([]byte, error) {
 	return codec.AppendField(b, galgo.Value{Kind: kind, Data: data}), nil
 }
 
-// parseValue uses the memory of empty.
+// parseValue parses text as a value of a kind, using the capacity of empty.
 func parseValue(empty []byte, kind galgo.ValueKind, text []byte) (data []byte, ok bool) {
 	switch kind {
 	case galgo.KindString:

@@ -8,48 +8,48 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// pingAge is how old a connection may be, in µs, for its first ping to tell something. Clients with
-// the Rust core ping as soon as they are connected, and every 5 s, also if they have connected anew
-// in between. The Go client pings 5 s after it has connected.
+// pingAge is the connection age, in µs, below which a ping counts as early. Clients built on the
+// Rust SDK ping right after they connect and then every 5 s, on a timer that reconnects do not
+// reset. The Go client first pings 5 s after it connects.
 const pingAge = 4_800_000
 
-// Detector finds out which generation a connection speaks. No client says so. What the login
-// tells of the client decides in most cases, and the lengths of later requests correct it. The
-// zero value is for a new connection.
+// Detector infers the generation of a connection, which no client states. The version and context
+// in the login decide most cases, and the lengths of later requests correct the guess. The zero
+// value is ready for a new connection.
 //
-// The login of G6 with the Rust core and that of the Go client of G7 are the same. A client that
-// signs in so is in doubt until its first ping, which gives the former away if it comes early, or
-// until it sends messages. It is taken for one of Others.
+// A G6 client built on the Rust SDK and the G7 Go client send identical logins. Such a connection
+// is ambiguous until its first ping, where an early ping means G6, or until it sends messages.
+// Meanwhile it is assumed to be of the generation Others.
 type Detector struct {
-	// Transport is how the client is connected, if that is known. Only clients with the Rust
-	// core use QUIC and WebSocket.
+	// Transport is the client's transport, if known. Only clients built on the Rust SDK use QUIC
+	// and WebSocket.
 	Transport wire.Transport
-	// Others is the generation of another client that was in doubt and that this one is probably
-	// like; 0 is G7. It may be set at any time.
+	// Others is the generation to assume while the connection is ambiguous, learned from similar
+	// clients; 0 is G7. It may be set at any time.
 	Others Generation
 
-	guess   Generation // by the login; 0 is G7
-	shown   span       // by the layouts of requests
-	begun   bool       // there was a request
-	pinged  bool       // the first one was an early ping
+	guess   Generation // from the login; 0 is G7
+	shown   span       // generations that fit the layouts of the requests so far
+	begun   bool       // a request has arrived
+	pinged  bool       // the first request was an early ping
 	twofold bool       // the login fits G6 and G7
-	doubt   bool       // and nothing has told which it is
+	doubt   bool       // no later request has decided between G6 and G7
 }
 
-// InDoubt reports whether the client may be of G6 as well as of G7.
+// Ambiguous reports whether the client could be either G6 or G7.
 func (d *Detector) InDoubt() bool { return d.doubt }
 
-// Resolved returns the generation of a client whose login has left a doubt, if there is none any
-// more.
+// Resolved returns the generation of a client whose login was ambiguous. ok is true once it has
+// been determined.
 func (d *Detector) Resolved() (g Generation, ok bool) { return d.generation(), d.twofold && !d.doubt }
 
-// span is a range of generations; the zero value says nothing.
+// span is a range of generations. The zero value means unknown.
 type span struct{ oldest, newest Generation }
 
-// Observe takes the next request, before it is decoded, and returns the generation in which it
-// is to be decoded and answered. age is how long ago the connection was opened, in µs. An error
-// has CodeInvalidVersion: the client is older than G5, and a login is the right moment to tell
-// it, since it would misread messages.
+// Observe inspects the next request before it is decoded, and returns the generation for decoding
+// it and encoding its response. age is the age of the connection in µs. The error has
+// CodeInvalidVersion: the client is older than G5 and would misread messages, so its login is
+// rejected.
 func (d *Detector) Observe(command wire.Command, body []byte, age uint64) (Generation, error) {
 	ping := command == wire.CommandPing && age < pingAge
 	if !d.begun {
@@ -72,12 +72,12 @@ func (d *Detector) Observe(command wire.Command, body []byte, age uint64) (Gener
 	return d.generation(), nil
 }
 
-// login guesses by the version and the context that a client gives.
+// login guesses the generation from the version and context in a login.
 func (d *Detector) login(body []byte) error {
 	d.guess, d.twofold, d.doubt = G7, false, false
 	r, err := DecodeLoginRequest(G7, body)
 	if err != nil {
-		return nil // whoever decodes it for its own sake will tell the client
+		return nil // the login handler reports the error to the client
 	}
 	if r.Context == "java-sdk" {
 		d.guess = G6
@@ -112,14 +112,14 @@ func coreRelease(version string) (minor int, ok bool) {
 	return int(major)<<16 + int(n), err == nil
 }
 
-// narrow takes in what a request has shown. If that contradicts what others have, the newest
-// counts.
+// narrow intersects the possible generations with those that fit a request. On a contradiction the
+// newest request wins.
 func (d *Detector) narrow(s span) {
 	if s == (span{}) {
 		return
 	}
 	both := span{max(d.shown.oldest, s.oldest), min(d.shown.newest, s.newest)}
-	if both.oldest > both.newest { // also if nothing was shown before
+	if both.oldest > both.newest { // also true for the first evidence
 		both = s
 	}
 	d.shown = both
@@ -128,7 +128,7 @@ func (d *Detector) narrow(s span) {
 	}
 }
 
-// generation is the one that was guessed, or the nearest that was shown.
+// generation returns the guess, clamped to the generations that fit the requests.
 func (d *Detector) generation() Generation {
 	g := d.guess
 	if d.doubt {
@@ -143,7 +143,7 @@ func (d *Detector) generation() Generation {
 	return min(max(g, d.shown.oldest), d.shown.newest)
 }
 
-// shownBy tells which generations the lengths in a request fit.
+// shownBy returns the generations that fit the lengths in a request.
 func shownBy(command wire.Command, body []byte) span {
 	switch command {
 	case wire.CommandSendMessages:
@@ -164,8 +164,8 @@ func shownBy(command wire.Command, body []byte) span {
 	return span{}
 }
 
-// shownBySend takes the length of the header of the first message: where the message ends, less
-// what is behind the header.
+// shownBySend derives the header size of the first message: its end offset minus its payload and
+// user headers.
 func shownBySend(body []byte) span {
 	if len(body) < 4 {
 		return span{}
@@ -174,7 +174,7 @@ func shownBySend(body []byte) span {
 	if body = body[4:]; metadata < 4 || metadata > uint64(len(body)) {
 		return span{}
 	}
-	count := uint64(le.Uint32(body[metadata-4:])) // the last of the metadata
+	count := uint64(le.Uint32(body[metadata-4:])) // the last field of the metadata
 	index := body[metadata:]
 	if count == 0 || count*indexSize+uint64(G6.messageHeaderSize()) > uint64(len(index)) {
 		return span{}
@@ -189,13 +189,13 @@ func shownBySend(body []byte) span {
 	return span{}
 }
 
-// shownByPartition takes the length of the partition, which is behind a consumer and a topic
-// and before fixed other bytes.
+// shownByPartition derives the size of the partition field, which follows consumer, stream and
+// topic and precedes fixed further bytes.
 func shownByPartition(body []byte, fixed int) span {
 	if len(body) == 0 {
 		return span{}
 	}
-	rest, ok := skipIdentifiers(body[1:], 3) // behind the kind of the consumer
+	rest, ok := skipIdentifiers(body[1:], 3) // skips the consumer kind
 	switch {
 	case ok && len(rest) == 4+fixed:
 		return span{G5, G5}
@@ -205,8 +205,8 @@ func shownByPartition(body []byte, fixed int) span {
 	return span{}
 }
 
-// shownByWantedID looks for a wanted id: behind some identifiers, and before fixed other bytes
-// and a name that ends the body.
+// shownByWantedID detects the requested id that only G5 sends. It follows the identifiers, and
+// precedes fixed further bytes and a final name.
 func shownByWantedID(body []byte, identifiers, fixed int) span {
 	rest, ok := skipIdentifiers(body, identifiers)
 	if !ok {
@@ -222,10 +222,10 @@ func shownByWantedID(body []byte, identifiers, fixed int) span {
 	return span{}
 }
 
-// endsInName reports whether a name that begins at a byte of b ends b.
+// endsInName reports whether the name at b[at] ends exactly where b does.
 func endsInName(b []byte, at int) bool { return at < len(b) && at+1+int(b[at]) == len(b) }
 
-// skipIdentifiers returns what is behind n identifiers.
+// skipIdentifiers returns the bytes after n identifiers.
 func skipIdentifiers(b []byte, n int) (rest []byte, ok bool) {
 	for range n {
 		if len(b) < 2 || len(b) < 2+int(b[1]) {

@@ -10,13 +10,13 @@ import (
 
 var le = binary.LittleEndian
 
-// The lengths in bytes of what leads a request and a reply.
+// Header sizes in bytes.
 const (
 	RequestHeaderSize = 8
 	ReplyHeaderSize   = 8
 )
 
-// BodyMax is the most bytes of the body of a request, messages apart.
+// BodyMax limits the body of every request but a send, in bytes.
 const BodyMax = 10 << 20
 
 // RequestHeader leads a request.
@@ -30,14 +30,14 @@ type RequestHeader struct {
 	BodySize int // bytes
 }
 
-// IsRequest reports whether a connection whose first bytes are these four speaks this dialect.
-// A frame of the other one begins with zeros. lengthMax is as for [DecodeRequestHeader].
+// IsRequest reports whether the first four bytes of a connection start a classic request. A frame
+// of protocol 0.11 starts with zeros. lengthMax is as for [DecodeRequestHeader].
 func IsRequest(first [4]byte, lengthMax uint32) bool { return checkLength(first[:], lengthMax) == nil }
 
-// RequestSize is the length in bytes of the request that a header leads.
+// RequestSize returns the total length of a request, in bytes, from its header.
 func RequestSize(header []byte) int64 { return 4 + int64(le.Uint32(header)) }
 
-// ReplySize is the length in bytes of the reply that a header leads.
+// ReplySize returns the total length of a reply, in bytes, from its header.
 func ReplySize(header []byte) int64 { return ReplyHeaderSize + int64(le.Uint32(header[4:])) }
 
 // checkLength returns an Error unless the length in a header is 4..lengthMax.
@@ -49,9 +49,9 @@ func checkLength(header []byte, lengthMax uint32) error {
 }
 
 // DecodeRequestHeader reads the header of a request. Command and body may have lengthMax bytes
-// together, and the body of anything but a send at most [BodyMax]. An error has
-// CodeInvalidCommand: the client may be told, and then the connection must be closed, since
-// nobody reads the body.
+// together, and the body of anything but a send at most [BodyMax]. An error has CodeInvalidCommand.
+// The caller may send it to the client, and must then close the connection, because the body stays
+// unread.
 func DecodeRequestHeader(header [RequestHeaderSize]byte, lengthMax uint32) (RequestHeader, error) {
 	if err := checkLength(header[:], lengthMax); err != nil {
 		return RequestHeader{}, err
@@ -63,7 +63,7 @@ func DecodeRequestHeader(header [RequestHeaderSize]byte, lengthMax uint32) (Requ
 	return h, nil
 }
 
-// Reply is what a request that succeeded is answered with.
+// Reply is the body of a successful response.
 type Reply interface {
 	// Append appends the body as clients of the generation read it.
 	Append(b []byte, g Generation) []byte
@@ -86,7 +86,7 @@ func AppendReply(b []byte, g Generation, r Reply) []byte {
 	return b
 }
 
-// sealReply writes the length of the body into a reply whose other bytes are in their place.
+// setReplyLength writes the body length into the header of an otherwise complete reply.
 func sealReply(reply []byte) {
 	n := len(reply) - ReplyHeaderSize
 	if n == 1 {
@@ -98,8 +98,8 @@ func sealReply(reply []byte) {
 	le.PutUint32(reply[4:], uint32(n))
 }
 
-// AppendError appends the whole answer to a request that failed. It never has a body: clients
-// would take that for the next answer.
+// AppendError appends the whole response to a failed request. It never has a body, which clients
+// would read as the next response.
 func AppendError(b []byte, s Status) []byte {
 	return le.AppendUint32(le.AppendUint32(b, uint32(s)), 0)
 }

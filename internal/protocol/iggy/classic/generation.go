@@ -9,24 +9,23 @@ import (
 // Generation says which layouts a client knows.
 type Generation uint8
 
-// The generations. Each differs from the next in what stands beside it.
+// The generations. Each comment lists the differences from the next generation.
 const (
-	// G5 counts the ids of streams, topics, partitions, groups and users from 1. Its requests
-	// that create something carry a wanted id, and those that name a partition have no flag
-	// before it.
+	// G5 numbers streams, topics, partitions, groups and users from 1. Its create requests carry a
+	// requested id, and its partition fields have no presence flag.
 	G5 Generation = 5
 	// G6 has messages with a shorter header, and user headers whose keys are all text.
 	G6 Generation = 6
-	// G7 is the present one.
+	// G7 is the newest.
 	G7 Generation = 7
 )
 
 // String is the letter g and the number.
 func (g Generation) String() string { return "g" + strconv.Itoa(int(g)) }
 
-// Galgo counts ids from 0. For G5 they are one higher on the wire. The sums may wrap around:
-// 0, which such a client does not use, becomes an id that nothing has, and a connection
-// without a user (the highest number) gets user 0, as it should.
+// galgo numbers ids from 0, so G5 sees them one higher. The arithmetic wraps on purpose: 0, which a
+// G5 client never uses, becomes an id that does not exist, and wire.UserIDNone becomes user 0, as
+// G5 expects.
 
 func (g Generation) idIn(id uint32) uint32 {
 	if g == G5 {

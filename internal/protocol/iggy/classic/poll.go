@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Polled is what a poll has found.
+// Polled is the result of a poll.
 type Polled struct {
 	PartitionID   uint32
 	CurrentOffset uint64 // of the last committed message, 0 if there is none
@@ -52,7 +52,7 @@ func AppendPoll(b []byte, g Generation, p *Polled, sizeMax int) (reply []byte, c
 	return b, count, last
 }
 
-// size is the length in bytes of an answer that has all messages, or a little more.
+// size returns an upper bound of the response's length with all messages, in bytes.
 func (p *Polled) size(g Generation) int {
 	n := ReplyHeaderSize + wire.PollPrefixSize
 	for batches := p.Batches; len(batches) > 0; {
@@ -64,7 +64,7 @@ func (p *Polled) size(g Generation) int {
 	return n
 }
 
-// messageSize is the length in bytes of a message, or a little more.
+// messageSize returns an upper bound of a message's encoded length, in bytes.
 func (g Generation) messageSize(f batch.Frame) int {
 	return len(f) - batch.FrameHeaderSize + g.messageHeaderSize()
 }

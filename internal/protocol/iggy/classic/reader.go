@@ -16,7 +16,7 @@ func read(g Generation, request string, body []byte) reader {
 	return reader{codec.NewReader(request, body), g}
 }
 
-// result returns the request that was read, or what was wrong with it.
+// result returns the decoded request, or the reader's error.
 func result[T any](r *reader, request T) (T, error) {
 	if err := r.Err(); err != nil {
 		var none T
@@ -36,7 +36,8 @@ func (r *reader) identifier(field string) galgo.Identifier {
 	return id
 }
 
-// consumer reads a consumer. The numbers of single ones are the clients' own.
+// consumer reads a consumer. Clients choose the ids of single consumers, so only group ids are
+// translated.
 func (r *reader) consumer() galgo.Consumer {
 	c := r.Consumer()
 	if c.Kind == galgo.ConsumerGroup && c.ID.Kind == galgo.IdentifierNumeric {
@@ -45,7 +46,7 @@ func (r *reader) consumer() galgo.Consumer {
 	return c
 }
 
-// partition reads a partition that may be absent. G5 has no flag for that, but says 0.
+// partition reads an optional partition. G5 has no presence flag and sends 0 for absent.
 func (r *reader) partition() codec.OptionalPartition {
 	if r.g != G5 {
 		return r.OptionalPartition()
@@ -73,8 +74,8 @@ func (r *reader) permissions() *galgo.Permissions {
 	return p
 }
 
-// wantedID skips the id that a client wishes for what it creates. The reply tells the one it
-// got.
+// wantedID skips the id that a G5 client requests for a new resource. The reply has the assigned
+// id.
 func (r *reader) wantedID() {
 	if r.g == G5 {
 		r.Uint32("wanted id")

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// What the elements of replies are, where all dialects write the same bytes.
+// Reply elements whose encoding is the same as in protocol 0.11.
 type (
 	CacheMetric     = wire.CacheMetric
 	ClientInfo      = wire.ClientInfo
@@ -44,8 +44,8 @@ type Archive []byte
 // Append appends the body of the reply.
 func (a Archive) Append(b []byte, _ Generation) []byte { return append(b, a...) }
 
-// ClusterMetadata tells where the nodes are. Clients leave for the node that leads, if there are
-// several: with one they stay.
+// ClusterMetadata lists the nodes. If it lists several, clients reconnect to the leader; if it
+// lists one, they stay.
 type ClusterMetadata wire.ClusterMetadata
 
 // Append appends the body of the reply.

@@ -5,8 +5,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// ConsumerTarget is a consumer and what it reads; polls and the requests about offsets begin
-// with it: [consumer][ident stream][ident topic][u8 flag, u32 partition].
+// ConsumerTarget is the prefix of polls and offset requests: [consumer][ident stream][ident
+// topic][u8 flag, u32 partition].
 type ConsumerTarget struct {
 	Consumer  galgo.Consumer
 	Stream    galgo.Identifier

@@ -2,7 +2,7 @@ package classic
 
 import "galgo/internal/protocol/iggy/wire"
 
-// The commands that sign in. They are refused in the other dialect, which has its own.
+// The login commands. Protocol 0.11 rejects them and has its own.
 const (
 	CommandLogin          = wire.CommandLegacyLogin
 	CommandLoginWithToken = wire.CommandLegacyTokenLogin

@@ -50,13 +50,13 @@ func DecodeTopicRequest(g Generation, body []byte) (TopicRequest, error) {
 	return result(&r, TopicRequest{Stream: r.identifier("stream"), Topic: r.identifier("topic")})
 }
 
-// TopicSettings is what a client says of a topic when it creates or updates it:
-// [u8 compression][u64 message expiry][u64 maximum size][u8 replication factor][name].
+// TopicSettings are the fields of a request that creates or updates a topic: [u8 compression][u64
+// message expiry][u64 maximum size][u8 replication factor][name].
 type TopicSettings struct {
 	Compression       galgo.CompressionAlgorithm
 	MessageExpiry     uint64 // µs, galgo.Never or galgo.ServerDefault
 	MaxTopicSize      uint64 // bytes, galgo.Never or galgo.ServerDefault
-	ReplicationFactor uint8  // 0: as the server likes
+	ReplicationFactor uint8  // 0: the server's default
 	Name              string
 }
 

@@ -67,8 +67,8 @@ func DecodeUpdateUserRequest(g Generation, body []byte) (UpdateUserRequest, erro
 	return result(&r, u)
 }
 
-// UpdatePermissionsRequest replaces what a user may do: [ident user][u8 has permissions,
-// u32 length, permissions]. Nil takes every right away.
+// UpdatePermissionsRequest replaces a user's permissions: [ident user][u8 has permissions, u32
+// length, permissions]. Nil revokes all.
 type UpdatePermissionsRequest struct {
 	User        galgo.Identifier
 	Permissions *galgo.Permissions

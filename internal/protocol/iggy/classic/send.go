@@ -9,10 +9,10 @@ import (
 	"galgo/internal/codec"
 )
 
-// PayloadMax is the most bytes of a message's payload.
+// PayloadMax limits a message's payload, in bytes.
 const PayloadMax = 64_000_000
 
-// indexSize is the length in bytes of what a send says of a message in advance.
+// indexSize is the length in bytes of one index entry in a send.
 const indexSize = 16
 
 // messageHeaderSize is the length in bytes of the header of a message.
@@ -50,8 +50,7 @@ type SendRequest struct {
 	Messages     Messages
 }
 
-// Messages are the messages of a send as they came. They alias the body and were not checked
-// yet.
+// Messages are the encoded messages of a send. They alias the body and are not validated yet.
 type Messages struct {
 	g       Generation
 	count   uint32
@@ -59,7 +58,7 @@ type Messages struct {
 	encoded []byte
 }
 
-// Count is how many messages there are, if AppendBatch takes them.
+// Count returns the announced number of messages, which AppendBatch validates.
 func (m *Messages) Count() uint32 { return m.count }
 
 // DecodeSendRequest reads the target and finds the messages.
@@ -80,12 +79,13 @@ func DecodeSendRequest(g Generation, body []byte) (SendRequest, error) {
 	return result(&target, s)
 }
 
-// AppendBatch appends the messages as one batch, as partitions store it. It calls newID for
-// those that have no id, and copies the rest once. The batch is about as long as the body. A
-// timestamp that is too far behind the smallest one to be said is brought nearer. The error
-// has CodeInvalidMessagesCount for no message, CodeTooBigMessagePayload,
-// CodeTooBigUserHeaders or CodeInvalidHeaderValue for what is in a message, and
-// CodeTooSmallMessage or CodeInvalidMessagesSize if messages and index do not fit together.
+// AppendBatch appends the messages as one batch in the stored format, which is about as long as the
+// body. It copies each message once, and calls newID for those without an id. A timestamp is
+// clamped if its distance from the smallest one does not fit 32 bits.
+//
+// The error has CodeInvalidMessagesCount for an empty send; CodeTooBigMessagePayload,
+// CodeTooBigUserHeaders or CodeInvalidHeaderValue for an invalid message; and CodeTooSmallMessage
+// or CodeInvalidMessagesSize if the messages do not match the index.
 func (m *Messages) AppendBatch(b []byte, newID func() galgo.MessageID) ([]byte, error) {
 	origin, size, err := m.check()
 	if err != nil {
@@ -101,8 +101,8 @@ func (m *Messages) AppendBatch(b []byte, newID func() galgo.MessageID) ([]byte, 
 	return b, nil
 }
 
-// check walks the headers of the messages. It returns the smallest timestamp, from which a
-// batch counts the others, and the length of the batch.
+// check validates the message headers. It returns the smallest timestamp, which is the base of the
+// batch's timestamp deltas, and the length of the batch.
 func (m *Messages) check() (origin uint64, size int, err error) {
 	if m.count == 0 {
 		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "send without messages")
@@ -162,7 +162,7 @@ func tooBigHeaders(i uint32, n int) error {
 	return galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: user headers of %d bytes, limit %d", i, n, codec.UserHeadersMax)
 }
 
-// appendFrame appends the message that rest begins with, which was checked. There is room.
+// appendFrame appends the first message in rest, which has been validated. b has enough capacity.
 func (m *Messages) appendFrame(b, rest []byte, i uint32, origin uint64, newID func() galgo.MessageID) (all, next []byte) {
 	start := len(b)
 	b = b[:start+batch.FrameHeaderSize]

@@ -2,38 +2,39 @@ package classic
 
 import "galgo"
 
-// Status is the number in the answer to a request that failed. It is a galgo.Code that clients
-// of this dialect know: see StatusOf.
+// Status is the error code in a response. It is a galgo.Code that classic clients know; see
+// StatusOf.
 type Status uint32
 
-// Statuses after which Rust and Python clients connect anew, sign in and send the same request
-// again. They are only for requests that have had no effect.
+// After these statuses, Rust and Python clients reconnect, sign in and retry the request. Use them
+// only for requests that have had no effect.
 const (
-	StatusDisconnected    = Status(galgo.CodeDisconnected)    // the server stops, or cannot take the request now
-	StatusStaleClient     = Status(galgo.CodeStaleClient)     // the server has given up the client, and closes
+	StatusDisconnected    = Status(galgo.CodeDisconnected)    // the server is stopping, or cannot accept the request now
+	StatusStaleClient     = Status(galgo.CodeStaleClient)     // the server has ended the session and closes the connection
 	StatusUnauthenticated = Status(galgo.CodeUnauthenticated) // the client is not signed in
 )
 
-// StatusError is the failure that has no number of its own.
+// StatusError is the generic error.
 const StatusError = Status(galgo.CodeError)
 
-// statusTable has the codes that do not travel as they are. The first row that a code lies in
-// counts.
+// statusTable lists the code ranges that are replaced for classic clients. The first matching row
+// applies.
 var statusTable = []struct {
 	first, last galgo.Code
 	status      Status
 }{
-	// A connection behind the server broke, so the request may have been done. Clients would
-	// send it again after these.
+	// A connection between nodes failed, so the outcome is unknown. Clients would retry after these
+	// codes.
 	{galgo.CodeDisconnected, galgo.CodeCannotEstablishConnection, StatusError},
 	{galgo.CodeTCPError, galgo.CodeTCPError, StatusError},
 	{galgo.CodeNotConnected, galgo.CodeNotConnected, StatusError},
 	{galgo.CodeEmptyResponse, galgo.CodeEmptyResponse, StatusError},
 
-	// This one has not been done, so it may be sent again.
+	// The request had no effect, so the client may retry.
 	{galgo.CodeTransientNotAccepted, galgo.CodeTransientNotAccepted, StatusDisconnected},
 
-	// Clients do not know these. The outcome of CodeTransientNotCommitted is open.
+	// Clients do not know these codes. They include CodeTransientNotCommitted, whose outcome is
+	// unknown.
 	{galgo.CodeInvalidPersonalAccessTokenExpiry, galgo.CodeRequestAlreadyApplied, StatusError},
 	{85, 99, StatusError},
 	{galgo.CodeTooManyStreams, galgo.CodeTooManyStreams, StatusError},
@@ -46,7 +47,7 @@ var statusTable = []struct {
 	{galgo.CodeAlreadyAuthenticated, ^galgo.Code(0), StatusError},
 }
 
-// StatusOf is the status for a code with which galgo refuses a request.
+// StatusOf returns the status that a classic client gets for an error code.
 func StatusOf(code galgo.Code) Status {
 	for _, row := range statusTable {
 		if code >= row.first && code <= row.last {

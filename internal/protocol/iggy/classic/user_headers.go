@@ -12,7 +12,7 @@ import (
 //	stored  [u8 key kind][u32 length, key][u8 value kind][u32 length, value]
 //	G6, G5               [u32 length, key][u8 value kind][u32 length, value]
 
-// hasKeyKinds reports whether the client's user headers are those that are stored.
+// hasKeyKinds reports whether the client encodes user headers in the stored format.
 func (g Generation) hasKeyKinds() bool { return g >= G7 }
 
 // cutData cuts [u32 length][data] off b. It is not ok unless the data have 1..255 bytes.
@@ -45,7 +45,7 @@ func countEntries(b []byte) (n int, ok bool) {
 	return n, ok
 }
 
-// appendKeyKinds appends the entries, each with the kind of its key. They were counted.
+// appendKeyKinds appends the entries, adding a kind to each key. countEntries has validated them.
 func appendKeyKinds(b, entries []byte) []byte {
 	for len(entries) > 0 {
 		_, rest, _ := cutEntry(entries)
@@ -56,8 +56,8 @@ func appendKeyKinds(b, entries []byte) []byte {
 	return b
 }
 
-// appendTextKeys appends the stored entries whose keys are text, without the kinds of the keys.
-// Nobody checked what producers of other generations sent: what makes no entry ends the list.
+// appendTextKeys appends the stored entries that have text keys, without the key kinds. The headers
+// of newer producers are stored unvalidated, so a malformed entry ends the list.
 func appendTextKeys(b, stored []byte) []byte {
 	for len(stored) > 0 {
 		entry := stored[1:]

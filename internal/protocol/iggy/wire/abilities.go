@@ -2,8 +2,8 @@ package wire
 
 import "galgo/internal/codec"
 
-// Abilities is the answer to CommandGetAbilities, a u64: what a client may ask of this node beyond the stock protocol.
-// A client ignores bits that it does not know, and bytes behind them.
+// Abilities is the response to CommandGetAbilities: a u64 with one bit for each extension of Iggy's
+// protocol that the node supports. A client ignores unknown bits and trailing bytes.
 type Abilities uint64
 
 // AbilityBundles: all nodes of the cluster can apply OperationBundle.

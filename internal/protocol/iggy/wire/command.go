@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// Command is the code of an API call. It travels only with OperationNonReplicated;
-// elsewhere the operation says as much.
+// Command is the code of an API call. It is sent only with OperationNonReplicated; every other
+// operation implies its command.
 type Command uint32
 
 // The commands.
@@ -68,20 +68,20 @@ const (
 	CommandLeaveConsumerGroup     Command = 605
 	CommandSyncConsumerGroup      Command = 606
 
-	// Galgo's own, which stock clients do not know.
-	CommandGetGroups    Command = 9001 // of the node that is asked
-	CommandStepDown     Command = 9002 // what that node leads
-	CommandGetDamage    Command = 9003 // what that node has found and mended, as JSON
+	// galgo's extensions, which Iggy's clients do not know.
+	CommandGetGroups    Command = 9001 // the consensus groups of the node
+	CommandStepDown     Command = 9002 // the node gives up being primary
+	CommandGetDamage    Command = 9003 // the corruption that the node has found and repaired, as JSON
 	CommandGetAbilities Command = 9004
-	CommandBundle       Command = 9005 // several changes of the metadata
-	CommandGetLevel     Command = 9006 // the level of the cluster as that node sees it, as JSON
+	CommandBundle       Command = 9005 // several metadata changes in one request
+	CommandGetLevel     Command = 9006 // the cluster's feature level as the node sees it, as JSON
 
-	CommandGetRetention   Command = 9007 // what a topic keeps and why, as JSON
-	CommandGetOffsets     Command = 9008 // all that are stored in a topic, as JSON
+	CommandGetRetention   Command = 9007 // which messages a topic retains and why, as JSON
+	CommandGetOffsets     Command = 9008 // all consumer offsets of a topic, as JSON
 	CommandGetUncommitted Command = 9009 // the partitions in which a Kafka group has no commit, as JSON
 )
 
-// Plane says who orders and answers a command.
+// Plane says which component orders and serves a command.
 type Plane uint8
 
 // The planes.
@@ -182,9 +182,8 @@ func (c Command) Known() bool {
 	return ok
 }
 
-// Operation is the operation under which a client sends the command: the
-// non-replicated one for a command the table does not know, since the server
-// decides about those.
+// Operation returns the operation under which a client sends the command. For an unknown command
+// that is OperationNonReplicated, which leaves the decision to the server.
 func (c Command) Operation() Operation {
 	if info, ok := c.info(); ok {
 		return info.operation
@@ -192,7 +191,7 @@ func (c Command) Operation() Operation {
 	return OperationNonReplicated
 }
 
-// Plane says who answers the command.
+// Plane returns the component that serves the command.
 func (c Command) Plane() Plane {
 	info, _ := c.info()
 	return info.plane
@@ -206,9 +205,9 @@ func (c Command) String() string {
 	return "command " + strconv.FormatUint(uint64(c), 10)
 }
 
-// Command is the command that a client sends under o. It is not known, and ok
-// false, for OperationNonReplicated, whose header tells; of the two sign-ins
-// OperationRegister yields CommandLoginRegister.
+// Command returns the command that a client sends under o. ok is false for OperationNonReplicated,
+// whose command is in the header. OperationRegister covers both logins and returns
+// CommandLoginRegister.
 func (o Operation) Command() (c Command, ok bool) {
 	if o == OperationNonReplicated {
 		return 0, false

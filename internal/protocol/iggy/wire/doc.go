@@ -1,28 +1,24 @@
-// Package wire is protocol 0.11 between clients and servers: frames, and the bodies of requests and replies, in both
-// directions. It is pure: bytes in, values out, and back. Messages are in the format of package batch; requests and
-// answers about the metadata in that of package schema, which the log has too.
+// Package wire encodes and decodes version 0.11 of Iggy's binary protocol, for clients and servers.
+// It does no I/O besides ReadFrame. Messages use the format of package batch. Metadata requests and
+// responses use that of package schema, which is also the format of the log.
 //
-// A frame is a header of 256 bytes and a body; the header holds the length of both. Every integer is little-endian.
+// A frame is a 256-byte header and a body; the header holds their total length. All integers are
+// little-endian.
 //
 //	request   ReadFrame -> DecodeRequestHeader -> Decode…Request(body)
-//	reply     ReplyHeader.AppendFrame(body), where a body whose operation is result framed starts with
-//	          schema.AppendResultOK or is schema.AppendResultError
+//	reply     ReplyHeader.AppendFrame(body); if Operation.ResultFramed, the body
+//	          starts with schema.AppendResultOK or is schema.AppendResultError
 //	client    request Append, RequestHeader.AppendFrame; ParseReply
 //
-// Decoders keep to three rules. Byte slices they return alias their input, strings are copies. Nothing is allocated by a
-// length that was not compared with the bytes that are there. An error wraps codec.ErrUndecodable (a body),
-// batch.ErrDamaged (a batch) or ErrHeader (a header), names the field, and carries the galgo.Code that a client would be
-// told.
+// Decoders follow three rules. Returned byte slices alias the input, and strings are copies. A
+// length is checked against the available bytes before anything is allocated for it. An error wraps
+// codec.ErrUndecodable (a body), batch.ErrDamaged (a batch) or ErrHeader (a header), names the
+// field, and carries the galgo.Code for the client.
 //
-// Encoders take what is valid: a name, key or password of more than 255 bytes is a bug of the caller and panics. Whoever
-// takes values from people checks them first (galgo.Identifier.Validate, galgo.ValidateName, schema.ValidateUsername,
-// schema.ValidatePassword, codec.NewOptions, codec.AppendUserHeaders).
+// Encoders require valid input: a name, key or password of more than 255 bytes is a bug of the
+// caller and panics. Validate user input first, with galgo.Identifier.Validate, galgo.ValidateName,
+// schema.ValidateUsername, schema.ValidatePassword, codec.NewOptions or codec.AppendUserHeaders.
 //
-// A request body may have bytes behind its last field, which are ignored, unless it ends in options or in a batch. A reply
-// body has none.
-//
-//	frame.go header.go eviction.go      frames, and the headers of each kind
-//	operation.go command.go version.go  what a header can name
-//	request_*.go reply_*.go             bodies, by subject
-//	routing.go groups_status.go         bodies about the nodes of a cluster, both ways
+// Trailing bytes in a request body are ignored, unless the body ends in options or a batch. A reply
+// body must have none.
 package wire

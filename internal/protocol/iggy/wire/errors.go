@@ -7,10 +7,10 @@ import (
 	"galgo"
 )
 
-// What is wrong, for errors.Is.
+// Errors for errors.Is.
 var (
-	// ErrHeader marks 256 bytes that are no header of the kind asked for; it
-	// carries CodeInvalidCommand. Whoever sent it has lost the framing.
+	// ErrHeader means that 256 bytes are not a valid header of the expected kind, so the sender has
+	// lost the framing. It carries CodeInvalidCommand.
 	ErrHeader = errors.New("wire: header is damaged")
 )
 

@@ -28,7 +28,7 @@ const (
 	EvictionMalformedLogin          EvictionReason = 15
 )
 
-// evictionReasons has the name and the code a client raises.
+// evictionReasons has the name of each reason and the error code that a client returns for it.
 var evictionReasons = [...]struct {
 	name string
 	code galgo.Code
@@ -51,8 +51,8 @@ var evictionReasons = [...]struct {
 	EvictionMalformedLogin:          {"malformed login", galgo.CodeInvalidFormat},
 }
 
-// Code is what a client raises for the reason; a reason it does not know is
-// CodeInvalidCommand.
+// Code is the error code that a client returns for the reason; CodeInvalidCommand for an unknown
+// reason.
 func (r EvictionReason) Code() galgo.Code {
 	if int(r) < len(evictionReasons) {
 		return evictionReasons[r].code
@@ -86,8 +86,8 @@ type EvictionHeader struct {
 	Reason     EvictionReason
 }
 
-// Eviction makes the frame that ends a session for a reason. It fills the versions
-// in if the reason has them.
+// Eviction returns the frame that ends a session. For EvictionIncompatibleProtocol it includes the
+// accepted versions.
 func Eviction(client galgo.ClientID, reason EvictionReason) EvictionHeader {
 	h := EvictionHeader{Client: client, Reason: reason}
 	if reason == EvictionIncompatibleProtocol {
@@ -128,8 +128,8 @@ func (h *EvictionHeader) Append(b []byte) []byte {
 	return b
 }
 
-// Err is the error a client raises for the eviction. A window of versions that
-// cannot be is told as CodeUnauthenticated.
+// Err is the error that a client returns for the eviction. An invalid version range gives
+// CodeUnauthenticated.
 func (h *EvictionHeader) Err() *galgo.Error {
 	if h.Reason != EvictionIncompatibleProtocol {
 		return galgo.Errorf(h.Reason.Code(), "session ended by the server: %s", h.Reason)

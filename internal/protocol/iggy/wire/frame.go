@@ -8,7 +8,7 @@ import (
 
 var le = binary.LittleEndian
 
-// FrameLimits bounds what ReadFrame takes.
+// FrameLimits limits the frames that ReadFrame accepts.
 type FrameLimits struct {
 	// SizeMax is the largest frame in bytes, header included; 0 is FrameSizeMax.
 	SizeMax uint32
@@ -18,10 +18,10 @@ type FrameLimits struct {
 	Allocate func(n int) []byte
 }
 
-// ReadFrame reads one frame, header and body. At the end of the stream between
-// two frames it returns io.EOF, inside of one io.ErrUnexpectedEOF. A size out of
-// bounds and a kind that is not defined are ErrHeader: what follows on the stream
-// cannot be trusted. header is scratch of HeaderSize bytes that a connection owns.
+// ReadFrame reads one frame, header and body. It returns io.EOF if the stream ends between frames,
+// and io.ErrUnexpectedEOF inside a frame. An invalid size or an undefined kind is an ErrHeader,
+// after which the rest of the stream cannot be trusted. header is a scratch buffer of HeaderSize
+// bytes.
 func ReadFrame(r io.Reader, header []byte, limits FrameLimits) ([]byte, error) {
 	header = header[:HeaderSize]
 	if _, err := io.ReadFull(r, header); err != nil {
@@ -47,8 +47,8 @@ func ReadFrame(r io.Reader, header []byte, limits FrameLimits) ([]byte, error) {
 	return frame, nil
 }
 
-// CheckFrame reports an ErrHeader if a header has a size below its own or above
-// sizeMax (0: FrameSizeMax), or a kind that the protocol does not define.
+// CheckFrame returns an ErrHeader if the frame size is below HeaderSize or above sizeMax (0:
+// FrameSizeMax), or if the frame kind is undefined.
 func CheckFrame(header []byte, sizeMax uint32) error {
 	if sizeMax == 0 {
 		sizeMax = FrameSizeMax
@@ -62,8 +62,8 @@ func CheckFrame(header []byte, sizeMax uint32) error {
 	return nil
 }
 
-// Answers reports whether a frame to a client is one that a request may take for
-// its answer: a reply with the same number, or an eviction. Both are headers.
+// IsResponseTo reports whether a frame completes a request: it is a reply with the same request
+// number, or an eviction. Both arguments are headers.
 func Answers(answer, request []byte) bool {
 	if FrameCommandOf(answer) == FrameEviction {
 		return true

@@ -6,22 +6,22 @@ import (
 	"galgo/internal/codec"
 )
 
-// GroupFlags say what a replica is in a group.
+// GroupFlags describe a replica's role and condition in a consensus group.
 type GroupFlags uint8
 
 // The flags of a group.
 const (
-	GroupPrimary      GroupFlags = 1 << iota // it may propose now
-	GroupLed                                 // Leader leads, as far as is known here
-	GroupReadable                            // what is applied here is not of the past
-	GroupTransferring                        // it takes a checkpoint from another node
+	GroupPrimary      GroupFlags = 1 << iota // the replica is primary and can propose
+	GroupLed                                 // the replica knows a working primary, which is Leader
+	GroupReadable                            // the applied state is recent enough to serve reads
+	GroupTransferring                        // the replica is fetching a checkpoint from another node
 	groupFlagsAll     = GroupPrimary | GroupLed | GroupReadable | GroupTransferring
 )
 
-// GroupState is where a replica is in the protocol.
+// GroupState is a replica's status in Viewstamped Replication.
 type GroupState uint8
 
-// The states of a replica in a group, as the core counts them.
+// The states, numbered as in the consensus core.
 const (
 	GroupNormal     GroupState = 0
 	GroupViewChange GroupState = 1
@@ -52,13 +52,13 @@ type GroupStatus struct {
 	CommitMax uint64 // last op known here to be committed
 	State     GroupState
 	Flags     GroupFlags
-	Leader    uint8 // replica that leads View
+	Leader    uint8 // primary of View
 }
 
 const groupStatusSize = 56
 
-// NodeGroups answers cluster.groups: [u8 replica][u32 count] and groups, of the node that
-// is asked.
+// NodeGroups is the response to cluster.groups: [u8 replica][u32 count], then the groups of the
+// responding node.
 type NodeGroups struct {
 	Replica uint8
 	Groups  []GroupStatus
@@ -110,10 +110,10 @@ func readGroupStatus(c *codec.Reader) GroupStatus {
 	return g
 }
 
-// StepDownRequest has the node that is asked give up what it leads: [u8 all][u64 group].
+// StepDownRequest asks a node to give up being primary: [u8 all][u64 group].
 type StepDownRequest struct {
-	All   bool   // every group that it leads
-	Group uint64 // else this one
+	All   bool   // every group of which the node is primary
+	Group uint64 // the group, unless All is set
 }
 
 // Append appends the body of the request.
@@ -136,14 +136,14 @@ func DecodeStepDownRequest(body []byte) (StepDownRequest, error) {
 	return r, c.End()
 }
 
-// StepDownOutcome is what became of a group that was to be given up.
+// StepDownOutcome is the result of a step-down for one group.
 type StepDownOutcome uint8
 
 // The outcomes.
 const (
-	StepDownBegun       StepDownOutcome = 0 // the view ends; the successor takes over, or another
+	StepDownBegun       StepDownOutcome = 0 // a view change has started; the successor or another replica takes over
 	StepDownNotPrimary  StepDownOutcome = 1 // the node does not lead the group
-	StepDownNoSuccessor StepDownOutcome = 2 // no other replica is heard and caught up
+	StepDownNoSuccessor StepDownOutcome = 2 // no other replica is reachable and caught up
 	StepDownUnknown     StepDownOutcome = 3 // the node does not have the group
 )
 
@@ -160,7 +160,7 @@ func (o StepDownOutcome) String() string {
 type SteppedDown struct {
 	Group     uint64
 	Outcome   StepDownOutcome
-	Successor uint8 // replica, if it has begun
+	Successor uint8 // replica id; valid with StepDownBegun
 }
 
 const steppedDownSize = 10

@@ -17,8 +17,8 @@ const FrameSizeMax = 64 << 20
 // FrameCommand is the kind of a frame.
 type FrameCommand uint8
 
-// The kinds a client connection sees. All others up to frameCommandLast belong to
-// replicas; a server ignores them and a client calls them CodeInvalidCommand.
+// The frame kinds of client connections. The other kinds up to frameCommandLast are for replicas: a
+// server ignores them, and a client returns CodeInvalidCommand.
 const (
 	FrameRequest  FrameCommand = 5
 	FrameReply    FrameCommand = 8
@@ -27,7 +27,7 @@ const (
 	frameCommandLast FrameCommand = 29
 )
 
-// Offsets of the prefix that all headers share. What lies between is zero.
+// Offsets of the fields that all headers share. The bytes in between are zero.
 const (
 	offCluster = 32
 	offSize    = 48
@@ -38,8 +38,8 @@ const (
 	offKind    = 128
 )
 
-// FrameSize is the length of a frame in bytes as its header tells it, unchecked.
-// The header has HeaderSize bytes.
+// FrameSize returns the frame length in bytes from a header, without validating it. The header has
+// HeaderSize bytes.
 func FrameSize(header []byte) uint32 { return le.Uint32(header[offSize:]) }
 
 // FrameCommandOf is the kind of a frame. The header has HeaderSize bytes.
@@ -78,9 +78,9 @@ type RequestHeader struct {
 	Command         Command // only with OperationNonReplicated
 }
 
-// DecodeRequestHeader reads the header of a request. It checks the kind and that
-// size covers the header; it does not judge operation, numbers or what is
-// reserved. The error is an ErrHeader.
+// DecodeRequestHeader reads the header of a request. It checks the frame kind and that the size
+// covers the header, but not the operation, the numbers or the reserved bytes. The error is an
+// ErrHeader.
 func DecodeRequestHeader(b []byte) (RequestHeader, error) {
 	if err := checkHeader(b, FrameRequest); err != nil {
 		return RequestHeader{}, err
@@ -129,8 +129,8 @@ func (h *RequestHeader) AppendFrame(b, body []byte) []byte {
 	return append(h.Append(b), body...)
 }
 
-// EffectiveCommand is the command that the request stands for: what the header
-// says for OperationNonReplicated, else what the operation implies; 0 if none.
+// EffectiveCommand returns the command of the request: the header's command for
+// OperationNonReplicated, otherwise the one that the operation implies, or 0.
 func (h *RequestHeader) EffectiveCommand() Command {
 	if h.Operation == OperationNonReplicated {
 		return h.Command
@@ -139,8 +139,8 @@ func (h *RequestHeader) EffectiveCommand() Command {
 	return c
 }
 
-// ChecksumMatches reports whether body is what the client stamped. A checksum of
-// zero was not stamped and matches everything.
+// ChecksumMatches reports whether body matches the request checksum. A zero checksum means that the
+// client sent none, and matches any body.
 func (h *RequestHeader) ChecksumMatches(body []byte) bool {
 	return h.RequestChecksum == [16]byte{} || h.RequestChecksum == RequestChecksum(body)
 }
@@ -184,20 +184,18 @@ type ReplyHeader struct {
 	Status          galgo.Code
 }
 
-// Where requests have their number, and replies have it again.
+// Offsets of the request number in requests and in replies.
 const (
 	offRequestNumber = 168
 	offReplyRequest  = 200
 )
 
-// offReplyContext is where galgo tells a client that signs in which entry of its
-// client table the session continues. Stock servers leave it zero, and stock
-// clients do not look.
+// offReplyContext is the field of a login reply in which galgo identifies the client table entry
+// that the session continues. Iggy's servers leave it zero, and Iggy's clients ignore it.
 const offReplyContext = 144
 
-// ReplyTo starts the header of a reply: it echoes what a client may look at. The
-// operation is that of the request; for a success or a result it must go through
-// OperationInReply, which ReplyTo does when status is CodeOK.
+// ReplyTo returns a reply header that echoes the request's fields. With CodeOK it maps the
+// operation through OperationInReply; otherwise it keeps the request's operation.
 func ReplyTo(h *RequestHeader, status galgo.Code) ReplyHeader {
 	r := ReplyHeader{
 		RequestChecksum: h.RequestChecksum,

@@ -10,8 +10,8 @@ import (
 // replicated.
 type Operation uint8
 
-// The operations. Those of the metadata have the numbers that they have in the log. 64..127 are internal: clients may
-// not send them, but meet three of them in replies.
+// The operations. Metadata operations have the same numbers as in the log. 64..127 are internal:
+// clients may not send them, but three of them appear in replies.
 const (
 	OperationReserved      Operation = 0
 	OperationRegister                = Operation(schema.OperationRegister)
@@ -89,10 +89,10 @@ func (o Operation) NeedsSession() bool {
 	return o != OperationRegister && o != OperationNonReplicated
 }
 
-// ResultFramed reports whether a reply of this operation leads its body with a
-// result section. OperationRegister does when the body is not empty, which is
-// always so for galgo; DeleteSegments does not, but a reply to it carries
-// OperationTruncatePartition, which does.
+// ResultFramed reports whether the reply body of this operation starts with a result section. That
+// holds for OperationRegister unless the body is empty, which galgo never sends. It does not hold
+// for OperationDeleteSegments, but the reply to that carries OperationTruncatePartition, for which
+// it does.
 func (o Operation) ResultFramed() bool {
 	switch {
 	case o == OperationRegister,
@@ -105,8 +105,8 @@ func (o Operation) ResultFramed() bool {
 	return o.IsMetadata()
 }
 
-// OperationInReply is the operation of a reply to a request that was not denied by
-// status: three are told under the operation they are replicated as.
+// OperationInReply returns the operation in a reply with status 0. Three operations are replicated
+// as internal operations, and their replies carry the internal one.
 func OperationInReply(request Operation) Operation {
 	return Operation(schema.Logged(schema.Operation(request)))
 }

@@ -5,11 +5,12 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// ParseReply reads a frame that a server sent, header and body, and returns the
-// header and the payload: the body without its result section, aliased. A denial,
-// a rejection and an eviction come back as a *galgo.Error with the server's code;
-// the header is valid with the first two. A code that is not known is CodeError.
-// All else that is wrong carries CodeInvalidCommand or CodeEmptyResponse.
+// ParseReply parses a whole frame from a server, and returns the header and the payload, which is
+// the body without its result section and aliases frame.
+//
+// An error status, an error result and an eviction are returned as a *galgo.Error with the server's
+// code, or CodeError for an unknown code. The header is valid in the first two cases. A malformed
+// frame gives CodeInvalidCommand or CodeEmptyResponse.
 func ParseReply(frame []byte) (ReplyHeader, []byte, error) {
 	if len(frame) < HeaderSize {
 		return ReplyHeader{}, nil, galgo.Errorf(galgo.CodeEmptyResponse, "frame of %d bytes", len(frame))
@@ -51,7 +52,7 @@ func parseBody(h ReplyHeader, body []byte) (ReplyHeader, []byte, error) {
 	return h, payload, nil
 }
 
-// Rejection is the error of a request that was answered with this code.
+// Rejection returns the error for a code in a result section.
 func Rejection(code galgo.Code) error { return serverError(code, "rejected") }
 
 func serverError(code galgo.Code, verb string) *galgo.Error {

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/codec"
 )
 
-// NodeRole is what a node is in its cluster.
+// NodeRole is a node's role in its cluster.
 type NodeRole uint8
 
 // The roles of nodes.
@@ -26,10 +26,10 @@ func (r NodeRole) String() string {
 	return "role " + strconv.Itoa(int(r))
 }
 
-// NodeStatus is how a node is.
+// NodeStatus is the health of a node.
 type NodeStatus uint8
 
-// The states of nodes. Clients refuse others.
+// The node states. Clients reject any other value.
 const (
 	NodeHealthy     NodeStatus = 0
 	NodeStarting    NodeStatus = 1
@@ -47,11 +47,11 @@ func (s NodeStatus) String() string {
 	return "status " + strconv.Itoa(int(s))
 }
 
-// ClusterNodesMax bounds a roster; clients refuse longer ones.
+// ClusterNodesMax limits the nodes in ClusterMetadata; clients reject more.
 const ClusterNodesMax = 64
 
-// ClusterNode is a node of the roster: [str32 name][str32 address][u16 port]*4
-// [u8 role][u8 status]. A port of 0 is not offered.
+// ClusterNode is a member of the cluster: [str32 name][str32 address][u16 port]*4 [u8 role][u8
+// status]. A port of 0 means that the transport is off.
 type ClusterNode struct {
 	Name      string
 	Address   string // IP address or host name that clients can dial
@@ -122,7 +122,7 @@ func readClusterNode(c *codec.Reader) ClusterNode {
 // Transport is how a client is connected.
 type Transport uint8
 
-// The transports. TLS is told as the transport beneath it.
+// The transports. A TLS connection is reported as its underlying transport.
 const (
 	TransportTCP       Transport = 1
 	TransportQUIC      Transport = 2
@@ -166,8 +166,7 @@ type GroupMembership struct {
 	GroupID  uint32
 }
 
-// ClientDetails answers me and client.get: the client, with GroupsCount set to
-// their number, and its memberships.
+// ClientDetails is the response to me and client.get: the client, then its GroupsCount memberships.
 type ClientDetails struct {
 	ClientInfo
 	Groups []GroupMembership
@@ -195,8 +194,8 @@ func (d ClientDetails) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeClientDetails reads the body. An empty one means that there is no such
-// client; callers look at that first.
+// DecodeClientDetails reads the body. An empty body means that the client does not exist; the
+// caller checks for that first.
 func DecodeClientDetails(body []byte) (ClientDetails, error) {
 	c := codec.NewReader("client", body)
 	const size = 12

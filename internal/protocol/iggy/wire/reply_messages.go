@@ -6,8 +6,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// SendConfirmation tells where a batch went: [u32 stream][u32 topic]
-// [u32 partition][u64 base offset].
+// SendConfirmation says where a batch was stored: [u32 stream][u32 topic][u32 partition][u64 base
+// offset].
 type SendConfirmation struct {
 	StreamID    uint32
 	TopicID     uint32
@@ -62,7 +62,7 @@ type PollPrefix struct {
 	Count         uint32
 }
 
-// Append appends the prefix: the whole body of a poll that serves nothing.
+// Append appends the prefix, which is the whole body of an empty poll.
 func (p PollPrefix) Append(b []byte) []byte {
 	b = le.AppendUint64(le.AppendUint32(b, p.PartitionID), p.CurrentOffset)
 	return le.AppendUint32(b, p.Count)
@@ -75,8 +75,7 @@ func (p PollPrefix) Put(b []byte) {
 	le.PutUint32(b[12:], p.Count)
 }
 
-// DecodePollPrefix reads the prefix and returns the batches behind it, aliased and
-// not checked.
+// DecodePollPrefix reads the prefix and returns the batches after it, aliased and not validated.
 func DecodePollPrefix(body []byte) (p PollPrefix, batches []byte, err error) {
 	c := codec.NewReader("poll", body)
 	p = PollPrefix{PartitionID: c.Uint32("partition"), CurrentOffset: c.Uint64("current offset"), Count: c.Uint32("count")}
@@ -93,9 +92,9 @@ type PolledMessages struct {
 	Messages []galgo.Message // alias the body
 }
 
-// DecodePolledMessages reads the body of a poll and checks all of it: records fill
-// it, each is valid with its checksums, and the messages are as many as it says.
-// The error is a codec.ErrUndecodable or a batch.ErrDamaged.
+// DecodePolledMessages reads and validates the body of a poll: the batches must fill it, have valid
+// checksums, and contain the announced number of messages. The error is a codec.ErrUndecodable or a
+// batch.ErrDamaged.
 func DecodePolledMessages(body []byte) (PolledMessages, error) {
 	p, batches, err := DecodePollPrefix(body)
 	if err != nil {
@@ -135,7 +134,7 @@ func (o ConsumerOffset) Append(b []byte) []byte {
 	return le.AppendUint64(le.AppendUint64(b, o.CurrentOffset), o.StoredOffset)
 }
 
-// DecodeConsumerOffset reads the body; callers look first if it is empty.
+// DecodeConsumerOffset reads the body. The caller checks for an empty body first.
 func DecodeConsumerOffset(body []byte) (ConsumerOffset, error) {
 	c := codec.NewReader("consumer offset", body)
 	o := ConsumerOffset{PartitionID: c.Uint32("partition"), CurrentOffset: c.Uint64("current offset"), StoredOffset: c.Uint64("stored offset")}

@@ -5,8 +5,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// The reply bodies below are what is behind the result section, if there is one:
-// ParseReply has taken it off, AppendResultOK puts it on.
+// The reply bodies below exclude the result section, which schema.AppendResultOK adds and
+// ParseReply removes.
 
 // RegisterReply answers a sign-in: [u32 user][u64 session][u32 version][name].
 type RegisterReply struct {
@@ -39,7 +39,7 @@ func DecodeRegisterReply(body []byte) (RegisterReply, error) {
 	return r, nil
 }
 
-// CacheMetric is the cache of a partition; galgo sends none.
+// CacheMetric holds the cache statistics of a partition. galgo sends none.
 type CacheMetric struct {
 	StreamID    uint32
 	TopicID     uint32
@@ -142,8 +142,7 @@ func DecodeStats(body []byte) (Stats, error) {
 	return s, nil
 }
 
-// OptionDescription tells of an option: [name][u8 kind][u32 length, default]
-// [str32 description].
+// OptionDescription describes an option: [name][u8 kind][u32 length, default][str32 description].
 type OptionDescription struct {
 	Key         string
 	Default     galgo.Value // data alias the body
@@ -178,8 +177,7 @@ func DecodeOptionDescriptions(body []byte) ([]OptionDescription, error) {
 	return options, nil
 }
 
-// DescribeOptions is the answer about a scope: the catalogue for topics, nothing
-// for others.
+// DescribeOptions returns the options of a scope. Only topics have any.
 func DescribeOptions(scope galgo.OptionScope) []OptionDescription {
 	if scope != galgo.ScopeTopic {
 		return nil

@@ -39,9 +39,8 @@ func AppendSendTarget(b []byte, stream, topic galgo.Identifier, p galgo.Partitio
 	return b
 }
 
-// DecodeSendMessagesRequest reads the target and finds the batch, which it does
-// not look at. An error means the target is not known: servers answer
-// CodeResourceNotFound.
+// DecodeSendMessagesRequest reads the target and locates the batch, without validating it. Servers
+// respond to a decoding error with CodeResourceNotFound.
 func DecodeSendMessagesRequest(body []byte) (SendMessagesRequest, error) {
 	c := codec.NewReader("send messages", body)
 	target := codec.NewReader("send messages", c.Bytes32("metadata"))
@@ -61,9 +60,8 @@ func DecodeSendMessagesRequest(body []byte) (SendMessagesRequest, error) {
 	return r, nil
 }
 
-// CheckBatch validates the batch as one that a producer made, see
-// Batch.ValidateProduced, and that it holds MessagesCount messages. The error is
-// a batch.ErrDamaged.
+// CheckBatch runs Batch.ValidateProduced and checks that the batch has MessagesCount messages. The
+// error is a batch.ErrDamaged.
 func (r *SendMessagesRequest) CheckBatch() error {
 	if err := r.Batch.ValidateProduced(); err != nil {
 		return err

@@ -77,8 +77,7 @@ func DecodeStoreOffsetRequest(body []byte) (StoreOffsetRequest, error) {
 	return r, nil
 }
 
-// DeleteOffsetRequest forgets the offset of a consumer: as GetOffsetRequest, then
-// [u8 ack].
+// DeleteOffsetRequest deletes the offset of a consumer: as GetOffsetRequest, then [u8 ack].
 type DeleteOffsetRequest struct {
 	Consumer  galgo.Consumer
 	Stream    galgo.Identifier

@@ -56,9 +56,8 @@ func (r RegisterRequest) Append(b []byte) []byte {
 	return codec.AppendBytes32(b, r.Token.Context)
 }
 
-// DecodeClientVersion reads the part of a sign-in that both forms share and
-// returns what is behind it, aliased, for DecodeLogin. A server judges the version
-// before it looks at that.
+// DecodeClientVersion reads the prefix that both forms of login share, and returns the aliased rest
+// for DecodeLogin. A server checks the version before it decodes the rest.
 func DecodeClientVersion(body []byte) (v ClientVersion, rest []byte, err error) {
 	c := codec.NewReader("sign-in", body)
 	v = ClientVersion{
@@ -119,9 +118,9 @@ func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 	return r, nil
 }
 
-// IsStable reports whether the client is of a stable release. Those are told more by codes
-// than the builds that came before them know: what is missing where an offset is read or
-// deleted, and that a partition has no room for another one.
+// IsStable reports whether the client is a stable release of the Rust SDK. Those know more error
+// codes than earlier builds: which resource is missing when an offset is read or deleted, and that
+// a partition has too many consumer offsets.
 func (v ClientVersion) IsStable() bool {
 	return v.SDKName == "rust-sdk" && !strings.Contains(v.SDKVersion, "-")
 }

@@ -23,7 +23,7 @@ const (
 // SnapshotType is an entry of a snapshot.
 type SnapshotType uint8
 
-// The entries of a snapshot. SnapshotAll stands alone.
+// The entries of a snapshot. SnapshotAll cannot be combined with others.
 const (
 	SnapshotFilesystem   SnapshotType = 1
 	SnapshotProcesses    SnapshotType = 2
@@ -74,7 +74,7 @@ func DecodeGetSnapshotRequest(body []byte) (GetSnapshotRequest, error) {
 	return r, nil
 }
 
-// DescribeOptionsRequest asks for the options of a kind of thing: [u8 scope].
+// DescribeOptionsRequest asks for the options of topics, streams or users: [u8 scope].
 type DescribeOptionsRequest struct{ Scope galgo.OptionScope }
 
 // Append appends the body of the request.

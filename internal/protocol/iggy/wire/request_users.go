@@ -10,7 +10,7 @@ import (
 type CreateUserRequest struct {
 	Username    string
 	Password    string           // 0..255 bytes on the wire; never logged
-	Status      galgo.UserStatus // any byte is taken; what is not known means active
+	Status      galgo.UserStatus // any byte is accepted; an unknown value means active
 	Permissions *galgo.Permissions
 	Options     codec.Options
 }
@@ -40,8 +40,8 @@ func DecodeCreateUserRequest(body []byte) (CreateUserRequest, error) {
 	return r, nil
 }
 
-// UpdatePermissionsRequest replaces what a user may do: [ident user]
-// [u8 has permissions, u32 length, permissions]. Nil takes every right away.
+// UpdatePermissionsRequest replaces a user's permissions: [ident user][u8 has permissions, u32
+// length, permissions]. Nil revokes all.
 type UpdatePermissionsRequest struct {
 	User        galgo.Identifier
 	Permissions *galgo.Permissions

@@ -18,7 +18,7 @@ import (
 type SessionRef struct {
 	Client   galgo.ClientID
 	Session  uint64
-	Position uint64 // op of the metadata that whoever serves the session must have applied
+	Position uint64 // metadata op that a node must have applied to serve the session
 }
 
 // Append appends the body of the request.
@@ -43,8 +43,8 @@ func DecodeSessionRef(body []byte) (SessionRef, error) {
 	return r, nil
 }
 
-// Routing answers message.poll_routing and consumer_offset.routing: the session that asks,
-// and the node that is to be asked for it, as in ClusterMetadata.
+// Routing is the response to message.poll_routing and consumer_offset.routing: the requesting
+// session, and the node to connect to, encoded as in ClusterMetadata.
 type Routing struct {
 	Session SessionRef
 	Node    ClusterNode

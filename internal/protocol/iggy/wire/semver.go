@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// SemverOf returns the numbers at the front of a version; 0 if there are none.
+// SemverOf parses a version such as 1.2.3-rc.1 into the form of Semver; 0 if it is malformed.
 func SemverOf(version string) uint32 {
 	core, _, _ := strings.Cut(version, "-")
 	parts := strings.Split(core, ".")

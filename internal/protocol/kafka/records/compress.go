@@ -13,7 +13,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// Codec is a compression, by Kafka's number.
+// Codec is a compression codec, numbered as in Kafka.
 type Codec uint8
 
 // The codecs.
@@ -23,12 +23,12 @@ const (
 	Snappy
 	LZ4
 	Zstd
-	AsProduced // of a Style: the one that each batch came with
+	AsProduced // only in a Style: each batch keeps the codec that its producer used
 )
 
 var codecNames = []string{"uncompressed", "gzip", "snappy", "lz4", "zstd"}
 
-// CodecNamed is the codec of a value of compression.type.
+// CodecNamed returns the codec for a value of compression.type.
 func CodecNamed(name string) Codec {
 	if i := slices.Index(codecNames, name); i >= 0 {
 		return Codec(i)
@@ -36,7 +36,8 @@ func CodecNamed(name string) Codec {
 	return AsProduced
 }
 
-// The id of a produced record is its number in the batch, u32 from 1; this mark; the codec that it came with; 8 random bytes.
+// The message id of a produced record consists of its 1-based position in the batch (u32), idMark,
+// the producer's codec (u8), and 8 random bytes.
 const (
 	idMark    = "kfk"
 	atIDMark  = 4
@@ -75,12 +76,12 @@ var (
 	})
 )
 
-// compress fills an empty buffer.
+// compress writes into b, which must be empty.
 func (c Codec) compress(b, plain []byte) []byte {
 	switch c {
 	case Snappy:
 		return s2.EncodeSnappy(b[:cap(b)], plain)
-	case Zstd: // in one piece, so that the frame names its size: some clients guess too low without it
+	case Zstd: // in one call, so that the frame header has the content size; without it some clients allocate too little
 		return zstdWriter().EncodeAll(plain, b)
 	}
 	w := writers[c].Get().(interface {
@@ -95,7 +96,7 @@ func (c Codec) compress(b, plain []byte) []byte {
 	return out.Bytes()
 }
 
-// decompress fills an empty buffer, with at most limit bytes.
+// decompress writes at most limit bytes into b, which must be empty.
 func (c Codec) decompress(b, packed []byte, limit int) (_ []byte, err error) {
 	switch c {
 	case Snappy:
@@ -129,12 +130,13 @@ func inflate[R io.Reader](pool *sync.Pool, reset func(R, io.Reader) error, b, pa
 	return out.Bytes(), nil
 }
 
-// zstdSlack is room for the largest block of zstd, and for what the decoder writes beyond it.
+// zstdSlack is spare capacity for the largest zstd block, and for what the decoder writes beyond
+// it.
 const zstdSlack = 256 << 10
 
-// unzstd decodes in one piece, so that the output serves as the window. A streaming decoder would allocate the window
-// that the header names, which is up to 128 MiB however few records follow. Streamed frames do not name their size, so
-// the buffer grows until the records fit.
+// unzstd decodes in one call, so that the output serves as the window. A streaming decoder would
+// allocate the window that the header declares, up to 128 MiB even for a few records. Frames from
+// streaming encoders do not declare their size, so the buffer grows until the records fit.
 func unzstd(b, packed []byte, limit int) ([]byte, error) {
 	d := zstdReaders.Get().(*zstd.Decoder)
 	defer zstdReaders.Put(d)
@@ -154,10 +156,11 @@ func unzstd(b, packed []byte, limit int) ([]byte, error) {
 	}
 }
 
-// snappyRatioMax is above the best that snappy can do, which is 64 bytes from 3.
+// snappyRatioMax exceeds snappy's best compression ratio, which is 64 bytes from 3.
 const snappyRatioMax = 32
 
-// Java and Sarama frame snappy: this magic, two versions, then blocks behind their lengths. Others write one bare block.
+// Java and Sarama use xerial framing for snappy: this magic, two versions, then length-prefixed
+// blocks. Other clients write a single bare block.
 const (
 	xerialMagic  = "\x82SNAPPY\x00"
 	xerialHeader = 16

@@ -10,23 +10,25 @@ import (
 	"galgo/internal/record"
 )
 
-// Times in ms that a frame holds. An origin time of 0 means that the producer gave none.
+// The range of timestamps, in ms, that a frame can store. An origin time of 0 means that the
+// producer set none.
 const (
 	timeMin = 1
 	timeMax = 253402300799999 // the end of the year 9999
 	spanMax = math.MaxUint32 / 1000
 )
 
-// Decoder makes a batch of produced records in two steps, so that the caller can wait for memory in between. It can
-// be used again.
+// Decoder converts produced records to a batch in two steps, Measure and Build, so that the caller
+// can wait for memory in between. It is reusable.
 type Decoder struct {
 	from           Produced // its records are decompressed
 	size           int
-	oldest, newest int64 // ms: the times that the frames of this batch hold
+	oldest, newest int64 // ms: the range of timestamps that this batch's frames store
 	plain, scratch []byte
 }
 
-// Measure checks all records, and returns how many bytes Build takes: at most limit.
+// Measure validates all records and returns the size of the batch that Build will allocate, at most
+// limit.
 func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 	if p.Codec != None {
 		if d.plain, err = p.Codec.decompress(d.plain[:0], p.records, limit); err != nil {
@@ -59,11 +61,11 @@ func tooLarge(limit int) error {
 	return fmt.Errorf("%w: without compression it takes more than %d bytes; send less at a time, or raise message_bus.max_message_size", ErrTooLarge, limit)
 }
 
-// headersMax bounds key and headers as they are stored. There is always room for a time.
+// headersMax limits the stored size of key and headers. It leaves space for a timestamp header.
 const headersMax = codec.UserHeadersMax - record.TimeSize
 
 func (d *Decoder) measureRecord(r *produced, index int32) error {
-	size := len(r.key) + len(r.headers.rest) // they only grow
+	size := len(r.key) + len(r.headers.rest) // a lower bound of the stored size
 	if size <= headersMax {
 		d.scratch = r.appendHeaders(d.scratch[:0], false)
 		size = len(d.scratch)
@@ -80,8 +82,8 @@ func (d *Decoder) measureRecord(r *produced, index int32) error {
 	return d.from.Bounds.check(r, index, d.from.Codec)
 }
 
-// Build returns what was measured, in memory of its own. The ids of the messages are made of seed and their number.
-// now, in ms, is their origin time if no record has one.
+// Build returns the measured records as a newly allocated batch. Message ids are derived from seed
+// and the record's position. now, in ms, is the origin time if no record has a timestamp.
 func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 	if d.newest == 0 {
 		d.oldest, d.newest = now, now
@@ -106,14 +108,15 @@ func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 // keepMax bounds the buffer that a Decoder keeps for its next use.
 const keepMax = 4 << 20
 
-// Reset lets go of the records.
+// Reset drops the references to the records.
 func (d *Decoder) Reset() {
 	if d.from = (Produced{}); cap(d.plain) > keepMax {
 		d.plain = nil
 	}
 }
 
-// produced is a record whose headers are still to be read. Their cursor is bad if anything in the record is.
+// produced is a record whose headers are not parsed yet. headers.bad is set if any part of the
+// record is malformed.
 type produced struct {
 	size       int
 	time       int64
@@ -140,7 +143,7 @@ func (r *produced) appendHeaders(b []byte, timed bool) []byte {
 	return w.Bytes
 }
 
-// cursor reads the fields of records. Once it is bad, what it returns means nothing.
+// cursor reads the fields of records. Once bad is set, its results are meaningless.
 type cursor struct {
 	rest []byte
 	bad  bool
@@ -151,7 +154,7 @@ func (c *cursor) record(baseTime int64, index int32) produced {
 	if len(body) == 0 {
 		return produced{headers: cursor{bad: true}}
 	}
-	in := cursor{rest: body[1:]} // the attributes of a record are not in use
+	in := cursor{rest: body[1:]} // skips the record's attributes, which are unused
 	r := produced{size: len(body), time: baseTime + in.number()}
 	if in.number() != int64(index) {
 		in.bad = true
@@ -171,7 +174,7 @@ func (c *cursor) number() int64 {
 	return v
 }
 
-// bytes is nil for null.
+// bytes returns nil for null.
 func (c *cursor) bytes() (b []byte) {
 	switch n := c.number(); {
 	case n < -1 || n > int64(len(c.rest)):

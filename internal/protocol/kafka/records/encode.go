@@ -10,22 +10,22 @@ import (
 	"galgo/internal/record"
 )
 
-// Style is how a topic shows its messages.
+// Style holds the topic settings that affect how messages are encoded as records.
 type Style struct {
 	Codec      Codec
 	AppendTime bool  // records have the server's time, not the producer's
 	Base       int64 // is added to all offsets
 }
 
-// joinBelow is the size up to which stored batches are joined before they are compressed.
+// joinBelow is the size up to which stored batches are merged before compression.
 const joinBelow = 64 << 10
 
-// Encoder shows the chunks of a poll as records. It can be used again.
+// Encoder converts the chunks of a poll to Kafka record batches. It is reusable.
 type Encoder struct {
 	record  record.Record
 	scratch []byte
 
-	// Of the record batch that is being written.
+	// State of the record batch being written.
 	base, count       int64
 	baseTime, maxTime int64
 }
@@ -67,7 +67,7 @@ func (e *Encoder) appendStored(b []byte, chunks [][]byte, s Style) (_ []byte, re
 	return b, rest
 }
 
-// Times tells offset and time of each message, as Append would write them.
+// Times calls visit with the offset and timestamp of each message, as Append would encode them.
 func (e *Encoder) Times(chunks [][]byte, s Style, visit func(offset, time int64)) {
 	for len(chunks) > 0 {
 		header, frames, rest := batch.CutChunks(chunks)
@@ -111,7 +111,8 @@ func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
 	return b
 }
 
-// seal writes the header. There are no leader epochs, and segments do not keep who produced a batch: all are -1.
+// writeHeader writes the header of a record batch. Leader epoch, producer id, producer epoch and
+// sequence are -1: galgo has no leader epochs, and segments do not store the producer.
 func (e *Encoder) seal(b []byte, s Style) {
 	attributes := uint16(s.Codec)
 	if s.AppendTime {

@@ -1,10 +1,5 @@
-// Package records translates between Kafka's record batches of format 2 and galgo's batches, without an allocation for
-// each record.
-//
-//	header.go    the header of a record batch, and what can be wrong with it
-//	decode.go    from a producer's records to a batch
-//	encode.go    from stored batches to what a consumer fetches
-//	compress.go  the four codecs
+// Package records converts between Kafka's record batches (magic 2) and galgo's batches, with all
+// four compression codecs and without an allocation per record.
 package records
 
 import (
@@ -28,10 +23,10 @@ func invalid(format string, args ...any) error {
 
 // Positions in the header, which is big-endian. The base offset is at 0.
 const (
-	atLength      = 8 // of all from atLeaderEpoch on
+	atLength      = 8 // counts the bytes from atLeaderEpoch on
 	atLeaderEpoch = 12
 	atMagic       = 16
-	atCRC         = 17 // of all from atAttributes on
+	atCRC         = 17 // covers the bytes from atAttributes on
 	atAttributes  = 21
 	atLastDelta   = 23
 	atBaseTime    = 27
@@ -58,7 +53,7 @@ var (
 
 // Produced is a record batch that a producer has sent.
 type Produced struct {
-	Producer int64 // negative: it is not idempotent
+	Producer int64 // negative if the producer is not idempotent
 	Epoch    int16
 	Sequence int32
 	Count    int32
@@ -69,14 +64,14 @@ type Produced struct {
 	records  []byte
 }
 
-// Bounds are what a topic asks of each record. The zero value asks nothing.
+// Bounds are a topic's limits for each record. The zero value sets no limits.
 type Bounds struct {
 	Timed            bool
 	Earliest, Latest int64 // ms, if Timed
-	Size             int   // of a record in a compressed batch; 0: any
+	Size             int   // maximum for a record in a compressed batch; 0 is unlimited
 }
 
-// noTime is the time of a record whose producer has given none.
+// noTime is the timestamp of a record whose producer set none.
 const noTime = -1
 
 func (b *Bounds) check(r *produced, index int32, codec Codec) error {
@@ -92,7 +87,8 @@ func (b *Bounds) check(r *produced, index int32, codec Codec) error {
 	return nil
 }
 
-// Parse checks header and checksum of exactly one batch. With an error it returns as much as it could read.
+// Parse validates the header and checksum of exactly one batch. On error it still returns the
+// fields that it could read.
 func Parse(b []byte) (Produced, error) {
 	switch {
 	case len(b) > atMagic && b[atMagic] != magic:
