@@ -23,14 +23,14 @@ const (
 	idempotencyHeader = "Idempotency-Key"
 	idempotencyKeyMax = 255
 
-	keyedLife  = 24 * time.Hour
-	untoldLife = time.Minute
+	keyedTTL          = 24 * time.Hour
+	unacknowledgedTTL = time.Minute
 	// cacheWeightMax limits each of the two caches, counted in writes plus the partitions that they
 	// went to.
-	shelfWeightMax = 1 << 16
+	cacheWeightMax = 1 << 16
 	// retryRounds limits the broker's retry periods that are spent on a write with an unknown
 	// outcome.
-	openRounds = 3
+	retryRounds = 3
 )
 
 type digest [16]byte
@@ -42,62 +42,62 @@ func digestOf(format string, args ...any) digest {
 
 // attempt is the state of one write across all its retries. One request at a time owns it.
 type attempt struct {
-	name  digest // the key under which a retry finds the attempt
-	sum   digest // of the request
-	user  uint32
-	keyed bool
-	open  bool // a try may have taken effect
+	name           digest // the key under which a retry finds the attempt
+	sum            digest // of the request
+	user           uint32
+	keyed          bool
+	outcomeUnknown bool // a try may have taken effect
 
 	send   sending
 	change changing
 	polled polledRange
 
 	// The context of the owning request, and a channel that is closed when that request ends.
-	carrier context.Context
-	ended   chan struct{}
+	owner context.Context
+	ended chan struct{}
 
-	answer []byte // see RunOnce
+	response []byte // see RunOnce
 
 	expires time.Time
 }
 
-func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.answer)/answerWeight }
+func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.response)/responseWeight }
 
 // hadEffect reports whether an unrecognised retry could apply something twice.
 func (a *attempt) hadEffect() bool {
-	return a.open || a.change.session != nil || a.polled.count > 0 || a.send.storedAny() || a.answer != nil
+	return a.outcomeUnknown || a.change.session != nil || a.polled.count > 0 || a.send.storedAny() || a.response != nil
 }
 
 // attempts holds the writes whose retries this node recognises.
 type attempts struct {
-	mu            sync.Mutex
-	keyed, untold shelf
-	running       map[digest][]*attempt // owned by a request in progress
+	mu                    sync.Mutex
+	keyed, unacknowledged attemptCache
+	running               map[digest][]*attempt // owned by a request in progress
 }
 
 // acquire returns the earlier attempt that a retries, or else a itself. If the original request is
 // still running, it returns a channel to wait on. It returns neither if a different request is
 // running under the same key.
-func (t *attempts) claim(ctx context.Context, a *attempt) (_ *attempt, taken <-chan struct{}) {
+func (t *attempts) acquire(ctx context.Context, a *attempt) (_ *attempt, taken <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, other := range t.running[a.name] {
 		switch {
 		case other.sum != a.sum:
 			return nil, nil
-		case a.keyed || other.carrier.Err() != nil:
+		case a.keyed || other.owner.Err() != nil:
 			return nil, other.ended
 		}
 	}
-	from := &t.untold
+	from := &t.unacknowledged
 	if a.keyed {
 		from = &t.keyed
 	}
-	from.trim()
+	from.expire()
 	if earlier := from.take(a.name); earlier != nil {
 		a = earlier
 	}
-	a.carrier, a.ended = ctx, make(chan struct{})
+	a.owner, a.ended = ctx, make(chan struct{})
 	if t.running == nil {
 		t.running = map[digest][]*attempt{}
 	}
@@ -106,21 +106,21 @@ func (t *attempts) claim(ctx context.Context, a *attempt) (_ *attempt, taken <-c
 }
 
 // release ends a request's ownership, and reports whether the attempt is cached for a retry.
-func (t *attempts) settle(a *attempt, told bool) (kept bool) {
+func (t *attempts) release(a *attempt, acknowledged bool) (kept bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	close(a.ended)
-	a.carrier, a.ended = nil, nil
+	a.owner, a.ended = nil, nil
 	if t.running[a.name] = slices.DeleteFunc(t.running[a.name], func(other *attempt) bool { return other == a }); len(t.running[a.name]) == 0 {
 		delete(t.running, a.name)
 	}
 	switch {
-	case !a.hadEffect() || told && !a.keyed:
+	case !a.hadEffect() || acknowledged && !a.keyed:
 		return false
 	case a.keyed:
-		t.keyed.put(a, keyedLife)
+		t.keyed.put(a, keyedTTL)
 	default:
-		t.untold.put(a, untoldLife)
+		t.unacknowledged.put(a, unacknowledgedTTL)
 	}
 	return true
 }
@@ -141,7 +141,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 	}
 	for {
 		var taken <-chan struct{}
-		if r.attempt, taken = r.Server.attempts.claim(r.Context(), a); taken == nil {
+		if r.attempt, taken = r.Server.attempts.acquire(r.Context(), a); taken == nil {
 			break
 		}
 		select {
@@ -164,7 +164,7 @@ func keyReused() *Error {
 
 // outcomeUnknown replaces the error of a retry when an earlier try may have taken effect. Clients
 // take a 4xx to mean that nothing was done.
-func (r *Request) stillOpen(refusal error) *Error {
+func (r *Request) outcomeUnknown(refusal error) *Error {
 	e := r.refusal(galgo.CodeTransientNotCommitted, "")
 	e.Reason += "; its repeat was refused: " + r.asError(refusal).Reason
 	return e.Advise("look whether it has taken effect before you send it again")
@@ -186,9 +186,9 @@ func (r *Request) acknowledge() bool {
 }
 
 // endAttempt caches the attempt for a retry, or frees its resources.
-func (r *Request) endAttempt(told bool) {
+func (r *Request) endAttempt(acknowledged bool) {
 	a := r.attempt
-	if r.attempt = nil; a == nil || r.Server.attempts.settle(a, told) {
+	if r.attempt = nil; a == nil || r.Server.attempts.release(a, acknowledged) {
 		return
 	}
 	if a.change.session != nil {
@@ -213,13 +213,13 @@ func (a *attempt) key() string {
 // retryWrite runs a write that the node deduplicates, and retries it while the code is retriable.
 // It never reports "not accepted" if any try, even one of an earlier request, may have taken
 // effect.
-func (r *Request) persist(write func() galgo.Code) galgo.Code {
+func (r *Request) retryWrite(write func() galgo.Code) galgo.Code {
 	a := r.attempt
-	for range openRounds {
+	for range retryRounds {
 		r.Conn.Begin()
 		code := r.Conn.Insist(r.Context(), func() galgo.Code {
 			code := write()
-			a.open = a.open || code == galgo.CodeTransientNotCommitted
+			a.outcomeUnknown = a.outcomeUnknown || code == galgo.CodeTransientNotCommitted
 			return code
 		})
 		if !code.Retriable() || !a.hadEffect() {

@@ -82,7 +82,7 @@ func TestASendThatComesAgainAfterAnOpenOutcome(t *testing.T) {
 }
 
 func TestASendThatComesAgainAfterALostConnection(t *testing.T) {
-	for pause, want := range map[time.Duration]uint64{untoldLife / 2: 1, untoldLife: 2} {
+	for pause, want := range map[time.Duration]uint64{unacknowledgedTTL / 2: 1, unacknowledgedTTL: 2} {
 		inRig(t, func(r *rig) {
 			r.answerSends(galgo.CodeTransientNotCommitted, always)
 			ctx, cancel := context.WithTimeout(r.Context(), time.Second)
@@ -176,11 +176,11 @@ func TestStatusesThatClientsWouldMisread(t *testing.T) {
 }
 
 func TestAShelfIsBounded(t *testing.T) {
-	var s shelf
-	for i := range shelfWeightMax {
+	var s attemptCache
+	for i := range cacheWeightMax {
 		s.put(&attempt{name: digestOf("%d", i), send: sending{parts: make([]sentPart, 3)}}, time.Hour)
 	}
-	if len(s.byName) != shelfWeightMax/4 || s.take(digestOf("%d", shelfWeightMax-1)) == nil {
-		t.Errorf("%d attempts are kept, want the newest %d", len(s.byName), shelfWeightMax/4)
+	if len(s.byName) != cacheWeightMax/4 || s.take(digestOf("%d", cacheWeightMax-1)) == nil {
+		t.Errorf("%d attempts are kept, want the newest %d", len(s.byName), cacheWeightMax/4)
 	}
 }

@@ -71,7 +71,7 @@ func (r *Request) stillSignedIn() (holds bool) {
 	case r.Session == nil || op == r.checkedAt:
 		return true
 	case r.token != nil:
-		_, code := r.Conn.Redeem(r.Context(), &r.token.ticket)
+		_, code := r.Conn.Redeem(r.Context(), &r.token.verified)
 		holds = code == galgo.CodeOK
 	default:
 		_, holds = r.Conn.Ticket(&r.Who, "") // avoids hashing the password again
@@ -197,10 +197,10 @@ func (r *Request) Renew(token string) (Login, error) {
 	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
-	if r.token == nil || !r.Conn.Renewable(&r.token.ticket) {
+	if r.token == nil || !r.Conn.Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer, or of a login with an access token that is gone")
 	}
-	ticket := r.token.ticket
+	ticket := r.token.verified
 	ticket.Op = max(ticket.Op, checkedAt) // this login may have changed the password since it began
 	return r.sign(&ticket)
 }
@@ -208,7 +208,7 @@ func (r *Request) Renew(token string) (Login, error) {
 // DeleteToken deletes an access token. That ends the logins made with it, except the caller's.
 func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 	if r.token != nil {
-		keep := func() galgo.Code { return r.Conn.KeepWithoutToken(r.Context(), &r.Who, &r.token.ticket, req.Name) }
+		keep := func() galgo.Code { return r.Conn.KeepWithoutToken(r.Context(), &r.Who, &r.token.verified, req.Name) }
 		if code := r.Conn.Insist(r.Context(), keep); code != galgo.CodeOK {
 			return r.Refusal(galgo.CodeTransientNotAccepted)
 		}
@@ -221,14 +221,14 @@ func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 func (r *Request) ChangePassword(user galgo.Identifier, current, next string) error {
 	var op uint64
 	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
-		answer := r.Conn.ChangePassword(r.Context(), s, once, user, current, next)
-		op = answer.Op
-		return answer
+		result := r.Conn.ChangePassword(r.Context(), s, once, user, current, next)
+		op = result.Op
+		return result
 	})
 	if err == nil && r.token != nil {
 		// The password has changed even if this fails. The client then has to sign in again.
 		r.Conn.Begin()
-		r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Keep(r.Context(), &r.token.ticket, op) })
+		r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Keep(r.Context(), &r.token.verified, op) })
 	}
 	return err
 }
@@ -239,7 +239,7 @@ func (r *Request) SignOut() error {
 		return nil
 	}
 	// Try would reject the retry of a try that has already ended the login.
-	code := r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.ticket) })
+	code := r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.verified) })
 	if code == galgo.CodeOK {
 		r.Server.tokens.signedOut.add(r.token.ID)
 	}

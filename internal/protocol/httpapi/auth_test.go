@@ -192,11 +192,11 @@ func TestTokensOfATrustedIssuer(t *testing.T) {
 		if p.fetches != 1 {
 			t.Errorf("%d fetches at one time", p.fetches)
 		}
-		time.Sleep(keySetLife)
+		time.Sleep(keySetTTL)
 		old.want(401, me, "")
 		p.down = true
 		next.want(200, me, "")
-		time.Sleep(keySetLife)
+		time.Sleep(keySetTTL)
 		next.want(503, me, "")
 	}, func(c *config.Config) {
 		c.HTTP.JWT.TrustedIssuers = []config.TrustedIssuer{{Issuer: "idp", Audience: "galgo", JWKSURL: "https://idp.example/keys", UserID: 1}}

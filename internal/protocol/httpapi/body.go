@@ -87,7 +87,7 @@ func (r *Request) reserveBody(limit int64) (ok bool) {
 	if size <= shortBody {
 		return true
 	}
-	r.Unburden()
+	r.ReleaseMemory()
 	ctx, cancel := context.WithTimeout(r.Context(), budgetWait)
 	defer cancel()
 	r.body.charge, ok = r.Conn.Acquire(ctx, size*bodyCopies)
@@ -96,7 +96,7 @@ func (r *Request) reserveBody(limit int64) (ok bool) {
 
 func tooLarge(limit int64) *Error {
 	e := Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %v", config.ByteSize(limit))
-	e.Word = "payload_too_large"
+	e.CodeName = "payload_too_large"
 	return e.Advise("send less at a time; http.max_request_size sets the limit for those who have signed in")
 }
 

@@ -9,7 +9,7 @@ func (r *Request) ReserveGrowth(n int) error {
 		return nil
 	}
 	want, ok := r.body.charge+int64(n), false
-	r.Unburden()
+	r.ReleaseMemory()
 	ctx, cancel := context.WithTimeout(r.Context(), budgetWait)
 	defer cancel()
 	if r.body.charge, ok = r.Conn.Acquire(ctx, want); !ok {

@@ -9,10 +9,10 @@ import (
 
 // changing is the state of an attempt that changes the metadata.
 type changing struct {
-	key      string // generated if the request has no Idempotency-Key
-	session  *broker.Session
-	entry    uint64 // the client table entry under which the change may have run
-	answered bool   // the change has committed and returned a result
+	key       string // generated if the request has no Idempotency-Key
+	session   *broker.Session
+	entry     uint64 // the client table entry under which the change may have run
+	committed bool   // the change has committed and returned a result
 }
 
 // Change runs a metadata change once, however often the request is retried, and returns the payload
@@ -30,19 +30,19 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Res
 	if err != nil {
 		return nil, err
 	}
-	var answer metadata.Response
-	code := r.persist(func() galgo.Code {
-		answer = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Response {
+	var result metadata.Response
+	code := r.retryWrite(func() galgo.Code {
+		result = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Response {
 			if a.change.session = s; !r.stillSignedIn() {
 				return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
 			}
 			return a.change.try(once, run)
 		})
-		return answer.Code
+		return result.Code
 	})
-	payload, err := r.resultOf(&answer, code)
-	if err != nil && a.change.entry != 0 && !a.change.answered && !code.Retriable() {
-		return nil, r.stillOpen(err)
+	payload, err := r.resultOf(&result, code)
+	if err != nil && a.change.entry != 0 && !a.change.committed && !code.Retriable() {
+		return nil, r.outcomeUnknown(err)
 	}
 	return payload, err
 }
@@ -52,21 +52,21 @@ func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repe
 	if c.entry != 0 && c.entry != once.Entry {
 		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
 	}
-	answer := run(c.session, once)
-	if c.answered = c.answered || answer.Outcome == metadata.OutcomeReply; c.answered || answer.Code == galgo.CodeTransientNotCommitted {
+	result := run(c.session, once)
+	if c.committed = c.committed || result.Outcome == metadata.OutcomeReply; c.committed || result.Code == galgo.CodeTransientNotCommitted {
 		c.entry = once.Entry
 	}
-	return answer
+	return result
 }
 
-func (r *Request) resultOf(answer *metadata.Response, code galgo.Code) ([]byte, error) {
-	switch answer.Outcome {
+func (r *Request) resultOf(result *metadata.Response, code galgo.Code) ([]byte, error) {
+	switch result.Outcome {
 	case metadata.OutcomeEvict:
 		return nil, loginEnded()
 	case metadata.OutcomeDrop:
 		return nil, keyReused()
 	case metadata.OutcomeReply:
-		code, payload, err := schema.SplitResult(answer.Body)
+		code, payload, err := schema.SplitResult(result.Body)
 		if err != nil {
 			return nil, err
 		}

@@ -15,11 +15,11 @@ import (
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
 type Error struct {
-	ID     uint32 `json:"id"`     // Code, or Status if there is none
-	Word   string `json:"code"`   // the name of ID, in snake_case
-	Reason string `json:"reason"` // what is wrong, and with which resource
-	Field  string `json:"field"`  // the request field at fault, if any
-	Next   string `json:"next"`   // what to do
+	ID       uint32 `json:"id"`     // Code, or Status if there is none
+	CodeName string `json:"code"`   // the name of ID, in snake_case
+	Reason   string `json:"reason"` // what is wrong, and with which resource
+	Field    string `json:"field"`  // the request field at fault, if any
+	Next     string `json:"next"`   // what to do
 
 	Status int        `json:"-"`
 	Code   galgo.Code `json:"-"` // 0 for an error of HTTP itself
@@ -40,7 +40,7 @@ const reasonMax = 1000
 func Refuse(status int, format string, args ...any) *Error {
 	word := strings.ReplaceAll(strings.ToLower(http.StatusText(status)), " ", "_")
 	reason := fmt.Sprintf("%.*s", reasonMax, fmt.Sprintf(format, args...))
-	return &Error{ID: uint32(status), Word: word, Reason: reason, Next: "correct the request", Status: status}
+	return &Error{ID: uint32(status), CodeName: word, Reason: reason, Next: "correct the request", Status: status}
 }
 
 // Invalid returns the 400 error for a field or a parameter.
@@ -55,7 +55,7 @@ var wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 // Coded returns the error for a broker code.
 func Coded(code galgo.Code, format string, args ...any) *Error {
 	e, m := Refuse(statusOf(code), format, args...), meanings[code]
-	e.Code, e.ID, e.Word = code, uint32(code), strings.ToLower(wordStart.ReplaceAllString(code.String(), "${1}_$2"))
+	e.Code, e.ID, e.CodeName = code, uint32(code), strings.ToLower(wordStart.ReplaceAllString(code.String(), "${1}_$2"))
 	e.Field, e.Next = m.field, cmp.Or(m.next, e.Next)
 	return e
 }
@@ -164,7 +164,7 @@ func (r *Request) asError(err error) *Error {
 	if e, ok := errors.AsType[*galgo.Error](err); ok {
 		return r.refusal(e.Code, e.Detail)
 	}
-	if r.answering || r.Context().Err() != nil {
+	if r.responding || r.Context().Err() != nil {
 		return r.refusal(galgo.CodeDisconnected, "")
 	}
 	r.Server.Log.Error("a route failed", "route", r.Pattern, "err", err)

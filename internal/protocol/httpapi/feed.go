@@ -75,7 +75,7 @@ func (f *Feed) setOpen(open bool) {
 // Serve responds with status 200 and the feeder's output. The route must return after it. The feed
 // may outlive the route; the server ends it and waits for it at shutdown.
 func (f *Feed) Serve(r *Request, contentType string, feeder Feeder) {
-	r.Unburden()
+	r.ReleaseMemory()
 	r.w.Header().Set("Content-Type", contentType)
 	r.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
 	f.route = Route{Pattern: r.Pattern, Open: true, Serve: feeder.Step}
@@ -134,7 +134,7 @@ func (r *Request) takeConnection() net.Conn {
 		r.Server.serving.Release(1)
 		return nil
 	}
-	r.answering = true
+	r.responding = true
 	_ = conn.SetWriteDeadline(time.Now().Add(StallTime))
 	if _, err := head.WriteTo(conn); err != nil {
 		conn.Close()

@@ -48,8 +48,8 @@ func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, 
 	}
 	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()
-	places := semaphore.NewWeighted(connectionsMax)
-	err := server.Serve(limitTo(l, places))
+	slots := semaphore.NewWeighted(connectionsMax)
+	err := server.Serve(limitTo(l, slots))
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
@@ -63,13 +63,13 @@ func handler(h Health, metrics http.Handler) http.Handler {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), requestTime/2)
 			defer cancel()
-			answer(w, ask(ctx))
+			writeStatus(w, ask(ctx))
 		})
 	}
 	return mux
 }
 
-func answer(w http.ResponseWriter, s Status) {
+func writeStatus(w http.ResponseWriter, s Status) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	if !s.OK {

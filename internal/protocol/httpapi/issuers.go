@@ -23,7 +23,7 @@ const (
 	keySetMax   = 1 << 20
 	keySetTime  = 5 * time.Second  // for a fetch
 	keySetPause = 10 * time.Second // between fetches: anybody can send a token that names an unknown key
-	keySetLife  = 10 * time.Minute // after this time, a key that the issuer has withdrawn is rejected
+	keySetTTL   = 10 * time.Minute // after this time, a key that the issuer has withdrawn is rejected
 )
 
 var issuerAlgorithms = []jose.SignatureAlgorithm{
@@ -70,7 +70,7 @@ func (r *Request) verifyForeign(token *jwt.JSONWebToken, c *claims) error {
 	return nil
 }
 
-func (s *keySet) isRecent() bool { return s != nil && time.Since(s.fetched) < keySetLife }
+func (s *keySet) isRecent() bool { return s != nil && time.Since(s.fetched) < keySetTTL }
 
 func (s *keySet) verifies(token *jwt.JSONWebToken) bool {
 	return s.isRecent() && slices.ContainsFunc(s.keys, func(k jose.JSONWebKey) bool {
@@ -102,16 +102,16 @@ func fetchKeys(ctx context.Context, address string) (*keySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, err := keyClient.Do(request)
+	response, err := keyClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("status %s, want 200", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("status %s, want 200", response.Status)
 	}
 	var listed struct{ Keys []json.RawMessage }
-	if err := json.NewDecoder(io.LimitReader(answer.Body, keySetMax)).Decode(&listed); err != nil {
+	if err := json.NewDecoder(io.LimitReader(response.Body, keySetMax)).Decode(&listed); err != nil {
 		return nil, fmt.Errorf("no JSON Web Key Set of at most %d bytes: %w", keySetMax, err)
 	}
 	set := &keySet{fetched: time.Now()}

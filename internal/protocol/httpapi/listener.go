@@ -24,7 +24,7 @@ func (l *limited) Accept() (net.Conn, error) {
 		}
 		leave := l.enter(c)
 		if leave != nil {
-			return &placed{Conn: c, leave: leave}, nil
+			return &slotConn{Conn: c, leave: leave}, nil
 		}
 		c.Close()
 	}
@@ -53,21 +53,21 @@ func limitTo(l net.Listener, slots *semaphore.Weighted) net.Listener {
 	}}
 }
 
-// placed is a connection that frees its place when it is closed for the first time.
-type placed struct {
+// slotConn is a connection that frees its place when it is closed for the first time.
+type slotConn struct {
 	net.Conn
 	left  sync.Once
 	leave func()
 }
 
-func (p *placed) Close() error {
+func (p *slotConn) Close() error {
 	defer p.left.Do(p.leave)
 	return p.Conn.Close()
 }
 
 // CloseWrite lets net/http end a connection in order after it has refused a long body. A plain close would reset the
 // connection, and the client could lose the refusal.
-func (p *placed) CloseWrite() error {
+func (p *slotConn) CloseWrite() error {
 	if tcp, ok := p.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()
 	}

@@ -17,7 +17,7 @@ type polledRange struct {
 // A poll with auto commit is a write: its retry gets the same messages as the first request, not
 // the following ones.
 func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
-	r.Unburden()
+	r.ReleaseMemory()
 	if p.Commit {
 		a, err := r.beginAttempt()
 		if err != nil {

@@ -20,16 +20,16 @@ type Request struct {
 	// Client is the client software, as given at login.
 	Client Client
 
-	w         http.ResponseWriter
-	answering bool
-	status    int     // of the response, for its trace
-	token     *claims // nil unless the credentials are a login token
-	checkedAt uint64  // metadata op at which the credentials were last valid
-	withheld  bool    // an error was written instead of the route's response
-	body      body
-	attempt   *attempt
-	query     *broker.Query
-	messages  *broker.Messages
+	w          http.ResponseWriter
+	responding bool
+	status     int     // of the response, for its trace
+	token      *claims // nil unless the credentials are a login token
+	checkedAt  uint64  // metadata op at which the credentials were last valid
+	withheld   bool    // an error was written instead of the route's response
+	body       body
+	attempt    *attempt
+	query      *broker.Query
+	messages   *broker.Messages
 }
 
 // Identifier parses a path wildcard: digits are an id, anything else is a name.
@@ -72,7 +72,7 @@ func (r *Request) Try(call func() galgo.Code) galgo.Code {
 // request. The query holds part of the memory budget until the next Query, Poll or ReleaseMemory,
 // or the end of the route.
 func (r *Request) Query() (*broker.Query, error) {
-	r.Unburden()
+	r.ReleaseMemory()
 	code := r.Try(func() (code galgo.Code) {
 		if !r.Conn.Refresh(r.Context()) {
 			return galgo.CodeTransientNotAccepted
@@ -89,7 +89,7 @@ func (r *Request) Query() (*broker.Query, error) {
 // ReleaseMemory returns the request's reservations to the memory budget: those of the last query,
 // the last polled messages and the body. A request must hold none while it waits for more, or two
 // requests could deadlock.
-func (r *Request) Unburden() {
+func (r *Request) ReleaseMemory() {
 	if r.query != nil {
 		r.query.Done()
 	}
@@ -101,7 +101,7 @@ func (r *Request) Unburden() {
 }
 
 func (r *Request) release() {
-	r.Unburden()
+	r.ReleaseMemory()
 	r.body.recycle()
 }
 

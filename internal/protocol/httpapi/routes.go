@@ -104,11 +104,11 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	if refusal != nil && refusal.Status >= http.StatusInternalServerError {
 		r.endAttempt(false) // before the error is sent, because the retry may follow at once
 	}
-	cut := refusal != nil && r.answering
+	cut := refusal != nil && r.responding
 	if refusal != nil && !cut {
-		told := r.Client.adapt(refusal)
-		r.status = told.Status
-		writeError(w, told)
+		adapted := r.Client.adapt(refusal)
+		r.status = adapted.Status
+		writeError(w, adapted)
 	}
 	r.count(route, begun, code)
 	if r.attempt != nil {

@@ -42,8 +42,8 @@ type sending struct {
 
 type sentPart struct {
 	Stored
-	done bool
-	open bool // a try may have stored it
+	done           bool
+	outcomeUnknown bool // a try may have stored it
 }
 
 func (s *sending) storedAny() bool {
@@ -95,12 +95,12 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uin
 	if a.send.parts != nil {
 		parts = split(a.send.partitions)
 	} else if code := r.Try(func() (code galgo.Code) {
-		parts, code = r.placeParts(stream, topic, split)
+		parts, code = r.assignParts(stream, topic, split)
 		return code
 	}); code != galgo.CodeOK {
 		return nil, r.Refusal(code)
 	}
-	code := r.persist(func() (code galgo.Code) {
+	code := r.retryWrite(func() (code galgo.Code) {
 		code, err = r.sendParts(parts)
 		return code
 	})
@@ -126,8 +126,8 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	if code == partition.KeyReused {
 		e = keyReused()
 	}
-	if !code.Retriable() && slices.ContainsFunc(r.attempt.send.parts, func(p sentPart) bool { return p.open }) {
-		e = r.stillOpen(e)
+	if !code.Retriable() && slices.ContainsFunc(r.attempt.send.parts, func(p sentPart) bool { return p.outcomeUnknown }) {
+		e = r.outcomeUnknown(e)
 	}
 	if len(stored) > 0 {
 		e.Reason += "; stored are the messages for the partitions"
@@ -139,7 +139,7 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 }
 
 // assignParts checks the permission, and chooses the partitions and request numbers of a new send.
-func (r *Request) placeParts(stream, topic galgo.Identifier, split func(uint32) []Part) ([]Part, galgo.Code) {
+func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32) []Part) ([]Part, galgo.Code) {
 	to, code := r.Conn.Destination(r.Session, stream, topic, galgo.Balanced())
 	if code != galgo.CodeOK {
 		return nil, code
@@ -192,7 +192,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 	if !r.stillSignedIn() {
 		return galgo.CodeUnauthenticated, nil
 	}
-	replies, ok := r.handOver(batches)
+	replies, ok := r.submit(batches)
 	if !ok {
 		replies = slices.Repeat([]partition.SendReply{{Code: galgo.CodeTransientNotCommitted}}, len(parts))
 	}
@@ -206,11 +206,11 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 		switch {
 		case p.done:
 		case reply.Code == galgo.CodeOK:
-			p.Base, p.done, p.open = reply.Base, true, false
+			p.Base, p.done, p.outcomeUnknown = reply.Base, true, false
 		case reply.Code == galgo.CodeTransientNotCommitted, reply.Code == galgo.CodeRequestAlreadyApplied:
-			p.open = true
+			p.outcomeUnknown = true
 		case reply.Code == galgo.CodePartitionNotFound:
-			p.open = false // anything that the partition stored was deleted with it
+			p.outcomeUnknown = false // anything that the partition stored was deleted with it
 		}
 		if !p.done && worst != galgo.CodeTransientNotCommitted {
 			worst = reply.Code
@@ -220,7 +220,7 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 }
 
 // submit passes the non-nil batches to the node, and waits for all replies.
-func (r *Request) handOver(batches []batch.Batch) ([]partition.SendReply, bool) {
+func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
 	s, conn, charge := &r.attempt.send, r.Conn, r.body.charge
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
 	replies, ok := broker.Ask(r.Context(), conn, func(done func([]partition.SendReply)) {

@@ -39,7 +39,7 @@ func TestRefusalsNameThingCodeAndNextStep(t *testing.T) {
 		} {
 			var e Error
 			err := json.Unmarshal([]byte(r.want(tt.status, tt.line, tt.body, tt.header)), &e)
-			if got := fmt.Sprint(e.ID, " ", e.Word, " ", &e); err != nil || e.Next == "" || !strings.Contains(got, tt.want) {
+			if got := fmt.Sprint(e.ID, " ", e.CodeName, " ", &e); err != nil || e.Next == "" || !strings.Contains(got, tt.want) {
 				t.Errorf("%s: got %s (%v), want %s", tt.line, got, err, tt.want)
 			}
 		}

@@ -22,7 +22,7 @@ import (
 )
 
 // longestExpiry is the lifetime of a token that should never expire.
-const longestLife = 1e9 * time.Second
+const longestExpiry = 1e9 * time.Second
 
 // tokens holds the keys for login tokens.
 type tokens struct {
@@ -102,17 +102,17 @@ type claims struct {
 		Client
 	} `json:"galgo"`
 
-	text   string
-	ticket broker.Ticket
-	issuer *issuer // nil for a login token
+	text     string
+	verified broker.Ticket
+	issuer   *issuer // nil for a login token
 }
 
 func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
 	t, now := r.Server.tokens, time.Now()
-	life := time.Duration(min(t.Expiry, config.Expiry(longestLife.Microseconds()))) * time.Microsecond
+	lifetime := time.Duration(min(t.Expiry, config.Expiry(longestExpiry.Microseconds()))) * time.Microsecond
 	c := claims{Claims: jwt.Claims{
 		ID: ticket.ID, Subject: strconv.FormatUint(uint64(ticket.Actor.User), 10), Issuer: t.Issuer, Audience: jwt.Audience{t.Audience},
-		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(life)),
+		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(lifetime)),
 	}}
 	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = ticket.Actor.Born, ticket.Op, ticket.TokenOp, r.Client
 	c.Login.Nonce = rand.Text()[:12]
@@ -152,7 +152,7 @@ func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
 	}
 	r.token, r.Client = c, c.Login.Client
 	code := r.Try(func() (code galgo.Code) {
-		who, code = r.Conn.Redeem(r.Context(), &c.ticket)
+		who, code = r.Conn.Redeem(r.Context(), &c.verified)
 		return code
 	})
 	if code == galgo.CodeUnauthenticated || r.Server.tokens.signedOut.has(c.ID) {
@@ -194,7 +194,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	t := r.Server.tokens
 	user, err := strconv.ParseUint(c.Subject, 10, 32)
 	digest := sha512.Sum512_256([]byte(c.text))
-	c.ticket = broker.Ticket{
+	c.verified = broker.Ticket{
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
 	}
 	switch {
@@ -206,7 +206,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	case len(t.keys) == 0 && r.Server.Broker.AppliedOp() < c.Login.Op && !r.Conn.Refresh(r.Context()):
 		return busy() // this node may not know the key yet
 	case slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
-	case len(t.keys) == 0 && r.Conn.IsKept(r.Context(), &c.ticket):
+	case len(t.keys) == 0 && r.Conn.IsKept(r.Context(), &c.verified):
 		// The key has changed with the password. The digest proves that exactly this token was
 		// verified before.
 	default:

@@ -19,19 +19,19 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 		}
 		return
 	}
-	answer, ok := c.change(ctx, r)
+	result, ok := c.change(ctx, r)
 	if !ok {
 		return
 	}
-	switch answer.Outcome {
+	switch result.Outcome {
 	case metadata.OutcomeReply:
-		c.answerCommitted(r, &answer)
+		c.respondCommitted(r, &result)
 	case metadata.OutcomeStatus:
-		c.refuse(r, answer.Code)
+		c.refuse(r, result.Code)
 	case metadata.OutcomeResult:
-		c.reject(r, answer.Code)
+		c.reject(r, result.Code)
 	case metadata.OutcomeEvict:
-		c.refuseSession(r, r.session.Client, wire.EvictionReason(answer.Reason))
+		c.refuseSession(r, r.session.Client, wire.EvictionReason(result.Reason))
 	case metadata.OutcomeDrop:
 		c.drop("request contradicts one with the same number, or its session was never given out")
 	}
@@ -39,7 +39,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 
 // change decodes a request and passes it to the broker. It reports false if it has already rejected
 // the request.
-func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response, ok bool) {
+func (c *conn) change(ctx context.Context, r *request) (result metadata.Response, ok bool) {
 	repeat := broker.Repeat{Number: r.Request, Sum: r.RequestChecksum}
 	switch r.Operation {
 	case wire.OperationCreateUser:
@@ -49,7 +49,7 @@ func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response
 			return c.undecodable(r)
 		case len(m.Options) > 0:
 			c.refuse(r, galgo.CodeUnsupportedOptionKey)
-			return answer, false
+			return result, false
 		}
 		return c.CreateUser(ctx, r.session, repeat, broker.NewUser{
 			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions,
@@ -71,11 +71,11 @@ func (c *conn) change(ctx context.Context, r *request) (answer metadata.Response
 		if err != nil {
 			return c.undecodable(r)
 		}
-		answer, token := c.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
+		result, token := c.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
 		if token != "" {
-			answer.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
+			result.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
 		}
-		return answer, true
+		return result, true
 	}
 	// The body needs no conversion: the log stores changes in the encoding of this protocol.
 	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
@@ -86,15 +86,15 @@ func (c *conn) undecodable(r *request) (metadata.Response, bool) {
 	return metadata.Response{}, false
 }
 
-func (c *conn) answerCommitted(r *request, answer *metadata.Response) {
+func (c *conn) respondCommitted(r *request, result *metadata.Response) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
-	if answer.Operation != 0 {
-		h.Operation = wire.OperationInReply(wire.Operation(answer.Operation))
+	if result.Operation != 0 {
+		h.Operation = wire.OperationInReply(wire.Operation(result.Operation))
 	}
 	h.Client = r.session.Client
-	h.Op, h.Commit, h.Timestamp = answer.Op, answer.Op, answer.Timestamp
-	if code, _, err := schema.SplitResult(answer.Body); err == nil {
+	h.Op, h.Commit, h.Timestamp = result.Op, result.Op, result.Timestamp
+	if code, _, err := schema.SplitResult(result.Body); err == nil {
 		r.code = code
 	}
-	c.push(&h, answer.Body, nil, nil)
+	c.push(&h, result.Body, nil, nil)
 }

@@ -13,12 +13,12 @@ import (
 
 // change runs a change and waits for it.
 func (c *classicConn) change(ctx context.Context, r *classicRequest, change broker.Change) (payload []byte, code galgo.Code) {
-	return c.decided(r, func(once broker.Repeat) metadata.Response { return c.Change(ctx, r.session, once, change) })
+	return c.runChange(r, func(once broker.Repeat) metadata.Response { return c.Change(ctx, r.session, once, change) })
 }
 
 // runChange runs a metadata change under the request's number, so that retries apply it at most
 // once, and returns its result.
-func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadata.Response) (payload []byte, code galgo.Code) {
+func (c *classicConn) runChange(r *classicRequest, run func(broker.Repeat) metadata.Response) (payload []byte, code galgo.Code) {
 	if detached, _ := c.EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
 	}
@@ -39,7 +39,7 @@ func (c *classicConn) decided(r *classicRequest, run func(broker.Repeat) metadat
 }
 
 // replyCreated responds to a create request with the resource in the change's result.
-func tell[T any, R classic.Reply](c *classicConn, r *classicRequest, payload []byte, code galgo.Code, decode func([]byte) (T, error), as func(*T) R) galgo.Code {
+func replyCreated[T any, R classic.Reply](c *classicConn, r *classicRequest, payload []byte, code galgo.Code, decode func([]byte) (T, error), as func(*T) R) galgo.Code {
 	if code != galgo.CodeOK {
 		return code
 	}
@@ -52,7 +52,7 @@ func tell[T any, R classic.Reply](c *classicConn, r *classicRequest, payload []b
 
 func (c *classicConn) createStream(ctx context.Context, r *classicRequest, m *classic.CreateStreamRequest) galgo.Code {
 	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateStream, schema.CreateStreamRequest{Name: m.Name}))
-	return tell(c, r, payload, code, schema.DecodeStreamDetails, classicStream)
+	return replyCreated(c, r, payload, code, schema.DecodeStreamDetails, classicStream)
 }
 
 func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *classic.CreateTopicRequest) galgo.Code {
@@ -63,7 +63,7 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateTopic, schema.CreateTopicRequest{
 		Stream: m.Stream, Partitions: m.Partitions, Name: m.Name, Options: codec.Options(o),
 	}))
-	return tell(c, r, payload, code, schema.DecodeTopicDetails, func(t *schema.TopicDetails) classic.TopicDetails {
+	return replyCreated(c, r, payload, code, schema.DecodeTopicDetails, func(t *schema.TopicDetails) classic.TopicDetails {
 		for i := range t.Partitions {
 			t.Partitions[i].SegmentsCount = 1 // as reads report it; the change's result counts no segment yet
 		}
@@ -73,7 +73,7 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 
 func (c *classicConn) createGroup(ctx context.Context, r *classicRequest, m *classic.CreateGroupRequest) galgo.Code {
 	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateConsumerGroup, schema.CreateGroupRequest(*m)))
-	return tell(c, r, payload, code, schema.DecodeConsumerGroupDetails, classicGroup)
+	return replyCreated(c, r, payload, code, schema.DecodeConsumerGroupDetails, classicGroup)
 }
 
 // topicOptions is a block of options.
@@ -85,9 +85,9 @@ func (o *topicOptions) add(isSet bool, key string, value galgo.Value) {
 	}
 }
 
-// topicUpdateBody replaces all settings. It resolves "server default" to the default's value,
+// topicUpdateChange replaces all settings. It resolves "server default" to the default's value,
 // because the state machine would treat it as "unchanged".
-func loggedTopicUpdate(m *classic.UpdateTopicRequest) schema.Body {
+func topicUpdateChange(m *classic.UpdateTopicRequest) schema.Body {
 	defaults := schema.DefaultTopicOptions()
 	if m.MessageExpiry == galgo.ServerDefault {
 		m.MessageExpiry = defaults.MessageExpiry
@@ -104,26 +104,26 @@ func loggedTopicUpdate(m *classic.UpdateTopicRequest) schema.Body {
 
 // The following functions convert a classic request to the body of a metadata change.
 
-func loggedStream(m *classic.StreamRequest) schema.Body { return schema.StreamRequest(*m) }
+func streamChange(m *classic.StreamRequest) schema.Body { return schema.StreamRequest(*m) }
 
-func loggedStreamUpdate(m *classic.UpdateStreamRequest) schema.Body {
+func streamUpdateChange(m *classic.UpdateStreamRequest) schema.Body {
 	return schema.UpdateStreamRequest{Stream: m.Stream, Name: m.Name}
 }
 
-func loggedTopic(m *classic.TopicRequest) schema.Body { return schema.TopicRequest(*m) }
+func topicChange(m *classic.TopicRequest) schema.Body { return schema.TopicRequest(*m) }
 
-func loggedPartitions(m *classic.PartitionsRequest) schema.Body { return schema.PartitionsRequest(*m) }
+func partitionsChange(m *classic.PartitionsRequest) schema.Body { return schema.PartitionsRequest(*m) }
 
-func loggedSegments(m *classic.DeleteSegmentsRequest) schema.Body {
+func segmentsChange(m *classic.DeleteSegmentsRequest) schema.Body {
 	return schema.DeleteSegmentsRequest(*m)
 }
 
-func loggedGroup(m *classic.GroupRequest) schema.Body { return schema.GroupRequest(*m) }
+func groupChange(m *classic.GroupRequest) schema.Body { return schema.GroupRequest(*m) }
 
-func loggedUser(m *classic.UserRequest) schema.Body { return schema.UserRequest(*m) }
+func userChange(m *classic.UserRequest) schema.Body { return schema.UserRequest(*m) }
 
-func loggedUserUpdate(m *classic.UpdateUserRequest) schema.Body {
+func userUpdateChange(m *classic.UpdateUserRequest) schema.Body {
 	return schema.UpdateUserRequest{User: m.User, Username: m.Username, Status: m.Status}
 }
 
-func loggedToken(m *classic.DeleteTokenRequest) schema.Body { return schema.DeleteTokenRequest(*m) }
+func tokenChange(m *classic.DeleteTokenRequest) schema.Body { return schema.DeleteTokenRequest(*m) }

@@ -16,66 +16,66 @@ type classicServe func(*classicConn, context.Context, *classicRequest) galgo.Cod
 
 // classicCommand is a command of the classic dialect.
 type classicCommand struct {
-	kind  broker.Kind
-	serve classicServe
-	guest bool // allowed before login
+	kind      broker.Kind
+	serve     classicServe
+	anonymous bool // allowed before login
 }
 
 // classicCommands lists all commands of the classic dialect. Those added by protocol 0.11 are
 // unknown here.
 var classicCommands = map[wire.Command]classicCommand{
 	wire.CommandPing:              {broker.KindRead, func(*classicConn, context.Context, *classicRequest) galgo.Code { return galgo.CodeOK }, true},
-	classic.CommandLogin:          {broker.KindLogin, taking(classic.DecodeLoginRequest, (*classicConn).login), true},
-	classic.CommandLoginWithToken: {broker.KindLogin, taking(classic.DecodeTokenLoginRequest, (*classicConn).loginWithToken), true},
+	classic.CommandLogin:          {broker.KindLogin, decoding(classic.DecodeLoginRequest, (*classicConn).login), true},
+	classic.CommandLoginWithToken: {broker.KindLogin, decoding(classic.DecodeTokenLoginRequest, (*classicConn).loginWithToken), true},
 	wire.CommandLogout:            {broker.KindLogout, (*classicConn).logout, false},
 
-	wire.CommandSendMessages:         {broker.KindSend, taking(classic.DecodeSendRequest, (*classicConn).send), false},
-	wire.CommandPollMessages:         {broker.KindPoll, taking(classic.DecodePollRequest, (*classicConn).poll), false},
-	wire.CommandFlushUnsavedBuffer:   {broker.KindRead, taking(classic.DecodeFlushRequest, (*classicConn).flush), false},
-	wire.CommandGetConsumerOffset:    {broker.KindOffset, taking(classic.DecodeOffsetRequest, (*classicConn).getOffset), false},
-	wire.CommandStoreConsumerOffset:  {broker.KindOffset, taking(classic.DecodeStoreOffsetRequest, (*classicConn).storeOffset), false},
-	wire.CommandDeleteConsumerOffset: {broker.KindOffset, taking(classic.DecodeOffsetRequest, (*classicConn).deleteOffset), false},
+	wire.CommandSendMessages:         {broker.KindSend, decoding(classic.DecodeSendRequest, (*classicConn).send), false},
+	wire.CommandPollMessages:         {broker.KindPoll, decoding(classic.DecodePollRequest, (*classicConn).poll), false},
+	wire.CommandFlushUnsavedBuffer:   {broker.KindRead, decoding(classic.DecodeFlushRequest, (*classicConn).flush), false},
+	wire.CommandGetConsumerOffset:    {broker.KindOffset, decoding(classic.DecodeOffsetRequest, (*classicConn).getOffset), false},
+	wire.CommandStoreConsumerOffset:  {broker.KindOffset, decoding(classic.DecodeStoreOffsetRequest, (*classicConn).storeOffset), false},
+	wire.CommandDeleteConsumerOffset: {broker.KindOffset, decoding(classic.DecodeOffsetRequest, (*classicConn).deleteOffset), false},
 
 	wire.CommandGetStats:           {broker.KindRead, (*classicConn).getStats, false},
-	wire.CommandGetSnapshot:        {broker.KindRead, taking(classic.DecodeSnapshotRequest, (*classicConn).getSnapshot), false},
+	wire.CommandGetSnapshot:        {broker.KindRead, decoding(classic.DecodeSnapshotRequest, (*classicConn).getSnapshot), false},
 	wire.CommandGetClusterMetadata: {broker.KindRead, (*classicConn).getCluster, false},
 	wire.CommandGetMe:              {broker.KindRead, (*classicConn).getMe, false},
-	wire.CommandGetClient:          {broker.KindRead, taking(classic.DecodeClientRequest, (*classicConn).getClient), false},
+	wire.CommandGetClient:          {broker.KindRead, decoding(classic.DecodeClientRequest, (*classicConn).getClient), false},
 	wire.CommandGetClients:         {broker.KindRead, (*classicConn).getClients, false},
 
 	wire.CommandGetUser:           {broker.KindRead, readingOf(classic.DecodeUserRequest, (*classicConn).getUser), false},
 	wire.CommandGetUsers:          {broker.KindRead, reading((*classicConn).getUsers), false},
-	wire.CommandCreateUser:        {broker.KindChange, taking(classic.DecodeCreateUserRequest, (*classicConn).createUser), false},
-	wire.CommandDeleteUser:        changing(schema.OperationDeleteUser, classic.DecodeUserRequest, loggedUser),
-	wire.CommandUpdateUser:        changing(schema.OperationUpdateUser, classic.DecodeUpdateUserRequest, loggedUserUpdate),
-	wire.CommandUpdatePermissions: {broker.KindChange, taking(classic.DecodeUpdatePermissionsRequest, (*classicConn).updatePermissions), false},
-	wire.CommandChangePassword:    {broker.KindChange, taking(classic.DecodeChangePasswordRequest, (*classicConn).changePassword), false},
+	wire.CommandCreateUser:        {broker.KindChange, decoding(classic.DecodeCreateUserRequest, (*classicConn).createUser), false},
+	wire.CommandDeleteUser:        changing(schema.OperationDeleteUser, classic.DecodeUserRequest, userChange),
+	wire.CommandUpdateUser:        changing(schema.OperationUpdateUser, classic.DecodeUpdateUserRequest, userUpdateChange),
+	wire.CommandUpdatePermissions: {broker.KindChange, decoding(classic.DecodeUpdatePermissionsRequest, (*classicConn).updatePermissions), false},
+	wire.CommandChangePassword:    {broker.KindChange, decoding(classic.DecodeChangePasswordRequest, (*classicConn).changePassword), false},
 	wire.CommandGetTokens:         {broker.KindRead, reading((*classicConn).getTokens), false},
-	wire.CommandCreateToken:       {broker.KindChange, taking(classic.DecodeCreateTokenRequest, (*classicConn).createToken), false},
-	wire.CommandDeleteToken:       changing(schema.OperationDeleteToken, classic.DecodeDeleteTokenRequest, loggedToken),
+	wire.CommandCreateToken:       {broker.KindChange, decoding(classic.DecodeCreateTokenRequest, (*classicConn).createToken), false},
+	wire.CommandDeleteToken:       changing(schema.OperationDeleteToken, classic.DecodeDeleteTokenRequest, tokenChange),
 
 	wire.CommandGetStream:        {broker.KindRead, readingOf(classic.DecodeStreamRequest, (*classicConn).getStream), false},
 	wire.CommandGetStreams:       {broker.KindRead, reading((*classicConn).getStreams), false},
-	wire.CommandCreateStream:     {broker.KindChange, taking(classic.DecodeCreateStreamRequest, (*classicConn).createStream), false},
-	wire.CommandDeleteStream:     changing(schema.OperationDeleteStream, classic.DecodeStreamRequest, loggedStream),
-	wire.CommandUpdateStream:     changing(schema.OperationUpdateStream, classic.DecodeUpdateStreamRequest, loggedStreamUpdate),
-	wire.CommandPurgeStream:      changing(schema.OperationPurgeStream, classic.DecodeStreamRequest, loggedStream),
+	wire.CommandCreateStream:     {broker.KindChange, decoding(classic.DecodeCreateStreamRequest, (*classicConn).createStream), false},
+	wire.CommandDeleteStream:     changing(schema.OperationDeleteStream, classic.DecodeStreamRequest, streamChange),
+	wire.CommandUpdateStream:     changing(schema.OperationUpdateStream, classic.DecodeUpdateStreamRequest, streamUpdateChange),
+	wire.CommandPurgeStream:      changing(schema.OperationPurgeStream, classic.DecodeStreamRequest, streamChange),
 	wire.CommandGetTopic:         {broker.KindRead, readingOf(classic.DecodeTopicRequest, (*classicConn).getTopic), false},
 	wire.CommandGetTopics:        {broker.KindRead, readingOf(classic.DecodeStreamRequest, (*classicConn).getTopics), false},
-	wire.CommandCreateTopic:      {broker.KindChange, taking(classic.DecodeCreateTopicRequest, (*classicConn).createTopic), false},
-	wire.CommandDeleteTopic:      changing(schema.OperationDeleteTopic, classic.DecodeTopicRequest, loggedTopic),
-	wire.CommandUpdateTopic:      changing(schema.OperationUpdateTopic, classic.DecodeUpdateTopicRequest, loggedTopicUpdate),
-	wire.CommandPurgeTopic:       changing(schema.OperationPurgeTopic, classic.DecodeTopicRequest, loggedTopic),
-	wire.CommandCreatePartitions: changing(schema.OperationCreatePartitions, classic.DecodePartitionsRequest, loggedPartitions),
-	wire.CommandDeletePartitions: changing(schema.OperationDeletePartitions, classic.DecodePartitionsRequest, loggedPartitions),
-	wire.CommandDeleteSegments:   changing(schema.OperationDeleteSegments, classic.DecodeDeleteSegmentsRequest, loggedSegments),
+	wire.CommandCreateTopic:      {broker.KindChange, decoding(classic.DecodeCreateTopicRequest, (*classicConn).createTopic), false},
+	wire.CommandDeleteTopic:      changing(schema.OperationDeleteTopic, classic.DecodeTopicRequest, topicChange),
+	wire.CommandUpdateTopic:      changing(schema.OperationUpdateTopic, classic.DecodeUpdateTopicRequest, topicUpdateChange),
+	wire.CommandPurgeTopic:       changing(schema.OperationPurgeTopic, classic.DecodeTopicRequest, topicChange),
+	wire.CommandCreatePartitions: changing(schema.OperationCreatePartitions, classic.DecodePartitionsRequest, partitionsChange),
+	wire.CommandDeletePartitions: changing(schema.OperationDeletePartitions, classic.DecodePartitionsRequest, partitionsChange),
+	wire.CommandDeleteSegments:   changing(schema.OperationDeleteSegments, classic.DecodeDeleteSegmentsRequest, segmentsChange),
 
 	wire.CommandGetConsumerGroup:    {broker.KindRead, readingOf(classic.DecodeGroupRequest, (*classicConn).getGroup), false},
 	wire.CommandGetConsumerGroups:   {broker.KindRead, readingOf(classic.DecodeTopicRequest, (*classicConn).getGroups), false},
-	wire.CommandCreateConsumerGroup: {broker.KindChange, taking(classic.DecodeCreateGroupRequest, (*classicConn).createGroup), false},
-	wire.CommandDeleteConsumerGroup: changing(schema.OperationDeleteConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
-	wire.CommandJoinConsumerGroup:   changing(schema.OperationJoinConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
-	wire.CommandLeaveConsumerGroup:  changing(schema.OperationLeaveConsumerGroup, classic.DecodeGroupRequest, loggedGroup),
+	wire.CommandCreateConsumerGroup: {broker.KindChange, decoding(classic.DecodeCreateGroupRequest, (*classicConn).createGroup), false},
+	wire.CommandDeleteConsumerGroup: changing(schema.OperationDeleteConsumerGroup, classic.DecodeGroupRequest, groupChange),
+	wire.CommandJoinConsumerGroup:   changing(schema.OperationJoinConsumerGroup, classic.DecodeGroupRequest, groupChange),
+	wire.CommandLeaveConsumerGroup:  changing(schema.OperationLeaveConsumerGroup, classic.DecodeGroupRequest, groupChange),
 }
 
 // classicCommandOf looks up a command. For an unknown code, serve is nil.
@@ -87,7 +87,7 @@ func classicCommandOf(code wire.Command) classicCommand {
 }
 
 // decoding adapts a handler that takes the decoded request.
-func taking[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, context.Context, *classicRequest, *T) galgo.Code) classicServe {
+func decoding[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, context.Context, *classicRequest, *T) galgo.Code) classicServe {
 	return func(c *classicConn, ctx context.Context, r *classicRequest) galgo.Code {
 		m, err := decode(r.generation, r.body)
 		if err != nil {
@@ -99,7 +99,7 @@ func taking[T any](decode func(classic.Generation, []byte) (T, error), serve fun
 
 // changing returns a command that runs one metadata change and responds with an empty body.
 func changing[T any](op schema.Operation, decode func(classic.Generation, []byte) (T, error), body func(*T) schema.Body) classicCommand {
-	return classicCommand{kind: broker.KindChange, serve: taking(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
+	return classicCommand{kind: broker.KindChange, serve: decoding(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
 		_, code := c.change(ctx, r, broker.ChangeOf(op, body(m)))
 		return code
 	})}

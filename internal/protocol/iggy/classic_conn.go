@@ -25,20 +25,20 @@ import (
 // random client id, each request gets a number, and a request that is not accepted or not committed
 // is retried here under the same number.
 type classicConn struct {
-	*line
+	*baseConn
 	ended atomic.Bool // the node has ended the session, and the client does not know yet
 
 	// Used only by the reading goroutine.
-	detector classic.Detector
-	host     netip.Addr                   // the client's IP address; zero if it has none
-	others   kin                          // the generation of other clients on that host
-	resolved bool                         // this client's generation has been recorded for its host
-	number   uint64                       // of the last request
-	turns    map[broker.Membership]uint32 // the partition polled last, for each consumer group
-	rejoin   []broker.Membership          // groups that the next session will join
-	header   [classic.RequestHeaderSize]byte
-	body     []byte // buffer for the next request
-	answer   []byte // buffer for the next response
+	detector   classic.Detector
+	host       netip.Addr                   // the client's IP address; zero if it has none
+	others     hostGeneration               // the generation of other clients on that host
+	resolved   bool                         // this client's generation has been recorded for its host
+	number     uint64                       // of the last request
+	lastPolled map[broker.Membership]uint32 // the partition polled last, for each consumer group
+	rejoin     []broker.Membership          // groups that the next session will join
+	header     [classic.RequestHeaderSize]byte
+	body       []byte // buffer for the next request
+	response   []byte // buffer for the next response
 }
 
 // classicRequest is the request being served.
@@ -52,11 +52,11 @@ type classicRequest struct {
 	charge     int64           // bytes reserved from the memory budget
 
 	// State of the handler, which survives retries.
-	open    bool          // an earlier try may have taken effect
-	place   *broker.Place // the partition chosen by the first try of a send
-	firstID galgo.MessageID
-	answer  []byte // including the header; nil for an empty body
-	release func() // frees the data from which the response was built; may be nil
+	outcomeUnknown bool          // an earlier try may have taken effect
+	target         *broker.Place // the partition chosen by the first try of a send
+	firstID        galgo.MessageID
+	response       []byte // including the header; nil for an empty body
+	release        func() // frees the data from which the response was built; may be nil
 }
 
 // Errors that close a classic connection.
@@ -65,10 +65,10 @@ var (
 	errSessionEnded   = errors.New("iggy: session has ended")
 )
 
-func newClassicConn(l *line) *classicConn {
+func newClassicConn(l *baseConn) *classicConn {
 	l.MayBeQuiet()
 	l.NeverReturns()
-	c := &classicConn{line: l, turns: map[broker.Membership]uint32{}}
+	c := &classicConn{baseConn: l, lastPolled: map[broker.Membership]uint32{}}
 	if from, err := netip.ParseAddrPort(l.Address); err == nil {
 		c.host = from.Addr()
 	}
@@ -110,7 +110,7 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 // it later waits for memory for its response, and waiting while holding memory could deadlock.
 func (r *classicRequest) kept() (bytes int, weight int64) {
 	switch {
-	case r.command.serve == nil, r.session == nil && !r.command.guest:
+	case r.command.serve == nil, r.session == nil && !r.command.anonymous:
 		return 0, 0
 	case r.command.kind == broker.KindSend:
 		return r.BodySize, 2 * int64(r.BodySize)
@@ -129,7 +129,7 @@ func (c *classicConn) readBody(r *classicRequest, kept int) error {
 		c.body = make([]byte, kept)
 	}
 	r.body = c.body[:kept]
-	if cap(c.body) > arenaKept {
+	if cap(c.body) > bufferKeepMax {
 		c.body = nil
 	}
 	if err := c.fillCharged(r.body, r.BodySize, r.charge); err != nil {
@@ -149,7 +149,7 @@ func (c *classicConn) refuseLong(err error) error {
 	c.write(classic.AppendError(nil, classic.StatusOf(galgo.CodeInvalidCommand)))
 	c.Done()
 	c.count(classicCommandOf(wire.Command(binary.LittleEndian.Uint32(c.header[4:]))).kind, galgo.CodeInvalidCommand)
-	c.hearOut(int64(length) - 4)
+	c.drain(int64(length) - 4)
 	return errClassicTooLong
 }
 
@@ -158,7 +158,7 @@ const lingerPause = time.Second
 
 // drain discards what the peer is still sending. Closing the socket with unread data would reset
 // the connection, and the peer would lose the response.
-func (c *classicConn) hearOut(size int64) {
+func (c *classicConn) drain(size int64) {
 	for size > 0 && c.socket.SetReadDeadline(time.Now().Add(lingerPause)) == nil {
 		n, err := io.CopyN(io.Discard, c.in, min(size, slowestRate))
 		if err != nil {
@@ -179,19 +179,19 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	c.count(r.command.kind, code)
 	switch {
 	case code != galgo.CodeOK:
-		r.answer = classic.AppendError(c.answer[:0], classic.StatusOf(code))
-	case r.answer == nil:
-		r.answer = classic.AppendReply(c.answer[:0], r.generation, nil)
+		r.response = classic.AppendError(c.response[:0], classic.StatusOf(code))
+	case r.response == nil:
+		r.response = classic.AppendReply(c.response[:0], r.generation, nil)
 	}
 	copied := int64(0)
 	if r.release != nil {
-		copied = int64(len(r.answer)) // the source data stays in memory until the client has read the response
+		copied = int64(len(r.response)) // the source data stays in memory until the client has read the response
 	}
 	c.out.transfer.Add(copied)
-	c.write(r.answer)
+	c.write(r.response)
 	c.out.transfer.Add(-copied)
-	if c.answer = r.answer; cap(c.answer) > arenaKept {
-		c.answer = nil
+	if c.response = r.response; cap(c.response) > bufferKeepMax {
+		c.response = nil
 	}
 	r.drop()
 	switch {
@@ -209,15 +209,15 @@ func (c *classicConn) count(kind broker.Kind, code galgo.Code) {
 
 // write sends a response. No other goroutine writes to a classic connection, so the response is
 // written when write returns.
-func (c *classicConn) write(answer []byte) {
-	c.out.push(answer[:classic.ReplyHeaderSize], nil, [][]byte{answer[classic.ReplyHeaderSize:]}, nil)
+func (c *classicConn) write(response []byte) {
+	c.out.push(response[:classic.ReplyHeaderSize], nil, [][]byte{response[classic.ReplyHeaderSize:]}, nil)
 	c.out.flush()
 }
 
 // reply encodes the response to a successful request.
 func (c *classicConn) reply(r *classicRequest, body classic.Reply) galgo.Code {
-	r.answer = classic.AppendReply(c.answer[:0], r.generation, body)
-	if len(r.answer) > c.answerMax {
+	r.response = classic.AppendReply(c.response[:0], r.generation, body)
+	if len(r.response) > c.responseMax {
 		return codeReplyTooLong
 	}
 	return galgo.CodeOK
@@ -228,7 +228,7 @@ func (r *classicRequest) drop() {
 	if r.release != nil {
 		r.release()
 	}
-	r.answer, r.release = nil, nil
+	r.response, r.release = nil, nil
 }
 
 // dispatch runs the request's handler, and retries it for a few seconds while the code is
@@ -240,7 +240,7 @@ func (c *classicConn) dispatch(ctx context.Context, r *classicRequest) galgo.Cod
 	switch {
 	case c.ended.Swap(false) && r.command.kind != broker.KindLogin:
 		return galgo.CodeStaleClient
-	case r.session == nil && !r.command.guest:
+	case r.session == nil && !r.command.anonymous:
 		return galgo.CodeUnauthenticated
 	case r.command.serve == nil, len(r.body) == 0 && r.BodySize > 0:
 		return galgo.CodeInvalidCommand
@@ -251,10 +251,10 @@ func (c *classicConn) dispatch(ctx context.Context, r *classicRequest) galgo.Cod
 	code := c.Insist(ctx, func() galgo.Code {
 		r.drop()
 		code := r.command.serve(c, ctx, r)
-		r.open = r.open || code == galgo.CodeTransientNotCommitted
+		r.outcomeUnknown = r.outcomeUnknown || code == galgo.CodeTransientNotCommitted
 		return code
 	})
-	if r.open && code == galgo.CodeStaleClient {
+	if r.outcomeUnknown && code == galgo.CodeStaleClient {
 		c.ended.Store(true)
 		return galgo.CodeTransientNotCommitted // after CodeStaleClient the client would retry, and could cause a duplicate
 	}

@@ -17,24 +17,24 @@ import (
 // and for a host with clients of both generations. Then an ambiguous client gets empty polls until
 // it has had time to ping.
 const (
-	generationsMax = 4096                    // remembered hosts
-	returnMax      = 15 * time.Second        // time after a start in which clients reconnect
-	doubtMax       = 5500 * time.Millisecond // time after connecting by which every client has pinged
+	generationsMax  = 4096                    // remembered hosts
+	reconnectWindow = 15 * time.Second        // time after a start in which clients reconnect
+	firstPingMax    = 5500 * time.Millisecond // time after connecting by which every client has pinged
 )
 
 // generations remembers, for each host, what its ambiguous clients turned out to be.
 type generations struct {
 	mu sync.Mutex
-	of map[netip.Addr]kin
+	of map[netip.Addr]hostGeneration
 }
 
 // hostGeneration is the generation of a host's clients.
-type kin struct {
+type hostGeneration struct {
 	is    classic.Generation // 0 if unknown or mixed
 	mixed bool               // the host has clients of several generations
 }
 
-func (g *generations) at(host netip.Addr) kin {
+func (g *generations) at(host netip.Addr) hostGeneration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.of[host]
@@ -48,14 +48,14 @@ func (g *generations) learn(host netip.Addr, is classic.Generation) {
 	case others.mixed, others.is == is:
 		return
 	case known:
-		g.of[host] = kin{mixed: true}
+		g.of[host] = hostGeneration{mixed: true}
 		return
 	case len(g.of) >= generationsMax:
 		clear(g.of)
 	case g.of == nil:
-		g.of = map[netip.Addr]kin{}
+		g.of = map[netip.Addr]hostGeneration{}
 	}
-	g.of[host] = kin{is: is}
+	g.of[host] = hostGeneration{is: is}
 }
 
 // observe determines the generation in which to decode a request.
@@ -74,7 +74,7 @@ func (c *classicConn) observe(r *classicRequest) (err error) {
 
 // isAmbiguous reports whether the client might misread polled messages, so that it must not get any
 // yet.
-func (c *classicConn) isInDoubt() bool {
-	return c.detector.InDoubt() && c.others.is == 0 && time.Since(c.began) < doubtMax &&
-		(c.others.mixed || c.began.Sub(c.server.began) < returnMax)
+func (c *classicConn) isAmbiguous() bool {
+	return c.detector.Ambiguous() && c.others.is == 0 && time.Since(c.began) < firstPingMax &&
+		(c.others.mixed || c.began.Sub(c.server.began) < reconnectWindow)
 }

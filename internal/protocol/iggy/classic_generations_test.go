@@ -57,11 +57,11 @@ func TestClassicConsumersInDoubt(t *testing.T) {
 		}
 		silent := r.classicConsumer("198.51.100.3:1", false)
 		silent.reads()
-		time.Sleep(doubtMax)
+		time.Sleep(firstPingMax)
 		if got := silent.reads(); got != "message" {
 			t.Errorf("a client that does not ping reads %q", got)
 		}
-		time.Sleep(returnMax)
+		time.Sleep(reconnectWindow)
 		if got := r.classicConsumer("198.51.100.4:1", false).reads(); got != "message" {
 			t.Errorf("when nobody comes back any more, a new client reads %q", got)
 		}

@@ -12,45 +12,45 @@ import (
 
 const (
 	// assignmentTries limits how often a poll starts over because of a concurrent rebalance.
-	shareTries = 3
+	assignmentTries = 3
 	// lastPolledMax limits the groups whose round-robin position is remembered. At the limit all
 	// positions are reset.
-	turnsKept = 1024
+	lastPolledMax = 1024
 )
 
 // pollAsMember serves a poll of a consumer group. Classic clients do not know their assignment. If
 // they name no partition, their assigned partitions are polled round-robin. A partition that is not
 // assigned to them appears empty.
 func (c *classicConn) pollAsMember(ctx context.Context, r *classicRequest, p *broker.Poll) galgo.Code {
-	for range shareTries {
-		share, code := c.share(r, p.Stream, p.Topic, p.Consumer.ID)
+	for range assignmentTries {
+		assignment, code := c.assignment(r, p.Stream, p.Topic, p.Consumer.ID)
 		if code != galgo.CodeOK {
 			return code
 		}
 		one := *p
 		if !one.Partition.Present {
-			one.Partition = c.next(&share)
+			one.Partition = c.next(&assignment)
 		}
 		if !one.Partition.Present {
 			break
 		}
 		code = c.pollPartition(ctx, r, &one)
 		if code == galgo.CodeOK && !p.Partition.Present {
-			c.polled(share.Of, one.Partition.ID)
+			c.polled(assignment.Of, one.Partition.ID)
 		}
 		if code != galgo.CodeConsumerGroupPartitionNotOwned {
 			return code
 		}
 	}
-	r.answer, _, _ = classic.AppendPoll(c.answer[:0], r.generation, new(classic.Polled), c.answerMax)
+	r.response, _, _ = classic.AppendPoll(c.response[:0], r.generation, new(classic.Polled), c.responseMax)
 	return galgo.CodeOK
 }
 
 // assignment returns the client's partitions in a consumer group. If the client lost its membership
 // because its session ended, the code is CodeStaleClient, after which some clients sign in and join
 // again.
-func (c *classicConn) share(r *classicRequest, stream, topic, group galgo.Identifier) (broker.Share, galgo.Code) {
-	share, code := c.Share(r.session, stream, topic, group)
+func (c *classicConn) assignment(r *classicRequest, stream, topic, group galgo.Identifier) (broker.Share, galgo.Code) {
+	assignment, code := c.Share(r.session, stream, topic, group)
 	switch {
 	case code == galgo.CodeConsumerGroupNameNotFound:
 		code = galgo.CodeConsumerGroupIDNotFound // classic clients expect one code for ids and names
@@ -58,27 +58,27 @@ func (c *classicConn) share(r *classicRequest, stream, topic, group galgo.Identi
 		c.EndSession(r.session)
 		code = galgo.CodeStaleClient
 	}
-	return share, code
+	return assignment, code
 }
 
 // next returns the assigned partition that follows the one polled last, round-robin. It is absent
 // if the member has no partitions.
-func (c *classicConn) next(share *broker.Share) broker.Chosen {
-	if len(share.Partitions) == 0 {
+func (c *classicConn) next(assignment *broker.Share) broker.Chosen {
+	if len(assignment.Partitions) == 0 {
 		return broker.Chosen{}
 	}
-	slices.Sort(share.Partitions)
+	slices.Sort(assignment.Partitions)
 	i := 0
-	if last, ok := c.turns[share.Of]; ok {
-		i, _ = slices.BinarySearch(share.Partitions, last+1)
+	if last, ok := c.lastPolled[assignment.Of]; ok {
+		i, _ = slices.BinarySearch(assignment.Partitions, last+1)
 	}
-	return codec.Partition(share.Partitions[i%len(share.Partitions)])
+	return codec.Partition(assignment.Partitions[i%len(assignment.Partitions)])
 }
 
 // polled records the partition that was polled last.
 func (c *classicConn) polled(group broker.Membership, partition uint32) {
-	if _, known := c.turns[group]; !known && len(c.turns) >= turnsKept {
-		clear(c.turns)
+	if _, known := c.lastPolled[group]; !known && len(c.lastPolled) >= lastPolledMax {
+		clear(c.lastPolled)
 	}
-	c.turns[group] = partition
+	c.lastPolled[group] = partition
 }

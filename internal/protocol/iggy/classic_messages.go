@@ -21,14 +21,14 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	case code != galgo.CodeOK:
 		return code
 	}
-	if r.place == nil {
+	if r.target == nil {
 		place, code := to.Choose(m.Partitioning)
 		if code != galgo.CodeOK {
 			return code
 		}
 		rand.Read(r.firstID[:]) // never fails: the runtime ends the process instead
 		// A retry uses the same message ids and the same partition, which detects the duplicate.
-		r.place = &place
+		r.target = &place
 	}
 	records, err := m.Messages.AppendBatch(nil, idsFrom(r.firstID))
 	if err != nil {
@@ -39,7 +39,7 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	}
 	charge := r.charge
 	reply, ok := broker.Ask(ctx, c.Conn, func(done func(partition.SendReply)) {
-		c.Send(r.session, *r.place, broker.Batch{Records: records, Number: r.number, Once: true}, done)
+		c.Send(r.session, *r.target, broker.Batch{Records: records, Number: r.number, Once: true}, done)
 	}, func(partition.SendReply) { c.Release(charge) })
 	if !ok {
 		r.charge = 0 // the node still holds the messages; the callback above releases the memory
@@ -68,7 +68,7 @@ func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.Po
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
 		Bytes: c.pollBytes(), Commit: m.AutoCommit, Copied: true,
 	}
-	if c.isInDoubt() {
+	if c.isAmbiguous() {
 		p.Count, p.Commit = 0, false
 	}
 	if m.Consumer.Kind == galgo.ConsumerGroup {
@@ -81,7 +81,7 @@ func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.Po
 // bytes to a message, which is at most a third. The broker auto-commits all that it returns, so all
 // of it must fit.
 func (c *classicConn) pollBytes() int {
-	return (c.answerMax - classic.ReplyHeaderSize - wire.PollPrefixSize) / 4 * 3
+	return (c.responseMax - classic.ReplyHeaderSize - wire.PollPrefixSize) / 4 * 3
 }
 
 func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *broker.Poll) galgo.Code {
@@ -93,8 +93,8 @@ func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *b
 		return code
 	}
 	r.release = messages.Release
-	r.answer, _, _ = classic.AppendPoll(c.answer[:0], r.generation, &classic.Polled{
+	r.response, _, _ = classic.AppendPoll(c.response[:0], r.generation, &classic.Polled{
 		PartitionID: messages.Partition, CurrentOffset: messages.Current, Batches: messages.Chunks,
-	}, c.answerMax)
+	}, c.responseMax)
 	return galgo.CodeOK
 }

@@ -32,7 +32,7 @@ func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *cl
 	code := c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
 		c.DeleteOffset(to, done)
 	})
-	if r.open && code == galgo.CodeConsumerOffsetNotFound {
+	if r.outcomeUnknown && code == galgo.CodeConsumerOffsetNotFound {
 		return galgo.CodeOK // an earlier try has deleted it
 	}
 	return code
@@ -63,14 +63,14 @@ func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) 
 	if m.Consumer.Kind != galgo.ConsumerGroup {
 		return codec.Partition(m.Partition.ID), galgo.CodeOK // 0 if absent
 	}
-	share, code := c.share(r, m.Stream, m.Topic, m.Consumer.ID)
+	assignment, code := c.assignment(r, m.Stream, m.Topic, m.Consumer.ID)
 	if code != galgo.CodeOK || m.Partition.Present {
 		return m.Partition, code
 	}
-	if last, ok := c.turns[share.Of]; ok {
+	if last, ok := c.lastPolled[assignment.Of]; ok {
 		return codec.Partition(last), galgo.CodeOK
 	}
-	if p := c.next(&share); p.Present {
+	if p := c.next(&assignment); p.Present {
 		return p, galgo.CodeOK
 	}
 	return broker.Chosen{}, galgo.CodeNotResolvedConsumer

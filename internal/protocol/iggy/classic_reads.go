@@ -25,7 +25,7 @@ func reading(serve func(*classicConn, *broker.Query, *classicRequest) galgo.Code
 
 // readingOf is reading for a handler that also takes the decoded request.
 func readingOf[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, *broker.Query, *classicRequest, *T) galgo.Code) classicServe {
-	return taking(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
+	return decoding(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
 		return reading(func(c *classicConn, q *broker.Query, r *classicRequest) galgo.Code { return serve(c, q, r, m) })(c, ctx, r)
 	})
 }
@@ -33,7 +33,7 @@ func readingOf[T any](decode func(classic.Generation, []byte) (T, error), serve 
 // find responds with one resource, or with an empty body if it does not exist.
 func find[T any, R classic.Reply](c *classicConn, r *classicRequest, found T, code galgo.Code, as func(*T) R) galgo.Code {
 	switch {
-	case isPlaceMissing(code), isGroupMissing(code), code == galgo.CodeResourceNotFound, code == galgo.CodeClientNotFound:
+	case isTargetMissing(code), isGroupMissing(code), code == galgo.CodeResourceNotFound, code == galgo.CodeClientNotFound:
 		return galgo.CodeOK
 	case code != galgo.CodeOK:
 		return code
@@ -45,14 +45,14 @@ func find[T any, R classic.Reply](c *classicConn, r *classicRequest, found T, co
 // The list is empty if its stream or topic does not exist.
 func list[T any, R classic.Reply](c *classicConn, r *classicRequest, all iter.Seq[T], code galgo.Code, as func(*T) R) galgo.Code {
 	switch {
-	case isPlaceMissing(code):
+	case isTargetMissing(code):
 		return galgo.CodeOK
 	case code != galgo.CodeOK:
 		return code
 	}
 	return c.reply(r, listing(func(b []byte, g classic.Generation) []byte {
 		for v := range all {
-			if b = as(&v).Append(b, g); len(b) > c.answerMax {
+			if b = as(&v).Append(b, g); len(b) > c.responseMax {
 				break
 			}
 		}

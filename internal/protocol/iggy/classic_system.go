@@ -31,10 +31,10 @@ func (c *classicConn) getSnapshot(ctx context.Context, r *classicRequest, m *wir
 // getCluster lists only this node, as the leader, so that clients stay connected to it. Every node
 // serves every request.
 func (c *classicConn) getCluster(_ context.Context, r *classicRequest) galgo.Code {
-	roster := c.Cluster()
-	self := nodeOf(&roster.Nodes[roster.Self])
+	membership := c.Cluster()
+	self := nodeOf(&membership.Nodes[membership.Self])
 	self.Role, self.Status = wire.NodeRole(backend.RoleLeader), wire.NodeStatus(backend.NodeHealthy)
-	return c.reply(r, classic.ClusterMetadata{Name: roster.Name, Nodes: []wire.ClusterNode{self}})
+	return c.reply(r, classic.ClusterMetadata{Name: membership.Name, Nodes: []wire.ClusterNode{self}})
 }
 
 func (c *classicConn) getMe(ctx context.Context, r *classicRequest) galgo.Code {

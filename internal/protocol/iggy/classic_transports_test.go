@@ -134,7 +134,7 @@ func TestEachTransportCarriesLongClassicFrames(t *testing.T) {
 		if c.kind == wire.TransportQUIC {
 			want = 2
 		}
-		if len(got.messages) != want || c.kind == wire.TransportQUIC && len(body)+classic.ReplyHeaderSize > quicAnswerMax {
+		if len(got.messages) != want || c.kind == wire.TransportQUIC && len(body)+classic.ReplyHeaderSize > quicResponseMax {
 			t.Errorf("%d messages in %d bytes, want %d", len(got.messages), len(body), want)
 		}
 		for i, m := range got.messages {

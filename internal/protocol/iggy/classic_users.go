@@ -60,7 +60,7 @@ func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.C
 		return classicRefusal(no)
 	}
 	r.session = c.Session()
-	clear(c.turns)
+	clear(c.lastPolled)
 	c.joinAgain(ctx, r)
 	return c.reply(r, classic.LoggedIn{UserID: who.Actor.User})
 }
@@ -115,12 +115,12 @@ func (c *classicConn) createUser(ctx context.Context, r *classicRequest, m *clas
 		return code
 	}
 	user := broker.NewUser{Name: m.Username, Password: m.Password, Active: m.Status == galgo.UserActive, Permissions: m.Permissions}
-	payload, code := c.decided(r, func(once broker.Repeat) metadata.Response { return c.CreateUser(ctx, r.session, once, user) })
-	return tell(c, r, payload, code, schema.DecodeUserDetails, classicUser)
+	payload, code := c.runChange(r, func(once broker.Repeat) metadata.Response { return c.CreateUser(ctx, r.session, once, user) })
+	return replyCreated(c, r, payload, code, schema.DecodeUserDetails, classicUser)
 }
 
 func (c *classicConn) updatePermissions(ctx context.Context, r *classicRequest, m *classic.UpdatePermissionsRequest) galgo.Code {
-	_, code := c.decided(r, func(once broker.Repeat) metadata.Response {
+	_, code := c.runChange(r, func(once broker.Repeat) metadata.Response {
 		return c.SetPermissions(ctx, r.session, once, m.User, m.Permissions)
 	})
 	return code
@@ -130,7 +130,7 @@ func (c *classicConn) changePassword(ctx context.Context, r *classicRequest, m *
 	if code := checkSecrets(nil, m.New); code != galgo.CodeOK {
 		return code
 	}
-	_, code := c.decided(r, func(once broker.Repeat) metadata.Response {
+	_, code := c.runChange(r, func(once broker.Repeat) metadata.Response {
 		return c.ChangePassword(ctx, r.session, once, m.User, m.Current, m.New)
 	})
 	return code
@@ -141,7 +141,7 @@ func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *cla
 		return galgo.CodeInvalidPersonalAccessTokenName
 	}
 	var token string
-	_, code := c.decided(r, func(once broker.Repeat) (a metadata.Response) {
+	_, code := c.runChange(r, func(once broker.Repeat) (a metadata.Response) {
 		a, token = c.CreateToken(ctx, r.session, once, m.Name, m.Expiry)
 		return a
 	})

@@ -43,14 +43,14 @@ func refusedOffset(code galgo.Code, stable bool) galgo.Code {
 
 // missingTarget translates a missing stream, topic or partition to the one code that clients expect
 // from a write.
-func missingPlace(code galgo.Code) galgo.Code {
-	if isPlaceMissing(code) {
+func missingTarget(code galgo.Code) galgo.Code {
+	if isTargetMissing(code) {
 		return galgo.CodeResourceNotFound
 	}
 	return code
 }
 
-func isPlaceMissing(code galgo.Code) bool {
+func isTargetMissing(code galgo.Code) bool {
 	switch code {
 	case galgo.CodeStreamIDNotFound, galgo.CodeStreamNameNotFound, galgo.CodeTopicIDNotFound, galgo.CodeTopicNameNotFound, galgo.CodePartitionNotFound:
 		return true

@@ -12,7 +12,7 @@ import (
 
 // conn is a connection of protocol 0.11, with the session that may be bound to it.
 type conn struct {
-	*line
+	*baseConn
 	sends *sends
 
 	// Used only by the reading goroutine.
@@ -34,12 +34,12 @@ type request struct {
 	charge int64
 	// code is the result for metrics. If async is set, the request is a pending write, which is
 	// counted when it completes.
-	code   galgo.Code
-	handed bool
+	code  galgo.Code
+	async bool
 }
 
-func newConn(l *line) *conn {
-	c := &conn{line: l}
+func newConn(l *baseConn) *conn {
+	c := &conn{baseConn: l}
 	c.sends = newSends(c)
 	l.server.opened(c)
 	return c
@@ -49,7 +49,7 @@ func (c *conn) idle() bool { return c.sends.idle() }
 
 func (c *conn) sessionEnded(why schema.SessionEnd) {
 	c.evict(c.transportID(), wire.EvictionReason(why))
-	c.handedOver()
+	c.wake()
 }
 
 func (c *conn) readFrame(ctx context.Context) error {
@@ -84,7 +84,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 		}
 		return c.serve(ctx, r)
 	}
-	if !c.room(ctx, r, size) {
+	if !c.reserve(ctx, r, size) {
 		return errStopped
 	}
 	if r.Operation == wire.OperationNonReplicated {
@@ -132,7 +132,7 @@ func (c *conn) triage() (r *request, why string) {
 }
 
 // reserve waits until the limits of the connection and the memory budget allow another body.
-func (c *conn) room(ctx context.Context, r *request, size int64) bool {
+func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 	o := &c.server.options
 	if !c.waitUntil(ctx, func() bool { return c.out.backlog() <= o.ReplyQueueBytes }) {
 		return false

@@ -28,7 +28,7 @@ const dialectSize = 4
 
 // findDialect detects the dialect from the client's first bytes. If they match neither dialect, it
 // closes the connection.
-func (l *line) findDialect() error {
+func (l *baseConn) findDialect() error {
 	if _, err := l.in.Peek(1); err != nil { // no deadline: a connection may be idle indefinitely
 		return err
 	}
@@ -41,11 +41,11 @@ func (l *line) findDialect() error {
 	case err != nil:
 		return err
 	case binary.LittleEndian.Uint32(first) == 0:
-		l.speaks = newConn(l)
-	case !transport.Known(first) && classic.IsRequest([4]byte(first), l.server.options.FrameMax-4):
-		l.speaks = newClassicConn(l)
+		l.dialect = newConn(l)
+	case !transport.IsHTTPOrTLS(first) && classic.IsRequest([4]byte(first), l.server.options.FrameMax-4):
+		l.dialect = newClassicConn(l)
 	default:
-		l.Fault("connection closed: the peer is no client", slog.String("sent", transport.Spoken(first)), slog.String("works", works(first)))
+		l.Fault("connection closed: the peer is no client", slog.String("sent", transport.DescribeProtocol(first)), slog.String("works", hintFor(first)))
 		l.end()
 		return errStopped
 	}
@@ -53,23 +53,23 @@ func (l *line) findDialect() error {
 }
 
 // hintFor returns advice for a peer whose first bytes are not Iggy's protocol.
-func works(first []byte) string {
-	switch transport.Spoken(first) {
-	case transport.SpokenHTTP:
+func hintFor(first []byte) string {
+	switch transport.DescribeProtocol(first) {
+	case transport.ProtocolHTTP:
 		return "HTTP and WebSocket have ports of their own"
-	case transport.SpokenTLS:
+	case transport.ProtocolTLS:
 		return "turn TLS off in the client, or on here: tcp.tls.enabled"
 	}
-	return clientsThatWork
+	return supportedClients
 }
 
 // supportedClients appears in the log line about an unsupported client.
-const clientsThatWork = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Python 0.5 to 0.9, for other languages 0.5 to 0.8"
+const supportedClients = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Python 0.5 to 0.9, for other languages 0.5 to 0.8"
 
 // refusedRelease logs that a client's release is not supported.
-func (l *line) refusedRelease(software, version string, more ...slog.Attr) {
+func (l *baseConn) refusedRelease(software, version string, more ...slog.Attr) {
 	l.Fault("client refused: its release is not served here", append(more,
-		slog.String("client", printable(software)), slog.String("version", printable(version)), slog.String("works", clientsThatWork))...)
+		slog.String("client", printable(software)), slog.String("version", printable(version)), slog.String("works", supportedClients))...)
 }
 
 // printable returns a name that a peer sent, or a placeholder if it is long or has unusual

@@ -46,7 +46,7 @@ func (c *conn) register(ctx context.Context, r *request) {
 		c.refuseLogin(r, wire.EvictionReason(no.End))
 	default:
 		c.stable = version.IsStable()
-		c.answerLogin(r, &in)
+		c.respondToLogin(r, &in)
 	}
 }
 
@@ -70,7 +70,7 @@ func (c *conn) refuseLogin(r *request, reason wire.EvictionReason) {
 	c.refuseSession(r, r.Client, reason)
 }
 
-func (c *conn) answerLogin(r *request, in *broker.SignedIn) {
+func (c *conn) respondToLogin(r *request, in *broker.SignedIn) {
 	s := in.Session
 	reply := wire.RegisterReply{
 		UserID: s.Actor.User, Session: s.Epoch, Protocol: wire.VersionCurrent, ServerVersion: c.server.broker.Version(),
@@ -88,10 +88,10 @@ func (c *conn) logout(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	c.answerLogout(r, r.session, op)
+	c.respondToLogout(r, r.session, op)
 }
 
-func (c *conn) answerLogout(r *request, s *broker.Session, op uint64) {
+func (c *conn) respondToLogout(r *request, s *broker.Session, op uint64) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	if s != nil {
 		h.Client, h.Op, h.Commit = s.Client, s.Epoch, op

@@ -228,17 +228,17 @@ func TestOpenOutcomeOfTheNodeStaysOpen(t *testing.T) {
 	for range 3 {
 		p.wantStatus(p.ask(h, body), galgo.CodeTransientNotCommitted)
 	}
-	for i := range openSendsMax + 5 { // more than are remembered
+	for i := range unresolvedSendsMax + 5 { // more than are remembered
 		other := sendBody(t, s0, t0, galgo.ToPartition(0), "x", string(rune('a'+i)))
 		p.wantStatus(p.ask(h, other), galgo.CodeTransientNotCommitted)
 	}
 	for _, c := range r.opened() {
-		if n := len(c.sends.open); n > openSendsMax {
-			t.Errorf("%d sends remembered, want at most %d", n, openSendsMax)
+		if n := len(c.sends.unresolved); n > unresolvedSendsMax {
+			t.Errorf("%d sends remembered, want at most %d", n, unresolvedSendsMax)
 		}
 	}
-	if sent != 1+openSendsMax+5 {
-		t.Errorf("node was asked %d times, want %d", sent, 1+openSendsMax+5)
+	if sent != 1+unresolvedSendsMax+5 {
+		t.Errorf("node was asked %d times, want %d", sent, 1+unresolvedSendsMax+5)
 	}
 }
 

@@ -12,19 +12,19 @@ import (
 func (c *conn) getOffset(ctx context.Context, r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
 	if err != nil {
-		c.answer(r, nil)
+		c.respond(r, nil)
 		return
 	}
 	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
-	if isGroupMissing(code) || isPlaceMissing(code) && code != galgo.CodePartitionNotFound {
+	if isGroupMissing(code) || isTargetMissing(code) && code != galgo.CodePartitionNotFound {
 		code = c.missingAtGet(code)
 	}
 	switch {
 	case code != galgo.CodeOK:
 		c.refuse(r, code)
 	case !o.Found:
-		c.answer(r, nil)
+		c.respond(r, nil)
 	default:
-		c.answer(r, wire.ConsumerOffset{PartitionID: o.Partition, CurrentOffset: o.Current, StoredOffset: o.Stored}.Append(nil))
+		c.respond(r, wire.ConsumerOffset{PartitionID: o.Partition, CurrentOffset: o.Current, StoredOffset: o.Stored}.Append(nil))
 	}
 }

@@ -38,7 +38,7 @@ const (
 	slowestRate = 1 << 20
 	// unresolvedSendsMax limits how many sends with an unknown outcome a connection remembers in
 	// order to recognise their retries.
-	openSendsMax = 64
+	unresolvedSendsMax = 64
 )
 
 // Options sets the limits of client connections. Every field has a default.

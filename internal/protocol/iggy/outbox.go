@@ -11,7 +11,7 @@ import (
 )
 
 // bufferKeepMax limits the size of a buffer that a connection keeps for reuse.
-const arenaKept = 64 << 10
+const bufferKeepMax = 64 << 10
 
 // outbox queues the outgoing frames of a connection and writes them in batches, in the order of the
 // pushes. Any goroutine may push or flush; only one writes at a time.
@@ -28,11 +28,11 @@ type outbox struct {
 	wake chan struct{} // holds a token when the writer has work
 
 	mu      sync.Mutex
-	pending bundle
-	spare   bundle // memory for the next pending
-	writing bool   // a goroutine is flushing
-	closed  bool   // further pushes are dropped
-	queued  int    // bytes pending and being written
+	pending frameBatch
+	spare   frameBatch // memory for the next pending
+	writing bool       // a goroutine is flushing
+	closed  bool       // further pushes are dropped
+	queued  int        // bytes pending and being written
 
 	// Used only by the flushing goroutine.
 	vector  [][]byte
@@ -41,7 +41,7 @@ type outbox struct {
 
 // frameBatch is a sequence of frames. Headers and short bodies are copied into the arena; long
 // bodies are referenced.
-type bundle struct {
+type frameBatch struct {
 	arena    []byte
 	pieces   []piece
 	releases []func()
@@ -80,7 +80,7 @@ func (o *outbox) push(head, body []byte, tail [][]byte, release func()) {
 	o.mu.Unlock()
 }
 
-func (b *bundle) add(head, body []byte) {
+func (b *frameBatch) add(head, body []byte) {
 	from := len(b.arena)
 	b.arena = append(append(b.arena, head...), body...)
 	to := len(b.arena)
@@ -92,7 +92,7 @@ func (b *bundle) add(head, body []byte) {
 	b.pieces = append(b.pieces, piece{from: from, to: to})
 }
 
-func (b *bundle) refer(tail [][]byte) {
+func (b *frameBatch) refer(tail [][]byte) {
 	for _, t := range tail {
 		if len(t) > 0 {
 			b.pieces = append(b.pieces, piece{outside: t})
@@ -127,7 +127,7 @@ func (o *outbox) flush() {
 	o.mu.Lock()
 	for !o.writing && !o.closed && len(o.pending.pieces) > 0 {
 		b := o.pending
-		o.pending, o.spare = o.spare, bundle{}
+		o.pending, o.spare = o.spare, frameBatch{}
 		o.writing = true
 		o.mu.Unlock()
 
@@ -152,7 +152,7 @@ func (o *outbox) flush() {
 	o.mu.Unlock()
 }
 
-func (o *outbox) write(b *bundle) error {
+func (o *outbox) write(b *frameBatch) error {
 	o.vector = o.vector[:0]
 	for _, p := range b.pieces {
 		if p.outside == nil {
@@ -177,7 +177,7 @@ func (o *outbox) write(b *bundle) error {
 }
 
 // done releases the referenced buffers and empties the batch for reuse.
-func (b *bundle) done() {
+func (b *frameBatch) done() {
 	for _, release := range b.releases {
 		release()
 	}
@@ -185,7 +185,7 @@ func (b *bundle) done() {
 	clear(b.releases)
 	b.pieces, b.releases, b.bytes = b.pieces[:0], b.releases[:0], 0
 	b.arena = b.arena[:0]
-	if cap(b.arena) > arenaKept {
+	if cap(b.arena) > bufferKeepMax {
 		b.arena = nil
 	}
 }
@@ -208,7 +208,7 @@ func (o *outbox) backlog() int {
 func (o *outbox) close() {
 	o.mu.Lock()
 	b := o.pending
-	o.pending, o.closed = bundle{}, true
+	o.pending, o.closed = frameBatch{}, true
 	o.queued -= b.bytes
 	o.mu.Unlock()
 	b.done()

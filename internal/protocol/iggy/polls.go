@@ -13,7 +13,7 @@ func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	isMember := m.Consumer.Kind == galgo.ConsumerGroup
 	if err != nil || isMember && !m.Partition.Present {
-		c.answerEmptyPoll(r, 0, 0)
+		c.respondEmptyPoll(r, 0, 0)
 		return
 	}
 	p := c.pollOf(&m)
@@ -28,39 +28,39 @@ func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
 		}
 		c.refusePoll(r, isMember, code)
 	case messages.Count == 0:
-		c.answerEmptyPoll(r, messages.Partition, messages.Current)
+		c.respondEmptyPoll(r, messages.Partition, messages.Current)
 		messages.Release()
 	default:
 		var prefix [wire.PollPrefixSize]byte
 		wire.PollPrefix{PartitionID: messages.Partition, CurrentOffset: messages.Current, Count: messages.Count}.Put(prefix[:])
-		c.answerLong(r, prefix[:], messages.Chunks, messages.Release)
+		c.respondLong(r, prefix[:], messages.Chunks, messages.Release)
 	}
 }
 
 func (c *conn) pollOf(m *wire.PollMessagesRequest) broker.Poll {
 	return broker.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: c.answerMax - wire.HeaderSize - wire.PollPrefixSize, Commit: m.AutoCommit,
+		Bytes: c.responseMax - wire.HeaderSize - wire.PollPrefixSize, Commit: m.AutoCommit,
 	}
 }
 
 // refusePoll responds to a failed poll. A group member is told to refresh its assignment if it does
 // not own the partition or if a resource is missing.
 func (c *conn) refusePoll(r *request, isMember bool, code galgo.Code) {
-	if isMember && isAssignmentOld(code) {
+	if isMember && isAssignmentStale(code) {
 		r.code = code
-		c.answerEmptyPoll(r, wire.PollPartitionResync, 0)
+		c.respondEmptyPoll(r, wire.PollPartitionResync, 0)
 		return
 	}
 	c.refuse(r, code)
 }
 
-func isAssignmentOld(code galgo.Code) bool {
-	return code == galgo.CodeConsumerGroupPartitionNotOwned || isPlaceMissing(code) || isGroupMissing(code)
+func isAssignmentStale(code galgo.Code) bool {
+	return code == galgo.CodeConsumerGroupPartitionNotOwned || isTargetMissing(code) || isGroupMissing(code)
 }
 
-func (c *conn) answerEmptyPoll(r *request, id uint32, current uint64) {
+func (c *conn) respondEmptyPoll(r *request, id uint32, current uint64) {
 	var prefix [wire.PollPrefixSize]byte
 	wire.PollPrefix{PartitionID: id, CurrentOffset: current}.Put(prefix[:])
-	c.answer(r, prefix[:])
+	c.respond(r, prefix[:])
 }

@@ -13,7 +13,7 @@ import (
 func (c *conn) serveLocal(ctx context.Context, r *request) {
 	switch r.Command {
 	case wire.CommandPing:
-		c.answer(r, nil)
+		c.respond(r, nil)
 	case wire.CommandPollMessages:
 		who := r.session.Caller(r.Request)
 		who.Member = r.Client
@@ -43,7 +43,7 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		c.refuseSession(r, r.Client, wire.EvictionMalformedLogin)
 	case wire.CommandLogout, wire.CommandLoginRegister, wire.CommandLoginRegisterWithToken:
 		// These commands have their own operations. Sent as non-replicated, they do nothing.
-		c.answer(r, nil)
+		c.respond(r, nil)
 	default:
 		c.serveRead(ctx, r)
 	}
@@ -76,7 +76,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help
 // to find another one.
-var timeless = map[wire.Command]bool{
+var staleReads = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
 }
@@ -110,20 +110,20 @@ func (c *conn) serveRead(ctx context.Context, r *request) {
 		return
 	}
 	q, code := c.QueryNode(ctx, r.session), galgo.CodeOK
-	if !timeless[r.Command] {
+	if !staleReads[r.Command] {
 		q, code = c.Query(ctx, r.session)
 	}
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
 	}
-	answer := reader{Query: q, conn: c, request: r}
-	if code := read(&answer, r.body); code != galgo.CodeOK {
+	response := reader{Query: q, conn: c, request: r}
+	if code := read(&response, r.body); code != galgo.CodeOK {
 		c.refuse(r, code)
 		q.Done()
 		return
 	}
-	c.answerQuery(r, q, answer.body)
+	c.respondToQuery(r, q, response.body)
 }
 
 // longReply is the size from which a body is queued without copying, and keeps its memory
@@ -133,14 +133,14 @@ const longReply = 16 << 10
 
 // respondToQuery responds with a body that may be long, and ends the query. A body above the
 // maximum frame size gets codeReplyTooLong.
-func (c *conn) answerQuery(r *request, q *broker.Query, body []byte) {
+func (c *conn) respondToQuery(r *request, q *broker.Query, body []byte) {
 	switch {
 	case wire.HeaderSize+len(body) > int(c.server.options.FrameMax):
 		c.refuse(r, codeReplyTooLong)
 	case len(body) < longReply:
-		c.answer(r, body)
+		c.respond(r, body)
 	default:
-		c.answerLong(r, nil, [][]byte{body}, q.Done)
+		c.respondLong(r, nil, [][]byte{body}, q.Done)
 		return
 	}
 	q.Done()
@@ -224,7 +224,7 @@ func (a *reader) topic(body []byte) galgo.Code {
 		return galgo.CodeInvalidCommand
 	}
 	t, code := a.Topic(m.Stream, m.Topic)
-	if isPlaceMissing(code) {
+	if isTargetMissing(code) {
 		return galgo.CodeOK
 	}
 	if code == galgo.CodeOK {

@@ -30,9 +30,9 @@ func (c *conn) push(h *wire.ReplyHeader, body []byte, tail [][]byte, release fun
 }
 
 // respond queues the successful reply to a non-replicated command.
-func (c *conn) answer(r *request, body []byte) { c.answerLong(r, body, nil, nil) }
+func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil) }
 
-func (c *conn) answerLong(r *request, body []byte, tail [][]byte, release func()) {
+func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func()) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Op, h.Commit = r.Session, c.server.broker.CommitOp()
 	c.push(&h, body, tail, release)

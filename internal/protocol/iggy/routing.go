@@ -30,10 +30,10 @@ func (c *conn) getPollRouting(r *request) {
 	}
 	p := c.pollOf(&m)
 	code := c.CanPoll(r.session, &p)
-	if m.Consumer.Kind == galgo.ConsumerGroup && isAssignmentOld(code) {
+	if m.Consumer.Kind == galgo.ConsumerGroup && isAssignmentStale(code) {
 		code = galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	c.answerRouting(r, code)
+	c.respondRouting(r, code)
 }
 
 // getOffsetRouting responds with the node for an offset write.
@@ -44,18 +44,18 @@ func (c *conn) getOffsetRouting(r *request) {
 		return
 	}
 	_, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)
-	c.answerRouting(r, code)
+	c.respondRouting(r, code)
 }
 
-func (c *conn) answerRouting(r *request, code galgo.Code) {
+func (c *conn) respondRouting(r *request, code galgo.Code) {
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
 	}
-	roster := c.Cluster()
-	c.answer(r, wire.Routing{
+	membership := c.Cluster()
+	c.respond(r, wire.Routing{
 		Session: wire.SessionRef{Client: r.session.Client, Session: r.session.Epoch, Position: c.server.broker.AppliedOp()},
-		Node:    nodeOf(&roster.Nodes[roster.Self]),
+		Node:    nodeOf(&membership.Nodes[membership.Self]),
 	}.Append(nil))
 }
 
@@ -72,7 +72,7 @@ func (c *conn) attachSession(ctx context.Context, r *request) {
 		return
 	}
 	c.attached = attachment{to: r.session, session: other}
-	c.answer(r, nil)
+	c.respond(r, nil)
 }
 
 // attachedTo returns the session attached to own, or nil.

@@ -61,7 +61,7 @@ func TestMemberOverASecondConnection(t *testing.T) {
 	if want := (wire.SessionRef{Client: own.client, Session: own.session, Position: r.node.CommitOp()}); routing.Session != want {
 		t.Fatalf("routing for %+v, want %+v", routing.Session, want)
 	}
-	if roster := r.node.Cluster(netip.Addr{}); routing.Node != nodeOf(&roster.Nodes[roster.Self]) {
+	if membership := r.node.Cluster(netip.Addr{}); routing.Node != nodeOf(&membership.Nodes[membership.Self]) {
 		t.Errorf("routed to %+v, want this node", routing.Node)
 	}
 	if got, _ := second.pollAttached(true); got.PartitionID != wire.PollPartitionResync {

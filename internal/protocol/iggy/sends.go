@@ -23,25 +23,25 @@ import (
 type sends struct {
 	conn *conn
 
-	mu      sync.Mutex
-	count   int
-	bytes   int64
-	open    []*write // sends with an unknown outcome, oldest first
-	telling int      // responses that the node's goroutines are about to queue
+	mu         sync.Mutex
+	count      int
+	bytes      int64
+	unresolved []*write // sends with an unknown outcome, oldest first
+	responding int      // responses that the node's goroutines are about to queue
 }
 
 func newSends(c *conn) *sends { return &sends{conn: c} }
 
 // write is a send or offset write that was passed to the node.
 type write struct {
-	conn   *conn
-	stable bool // conn.stable at the time of the request
-	begun  time.Time
-	kind   broker.Kind
-	place  broker.Place
-	mark   mark  // identifies a retry of this send; zero if the connection does not deduplicate it
-	charge int64 // bytes reserved from the memory budget until the node is done
-	timer  *time.Timer
+	conn        *conn
+	stable      bool // conn.stable at the time of the request
+	begun       time.Time
+	kind        broker.Kind
+	target      broker.Place
+	fingerprint fingerprint // identifies a retry of this send; zero if the connection does not deduplicate it
+	charge      int64       // bytes reserved from the memory budget until the node is done
+	timer       *time.Timer
 
 	// Guarded by sends.mu.
 	head     wire.RequestHeader // of the request that waits for a response
@@ -60,31 +60,31 @@ type outcome struct {
 
 // fingerprint identifies the bytes of a send on one connection. The batch checksum covers ids,
 // payloads and timestamps; target covers stream, topic and partitioning.
-type mark struct {
+type fingerprint struct {
 	request  uint64
 	target   uint64
 	checksum uint64
 	length   uint64
 }
 
-func markOf(r *request, b batch.Batch) mark {
+func fingerprintOf(r *request, b batch.Batch) fingerprint {
 	target := r.body[:len(r.body)-len(b)]
-	return mark{r.Request, xxh3.Hash(target), b.Checksum(), b.Length()}
+	return fingerprint{r.Request, xxh3.Hash(target), b.Checksum(), b.Length()}
 }
 
 // idle reports whether no write is pending and all responses are queued.
 func (s *sends) idle() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.count == 0 && s.telling == 0
+	return s.count == 0 && s.responding == 0
 }
 
 // responded is called after a response that responding counts has been queued.
-func (s *sends) told() {
+func (s *sends) responded() {
 	s.mu.Lock()
-	s.telling--
+	s.responding--
 	s.mu.Unlock()
-	s.conn.handedOver()
+	s.conn.wake()
 }
 
 // fits reports whether the in-flight limits allow another body of this size.
@@ -97,12 +97,12 @@ func (s *sends) fits(size int64) bool {
 
 // begin registers a write before it is passed to the node, whose result must go to finish. The
 // write takes over the request's memory reservation.
-func (s *sends) begin(r *request, place broker.Place, m mark) *write {
+func (s *sends) begin(r *request, place broker.Place, m fingerprint) *write {
 	w := &write{
 		conn: s.conn, stable: s.conn.stable, begun: s.conn.Begun(), kind: r.kind(),
-		place: place, mark: m, charge: r.charge, head: r.RequestHeader, waiting: true,
+		target: place, fingerprint: m, charge: r.charge, head: r.RequestHeader, waiting: true,
 	}
-	r.charge, r.handed = 0, true
+	r.charge, r.async = 0, true
 	s.mu.Lock()
 	s.count++
 	s.bytes += w.charge
@@ -126,14 +126,14 @@ func (w *write) finish(o outcome) {
 	head, waiting := w.head, w.waiting
 	if waiting {
 		w.endWait()
-		s.telling++
+		s.responding++
 	}
 	s.mu.Unlock()
 	w.conn.Release(w.charge)
 	if waiting {
 		w.count(o.code)
-		w.conn.answerWrite(&head, w, o)
-		s.told()
+		w.conn.respondToWrite(&head, w, o)
+		s.responded()
 	}
 }
 
@@ -149,19 +149,19 @@ func (w *write) expire() {
 	if waiting {
 		w.leave()
 		w.record()
-		s.telling++
+		s.responding++
 	}
 	s.mu.Unlock()
 	if waiting {
 		w.count(galgo.CodeTransientNotCommitted)
 		w.conn.deny(&head, galgo.CodeTransientNotCommitted)
-		s.told()
+		s.responded()
 	}
 }
 
 // handleRetry reports whether the request retries a send with an unknown outcome. If so, the
 // request gets the outcome of that send, now or when it completes.
-func (s *sends) repeated(r *request, m mark) bool {
+func (s *sends) handleRetry(r *request, m fingerprint) bool {
 	s.mu.Lock()
 	w := s.find(m)
 	if w == nil {
@@ -188,16 +188,16 @@ func (s *sends) repeated(r *request, m mark) bool {
 		s.conn.refuse(r, galgo.CodeTransientNotCommitted)
 	case done:
 		r.code = o.code
-		s.conn.answerWrite(&r.RequestHeader, w, o)
+		s.conn.respondToWrite(&r.RequestHeader, w, o)
 	default:
-		r.handed = true
+		r.async = true
 	}
 	return true
 }
 
-func (s *sends) find(m mark) *write {
-	for _, w := range s.open {
-		if w.mark == m {
+func (s *sends) find(m fingerprint) *write {
+	for _, w := range s.unresolved {
+		if w.fingerprint == m {
 			return w
 		}
 	}
@@ -222,15 +222,15 @@ func (w *write) leave() {
 }
 
 func (w *write) record() {
-	if w.recorded || w.mark == (mark{}) {
+	if w.recorded || w.fingerprint == (fingerprint{}) {
 		return
 	}
 	s := w.conn.sends
-	if len(s.open) == openSendsMax {
-		s.open[0].forget()
+	if len(s.unresolved) == unresolvedSendsMax {
+		s.unresolved[0].forget()
 	}
 	w.recorded = true
-	s.open = append(s.open, w)
+	s.unresolved = append(s.unresolved, w)
 }
 
 func (w *write) forget() {
@@ -239,16 +239,16 @@ func (w *write) forget() {
 	}
 	w.recorded = false
 	s := w.conn.sends
-	for i := range s.open {
-		if s.open[i] == w {
-			s.open = append(s.open[:i:i], s.open[i+1:]...)
+	for i := range s.unresolved {
+		if s.unresolved[i] == w {
+			s.unresolved = append(s.unresolved[:i:i], s.unresolved[i+1:]...)
 			return
 		}
 	}
 }
 
 // respondToWrite responds to a send or an offset write.
-func (c *conn) answerWrite(head *wire.RequestHeader, w *write, o outcome) {
+func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
 	if o.code != galgo.CodeOK {
 		c.deny(head, o.code)
 		return
@@ -258,7 +258,7 @@ func (c *conn) answerWrite(head *wire.RequestHeader, w *write, o outcome) {
 	var body [24]byte
 	if head.Operation == wire.OperationSendMessages {
 		c.push(&h, wire.AppendSendConfirmations(body[:0], wire.SendConfirmation{
-			StreamID: w.place.Stream, TopicID: w.place.Topic, PartitionID: w.place.Partition, BaseOffset: o.base,
+			StreamID: w.target.Stream, TopicID: w.target.Topic, PartitionID: w.target.Partition, BaseOffset: o.base,
 		}), nil, nil)
 	} else {
 		c.push(&h, schema.AppendResultOK(body[:0]), nil, nil)
@@ -267,7 +267,7 @@ func (c *conn) answerWrite(head *wire.RequestHeader, w *write, o outcome) {
 
 // wake is called after one of the node's goroutines has queued a frame. It wakes the writer to send
 // it, and the reader to recheck the in-flight limits.
-func (c *conn) handedOver() {
+func (c *conn) wake() {
 	c.out.signal()
 	c.notify()
 }

@@ -40,7 +40,7 @@ func (s *Server) Serve(ctx context.Context, l transport.Listener) error {
 func (s *Server) serveConn(ctx context.Context, id uint32, socket transport.Conn) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l := newLine(s, id, socket, cancel)
+	l := newBaseConn(s, id, socket, cancel)
 	l.run(ctx, cancel)
 	l.Disconnect()
 }

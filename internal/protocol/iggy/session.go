@@ -20,7 +20,7 @@ func (c *conn) serve(ctx context.Context, r *request) error {
 	c.Begin()
 	c.dispatch(ctx, r)
 	c.Done()
-	if !r.handed {
+	if !r.async {
 		c.Served(broker.Served{Kind: r.kind(), Begun: c.Begun(), Code: r.code})
 	}
 	if r.charge > 0 {
@@ -54,7 +54,7 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 	case r.Operation == wire.OperationNonReplicated:
 		c.serveLocal(ctx, r)
 	case r.Operation == wire.OperationDeleteSegments && !decodes(r.body, schema.DecodeDeleteSegmentsRequest):
-		c.answerUnframed(r)
+		c.respondUnframed(r)
 	case r.Operation.IsMetadata():
 		c.serveChange(ctx, r)
 	default:
@@ -87,7 +87,7 @@ func (r *request) kind() broker.Kind {
 
 // respondUnframed responds to a malformed DeleteSegments with an empty success, as clients expect.
 // A reply under this operation has no result section, so it cannot carry a code.
-func (c *conn) answerUnframed(r *request) {
+func (c *conn) respondUnframed(r *request) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Operation, h.Client, h.Commit = r.Operation, c.transportID(), c.server.broker.CommitOp()
 	c.push(&h, nil, nil, nil)
@@ -104,7 +104,7 @@ func decodes[T any](body []byte, decode func([]byte) (T, error)) bool {
 func (c *conn) serveUnbound(r *request) {
 	switch {
 	case r.Operation == wire.OperationLogout:
-		c.answerLogout(r, nil, 0)
+		c.respondToLogout(r, nil, 0)
 	case r.Operation != wire.OperationNonReplicated:
 		c.refuseSession(r, c.transportID(), wire.EvictionNoSession)
 	case r.Command == wire.CommandPing:

@@ -34,12 +34,12 @@ func StatsOf(s *backend.Stats) wire.Stats {
 }
 
 func (a *reader) cluster([]byte) galgo.Code {
-	roster := a.conn.Cluster()
-	told := wire.ClusterMetadata{Name: roster.Name}
-	for i := range roster.Nodes {
-		told.Nodes = append(told.Nodes, nodeOf(&roster.Nodes[i]))
+	membership := a.conn.Cluster()
+	reply := wire.ClusterMetadata{Name: membership.Name}
+	for i := range membership.Nodes {
+		reply.Nodes = append(reply.Nodes, nodeOf(&membership.Nodes[i]))
 	}
-	a.body = told.Append(nil)
+	a.body = reply.Append(nil)
 	return galgo.CodeOK
 }
 
@@ -144,16 +144,16 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 // getDamage responds with the corruption that this node has found and repaired.
 func (c *conn) getDamage(ctx context.Context, r *request) {
 	damage, code := c.Damage(ctx, r.session)
-	c.answerJSON(ctx, r, damage, code)
+	c.respondJSON(ctx, r, damage, code)
 }
 
 func (c *conn) getLevel(ctx context.Context, r *request) {
 	level, code := c.LevelStatus(r.session)
-	c.answerJSON(ctx, r, level, code)
+	c.respondJSON(ctx, r, level, code)
 }
 
 // respondJSON responds with a value as JSON, or with the error if code is not CodeOK.
-func (c *conn) answerJSON(ctx context.Context, r *request, value any, code galgo.Code) {
+func (c *conn) respondJSON(ctx context.Context, r *request, value any, code galgo.Code) {
 	body, err := json.Marshal(value)
 	if err != nil {
 		code = galgo.CodeError
@@ -162,7 +162,7 @@ func (c *conn) answerJSON(ctx context.Context, r *request, value any, code galgo
 		c.refuse(r, code)
 		return
 	}
-	c.answerBounded(ctx, r, body)
+	c.respondBounded(ctx, r, body)
 }
 
 // getGroups responds with this node's status in each of its consensus groups.
@@ -172,11 +172,11 @@ func (c *conn) getGroups(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	told := wire.NodeGroups{Replica: replica, Groups: make([]wire.GroupStatus, 0, len(groups))}
+	reply := wire.NodeGroups{Replica: replica, Groups: make([]wire.GroupStatus, 0, len(groups))}
 	for i := range groups {
-		told.Groups = append(told.Groups, groupStatus(&groups[i]))
+		reply.Groups = append(reply.Groups, groupStatus(&groups[i]))
 	}
-	c.answerBounded(ctx, r, told.Append(nil))
+	c.respondBounded(ctx, r, reply.Append(nil))
 }
 
 func groupStatus(g *backend.GroupStatus) wire.GroupStatus {
@@ -206,20 +206,20 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	var told wire.StepDownReply
+	var reply wire.StepDownReply
 	for _, g := range groups {
-		told.Groups = append(told.Groups, wire.SteppedDown{Group: g.Group, Outcome: wire.StepDownOutcome(g.Outcome), Successor: g.Successor})
+		reply.Groups = append(reply.Groups, wire.SteppedDown{Group: g.Group, Outcome: wire.StepDownOutcome(g.Outcome), Successor: g.Successor})
 	}
-	c.answerBounded(ctx, r, told.Append(nil))
+	c.respondBounded(ctx, r, reply.Append(nil))
 }
 
 // respondBounded reserves memory for a body that may be long, and responds with it.
-func (c *conn) answerBounded(ctx context.Context, r *request, body []byte) {
+func (c *conn) respondBounded(ctx context.Context, r *request, body []byte) {
 	q, ok := c.Reserve(ctx, r.session, len(body))
 	if !ok {
 		return
 	}
-	c.answerQuery(r, q, body)
+	c.respondToQuery(r, q, body)
 }
 
 func (c *conn) getAbilities(r *request) {
@@ -227,5 +227,5 @@ func (c *conn) getAbilities(r *request) {
 	if c.Cluster().Levels.Confirms(schema.Level2) {
 		abilities |= wire.AbilityBundles
 	}
-	c.answer(r, abilities.Append(nil))
+	c.respond(r, abilities.Append(nil))
 }

@@ -32,30 +32,30 @@ func (c *conn) send(r *request) galgo.Code {
 	}
 	to, code := c.Destination(r.session, m.Stream, m.Topic, m.Partitioning)
 	if code != galgo.CodeOK {
-		return missingPlace(code)
+		return missingTarget(code)
 	}
-	numbered := r.RequestChecksum != [16]byte{}
-	if numbered && r.Client != r.session.Client {
+	idempotent := r.RequestChecksum != [16]byte{}
+	if idempotent && r.Client != r.session.Client {
 		// The request number would be recorded under a client id other than the session's.
 		return galgo.CodeInvalidCommand
 	}
 	if err := m.CheckBatch(); err != nil {
 		return codeOf(err, galgo.CodeInvalidFormat)
 	}
-	var seen mark
-	if !numbered {
+	var seen fingerprint
+	if !idempotent {
 		// The client may be retrying a send whose outcome was reported as unknown.
-		seen = markOf(r, m.Batch)
-		if c.sends.repeated(r, seen) {
+		seen = fingerprintOf(r, m.Batch)
+		if c.sends.handleRetry(r, seen) {
 			return galgo.CodeOK
 		}
 	}
 	place, code := to.Choose(m.Partitioning)
 	if code != galgo.CodeOK {
-		return missingPlace(code)
+		return missingTarget(code)
 	}
 	w := c.sends.begin(r, place, seen)
-	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Once: numbered}, w.sent)
+	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Once: idempotent}, w.sent)
 	return galgo.CodeOK
 }
 
@@ -75,7 +75,7 @@ func (c *conn) storeOffset(r *request) galgo.Code {
 	if code != galgo.CodeOK {
 		return missingAtStore(code)
 	}
-	w := c.sends.begin(r, target.Place, mark{})
+	w := c.sends.begin(r, target.Place, fingerprint{})
 	c.StoreOffset(&target, m.Offset, w.stored)
 	return galgo.CodeOK
 }
@@ -89,7 +89,7 @@ func (c *conn) deleteOffset(r *request) galgo.Code {
 	if code != galgo.CodeOK {
 		return c.missingAtDelete(code)
 	}
-	w := c.sends.begin(r, target.Place, mark{})
+	w := c.sends.begin(r, target.Place, fingerprint{})
 	c.DeleteOffset(&target, w.stored)
 	return galgo.CodeOK
 }
@@ -100,5 +100,5 @@ func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic g
 		return broker.OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
 	target, code := c.OffsetTarget(who, consumer, stream, topic, p)
-	return target, missingPlace(code)
+	return target, missingTarget(code)
 }

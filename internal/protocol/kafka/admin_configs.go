@@ -24,28 +24,28 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 		return nil
 	}
 	r.refresh()
-	answer := kmsg.NewPtrDescribeConfigsResponse()
-	for _, asked := range q.Resources {
-		configs, d := r.configsOfResource(asked.ResourceType, asked.ResourceName)
-		if len(asked.ConfigNames) > 0 {
-			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(asked.ConfigNames, c.Name) })
+	response := kmsg.NewPtrDescribeConfigsResponse()
+	for _, item := range q.Resources {
+		configs, d := r.configsOfResource(item.ResourceType, item.ResourceName)
+		if len(item.ConfigNames) > 0 {
+			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(item.ConfigNames, c.Name) })
 		}
 		for i, c := range configs {
 			if q.IncludeSynonyms {
 				configs[i].ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: c.Name, Value: c.Value, Source: c.Source}}
 			}
-			if q.IncludeDocumentation && asked.ResourceType == kmsg.ConfigResourceTypeTopic {
+			if q.IncludeDocumentation && item.ResourceType == kmsg.ConfigResourceTypeTopic {
 				configs[i].Documentation = new(cmp.Or(schema.ConfigEffect(c.Name), "kept for clients, without effect"))
 			}
 		}
-		answer.Resources = append(answer.Resources, kmsg.DescribeConfigsResponseResource{
-			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, Configs: configs,
+		response.Resources = append(response.Resources, kmsg.DescribeConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: item.ResourceType, ResourceName: item.ResourceName, Configs: configs,
 		})
 	}
-	return answer
+	return response
 }
 
-func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) ([]describedConfig, denial) {
+func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) ([]describedConfig, apiError) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		e, code := r.topic(name, [16]byte{})
@@ -53,17 +53,17 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 			code = r.code(galgo.CodeUnauthorized)
 		}
 		if code != 0 {
-			return nil, denialOf(code, name)
+			return nil, topicError(code, name)
 		}
-		return r.server.describeTopic(&e.Topic.Options, e.Topic.Partitions), denial{}
+		return r.server.describeTopic(&e.Topic.Options, e.Topic.Partitions), apiError{}
 	case kmsg.ConfigResourceTypeBroker:
 		return r.describeNode(name)
 	}
-	return nil, deny(kerr.InvalidRequest, "only topics and brokers have configs")
+	return nil, newAPIError(kerr.InvalidRequest, "only topics and brokers have configs")
 }
 
 // defaultConfigs returns the config defaults that depend on the server or the topic.
-func (s *Server) usualConfigs(o *schema.TopicOptions) map[string]string {
+func (s *Server) defaultConfigs(o *schema.TopicOptions) map[string]string {
 	return map[string]string{
 		"max.message.bytes":   strconv.Itoa(int(s.cfg.MessageBus.MaxMessageSize)),
 		"min.insync.replicas": strconv.Itoa(s.replicas()/2 + 1),
@@ -72,7 +72,7 @@ func (s *Server) usualConfigs(o *schema.TopicOptions) map[string]string {
 }
 
 func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []describedConfig {
-	set, usual := shownConfigs(o, partitions), s.usualConfigs(o)
+	set, defaults := shownConfigs(o, partitions), s.defaultConfigs(o)
 	all := make([]describedConfig, 0, len(topicConfigs))
 	for _, name := range slices.Sorted(maps.Keys(topicConfigs)) {
 		value, isSet := set[name]
@@ -81,7 +81,7 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 		}
 		source := kmsg.ConfigSourceDynamicTopicConfig
 		if !isSet {
-			value, source = cmp.Or(usual[name], topicConfigs[name].usual), kmsg.ConfigSourceDefaultConfig
+			value, source = cmp.Or(defaults[name], topicConfigs[name].defaultValue), kmsg.ConfigSourceDefaultConfig
 		}
 		all = append(all, describedConfig{Name: name, Value: &value, IsDefault: !isSet, Source: source, ConfigType: topicConfigs[name].kind})
 	}
@@ -89,15 +89,15 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 }
 
 // describeNode returns this node's settings under Kafka's names.
-func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
+func (r *request) describeNode(name string) (all []describedConfig, _ apiError) {
 	s, self := r.server, r.cluster().self
 	switch {
-	case !r.seesServer():
-		return nil, deny(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
+	case !r.mayReadServer():
+		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
 	case name == "": // the cluster-wide dynamic configs, of which there are none
-		return nil, denial{}
+		return nil, apiError{}
 	case name != fmt.Sprint(self.id):
-		return nil, deny(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self.id, name)
+		return nil, newAPIError(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self.id, name)
 	}
 	add := func(name string, kind kmsg.ConfigType, value any) {
 		all = append(all, describedConfig{Name: name, Value: new(fmt.Sprint(value)), ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig, ConfigType: kind})
@@ -114,7 +114,7 @@ func (r *request) describeNode(name string) (all []describedConfig, _ denial) {
 			add(name, c.ConfigType, *c.Value)
 		}
 	}
-	return all, denial{}
+	return all, apiError{}
 }
 
 func (s *Server) securityProtocol() string {
@@ -132,58 +132,58 @@ var brokerNames = map[string]string{
 }
 
 func alterConfigs(r *request, q *kmsg.AlterConfigsRequest) kmsg.Response {
-	answer := kmsg.NewPtrAlterConfigsResponse()
-	for _, asked := range q.Resources {
-		d := r.editConfigs(asked.ResourceType, asked.ResourceName, q.ValidateOnly, func(configs map[string]string) denial {
+	response := kmsg.NewPtrAlterConfigsResponse()
+	for _, item := range q.Resources {
+		d := r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
 			clear(configs)
-			for _, c := range asked.Configs {
-				if d := setConfig(configs, c.Name, c.Value); d.denied() {
+			for _, c := range item.Configs {
+				if d := setConfig(configs, c.Name, c.Value); d.failed() {
 					return d
 				}
 			}
-			return denial{}
+			return apiError{}
 		})
-		answer.Resources = append(answer.Resources, kmsg.AlterConfigsResponseResource{
-			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+		response.Resources = append(response.Resources, kmsg.AlterConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: item.ResourceType, ResourceName: item.ResourceName,
 		})
 	}
-	return answer
+	return response
 }
 
 func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
-	answer := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	for _, asked := range q.Resources {
-		d := r.editConfigs(asked.ResourceType, asked.ResourceName, q.ValidateOnly, func(configs map[string]string) denial {
-			for _, c := range asked.Configs {
-				if d := editConfig(configs, &c); d.denied() {
+	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
+	for _, item := range q.Resources {
+		d := r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
+			for _, c := range item.Configs {
+				if d := editConfig(configs, &c); d.failed() {
 					return d
 				}
 			}
-			return denial{}
+			return apiError{}
 		})
-		answer.Resources = append(answer.Resources, kmsg.IncrementalAlterConfigsResponseResource{
-			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: asked.ResourceType, ResourceName: asked.ResourceName,
+		response.Resources = append(response.Resources, kmsg.IncrementalAlterConfigsResponseResource{
+			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: item.ResourceType, ResourceName: item.ResourceName,
 		})
 	}
-	return answer
+	return response
 }
 
-func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) denial {
+func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) apiError {
 	c, known := topicConfigs[edit.Name]
 	switch {
 	case edit.Op == kmsg.IncrementalAlterConfigOpDelete: // accepts any name: MirrorMaker also deletes configs of newer Kafka versions
 		delete(configs, edit.Name)
-		return denial{}
+		return apiError{}
 	case !known:
 		return unknownConfig(edit.Name)
 	case edit.Op == kmsg.IncrementalAlterConfigOpSet:
 		return setConfig(configs, edit.Name, edit.Value)
 	case c.kind != kmsg.ConfigTypeList || len(textOf(edit.Value)) > configValueMax:
-		return deny(kerr.InvalidConfig, "%s: only lists can be appended to and subtracted from, by at most %d bytes", edit.Name, configValueMax)
+		return newAPIError(kerr.InvalidConfig, "%s: only lists can be appended to and subtracted from, by at most %d bytes", edit.Name, configValueMax)
 	}
 	list, isSet := configs[edit.Name]
 	if !isSet {
-		list = c.usual
+		list = c.defaultValue
 	}
 	items, given := itemsOf(list), itemsOf(textOf(edit.Value))
 	switch edit.Op {
@@ -192,26 +192,26 @@ func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsReq
 	case kmsg.IncrementalAlterConfigOpSubtract:
 		items = slices.DeleteFunc(items, func(item string) bool { return slices.Contains(given, item) })
 	default:
-		return deny(kerr.InvalidRequest, "%s: there is no operation %d", edit.Name, edit.Op)
+		return newAPIError(kerr.InvalidRequest, "%s: there is no operation %d", edit.Name, edit.Op)
 	}
 	return setConfig(configs, edit.Name, new(strings.Join(items, ",")))
 }
 
 // editConfigs changes the configs of a topic. edit runs again if the topic was changed
 // concurrently.
-func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) denial) denial {
+func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) apiError) apiError {
 	if kind != kmsg.ConfigResourceTypeTopic {
-		return deny(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts")
+		return newAPIError(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts")
 	}
-	return r.persist(func() denial {
+	return r.retry(func() apiError {
 		e, d := r.managed(name, [16]byte{})
-		if d.denied() {
+		if d.failed() {
 			return d
 		}
 		o := &e.Topic.Options
 		was, shown := configsOf(o, e.Topic.Partitions), shownConfigs(o, e.Topic.Partitions)
 		configs := maps.Clone(shown)
-		if d := edit(configs); d.denied() {
+		if d := edit(configs); d.failed() {
 			return d
 		}
 		for name, value := range configs {
@@ -219,7 +219,7 @@ func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validat
 				configs[name] = setElsewhere
 			}
 		}
-		if d := r.server.checkPromises(configs, o); d.denied() {
+		if d := r.server.checkGuarantees(configs, o); d.failed() {
 			return d
 		}
 		return r.alter(e, configs, 0, validateOnly)

@@ -21,7 +21,7 @@ func (s *Server) replicas() int {
 	return len(s.cfg.Cluster.Nodes)
 }
 
-func (r *request) seesServer() bool {
+func (r *request) mayReadServer() bool {
 	if r.conn.Allows(r.session, metadata.RuleServerInfo, 0, 0) {
 		return true
 	}
@@ -30,17 +30,17 @@ func (r *request) seesServer() bool {
 }
 
 func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
-	answer := kmsg.NewPtrDescribeClusterResponse()
+	response := kmsg.NewPtrDescribeClusterResponse()
 	if q.EndpointType != brokerEndpoints {
-		answer.ErrorCode, answer.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only brokers: use bootstrap.servers")
-		return answer
+		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only brokers: use bootstrap.servers")
+		return response
 	}
 	c := r.cluster()
-	answer.ClusterID, answer.ControllerID = c.id, c.orSelf(c.primary)
+	response.ClusterID, response.ControllerID = c.id, c.orSelf(c.primary)
 	for _, n := range c.live {
-		answer.Brokers = append(answer.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+		response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
 	}
-	return answer
+	return response
 }
 
 // listReassignments returns an empty list, because partitions never move. Kafka's tools call it
@@ -50,10 +50,10 @@ func listReassignments(*request, *kmsg.ListPartitionReassignmentsRequest) kmsg.R
 }
 
 func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
-	answer := kmsg.NewPtrDescribeLogDirsResponse()
-	if !r.seesServer() {
-		answer.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		return answer
+	response := kmsg.NewPtrDescribeLogDirsResponse()
+	if !r.mayReadServer() {
+		response.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		return response
 	}
 	r.refresh()
 	topics := r.conn.Reachable(r.session)
@@ -70,8 +70,8 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 			dir.Topics = append(dir.Topics, t)
 		}
 	}
-	answer.Dirs = append(answer.Dirs, dir)
-	return answer
+	response.Dirs = append(response.Dirs, dir)
+	return response
 }
 
 func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partition int32) bool {

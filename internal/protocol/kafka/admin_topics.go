@@ -14,7 +14,7 @@ import (
 
 // commonReplicationFactor is accepted even by a single node: many applications request it, and do
 // not start without their topics.
-const usualReplicas = 3
+const commonReplicationFactor = 3
 
 // topicPlan is a validated topic that is about to be created.
 type topicPlan struct {
@@ -27,29 +27,29 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 	if !r.reserve(len(q.Topics) * len(topicConfigs)) {
 		return nil
 	}
-	answer := kmsg.NewPtrCreateTopicsResponse()
+	response := kmsg.NewPtrCreateTopicsResponse()
 	times := timesNamed(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })
-	for _, asked := range q.Topics {
-		plan, d := r.planTopic(&asked)
-		if times[asked.Topic] > 1 {
+	for _, item := range q.Topics {
+		plan, d := r.planTopic(&item)
+		if times[item.Topic] > 1 {
 			d = namedTwice
 		}
-		if !d.denied() {
-			d = r.persist(func() denial { return r.createTopic(plan, q.ValidateOnly) })
+		if !d.failed() {
+			d = r.retry(func() apiError { return r.createTopic(plan, q.ValidateOnly) })
 		}
 		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // rejected before it reached the broker's audit log
-			r.audit(galgo.CodeUnauthorized, asked.Topic)
+			r.audit(galgo.CodeUnauthorized, item.Topic)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
-		if t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, d.code, d.text; !d.denied() {
-			r.tellCreated(&t, plan)
+		if t.Topic, t.ErrorCode, t.ErrorMessage = item.Topic, d.code, d.text; !d.failed() {
+			r.describeCreated(&t, plan)
 		}
-		answer.Topics = append(answer.Topics, t)
+		response.Topics = append(response.Topics, t)
 	}
-	return answer
+	return response
 }
 
-func (r *request) tellCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
+func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
 	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas())
 	if e, code := r.lookUp(plan.name, [16]byte{}); code == galgo.CodeOK {
 		t.TopicID = topicID(e.Topic)
@@ -59,11 +59,11 @@ func (r *request) tellCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan)
 	}
 }
 
-func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d denial) {
+func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d apiError) {
 	partitions, replicas := int(t.NumPartitions), int(t.ReplicationFactor)
 	switch assigned := len(t.ReplicaAssignment); {
 	case assigned > 0 && (partitions != -1 || replicas != -1):
-		return plan, deny(kerr.InvalidRequest, "give an assignment of replicas, or numbers of partitions and replicas, not both")
+		return plan, newAPIError(kerr.InvalidRequest, "give an assignment of replicas, or numbers of partitions and replicas, not both")
 	case assigned > 0: // every node has every partition
 		partitions = assigned
 	case partitions == -1:
@@ -71,47 +71,47 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 	}
 	switch {
 	case partitions < 1 || partitions > metadata.PartitionsPerRequestMax:
-		return plan, deny(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
-	case replicas == 0 || replicas < -1 || replicas > max(r.server.replicas(), usualReplicas):
-		return plan, deny(kerr.InvalidReplicationFactor, "replication factor %d: every node has every partition, so want -1 or %d", replicas, r.server.replicas())
+		return plan, newAPIError(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
+	case replicas == 0 || replicas < -1 || replicas > max(r.server.replicas(), commonReplicationFactor):
+		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: every node has every partition, so want -1 or %d", replicas, r.server.replicas())
 	}
 	configs := map[string]string{}
 	for _, c := range t.Configs {
-		if d := setConfig(configs, c.Name, c.Value); d.denied() {
+		if d := setConfig(configs, c.Name, c.Value); d.failed() {
 			return plan, d
 		}
 	}
-	if d := r.server.checkPromises(configs, new(schema.DefaultTopicOptions())); d.denied() {
+	if d := r.server.checkGuarantees(configs, new(schema.DefaultTopicOptions())); d.failed() {
 		return plan, d
 	}
 	plan = topicPlan{name: t.Topic, partitions: uint32(partitions)}
-	plan.options, d = withConfigs(firstOptions(configs), configs, plan.partitions)
+	plan.options, d = withConfigs(initialOptions(configs), configs, plan.partitions)
 	return plan, d
 }
 
 // createTopic creates a topic, and its stream if that does not exist.
-func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
+func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	path, ok := pathOf(plan.name)
 	if !ok {
-		return denialOf(kerr.InvalidTopicException.Code, plan.name)
+		return topicError(kerr.InvalidTopicException.Code, plan.name)
 	}
 	hasStream, code := r.conn.CanCreate(r.session, path)
 	switch {
 	case code == galgo.CodeUnauthorized && !hasStream:
 		r.outcome = code
-		return deny(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create", plan.name, path.Stream)
+		return newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create", plan.name, path.Stream)
 	case code == galgo.CodeTooManyTopics:
 		r.outcome = code
-		return deny(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",
+		return newAPIError(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",
 			plan.name, path.Stream, metadata.LimitTopicsPerStream)
 	case code != galgo.CodeOK:
-		return r.deniedBy(code, plan.name)
+		return r.brokerError(code, plan.name)
 	}
-	if d := r.upgraded(); d.denied() && plan.options.Configs != "" {
+	if d := r.checkUpgraded(); d.failed() && plan.options.Configs != "" {
 		return d
 	}
 	if validateOnly {
-		return denial{}
+		return apiError{}
 	}
 	if !hasStream {
 		code = r.change(schema.OperationCreateStream, schema.CreateStreamRequest{Name: path.Stream})
@@ -119,7 +119,7 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) denial {
 	if code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists {
 		code = r.change(plan.change(path))
 	}
-	return r.deniedBy(code, plan.name)
+	return r.brokerError(code, plan.name)
 }
 
 // change returns the metadata change that creates the topic. Without configs it uses the operation
@@ -137,7 +137,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	r.outcome = galgo.CodeOK
 	switch d := r.createTopic(topicPlan{name: name, partitions: uint32(r.server.cfg.Kafka.Partitions)}, false); d.code {
 	case 0, kerr.TopicAlreadyExists.Code:
-		r.asked = false
+		r.refreshed = false
 		return r.topic(name, [16]byte{})
 	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
@@ -157,52 +157,52 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 	for _, name := range q.TopicNames {
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
-	answer := kmsg.NewPtrDeleteTopicsResponse()
-	for _, asked := range q.Topics {
-		t := kmsg.DeleteTopicsResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID}
-		d := r.persist(func() denial {
-			if textOf(asked.Topic) != "" && asked.TopicID != [16]byte{} {
-				return deny(kerr.InvalidRequest, "give the name of a topic or its id, not both")
+	response := kmsg.NewPtrDeleteTopicsResponse()
+	for _, item := range q.Topics {
+		t := kmsg.DeleteTopicsResponseTopic{Topic: item.Topic, TopicID: item.TopicID}
+		d := r.retry(func() apiError {
+			if textOf(item.Topic) != "" && item.TopicID != [16]byte{} {
+				return newAPIError(kerr.InvalidRequest, "give the name of a topic or its id, not both")
 			}
-			e, d := r.managed(textOf(asked.Topic), asked.TopicID)
-			if d.denied() {
+			e, d := r.managed(textOf(item.Topic), item.TopicID)
+			if d.failed() {
 				return d
 			}
 			t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
 			stream, topic := identifiers(e)
-			return r.deniedBy(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
+			return r.brokerError(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
 		})
 		t.ErrorCode, t.ErrorMessage = d.code, d.text
-		answer.Topics = append(answer.Topics, t)
+		response.Topics = append(response.Topics, t)
 	}
-	return answer
+	return response
 }
 
 func createPartitions(r *request, q *kmsg.CreatePartitionsRequest) kmsg.Response {
-	answer := kmsg.NewPtrCreatePartitionsResponse()
+	response := kmsg.NewPtrCreatePartitionsResponse()
 	times := timesNamed(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
-	for _, asked := range q.Topics {
+	for _, item := range q.Topics {
 		d := namedTwice
-		if times[asked.Topic] == 1 {
-			d = r.persist(func() denial { return r.growTopic(&asked, q.ValidateOnly) })
+		if times[item.Topic] == 1 {
+			d = r.retry(func() apiError { return r.growTopic(&item, q.ValidateOnly) })
 		}
-		answer.Topics = append(answer.Topics, kmsg.CreatePartitionsResponseTopic{Topic: asked.Topic, ErrorCode: d.code, ErrorMessage: d.text})
+		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: item.Topic, ErrorCode: d.code, ErrorMessage: d.text})
 	}
-	return answer
+	return response
 }
 
-func (r *request) growTopic(asked *kmsg.CreatePartitionsRequestTopic, validateOnly bool) denial {
-	e, d := r.managed(asked.Topic, [16]byte{})
-	if d.denied() {
+func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnly bool) apiError {
+	e, d := r.managed(item.Topic, [16]byte{})
+	if d.failed() {
 		return d
 	}
 	has := int(e.Topic.Partitions)
-	added := int(asked.Count) - has
+	added := int(item.Count) - has
 	switch {
 	case added < 1 || added > metadata.PartitionsPerRequestMax:
-		return deny(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", asked.Topic, has, has+1, has+metadata.PartitionsPerRequestMax)
-	case len(asked.Assignment) != 0 && len(asked.Assignment) != added:
-		return deny(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions", len(asked.Assignment), added)
+		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+metadata.PartitionsPerRequestMax)
+	case len(item.Assignment) != 0 && len(item.Assignment) != added:
+		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions", len(item.Assignment), added)
 	}
 	return r.alter(e, configsOf(&e.Topic.Options, e.Topic.Partitions), uint32(added), validateOnly)
 }

@@ -55,14 +55,14 @@ func frontAPIs() []api {
 }
 
 func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
-	answer := kmsg.NewPtrApiVersionsResponse()
+	response := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(r.server.apis)) {
 		a := r.server.apis[key]
-		answer.ApiKeys = append(answer.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.oldest, MaxVersion: a.newest})
+		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.oldest, MaxVersion: a.newest})
 	}
 	if r.version > r.api.newest { // the client retries with a version from this response
-		r.version, answer.ErrorCode = 0, kerr.UnsupportedVersion.Code
-		answer.ApiKeys = slices.DeleteFunc(answer.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })
+		r.version, response.ErrorCode = 0, kerr.UnsupportedVersion.Code
+		response.ApiKeys = slices.DeleteFunc(response.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })
 	}
-	return answer
+	return response
 }

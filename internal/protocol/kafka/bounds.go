@@ -12,10 +12,10 @@ import (
 // these may take only two bytes on the wire. These limits keep a small request from exhausting the
 // node's memory.
 const (
-	entriesMax       = 1 << 16 // in all lists of a request
-	answerEntriesMax = 1 << 19
-	entrySize        = 256 // approximate memory of an entry, including its entry in the response
-	growthMax        = 128 // maximum decoded bytes per byte of a body
+	entriesMax         = 1 << 16 // in all lists of a request
+	responseEntriesMax = 1 << 19
+	entrySize          = 256 // approximate memory of an entry, including its entry in the response
+	growthMax          = 128 // maximum decoded bytes per byte of a body
 	// The entries of a Produce request are limited by its size, because each batch has at least 61
 	// bytes.
 	produceEntriesFree = 16

@@ -37,7 +37,7 @@ func TestDecodingIsBounded(t *testing.T) {
 func TestConfigsThatDoNotFitATopicAreRefused(t *testing.T) {
 	long := string(slices.Repeat([]byte{'1'}, configValueMax))
 	configs := map[string]string{"leader.replication.throttled.replicas": long, "follower.replication.throttled.replicas": long}
-	if o, d := withConfigs(schema.DefaultTopicOptions(), configs, 1); !d.denied() {
+	if o, d := withConfigs(schema.DefaultTopicOptions(), configs, 1); !d.failed() {
 		t.Fatalf("%d bytes are taken, a snapshot holds %d", len(o.Configs), schema.TopicConfigsMax)
 	}
 }

@@ -16,76 +16,76 @@ import (
 
 // apiError is the error code and message for one item of an admin request. The zero value means
 // success.
-type denial struct {
+type apiError struct {
 	code int16
 	text *string
 }
 
-func (d denial) denied() bool { return d.code != 0 }
+func (d apiError) failed() bool { return d.code != 0 }
 
-func deny(e *kerr.Error, format string, args ...any) denial {
-	return denial{e.Code, new(fmt.Sprintf(format, args...))}
+func newAPIError(e *kerr.Error, format string, args ...any) apiError {
+	return apiError{e.Code, new(fmt.Sprintf(format, args...))}
 }
 
-var namedTwice = deny(kerr.InvalidRequest, "the request names the topic more than once")
+var namedTwice = newAPIError(kerr.InvalidRequest, "the request names the topic more than once")
 
 // topicError adds a message to a Kafka error code about a topic.
-func denialOf(code int16, name string) denial {
+func topicError(code int16, name string) apiError {
 	switch e := kerr.TypedErrorForCode(code); e {
 	case nil:
-		return denial{}
+		return apiError{}
 	case kerr.NotLeaderForPartition:
-		return deny(kerr.NotController, "nothing was changed: this node is busy or hears no majority; try again")
+		return newAPIError(kerr.NotController, "nothing was changed: this node is busy or hears no majority; try again")
 	case kerr.RequestTimedOut:
-		return deny(e, "the change of topic %.249q may have been made: look before you try again", name)
+		return newAPIError(e, "the change of topic %.249q may have been made: look before you try again", name)
 	case kerr.TopicAlreadyExists:
-		return deny(e, "Topic '%s' already exists.", name) // scripts match on Kafka's exact text
+		return newAPIError(e, "Topic '%s' already exists.", name) // scripts match on Kafka's exact text
 	case kerr.TopicAuthorizationFailed:
-		return deny(e, "the user may not do that with topic %.249q: see galgo user get", name)
+		return newAPIError(e, "the user may not do that with topic %.249q: see galgo user get", name)
 	case kerr.InvalidTopicException:
-		return deny(e, "%.249q is no name for a topic: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
+		return newAPIError(e, "%.249q is no name for a topic: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
 	default:
-		return deny(e, "topic %.249q: %s", name, e.Description)
+		return newAPIError(e, "topic %.249q: %s", name, e.Description)
 	}
 }
 
 // brokerError converts a code of the broker to an apiError.
-func (r *request) deniedBy(code galgo.Code, name string) denial {
-	told := r.code(code)
+func (r *request) brokerError(code galgo.Code, name string) apiError {
+	errorCode := r.code(code)
 	if code == galgo.CodeTooManyPartitions { // the per-request limit was checked earlier, so this is the cluster's limit
-		return deny(kerr.PolicyViolation, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
+		return newAPIError(kerr.PolicyViolation, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
 	}
-	if told == kerr.UnknownServerError.Code {
-		return deny(kerr.PolicyViolation, "topic %.249q: %v", name, code)
+	if errorCode == kerr.UnknownServerError.Code {
+		return newAPIError(kerr.PolicyViolation, "topic %.249q: %v", name, code)
 	}
-	return denialOf(told, name)
+	return topicError(errorCode, name)
 }
 
 // change runs a change of the metadata for the client's user.
 func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
-	answer := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Response {
+	response := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Response {
 		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
 	})
-	switch answer.Outcome {
+	switch response.Outcome {
 	case metadata.OutcomeEvict, metadata.OutcomeDrop:
 		return galgo.CodeTransientNotCommitted
 	case metadata.OutcomeReply:
-		code, _, err := schema.SplitResult(answer.Body)
+		code, _, err := schema.SplitResult(response.Body)
 		if err != nil {
 			return galgo.CodeTransientNotCommitted
 		}
 		return code
 	}
-	return answer.Code
+	return response.Code
 }
 
 // retry runs one item of a request, and retries it for a few seconds while it fails without effect.
 // Each try refreshes the metadata.
-func (r *request) persist(try func() denial) (d denial) {
+func (r *request) retry(try func() apiError) (d apiError) {
 	before := r.outcome
 	r.conn.Insist(r.ctx, func() galgo.Code {
-		r.asked, r.outcome = false, before
-		if d = denialOf(kerr.NotLeaderForPartition.Code, ""); r.refresh() {
+		r.refreshed, r.outcome = false, before
+		if d = topicError(kerr.NotLeaderForPartition.Code, ""); r.refresh() {
 			d = try()
 		}
 		if d.code == kerr.NotController.Code {
@@ -93,7 +93,7 @@ func (r *request) persist(try func() denial) (d denial) {
 		}
 		return galgo.CodeOK
 	})
-	if !d.denied() {
+	if !d.failed() {
 		r.conn.Begin() // each item of a long request gets its own timeout
 	} else if r.outcome == galgo.CodeOK {
 		r.outcome = galgo.CodeInvalidCommand
@@ -102,7 +102,7 @@ func (r *request) persist(try func() denial) (d denial) {
 }
 
 // managed finds a topic that the user may change.
-func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
+func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
 	e, code := r.topic(name, id)
 	if code == 0 && !r.conn.Allows(r.session, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
 		code = r.code(galgo.CodeUnauthorized)
@@ -110,7 +110,7 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, denial) {
 	if code == kerr.TopicAuthorizationFailed.Code {
 		r.audit(galgo.CodeUnauthorized, name)
 	}
-	return e, denialOf(code, name)
+	return e, topicError(code, name)
 }
 
 // audit writes an audit record, named after the Kafka request, for a topic change that does not go
@@ -121,23 +121,23 @@ func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
 
 // checkUpgraded rejects a change while the cluster has nodes of an earlier release, which would
 // stop at the unknown operation.
-func (r *request) upgraded() denial {
+func (r *request) checkUpgraded() apiError {
 	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 {
-		return deny(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
+		return newAPIError(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
 	}
-	return denial{}
+	return apiError{}
 }
 
 // alter replaces the configs of a topic and adds partitions to it.
-func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) denial {
+func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) apiError {
 	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
-	if d.denied() || added == 0 && to == e.Topic.Options {
+	if d.failed() || added == 0 && to == e.Topic.Options {
 		return d
 	}
-	if d := r.upgraded(); d.denied() || validateOnly {
+	if d := r.checkUpgraded(); d.failed() || validateOnly {
 		return d
 	}
-	return r.deniedBy(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), topicName(e))
+	return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), topicName(e))
 }
 
 // timesNamed counts how often each key is in a list.

@@ -16,27 +16,27 @@ type node struct {
 
 // cluster is the membership as it is reported to this client.
 type cluster struct {
-	id       string // the cluster's name below feature level 3
-	self     node
-	live     []node  // reachable nodes with a Kafka listener
-	replicas []int32 // all nodes
-	heard    []int32
-	primary  int32 // of the metadata; -1 if none is known
+	id        string // the cluster's name below feature level 3
+	self      node
+	live      []node  // reachable nodes with a Kafka listener
+	replicas  []int32 // all nodes
+	reachable []int32
+	primary   int32 // of the metadata; -1 if none is known
 }
 
 func (r *request) cluster() cluster {
-	roster := r.conn.Cluster()
-	c := cluster{id: cmp.Or(roster.ID.String(), roster.Name), primary: -1}
-	for i, m := range roster.Nodes {
+	membership := r.conn.Cluster()
+	c := cluster{id: cmp.Or(membership.ID.String(), membership.Name), primary: -1}
+	for i, m := range membership.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(i, m.Address, r.link.socket.LocalAddr().String())
 		n := node{int32(m.Replica), host, int32(port)}
 		c.replicas = append(c.replicas, n.id)
-		if i == roster.Self {
+		if i == membership.Self {
 			c.self = n
 		} else if m.Status != backend.NodeHealthy {
 			continue
 		}
-		if c.heard = append(c.heard, n.id); port != 0 {
+		if c.reachable = append(c.reachable, n.id); port != 0 {
 			c.live = append(c.live, n)
 		}
 		if m.Role == backend.RoleLeader {

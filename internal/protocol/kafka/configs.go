@@ -30,69 +30,69 @@ const (
 
 // topicConfig is one of Kafka's configs of a topic. schema.ConfigEffect says what it does.
 type topicConfig struct {
-	kind  kmsg.ConfigType
-	usual string // the default; see also Server.defaultConfigs
-	least int64  // minimum of a numeric value
-	oneOf string // allowed values, separated by spaces; empty allows any
+	kind         kmsg.ConfigType
+	defaultValue string // the default; see also Server.defaultConfigs
+	least        int64  // minimum of a numeric value
+	oneOf        string // allowed values, separated by spaces; empty allows any
 }
 
 var topicConfigs = map[string]topicConfig{
-	"cleanup.policy":         {kind: kmsg.ConfigTypeList, usual: "delete", oneOf: "compact delete"},
-	"compression.type":       {kind: kmsg.ConfigTypeString, usual: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd"},
+	"cleanup.policy":         {kind: kmsg.ConfigTypeList, defaultValue: "delete", oneOf: "compact delete"},
+	"compression.type":       {kind: kmsg.ConfigTypeString, defaultValue: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd"},
 	"max.message.bytes":      {kind: kmsg.ConfigTypeInt},
-	"message.timestamp.type": {kind: kmsg.ConfigTypeString, usual: "CreateTime", oneOf: "CreateTime LogAppendTime"},
-	retentionBytes:           {kind: kmsg.ConfigTypeLong, usual: "-1", least: math.MinInt64},
-	retentionMs:              {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1},
+	"message.timestamp.type": {kind: kmsg.ConfigTypeString, defaultValue: "CreateTime", oneOf: "CreateTime LogAppendTime"},
+	retentionBytes:           {kind: kmsg.ConfigTypeLong, defaultValue: "-1", least: math.MinInt64},
+	retentionMs:              {kind: kmsg.ConfigTypeLong, defaultValue: "-1", least: -1},
 	segmentBytes:             {kind: kmsg.ConfigTypeInt, least: 1},
 	schema.ConfigKeepUnread:  {kind: kmsg.ConfigTypeBoolean, oneOf: "true false"},
 
-	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, usual: "-1", least: -1},
-	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, usual: "9"},
-	"compression.zstd.level":                  {kind: kmsg.ConfigTypeInt, usual: "3", least: -131072},
-	"delete.retention.ms":                     {kind: kmsg.ConfigTypeLong, usual: "86400000"},
-	"errors.deadletterqueue.group.enable":     {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
-	"file.delete.delay.ms":                    {kind: kmsg.ConfigTypeLong, usual: "60000"},
-	"flush.messages":                          {kind: kmsg.ConfigTypeLong, usual: longest},
-	"flush.ms":                                {kind: kmsg.ConfigTypeLong, usual: longest},
+	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "-1", least: -1},
+	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, defaultValue: "9"},
+	"compression.zstd.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "3", least: -131072},
+	"delete.retention.ms":                     {kind: kmsg.ConfigTypeLong, defaultValue: "86400000"},
+	"errors.deadletterqueue.group.enable":     {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
+	"file.delete.delay.ms":                    {kind: kmsg.ConfigTypeLong, defaultValue: "60000"},
+	"flush.messages":                          {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"flush.ms":                                {kind: kmsg.ConfigTypeLong, defaultValue: longest},
 	"follower.replication.throttled.replicas": {kind: kmsg.ConfigTypeList},
-	"index.interval.bytes":                    {kind: kmsg.ConfigTypeInt, usual: "4096"},
+	"index.interval.bytes":                    {kind: kmsg.ConfigTypeInt, defaultValue: "4096"},
 	"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList},
-	"local.retention.bytes":                   {kind: kmsg.ConfigTypeLong, usual: "-2", least: -2},
-	"local.retention.ms":                      {kind: kmsg.ConfigTypeLong, usual: "-2", least: -2},
-	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, usual: longest},
-	"max.decompressed.message.bytes":          {kind: kmsg.ConfigTypeInt, usual: "2147483639"},
-	"message.downconversion.enable":           {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
-	"message.format.version":                  {kind: kmsg.ConfigTypeString, usual: "3.0-IV1"},
-	"message.timestamp.after.max.ms":          {kind: kmsg.ConfigTypeLong, usual: longest},
-	"message.timestamp.before.max.ms":         {kind: kmsg.ConfigTypeLong, usual: longest},
-	"message.timestamp.difference.max.ms":     {kind: kmsg.ConfigTypeLong, usual: longest},
-	"min.cleanable.dirty.ratio":               {kind: kmsg.ConfigTypeDouble, usual: "0.5"},
-	"min.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, usual: "0"},
+	"local.retention.bytes":                   {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
+	"local.retention.ms":                      {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
+	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"max.decompressed.message.bytes":          {kind: kmsg.ConfigTypeInt, defaultValue: "2147483639"},
+	"message.downconversion.enable":           {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
+	"message.format.version":                  {kind: kmsg.ConfigTypeString, defaultValue: "3.0-IV1"},
+	"message.timestamp.after.max.ms":          {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"message.timestamp.before.max.ms":         {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"message.timestamp.difference.max.ms":     {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"min.cleanable.dirty.ratio":               {kind: kmsg.ConfigTypeDouble, defaultValue: "0.5"},
+	"min.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, defaultValue: "0"},
 	"min.insync.replicas":                     {kind: kmsg.ConfigTypeInt, least: 1},
-	"preallocate":                             {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
-	"remote.copy.lag.bytes":                   {kind: kmsg.ConfigTypeLong, usual: "-1", least: -1},
-	"remote.copy.lag.ms":                      {kind: kmsg.ConfigTypeLong, usual: "0", least: -1},
-	"remote.log.copy.disable":                 {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
-	"remote.log.delete.on.disable":            {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
-	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "false"},
-	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, usual: "10485760"},
-	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, usual: "0"},
-	"segment.ms":                              {kind: kmsg.ConfigTypeLong, usual: "604800000", least: 1},
-	"unclean.leader.election.enable":          {kind: kmsg.ConfigTypeBoolean, usual: "false", oneOf: "true false"},
+	"preallocate":                             {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
+	"remote.copy.lag.bytes":                   {kind: kmsg.ConfigTypeLong, defaultValue: "-1", least: -1},
+	"remote.copy.lag.ms":                      {kind: kmsg.ConfigTypeLong, defaultValue: "0", least: -1},
+	"remote.log.copy.disable":                 {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
+	"remote.log.delete.on.disable":            {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
+	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "false"},
+	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, defaultValue: "10485760"},
+	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, defaultValue: "0"},
+	"segment.ms":                              {kind: kmsg.ConfigTypeLong, defaultValue: "604800000", least: 1},
+	"unclean.leader.election.enable":          {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 }
 
-func unknownConfig(name string) denial {
-	return deny(kerr.InvalidConfig, "Unknown topic config name: %.100s", name)
+func unknownConfig(name string) apiError {
+	return newAPIError(kerr.InvalidConfig, "Unknown topic config name: %.100s", name)
 }
 
 // setConfig validates a value and stores it in canonical form.
-func setConfig(configs map[string]string, name string, value *string) denial {
+func setConfig(configs map[string]string, name string, value *string) apiError {
 	c, known := topicConfigs[name]
 	switch {
 	case !known:
 		return unknownConfig(name)
 	case value == nil || len(*value) > configValueMax || strings.Contains(*value, "\n"):
-		return deny(kerr.InvalidConfig, "%s wants a value of one line with at most %d bytes", name, configValueMax)
+		return newAPIError(kerr.InvalidConfig, "%s wants a value of one line with at most %d bytes", name, configValueMax)
 	}
 	items := []string{strings.TrimSpace(*value)}
 	switch c.kind {
@@ -103,11 +103,11 @@ func setConfig(configs map[string]string, name string, value *string) denial {
 	}
 	for _, item := range items {
 		if ok, want := c.accepts(item); !ok {
-			return deny(kerr.InvalidConfig, "Invalid value %q for configuration %s: want %s", *value, name, want)
+			return newAPIError(kerr.InvalidConfig, "Invalid value %q for configuration %s: want %s", *value, name, want)
 		}
 	}
 	configs[name] = strings.Join(items, ",")
-	return denial{}
+	return apiError{}
 }
 
 // itemsOf splits a comma-separated list and removes duplicates.
@@ -139,7 +139,7 @@ func (c *topicConfig) accepts(item string) (ok bool, want string) {
 // checkGuarantees rejects config values that promise more than this server provides for a topic
 // with these options. Values that the topic already has are not checked, so that they do not block
 // other changes.
-func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions) denial {
+func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptions) apiError {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
 		n, err := strconv.ParseInt(configs[name], 10, 64)
 		if err != nil || configs[name] == o.Configs.Get(name) {
@@ -147,14 +147,14 @@ func (s *Server) checkPromises(configs map[string]string, o *schema.TopicOptions
 		}
 		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas()/2+1); {
 		case name == "max.message.bytes" && n > frame:
-			return deny(kerr.InvalidConfig, "%s=%d is above what the server takes in a request: want at most %d, or raise message_bus.max_message_size", name, n, frame)
+			return newAPIError(kerr.InvalidConfig, "%s=%d is above what the server takes in a request: want at most %d, or raise message_bus.max_message_size", name, n, frame)
 		case name == "min.insync.replicas" && n > majority:
-			return deny(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d nodes have it, so want at most %d", name, n, majority, s.replicas(), majority)
+			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d nodes have it, so want at most %d", name, n, majority, s.replicas(), majority)
 		case (name == "flush.messages" || name == "flush.ms") && n < math.MaxInt64 && !s.syncs(o):
-			return deny(kerr.InvalidConfig, "%s=%d: the topic does not wait for syncs; create it with durability=persisted, or change partition.durability", name, n)
+			return newAPIError(kerr.InvalidConfig, "%s=%d: the topic does not wait for syncs; create it with durability=persisted, or change partition.durability", name, n)
 		}
 	}
-	return denial{}
+	return apiError{}
 }
 
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster
@@ -168,7 +168,7 @@ func (s *Server) syncs(o *schema.TopicOptions) bool {
 
 // initialOptions returns the options of a new topic, including the segment size, which cannot
 // change later.
-func firstOptions(configs map[string]string) schema.TopicOptions {
+func initialOptions(configs map[string]string) schema.TopicOptions {
 	o := schema.DefaultTopicOptions()
 	size := min(max(schema.NewTopicConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
@@ -182,12 +182,12 @@ const setElsewhere = "set elsewhere"
 
 // withConfigs replaces all Kafka configs in a topic's options, and updates the retention options to
 // match.
-func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, denial) {
+func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, apiError) {
 	stored, deletedNothing := maps.Clone(configs), o.Configs.DeletesNothing()
 	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
 	o.Configs = schema.NewTopicConfigs(stored)
 	if len(o.Configs) > schema.TopicConfigsMax {
-		return o, deny(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Configs), schema.TopicConfigsMax)
+		return o, newAPIError(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Configs), schema.TopicConfigsMax)
 	}
 	expiry, size := o.ConfiguredRetention(partitions)
 	if deletedNothing || !o.Configs.DeletesNothing() {
@@ -207,9 +207,9 @@ func withConfigs(o schema.TopicOptions, configs map[string]string, partitions ui
 	}
 	o, err := o.Update(update)
 	if err != nil {
-		return o, deny(kerr.InvalidConfig, "%v", err)
+		return o, newAPIError(kerr.InvalidConfig, "%v", err)
 	}
-	return o, denial{}
+	return o, apiError{}
 }
 
 func appendOption(b codec.Options, key string, value uint64) codec.Options {

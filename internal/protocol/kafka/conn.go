@@ -28,20 +28,20 @@ const (
 // connection is a client connection with two goroutines. The reader reads requests and starts the
 // pipelined ones. The writer serves all other requests, and writes all responses in request order.
 type connection struct {
-	server *Server
-	socket transport.Conn
-	conn   *broker.Conn
-	cancel context.CancelFunc
-	in     *bufio.Reader
-	queue  chan *request
-	held   *semaphore.Weighted // bytes of the requests in flight
-	alone  sync.WaitGroup      // counts the exclusive request in progress
-	login  login               // changed by exclusive requests, and by the reader between them
+	server    *Server
+	socket    transport.Conn
+	conn      *broker.Conn
+	cancel    context.CancelFunc
+	in        *bufio.Reader
+	queue     chan *request
+	held      *semaphore.Weighted // bytes of the requests in flight
+	exclusive sync.WaitGroup      // counts the exclusive request in progress
+	login     login               // changed by exclusive requests, and by the reader between them
 
-	lanes   lanes // used only by the reader
-	fetches fetchSession
-	starved *partitionName // see fetching.noteStarved
-	stalls  stalls
+	producers producerStates // used only by the reader
+	fetches   fetchSession
+	starved   *partitionName // see fetching.noteStarved
+	stalls    stalls
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 }
@@ -61,12 +61,12 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	c.stalls = newStalls(c)
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
-	var answering sync.WaitGroup
-	answering.Go(c.answerAll)
+	var responding sync.WaitGroup
+	responding.Go(c.respondAll)
 	c.report(c.readAll(ctx))
 	close(c.queue)
 	defer time.AfterFunc(lingerTime, cancel).Stop()
-	answering.Wait()
+	responding.Wait()
 }
 
 func (c *connection) readAll(ctx context.Context) error {
@@ -74,7 +74,7 @@ func (c *connection) readAll(ctx context.Context) error {
 		if _, err := c.in.Peek(1); err != nil { // before the wait below, so that a disconnect also ends a request that is waiting
 			return err
 		}
-		if c.alone.Wait(); ctx.Err() != nil {
+		if c.exclusive.Wait(); ctx.Err() != nil {
 			return ctx.Err()
 		}
 		r := &request{ctx: ctx, server: c.server, link: c}
@@ -99,26 +99,26 @@ func (c *connection) admit(r *request) {
 		serve = r.api.serve
 	}
 	r.finish = func() kmsg.Response { return serve(r) }
-	c.alone.Add(1)
-	r.afterwards(c.alone.Done)
+	c.exclusive.Add(1)
+	r.afterwards(c.exclusive.Done)
 	c.queue <- r
 }
 
-func (c *connection) answerAll() {
+func (c *connection) respondAll() {
 	for r := range c.queue {
-		answer := c.finish(r)
+		response := c.finish(r)
 		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: r.conn.Begun(), Code: r.outcome})
-		if r.last != nil {
-			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.last))
+		if r.closeReason != nil {
+			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.closeReason))
 		}
 		var err error
-		if answer != nil {
-			err = c.write(r, answer)
+		if response != nil {
+			err = c.write(r, response)
 		}
 		if err != nil {
 			c.report(err)
 		}
-		if err != nil || r.last != nil {
+		if err != nil || r.closeReason != nil {
 			c.Close()
 		}
 		r.cleanUp()

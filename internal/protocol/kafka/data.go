@@ -29,9 +29,9 @@ type dataState struct {
 	// windows limit the batches in flight to a partition to the depth of its prepare queue. They
 	// are indexed by consensus group. Producers then wait instead of getting an error, which would
 	// cost them a backoff or, with acks=0, their records.
-	windows    [1024]chan struct{}
-	remembered atomic.Int64 // partitions in fetch sessions
-	times      timeIndex
+	windows           [1024]chan struct{}
+	sessionPartitions atomic.Int64 // partitions in fetch sessions
+	times             timeIndex
 }
 
 func newDataState(cfg *config.Config) *dataState {
@@ -57,9 +57,9 @@ type partitionLog struct {
 
 // openLog finds a partition and checks a permission on it. It returns a Kafka error code.
 func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, int16) {
-	e, told := r.topic(n.topic, n.id)
-	if told != 0 {
-		return partitionLog{}, told
+	e, errorCode := r.topic(n.topic, n.id)
+	if errorCode != 0 {
+		return partitionLog{}, errorCode
 	}
 	l, code := r.conn.OpenLog(r.session, e.Topic, uint32(n.index), rule)
 	return partitionLog{l, e.Topic}, r.code(code)
@@ -84,7 +84,7 @@ func (l *partitionLog) batchMax() (bytes int, set bool) {
 // committed offset copied from Kafka. galgo never truncates records that it has served, so every
 // epoch ends at the end of the partition.
 func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
-	answer := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for _, t := range q.Topics {
 		topic := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
@@ -96,7 +96,7 @@ func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.
 			}
 			topic.Partitions = append(topic.Partitions, a)
 		}
-		answer.Topics = append(answer.Topics, topic)
+		response.Topics = append(response.Topics, topic)
 	}
-	return answer
+	return response
 }

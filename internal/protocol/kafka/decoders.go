@@ -53,7 +53,7 @@ func (r *request) measureWith(ctx context.Context, free chan *records.Decoder, p
 	select {
 	case d = <-free:
 	case <-ctx.Done():
-		return nil, 0, nil, errNoRoom
+		return nil, 0, nil, errNoCapacity
 	}
 	done = func() {
 		d.Reset()

@@ -12,28 +12,28 @@ import (
 )
 
 func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
-	answer := kmsg.NewPtrDeleteRecordsResponse()
+	response := kmsg.NewPtrDeleteRecordsResponse()
 	for _, t := range q.Topics {
 		topic := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			first, code := r.trim(partitionName{topic: t.Topic, index: p.Partition}, p.Offset)
+			first, code := r.deleteBelow(partitionName{topic: t.Topic, index: p.Partition}, p.Offset)
 			topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: first, ErrorCode: code})
 		}
-		answer.Topics = append(answer.Topics, topic)
+		response.Topics = append(response.Topics, topic)
 	}
-	return answer
+	return response
 }
 
-func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
-	l, told := r.openLog(n, metadata.RuleManageTopic)
+func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorCode int16) {
+	l, errorCode := r.openLog(n, metadata.RuleManageTopic)
 	audit := func(code galgo.Code) {
 		r.audit(code, n.topic, slog.Int("partition", int(n.index)), slog.Int64("offset", below))
 	}
-	if told == kerr.TopicAuthorizationFailed.Code {
+	if errorCode == kerr.TopicAuthorizationFailed.Code {
 		audit(galgo.CodeUnauthorized)
 	}
-	if told != 0 {
-		return -1, told
+	if errorCode != 0 {
+		return -1, errorCode
 	}
 	if l.topic.Options.Configs.KeepsAll() {
 		audit(galgo.CodeInvalidCommand)
@@ -50,6 +50,6 @@ func (r *request) trim(n partitionName, below int64) (first int64, told int16) {
 	if code != galgo.CodeOK {
 		return -1, r.code(code)
 	}
-	span, told := r.span(&l)
-	return int64(span.First), told
+	span, errorCode := r.span(&l)
+	return int64(span.First), errorCode
 }

@@ -26,11 +26,11 @@ const (
 )
 
 // fetchPartition is a partition that a consumer fetches.
-type wanted struct {
+type fetchPartition struct {
 	partitionName
-	offset int64
-	bytes  int
-	told   offsets // as reported in the session's last response
+	offset   int64
+	bytes    int
+	reported offsets // as reported in the session's last response
 }
 
 type offsets struct{ first, end int64 }
@@ -39,7 +39,7 @@ var noOffsets = offsets{-1, -1}
 
 // fetched is the result of a fetch for one partition.
 type fetched struct {
-	*wanted
+	*fetchPartition
 	log      partitionLog
 	code     int16
 	has      offsets
@@ -53,14 +53,14 @@ type fetching struct {
 	parts []fetched
 	limit int
 	first int // the index of the partition that is read first
-	harvest
+	fetchResult
 }
 
 // fetchResult is the result of one pass over the partitions.
-type harvest struct {
+type fetchResult struct {
 	*fetchBuffer // nil while nothing was read
 	charge       int64
-	room         int // bytes that may still be read
+	remaining    int // bytes that may still be read
 	messages     int
 	stored       int  // stored size of the messages, which MaxBytes limits
 	plain        int  // uncompressed size as records, which counts towards MinBytes
@@ -75,43 +75,43 @@ type fetchBuffer struct {
 var fetchBuffers = sync.Pool{New: func() any { return new(fetchBuffer) }}
 
 func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
-	answer, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
+	response, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
 	all, refusal := session.begin(r, q)
 	if refusal != nil {
-		answer.ErrorCode = refusal.Code
-		return answer
+		response.ErrorCode = refusal.Code
+		return response
 	}
 	f := &fetching{request: r, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
 	r.afterwards(f.release)
 	r.encoded = f.keepFrame
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
-	for f.look(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.look(all, last) {
+	for f.readAll(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.readAll(all, last) {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
 	for i := range f.parts {
-		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.to > p.from || p.has != p.told {
-			f.tell(answer, p)
+		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.to > p.from || p.has != p.reported {
+			f.appendPartition(response, p)
 		}
 	}
-	answer.SessionID = session.end(f.parts)
-	f.noteStarved(answer.SessionID != 0)
-	return answer
+	response.SessionID = session.end(f.parts)
+	f.noteStarved(response.SessionID != 0)
+	return response
 }
 
 // readAll reads the partitions whose statistics show new records. The last pass reads all
 // partitions, because only a read detects that this replica is cut off from its primary.
-func (f *fetching) look(all []*wanted, last bool) {
+func (f *fetching) readAll(all []*fetchPartition, last bool) {
 	expected, first, messageSize := 0, 0, int64(0)
 	for i, w := range all {
-		p := fetched{wanted: w}
+		p := fetched{fetchPartition: w}
 		if p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll); p.code == 0 {
 			w.offset = p.log.Resume(w.offset)
-			figures := &p.log.Figures
-			p.has = offsets{int64(figures.FirstOffset), int64(figures.FirstOffset + figures.Messages)}
-			if p.hasNews() {
-				expected, messageSize = expected+w.bytes, max(messageSize, broker.MeanSize(figures))
+			stats := &p.log.Figures
+			p.has = offsets{int64(stats.FirstOffset), int64(stats.FirstOffset + stats.Messages)}
+			if p.hasNewRecords() {
+				expected, messageSize = expected+w.bytes, max(messageSize, broker.MeanSize(stats))
 			}
 		}
 		if f.link.starved != nil && *f.link.starved == w.partitionName {
@@ -121,11 +121,11 @@ func (f *fetching) look(all []*wanted, last bool) {
 	}
 	f.first = first
 	if messageSize > 0 || expected > 0 {
-		f.hold(messageSize, int64(min(expected, f.limit)))
+		f.reserveMemory(messageSize, int64(min(expected, f.limit)))
 	}
 	for i := range f.parts {
 		p := &f.parts[(first+i)%len(f.parts)]
-		if p.code == 0 && (last || p.hasNews()) && f.ctx.Err() == nil {
+		if p.code == 0 && (last || p.hasNewRecords()) && f.ctx.Err() == nil {
 			p.code = f.read(p)
 		}
 		if p.code != 0 {
@@ -137,9 +137,9 @@ func (f *fetching) look(all []*wanted, last bool) {
 
 // reserveMemory waits for memory for the response. Under memory pressure it gets less than
 // expected, and nothing only if the connection closes.
-func (f *fetching) hold(messageSize, expected int64) {
+func (f *fetching) reserveMemory(messageSize, expected int64) {
 	charge, _, _ := f.conn.AcquireResponse(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
-	f.charge, f.room = charge, int(min(expected, charge/fetchCopies))
+	f.charge, f.remaining = charge, int(min(expected, charge/fetchCopies))
 }
 
 // keep adjusts the fetch's reservation in the memory budget to bytes.
@@ -173,7 +173,7 @@ func (f *fetching) noteStarved(inSession bool) {
 	}
 }
 
-func (p *fetched) hasNews() bool { return p.offset != p.has.end || p.log.Figures.Behind }
+func (p *fetched) hasNewRecords() bool { return p.offset != p.has.end || p.log.Figures.Behind }
 
 // read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
 // partition's end, because that error makes a consumer reset its offset.
@@ -191,7 +191,7 @@ func (f *fetching) read(p *fetched) int16 {
 }
 
 func (f *fetching) readHere(p *fetched) galgo.Code {
-	room, count, next := min(p.bytes, f.room), uint32(math.MaxUint32), p.offset
+	room, count, next := min(p.bytes, f.remaining), uint32(math.MaxUint32), p.offset
 	if room <= 0 && f.messages > 0 {
 		count = 0
 	}
@@ -220,7 +220,7 @@ func (f *fetching) take(p *fetched, m *broker.Messages) {
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
 	p.from, p.to = len(f.bytes), len(longer)
 	f.bytes, f.plain = longer, f.plain+plain
-	f.messages, f.stored, f.room = f.messages+int(m.Count), f.stored+m.Bytes, f.room-m.Bytes
+	f.messages, f.stored, f.remaining = f.messages+int(m.Count), f.stored+m.Bytes, f.remaining-m.Bytes
 }
 
 // readCode is code for a read. A read has no unknown outcome, and the Java consumer fails on that
@@ -244,7 +244,7 @@ func (f *fetching) await(bytes int, deadline time.Time) bool {
 func (f *fetching) release() {
 	f.recycleBuffer()
 	f.keep(0)
-	f.harvest = harvest{}
+	f.fetchResult = fetchResult{}
 }
 
 func (f *fetching) recycleBuffer() {
@@ -256,16 +256,16 @@ func (f *fetching) recycleBuffer() {
 }
 
 // appendPartition adds a partition to the response.
-func (f *fetching) tell(answer *kmsg.FetchResponse, p *fetched) {
+func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched) {
 	a := kmsg.NewFetchResponseTopicPartition()
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
-	if p.told = p.has; p.to > p.from {
+	if p.reported = p.has; p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]
 	}
-	if n := len(answer.Topics); n == 0 || answer.Topics[n-1].Topic != p.topic || answer.Topics[n-1].TopicID != p.id {
-		answer.Topics = append(answer.Topics, kmsg.FetchResponseTopic{Topic: p.topic, TopicID: p.id})
+	if n := len(response.Topics); n == 0 || response.Topics[n-1].Topic != p.topic || response.Topics[n-1].TopicID != p.id {
+		response.Topics = append(response.Topics, kmsg.FetchResponseTopic{Topic: p.topic, TopicID: p.id})
 	}
-	topic := &answer.Topics[len(answer.Topics)-1]
+	topic := &response.Topics[len(response.Topics)-1]
 	topic.Partitions = append(topic.Partitions, a)
 }

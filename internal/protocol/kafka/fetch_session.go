@@ -15,13 +15,13 @@ import (
 const (
 	// sessionPartitionsMax limits the partitions in all fetch sessions of a node. Beyond it,
 	// clients get no session and send full requests.
-	rememberedMax      = 1 << 17
-	limitFetchSessions = "kafka_fetch_session_partitions"
-	fetchIDsFrom       = 13
+	sessionPartitionsMax = 1 << 17
+	limitFetchSessions   = "kafka_fetch_session_partitions"
+	fetchIDsFrom         = 13
 )
 
 func (d *dataState) limits() []broker.Limit {
-	return []broker.Limit{{Name: limitFetchSessions, Used: uint64(d.remembered.Load()), Max: rememberedMax}}
+	return []broker.Limit{{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax}}
 }
 
 // fetchSession is an incremental fetch session (KIP-227): requests and responses list only the
@@ -30,19 +30,19 @@ func (d *dataState) limits() []broker.Limit {
 type fetchSession struct {
 	id, epoch int32 // id 0: there is none
 	byID      bool
-	order     []*wanted
-	byName    map[partitionName]*wanted
+	order     []*fetchPartition
+	byName    map[partitionName]*fetchPartition
 	counted   int // this session's part of dataState.sessionPartitions
 }
 
 // begin applies a request to the session, and returns the partitions in the order in which to read
 // them.
-func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*wanted, *kerr.Error) {
+func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*fetchPartition, *kerr.Error) {
 	byID, data := q.Version >= fetchIDsFrom, r.server.data
 	switch {
 	case q.SessionEpoch <= 0:
 		s.close(data)
-		*s = fetchSession{id: 1 + rand.Int32N(math.MaxInt32), byID: byID, byName: map[partitionName]*wanted{}}
+		*s = fetchSession{id: 1 + rand.Int32N(math.MaxInt32), byID: byID, byName: map[partitionName]*fetchPartition{}}
 	case s.id == 0 || q.SessionID != s.id:
 		return nil, kerr.FetchSessionIDNotFound
 	case q.SessionEpoch != s.epoch:
@@ -72,7 +72,7 @@ func (s *fetchSession) update(q *kmsg.FetchRequest) {
 			name := partitionName{t.Topic, t.TopicID, p.Partition}
 			w := s.byName[name]
 			if w == nil {
-				w = &wanted{partitionName: name, told: noOffsets}
+				w = &fetchPartition{partitionName: name, reported: noOffsets}
 				s.byName[name], s.order = w, append(s.order, w)
 			}
 			w.offset, w.bytes = p.FetchOffset, min(max(int(p.PartitionMaxBytes), 0), fetchBytesMax)
@@ -84,7 +84,7 @@ func (s *fetchSession) update(q *kmsg.FetchRequest) {
 		}
 	}
 	if len(s.byName) < len(s.order) {
-		s.order = slices.DeleteFunc(s.order, func(w *wanted) bool { return s.byName[w.partitionName] == nil })
+		s.order = slices.DeleteFunc(s.order, func(w *fetchPartition) bool { return s.byName[w.partitionName] == nil })
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *fetchSession) update(q *kmsg.FetchRequest) {
 func (s *fetchSession) count(data *dataState, partitions int) bool {
 	more := partitions - s.counted
 	s.counted = partitions
-	return data.remembered.Add(int64(more)) <= rememberedMax || more <= 0
+	return data.sessionPartitions.Add(int64(more)) <= sessionPartitionsMax || more <= 0
 }
 
 // end moves the partitions that returned records to the back, so that no partition starves. It
@@ -105,7 +105,7 @@ func (s *fetchSession) end(parts []fetched) int32 {
 	for _, served := range []bool{false, true} {
 		for i := range parts {
 			if p := &parts[i]; (p.to > p.from) == served {
-				s.order = append(s.order, p.wanted)
+				s.order = append(s.order, p.fetchPartition)
 			}
 		}
 	}

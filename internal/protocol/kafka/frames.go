@@ -20,9 +20,9 @@ const (
 	startSize  = 8  // length, key and version
 	headerMin  = 10 // key, version, correlation, length of the client id
 
-	strangerFrameMax = 16 << 10 // before authentication
-	plainFrameMax    = 2 << 20  // of all requests but Produce
-	smallFrame       = 1 << 10  // reserves no memory, so that heartbeats never wait behind Produce requests
+	unauthenticatedFrameMax = 16 << 10 // before authentication
+	plainFrameMax           = 2 << 20  // of all requests but Produce
+	smallFrame              = 1 << 10  // reserves no memory, so that heartbeats never wait behind Produce requests
 )
 
 // fault is a protocol violation by a client. The protocol has no response for it, so it is logged.
@@ -37,7 +37,7 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
-	held, err := c.takeRoom(r, size)
+	held, err := c.reserveFrame(r, size)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (c *connection) read(r *request) error {
 	if err := c.fill(frame, held); err != nil {
 		return err
 	}
-	settle, err := c.takeGrowth(r, size)
+	settle, err := c.reserveDecoded(r, size)
 	if err != nil {
 		return err
 	}
@@ -82,14 +82,14 @@ func (c *connection) readStart(r *request) (size int, err error) {
 	}
 	r.api = c.server.apis[key]
 	switch most, why := c.frameMax(key); {
-	case transport.Known(start) || size < least || size > most && !c.login.spoke || r.api == nil && kmsg.RequestForKey(key) == nil:
-		return 0, fault{foreign(start)}
+	case transport.IsHTTPOrTLS(start) || size < least || size > most && !c.login.sentRequest || r.api == nil && kmsg.RequestForKey(key) == nil:
+		return 0, fault{wrongProtocol(start)}
 	case r.api == nil:
 		return 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
 	case size > most:
 		return 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
 	}
-	c.login.spoke = true
+	c.login.sentRequest = true
 	_, err = c.in.Discard(lengthSize)
 	return size, err
 }
@@ -97,20 +97,20 @@ func (c *connection) readStart(r *request) (size int, err error) {
 func (c *connection) frameMax(key int16) (_ int, why string) {
 	switch {
 	case c.login.session == nil && c.server.cfg.Kafka.AnonymousUser == "":
-		return strangerFrameMax, "without a login: " + signInAdvice
+		return unauthenticatedFrameMax, "without a login: " + signInAdvice
 	case key == kmsg.Produce.Int16():
 		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"
 	}
 	return plainFrameMax, "at most: ask for less at a time"
 }
 
-func foreign(start []byte) error {
-	e := &transport.ForeignError{Spoke: transport.Spoken(start), Works: "this port speaks Kafka's protocol, clients of galgo and Apache Iggy use tcp.address"}
-	switch e.Spoke {
-	case transport.SpokenHTTP:
-		e.Works = "HTTP is served at http.address"
-	case transport.SpokenTLS:
-		e.Works = "turn TLS off in the client, or set kafka.tls.enabled"
+func wrongProtocol(start []byte) error {
+	e := &transport.WrongProtocolError{Sent: transport.DescribeProtocol(start), Hint: "this port speaks Kafka's protocol, clients of galgo and Apache Iggy use tcp.address"}
+	switch e.Sent {
+	case transport.ProtocolHTTP:
+		e.Hint = "HTTP is served at http.address"
+	case transport.ProtocolTLS:
+		e.Hint = "turn TLS off in the client, or set kafka.tls.enabled"
 	}
 	return e
 }
@@ -118,49 +118,49 @@ func foreign(start []byte) error {
 // isFree reports whether a request needs no memory reservation. Unauthenticated clients reserve
 // none, so that they cannot make others wait.
 func (c *connection) isFree(size int) bool {
-	return size <= smallFrame || c.login.session == nil && size <= strangerFrameMax
+	return size <= smallFrame || c.login.session == nil && size <= unauthenticatedFrameMax
 }
 
 // reserveFrame waits for memory for the bytes of a request, and returns how much of
 // Server.requestMemory it has reserved.
-func (c *connection) takeRoom(r *request, size int) (held int64, err error) {
+func (c *connection) reserveFrame(r *request, size int) (held int64, err error) {
 	if c.isFree(size) {
 		return 0, nil
 	}
 	s := c.server
-	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.shareMax)
+	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.reservationMax)
 	if err := c.held.Acquire(r.ctx, own); err != nil {
 		return 0, err
 	}
-	if err := s.room.Acquire(r.ctx, shared); err != nil {
+	if err := s.requestMemory.Acquire(r.ctx, shared); err != nil {
 		return 0, err
 	}
 	r.charged = true
-	c.stalls.room.Add(shared)
+	c.stalls.requestMemory.Add(shared)
 	r.afterwards(func() {
 		c.held.Release(own)
-		c.stalls.room.Add(-shared)
-		s.room.Release(shared)
+		c.stalls.requestMemory.Add(-shared)
+		s.requestMemory.Release(shared)
 	})
 	return shared, nil
 }
 
 // reserveDecoded waits for the maximum memory that the decoded request can take. It runs after the
 // last byte has arrived, so that a stalled client holds none. settle releases the excess.
-func (c *connection) takeGrowth(r *request, size int) (settle func(entries int), err error) {
+func (c *connection) reserveDecoded(r *request, size int) (settle func(entries int), err error) {
 	s := c.server
-	taken := min(decodedMax(r.api.key, size)-int64(size), s.shareMax)
+	taken := min(decodedMax(r.api.key, size)-int64(size), s.reservationMax)
 	if taken == 0 || c.isFree(size) {
 		return func(int) {}, nil
 	}
-	if err := s.growth.Acquire(r.ctx, taken); err != nil {
+	if err := s.decodedMemory.Acquire(r.ctx, taken); err != nil {
 		return nil, err
 	}
-	c.stalls.growth.Add(taken)
+	c.stalls.decodedMemory.Add(taken)
 	release := func(n int64) {
 		taken -= n
-		c.stalls.growth.Add(-n)
-		s.growth.Release(n)
+		c.stalls.decodedMemory.Add(-n)
+		s.decodedMemory.Release(n)
 	}
 	r.afterwards(func() { release(taken) })
 	return func(entries int) { release(max(0, taken-int64(size+entries*entrySize))) }, nil
@@ -193,23 +193,23 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 	return decodeBody(r.body, b.Src)
 }
 
-var answerBuffers = sync.Pool{New: func() any { return new([]byte) }}
+var responseBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // pooledMax is the size of the largest buffer that is reused.
 const pooledMax = 16 << 20
 
-func (c *connection) write(r *request, answer kmsg.Response) error {
-	buffer := answerBuffers.Get().(*[]byte)
-	if *buffer = r.encode((*buffer)[:0], answer); *buffer == nil {
+func (c *connection) write(r *request, response kmsg.Response) error {
+	buffer := responseBuffers.Get().(*[]byte)
+	if *buffer = r.encode((*buffer)[:0], response); *buffer == nil {
 		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}
 	frame := *buffer
 	if len(frame) < cap(frame)/4 && cap(frame) > broker.WritePiece {
 		// A client that does not read must not keep a buffer that is much larger than what it is charged for.
 		frame = slices.Clone(frame)
-		recycleAnswerBuffer(buffer)
+		recycleResponseBuffer(buffer)
 	} else {
-		defer recycleAnswerBuffer(buffer)
+		defer recycleResponseBuffer(buffer)
 	}
 	if r.encoded != nil {
 		r.encoded(len(frame))
@@ -217,9 +217,9 @@ func (c *connection) write(r *request, answer kmsg.Response) error {
 	return c.writeFrame(frame)
 }
 
-func recycleAnswerBuffer(buffer *[]byte) {
+func recycleResponseBuffer(buffer *[]byte) {
 	if cap(*buffer) <= pooledMax {
-		answerBuffers.Put(buffer)
+		responseBuffers.Put(buffer)
 	}
 }
 
@@ -238,15 +238,15 @@ func (c *connection) writeFrame(frame []byte) error {
 
 // encode writes a response frame into an empty buffer. It returns nil if a field is longer than the
 // protocol allows.
-func (r *request) encode(b []byte, answer kmsg.Response) []byte {
+func (r *request) encode(b []byte, response kmsg.Response) []byte {
 	if b = kbin.AppendInt32(b, 0); r.bare {
 		return b
 	}
 	b = kbin.AppendInt32(b, r.correlation)
-	if answer.SetVersion(r.version); answer.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
+	if response.SetVersion(r.version); response.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
 		b = append(b, 0) // no tags
 	}
-	if b = answer.AppendTo(b); b == nil {
+	if b = response.AppendTo(b); b == nil {
 		return nil
 	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthSize))

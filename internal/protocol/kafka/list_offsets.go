@@ -21,12 +21,12 @@ const (
 var listFrom = map[int64]int16{listEnd: 0, listStart: 0, listNewest: 7, listLocalStart: 8, listTieredEnd: 9}
 
 // timedOffset is the offset of a record and its timestamp in ms.
-type spot struct{ offset, time int64 }
+type timedOffset struct{ offset, time int64 }
 
-var nowhere = spot{-1, -1}
+var notFound = timedOffset{-1, -1}
 
 func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
-	answer := kmsg.NewPtrListOffsetsResponse()
+	response := kmsg.NewPtrListOffsetsResponse()
 	for _, t := range q.Topics {
 		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
@@ -35,31 +35,31 @@ func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 				Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
 			})
 		}
-		answer.Topics = append(answer.Topics, topic)
+		response.Topics = append(response.Topics, topic)
 	}
-	return answer
+	return response
 }
 
-func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
+func (r *request) listOffset(n partitionName, time int64) (timedOffset, int16) {
 	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
-		return nowhere, kerr.UnsupportedVersion.Code
+		return notFound, kerr.UnsupportedVersion.Code
 	}
-	l, told := r.describeLog(n)
-	if told != 0 {
-		return nowhere, told
+	l, errorCode := r.describeLog(n)
+	if errorCode != 0 {
+		return notFound, errorCode
 	}
 	read := r.span
 	if !r.conn.LeadsLog(r.ctx, &l.Log) { // a client that reads up to this end offset must get all acknowledged records
 		read = r.confirmedSpan
 	}
-	span, told := read(&l)
+	span, errorCode := read(&l)
 	switch {
-	case told != 0, time == listTieredEnd:
-		return nowhere, told
+	case errorCode != 0, time == listTieredEnd:
+		return notFound, errorCode
 	case time == listEnd:
-		return spot{int64(span.End), -1}, 0
+		return timedOffset{int64(span.End), -1}, 0
 	case time == listStart, time == listLocalStart:
-		return spot{int64(span.First), -1}, 0
+		return timedOffset{int64(span.First), -1}, 0
 	}
 	return r.searchTime(&l, span, time)
 }
@@ -67,21 +67,21 @@ func (r *request) listOffset(n partitionName, time int64) (spot, int16) {
 // describeLog is openLog for a request that reads only offsets. As in Kafka, any permission on the
 // topic allows that.
 func (r *request) describeLog(n partitionName) (partitionLog, int16) {
-	e, told := r.topic(n.topic, n.id)
-	if told != 0 {
-		return partitionLog{}, told
+	e, errorCode := r.topic(n.topic, n.id)
+	if errorCode != 0 {
+		return partitionLog{}, errorCode
 	}
 	return r.openLog(n, r.conn.OffsetsRule(r.session, e.Topic))
 }
 
 // span returns the first and end offset of a partition. It waits for a new partition or an
 // election, because Kafka's tools do not retry.
-func (r *request) span(l *partitionLog) (span broker.Span, told int16) {
-	told = r.readCode(r.conn.Insist(r.ctx, func() (code galgo.Code) {
+func (r *request) span(l *partitionLog) (span broker.Span, errorCode int16) {
+	errorCode = r.readCode(r.conn.Insist(r.ctx, func() (code galgo.Code) {
 		span, code = r.conn.ReadLog(r.ctx, &l.Log, galgo.FromFirst(), 0, 0, nil)
 		return code
 	}))
-	return span, told
+	return span, errorCode
 }
 
 func (r *request) confirmedSpan(l *partitionLog) (broker.Span, int16) {

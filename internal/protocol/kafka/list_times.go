@@ -26,7 +26,7 @@ const (
 // block is the immutable range of records [from, to).
 type block struct {
 	from, to uint64
-	newest   spot
+	newest   timedOffset
 }
 
 // indexedLog identifies the records of a partition since its last purge, under one timestamp type.
@@ -81,23 +81,23 @@ type timeSearch struct {
 	*request
 	log           *partitionLog
 	time          int64 // or listNewest
-	found, newest spot
+	found, newest timedOffset
 	encoder       records.Encoder
 }
 
 // searchTime finds the first record at or after a timestamp. With listNewest it finds the first
 // record that has the maximum timestamp.
-func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spot, int16) {
+func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (timedOffset, int16) {
 	charge, _ := r.conn.Acquire(r.ctx, searchRead) // fails only if the connection closes
 	defer r.conn.Release(charge)
-	s := timeSearch{request: r, log: l, time: time, found: nowhere, newest: nowhere}
+	s := timeSearch{request: r, log: l, time: time, found: notFound, newest: notFound}
 	search := s.scan
 	if l.style().AppendTime && time >= 0 {
 		search = s.useIndex
 	}
 	switch code := search(span); {
 	case code != galgo.CodeOK:
-		return nowhere, r.readCode(code)
+		return notFound, r.readCode(code)
 	case time == listNewest:
 		return s.newest, 0
 	}
@@ -108,12 +108,12 @@ func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (spo
 func (s *timeSearch) useIndex(broker.Span) galgo.Code {
 	at := galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: uint64(min(s.time, math.MaxInt64/1000)) * 1000}
 	_, code := s.conn.ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *broker.Messages) {
-		s.found = spot{int64(m.First), int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)}
+		s.found = timedOffset{int64(m.First), int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)}
 	})
 	return code
 }
 
-func (s *timeSearch) wants(at spot) bool { return s.time >= 0 && at.time >= s.time }
+func (s *timeSearch) wants(at timedOffset) bool { return s.time >= 0 && at.time >= s.time }
 
 // scan searches the indexed blocks, and then the rest of the log.
 func (s *timeSearch) scan(span broker.Span) (code galgo.Code) {
@@ -127,14 +127,14 @@ func (s *timeSearch) scan(span broker.Span) (code galgo.Code) {
 		if s.wants(b.newest) || newestDeleted {
 			b, _, code = s.read(next, b.to, math.MaxInt)
 		}
-		if code != galgo.CodeOK || s.found != nowhere {
+		if code != galgo.CodeOK || s.found != notFound {
 			return code
 		}
 		next = s.pass(b)
 	}
 	for next < span.End {
 		b, full, code := s.read(next, span.End, blockBytes)
-		if code != galgo.CodeOK || s.found != nowhere {
+		if code != galgo.CodeOK || s.found != notFound {
 			return code
 		}
 		if full {
@@ -156,17 +156,17 @@ func (s *timeSearch) pass(b block) uint64 {
 // read scans from an offset until it finds the record, reaches end, or has read bytes, which makes
 // the block full. It skips records that retention deletes meanwhile.
 func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
-	b = block{from, from, nowhere}
+	b = block{from, from, notFound}
 	visit := func(offset, time int64) {
-		at := spot{offset, time}
-		if s.found == nowhere && s.wants(at) {
+		at := timedOffset{offset, time}
+		if s.found == notFound && s.wants(at) {
 			s.found = at
 		}
 		if time > b.newest.time {
 			b.newest = at
 		}
 	}
-	for b.to < end && bytes > 0 && s.found == nowhere {
+	for b.to < end && bytes > 0 && s.found == notFound {
 		at := b.to
 		span, code := s.conn.ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(at), uint32(min(end-at, math.MaxUint32)), searchRead, func(m *broker.Messages) {
 			s.encoder.Times(m.Chunks, s.log.style(), visit)

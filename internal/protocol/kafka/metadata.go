@@ -14,7 +14,7 @@ import (
 // messages are never truncated.
 const leaderEpoch = -1
 
-var errCutOff = errors.New("this node hears no majority, so the client has to ask another one")
+var errNoQuorum = errors.New("this node hears no majority, so the client has to ask another one")
 
 func wantsAllTopics(q *kmsg.MetadataRequest) bool {
 	return q.Topics == nil || q.Version == 0 && len(q.Topics) == 0
@@ -22,44 +22,44 @@ func wantsAllTopics(q *kmsg.MetadataRequest) bool {
 
 func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	if !r.refresh() { // a response would remove the other nodes from the client's broker list
-		r.hangUp(errCutOff)
+		r.hangUp(errNoQuorum)
 		return nil
 	}
-	answer := kmsg.NewPtrMetadataResponse()
+	response := kmsg.NewPtrMetadataResponse()
 	var found []broker.Entry
 	if wantsAllTopics(q) {
 		found = r.conn.Reachable(r.session)
 	} else {
-		found, answer.Topics = r.askedTopics(q)
+		found, response.Topics = r.requestedTopics(q)
 	}
 	if !r.reserve(partitionsOf(found)) {
 		return nil
 	}
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
-	answer.ClusterID, answer.ControllerID = &c.id, c.orSelf(c.primary)
+	response.ClusterID, response.ControllerID = &c.id, c.orSelf(c.primary)
 	for _, n := range c.live {
-		answer.Brokers = append(answer.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+		response.Brokers = append(response.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
 	}
 	for i, e := range found {
-		answer.Topics = append(answer.Topics, c.describe(e, leaders[i]))
+		response.Topics = append(response.Topics, c.describe(e, leaders[i]))
 	}
-	return answer
+	return response
 }
 
 // requestedTopics looks up the topics of a request, and drops duplicates.
-func (r *request) askedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
+func (r *request) requestedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
 	creates := r.server.cfg.Kafka.AutoCreateTopics && (q.AllowAutoTopicCreation || q.Version < 4)
 	seen := map[[16]byte]bool{}
-	for _, asked := range q.Topics {
-		e, code := r.topic(textOf(asked.Topic), asked.TopicID)
+	for _, item := range q.Topics {
+		e, code := r.topic(textOf(item.Topic), item.TopicID)
 		if code == kerr.UnknownTopicOrPartition.Code && creates {
-			e, code = r.autoCreate(*asked.Topic)
+			e, code = r.autoCreate(*item.Topic)
 		}
 		switch {
 		case code == kerr.NotLeaderForPartition.Code:
-			refused = append(refused, refusedTopic(asked, kerr.LeaderNotAvailable.Code))
+			refused = append(refused, refusedTopic(item, kerr.LeaderNotAvailable.Code))
 		case code != 0:
-			refused = append(refused, refusedTopic(asked, code))
+			refused = append(refused, refusedTopic(item, code))
 		case !seen[topicID(e.Topic)]:
 			seen[topicID(e.Topic)] = true
 			found = append(found, e)
@@ -68,19 +68,19 @@ func (r *request) askedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, re
 	return found, refused
 }
 
-func refusedTopic(asked kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
+func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
-	t.Topic, t.TopicID, t.ErrorCode = asked.Topic, asked.TopicID, code
+	t.Topic, t.TopicID, t.ErrorCode = item.Topic, item.TopicID, code
 	return t
 }
 
 func (c *cluster) describe(e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
-	offline := slices.DeleteFunc(slices.Clone(c.replicas), func(id int32) bool { return slices.Contains(c.heard, id) })
+	offline := slices.DeleteFunc(slices.Clone(c.replicas), func(id int32) bool { return slices.Contains(c.reachable, id) })
 	for i, leader := range leaders {
 		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{
-			Partition: int32(i), Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: c.replicas, ISR: c.heard, OfflineReplicas: offline,
+			Partition: int32(i), Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: c.replicas, ISR: c.reachable, OfflineReplicas: offline,
 		})
 	}
 	return t
@@ -96,7 +96,7 @@ func partitionsOf(topics []broker.Entry) (n int) {
 // reserve reserves memory for a response with this many entries. It reports false if the connection
 // closes instead.
 func (r *request) reserve(entries int) bool {
-	if entries > answerEntriesMax {
+	if entries > responseEntriesMax {
 		r.hangUp(errors.New("the answer would be too long: ask for fewer topics at a time"))
 		return false
 	}

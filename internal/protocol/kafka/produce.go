@@ -28,28 +28,28 @@ const (
 
 // delivery is one partition's batch in a Produce request.
 type delivery struct {
-	answer *kmsg.ProduceResponseTopicPartition
-	log    partitionLog
-	reply  chan partition.SendReply // nil if the batch was rejected; response then has the error
+	response *kmsg.ProduceResponseTopicPartition
+	log      partitionLog
+	reply    chan partition.SendReply // nil if the batch was rejected; response then has the error
 }
 
 // produce submits all batches to the node. Regardless of acks, they are stored as durably as their
 // topic requires.
 func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
-	patience := r.server.broker.ReplyTimeout()
+	timeout := r.server.broker.ReplyTimeout()
 	if q.Acks < 0 {
-		patience = min(patience, max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin))
+		timeout = min(timeout, max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin))
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, patience)
-	answer := kmsg.NewPtrProduceResponse()
+	ctx, cancel := context.WithTimeout(r.ctx, timeout)
+	response := kmsg.NewPtrProduceResponse()
 	var all []delivery
 	for _, t := range q.Topics {
-		told := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
-		answer.Topics = append(answer.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: told})
+		partitions := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
+		response.Topics = append(response.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: partitions})
 		for i, p := range t.Partitions {
-			told[i].Default()
-			told[i].Partition, told[i].BaseOffset = p.Partition, -1
-			d := delivery{answer: &told[i]}
+			partitions[i].Default()
+			partitions[i].Partition, partitions[i].BaseOffset = p.Partition, -1
+			d := delivery{response: &partitions[i]}
 			if code, why := checkProduce(q); code != nil {
 				d.refuse(r, code, why)
 			} else {
@@ -61,8 +61,8 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	return func() kmsg.Response {
 		defer cancel()
 		for _, d := range all {
-			if d.finish(ctx, r); q.Acks == 0 && d.answer.ErrorCode != 0 { // closing the connection is the only way to tell the client
-				r.hangUp(fmt.Errorf("records for partition %d with acks 0 may be lost: %w", d.answer.Partition, kerr.ErrorForCode(d.answer.ErrorCode)))
+			if d.finish(ctx, r); q.Acks == 0 && d.response.ErrorCode != 0 { // closing the connection is the only way to tell the client
+				r.hangUp(fmt.Errorf("records for partition %d with acks 0 may be lost: %w", d.response.Partition, kerr.ErrorForCode(d.response.ErrorCode)))
 			}
 		}
 		if q.Acks == 0 {
@@ -71,7 +71,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 		if q.Version < produceBatchesFrom {
 			r.hangUp(errors.New(oldProduce))
 		}
-		return answer
+		return response
 	}
 }
 
@@ -91,8 +91,8 @@ func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 
 func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw []byte) {
 	p, err := records.Parse(raw)
-	session, b, judged := r.number(n, &p)
-	if d.log, d.answer.ErrorCode = r.openLog(n, metadata.RuleSend); d.answer.ErrorCode != 0 {
+	session, b, checked := r.number(n, &p)
+	if d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend); d.response.ErrorCode != 0 {
 		return
 	}
 	if err == nil {
@@ -107,7 +107,7 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 		d.refuse(r, errorOfRecords(err), err.Error())
 		return
 	}
-	d.send(ctx, r, session, b, charge, judged)
+	d.send(ctx, r, session, b, charge, checked)
 }
 
 func (d *delivery) checkSize(p *records.Produced, size int) error {
@@ -143,7 +143,7 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	return b
 }
 
-var errNoRoom = errors.New("the node had no room for the batch in time; it is not stored")
+var errNoCapacity = errors.New("the node had no room for the batch in time; it is not stored")
 
 // convert builds the batch to store. It reserves charge bytes of the broker's memory budget.
 func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
@@ -155,7 +155,7 @@ func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batc
 	defer done()
 	charge, ok := r.conn.Acquire(ctx, int64(size))
 	if !ok {
-		return nil, 0, errNoRoom
+		return nil, 0, errNoCapacity
 	}
 	return decoder.Build(rand.Uint64(), time.Now().UnixMilli()), charge, nil
 }
@@ -177,7 +177,7 @@ func errorOfRecords(err error) *kerr.Error {
 // send submits the batch. The node's callback releases the memory and the window slot, rather than
 // the connection's writer, because the reader may be waiting for them with the next batch of the
 // same request.
-func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, judged *atomic.Bool) {
+func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b broker.Batch, charge int64, checked *atomic.Bool) {
 	conn, windows := r.conn, &r.server.data.windows
 	window := windows[d.log.Group()%uint64(len(windows))]
 	if len(window) == cap(window) {
@@ -187,13 +187,13 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	case window <- struct{}{}:
 	case <-ctx.Done():
 		conn.Release(charge)
-		d.refuse(r, kerr.RequestTimedOut, errNoRoom.Error())
+		d.refuse(r, kerr.RequestTimedOut, errNoCapacity.Error())
 		return
 	}
 	replies := make(chan partition.SendReply, 1)
 	d.reply = replies
 	conn.Send(s, d.log.Place(), b, func(reply partition.SendReply) {
-		judged.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
+		checked.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
 		<-window
 		conn.Release(charge)
 		replies <- reply
@@ -201,7 +201,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 }
 
 func (d *delivery) refuse(r *request, code *kerr.Error, why string) {
-	d.answer.ErrorCode, d.answer.ErrorMessage = code.Code, &why
+	d.response.ErrorCode, d.response.ErrorMessage = code.Code, &why
 	if r.outcome = galgo.CodeInvalidCommand; code == kerr.RequestTimedOut {
 		r.outcome = galgo.CodeTransientNotAccepted
 	}
@@ -214,10 +214,10 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	switch reply := d.await(ctx); reply.Code {
 	case galgo.CodeOK:
 		base := d.log.Base() + reply.Base
-		d.answer.BaseOffset, d.answer.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
+		d.response.BaseOffset, d.response.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
 		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
 			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *broker.Messages) {
-				d.answer.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
+				d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
 			})
 		}
 	case partition.CodeGap:
@@ -225,7 +225,7 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	case partition.CodeFenced:
 		d.refuse(r, kerr.InvalidProducerEpoch, "the producer has sent in a later epoch")
 	default:
-		d.answer.ErrorCode = r.code(reply.Code)
+		d.response.ErrorCode = r.code(reply.Code)
 	}
 }
 

@@ -35,47 +35,47 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 }
 
 // producerStatesMax limits the entries of producerStates.
-const lanesMax = 4096
+const producerStatesMax = 4096
 
 // producerStates holds a connection's last batch for each producer and partition, keyed by a hash
 // of both. A partition accepts any first sequence number from an unknown producer. So if a
 // producer's first batch fails, only the connection can tell that the second would overtake it.
-type lanes map[uint64]*lastBatch
+type producerStates map[uint64]*lastBatch
 
 type lastBatch struct {
 	sequence partition.Sequence
-	judged   atomic.Bool // the partition has stored the batch or found a gap before it, so it knows the producer
+	checked  atomic.Bool // the partition has stored the batch or found a gap before it, so it knows the producer
 }
 
-type lane struct {
+type producerKey struct {
 	partitionName
 	producer int64
 }
 
-var laneSeed = maphash.MakeSeed()
+var producerSeed = maphash.MakeSeed()
 
 // number returns the session and the sequence number under which to send a batch. The caller sets
 // checked from the partition's reply.
-func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, judged *atomic.Bool) {
+func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, checked *atomic.Bool) {
 	if p.Producer < 0 {
 		return r.session, broker.Batch{}, new(atomic.Bool)
 	}
 	this := &lastBatch{sequence: partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
-	last := r.link.lanes.swap(maphash.Comparable(laneSeed, lane{n, p.Producer}), this)
-	follows := last != nil && !last.judged.Load() && this.sequence.After(last.sequence)
+	last := r.link.producers.swap(maphash.Comparable(producerSeed, producerKey{n, p.Producer}), this)
+	follows := last != nil && !last.checked.Load() && this.sequence.After(last.sequence)
 	as := &broker.Session{Client: partition.SequencedClient(uint64(p.Producer)), Actor: r.session.Actor}
-	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.judged
+	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.checked
 }
 
-func (l *lanes) swap(key uint64, this *lastBatch) *lastBatch {
+func (l *producerStates) swap(key uint64, this *lastBatch) *lastBatch {
 	last := (*l)[key]
-	if len(*l) >= lanesMax {
-		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.judged.Load() }); len(*l) > lanesMax/2 {
+	if len(*l) >= producerStatesMax {
+		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.checked.Load() }); len(*l) > producerStatesMax/2 {
 			clear(*l)
 		}
 	}
 	if *l == nil {
-		*l = lanes{}
+		*l = producerStates{}
 	}
 	(*l)[key] = this
 	return last

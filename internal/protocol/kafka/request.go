@@ -22,18 +22,18 @@ type request struct {
 	// outcome is the result for metrics and traces. The code method sets it.
 	outcome galgo.Code
 
-	api          *api
-	version      int16
-	correlation  int32
-	bare         bool         // neither request nor response has a header: see saslHandshake
-	body         kmsg.Request // its byte slices point into the frame: see newFrame
-	frame        *[]byte      // set if the frame is from framePools
-	finish       func() kmsg.Response
-	encoded      func(size int) // if set, it is called when the response has been copied into a frame of this size
-	cleanups     []func()
-	last         error // if set, the connection closes after this request for this reason
-	charged      bool  // the request has reserved memory from the server's pools
-	asked, fresh bool  // see refresh
+	api              *api
+	version          int16
+	correlation      int32
+	bare             bool         // neither request nor response has a header: see saslHandshake
+	body             kmsg.Request // its byte slices point into the frame: see newFrame
+	frame            *[]byte      // set if the frame is from framePools
+	finish           func() kmsg.Response
+	encoded          func(size int) // if set, it is called when the response has been copied into a frame of this size
+	cleanups         []func()
+	closeReason      error // if set, the connection closes after this request for this reason
+	charged          bool  // the request has reserved memory from the server's pools
+	refreshed, fresh bool  // see refresh
 }
 
 // afterwards runs f when the response has been written or abandoned.
@@ -46,13 +46,13 @@ func (r *request) cleanUp() {
 }
 
 // hangUp closes the connection after the response, and logs the reason.
-func (r *request) hangUp(why error) { r.last = why }
+func (r *request) hangUp(why error) { r.closeReason = why }
 
 // refresh makes this node catch up with the metadata changes that any node has acknowledged. It
 // does so once per request.
 func (r *request) refresh() bool {
-	if !r.asked {
-		r.asked, r.fresh = true, r.conn.Refresh(r.ctx)
+	if !r.refreshed {
+		r.refreshed, r.fresh = true, r.conn.Refresh(r.ctx)
 	}
 	return r.fresh
 }

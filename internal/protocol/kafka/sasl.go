@@ -33,12 +33,12 @@ const (
 // login is the authentication state of a connection. It is not replicated, because a client has
 // several connections and never signs out.
 type login struct {
-	spoke   bool // a valid request has arrived
-	step    step
-	overdue *time.Timer
-	ticket  broker.Ticket
-	expires bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
-	session *broker.Session // nil until the user is known
+	sentRequest bool // a valid request has arrived
+	step        step
+	overdue     *time.Timer
+	claims      broker.Ticket
+	expires     bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
+	session     *broker.Session // nil until the user is known
 }
 
 // gate authenticates a request. If the request must not be served, gate returns the handler that
@@ -54,18 +54,18 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	if c.login.session == nil {
 		name := c.server.cfg.Kafka.AnonymousUser
 		if name == "" || c.login.step != stepNone {
-			return refuseStranger
+			return refuseUnauthenticated
 		}
 		r.refresh()
 		if who, ok := r.conn.VouchedByName(name); !ok || !c.signIn(r, &who) {
 			return closing(fmt.Errorf("kafka.anonymous_user is %q, and this node knows no active user of that name", name))
 		}
 	}
-	who, code := r.conn.Redeem(r.ctx, &c.login.ticket)
+	who, code := r.conn.Redeem(r.ctx, &c.login.claims)
 	if code != galgo.CodeOK {
 		return closing(errors.New("its user was deleted, made inactive or given another password"))
 	}
-	if !r.conn.Renewable(&c.login.ticket) {
+	if !r.conn.Renewable(&c.login.claims) {
 		return closing(errors.New("its access token has expired or was deleted"))
 	}
 	r.who, r.session = &who, c.login.session
@@ -83,7 +83,7 @@ func closing(why error) func(*request) kmsg.Response {
 // signIn reports false if the credentials have changed since they were checked. A client that
 // re-authenticates keeps its session, because its producers continue.
 func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
-	c.login.ticket, ok = r.conn.Ticket(who, "")
+	c.login.claims, ok = r.conn.Ticket(who, "")
 	if !ok {
 		return false
 	}
@@ -97,20 +97,20 @@ func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
 }
 
 func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
-	answer := &kmsg.SASLHandshakeResponse{SupportedMechanisms: []string{mechanism}}
+	response := &kmsg.SASLHandshakeResponse{SupportedMechanisms: []string{mechanism}}
 	switch l := &r.link.login; {
 	case l.session != nil && (!l.expires || q.Version == 0) || l.step != stepNone:
-		answer.ErrorCode = kerr.IllegalSaslState.Code
+		response.ErrorCode = kerr.IllegalSaslState.Code
 		r.hangUp(errors.New("a connection signs in once, before its other requests"))
 	case q.Mechanism != mechanism:
-		answer.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		r.hangUp(fmt.Errorf("the mechanism %.20q is not served: set sasl.mechanism=PLAIN in the client", q.Mechanism))
 	case q.Version == 0:
 		l.step = stepBareToken
 	default:
 		l.step = stepToken
 	}
-	return answer
+	return response
 }
 
 func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response {
@@ -134,13 +134,13 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	case no.Refused() || !r.link.signIn(r, &who):
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, `wrong user name or password; an access token goes with the user name "`+tokenName+`"`)
 	}
-	answer := kmsg.NewPtrSASLAuthenticateResponse()
-	expiry, expires := r.conn.Expiry(&r.link.login.ticket)
+	response := kmsg.NewPtrSASLAuthenticateResponse()
+	expiry, expires := r.conn.Expiry(&r.link.login.claims)
 	if expires {
-		answer.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
+		response.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
 	}
 	r.link.login.expires = expires
-	return answer
+	return response
 }
 
 func authenticate(r *request, name, secret string) (broker.Identity, broker.Refusal) {

@@ -19,20 +19,20 @@ type Server struct {
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
 	// Both are separate from the broker's memory budget, because handlers wait for that budget
 	// while they hold their request.
-	room, growth *broker.MemoryPool
+	requestMemory, decodedMemory *broker.MemoryPool
 	// reservationMax, half of a pool, is the most that one request may reserve. A JoinGroup holds
 	// memory while it waits for its group. If another request could wait for the whole pool, the
 	// joins of the other members would queue behind it forever.
-	shareMax int64
+	reservationMax int64
 }
 
 // New returns a server of a broker.
 func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
-	s.room = b.Limits().NewMemoryPool("kafka_request_memory", most)
-	s.growth = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
-	s.shareMax = most / 2
+	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
+	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
+	s.reservationMax = most / 2
 	s.add(frontAPIs())
 	s.data = newDataState(cfg)
 	b.Limits().Watch(s.data.limits)

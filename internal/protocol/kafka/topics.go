@@ -17,14 +17,14 @@ func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 		}
 		e, code = r.lookUp(name, id)
 	}
-	told := r.code(code)
+	errorCode := r.code(code)
 	switch {
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
-		told = kerr.UnknownTopicID.Code
+		errorCode = kerr.UnknownTopicID.Code
 	case code == galgo.CodeTopicIDNotFound && !isLegal(name):
-		told = kerr.InvalidTopicException.Code
+		errorCode = kerr.InvalidTopicException.Code
 	}
-	return e, told
+	return e, errorCode
 }
 
 func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {

@@ -33,13 +33,13 @@ type CertificateSource struct {
 }
 
 // selfSignedValidity is long enough to outlast any process.
-const selfSignedLife = 10 * 365 * 24 * time.Hour
+const selfSignedValidity = 10 * 365 * 24 * time.Hour
 
 // Certificate is a server's TLS certificate, reloaded when its files change. If the new files are
 // unusable, the error is logged once and the old certificate stays in use.
 type Certificate struct {
 	source CertificateSource
-	followed[*tls.Certificate]
+	reloadable[*tls.Certificate]
 }
 
 // ErrCertificate means that the server cannot start because it has no usable certificate.
@@ -54,7 +54,7 @@ func OpenCertificate(source CertificateSource, log *slog.Logger) (*Certificate, 
 	case err != nil:
 		return nil, err
 	case !made:
-		err = c.follow(c.readPair, source.CertFile, source.KeyFile)
+		err = c.watch(c.readPair, source.CertFile, source.KeyFile)
 	default:
 		err = c.selfSign()
 	}
@@ -131,7 +131,7 @@ func SelfSigned(names ...string) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: names[0], Organization: []string{"galgo"}},
 		DNSNames: names, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
-		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(selfSignedLife), // allows for clock skew
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(selfSignedValidity), // allows for clock skew
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		BasicConstraintsValid: true,
 	}

@@ -10,7 +10,7 @@ import (
 
 // Authorities is the CA pool that verifies the certificates of peers. It is reloaded when its file
 // changes.
-type Authorities struct{ followed[*x509.CertPool] }
+type Authorities struct{ reloadable[*x509.CertPool] }
 
 // OpenAuthorities reads a PEM file. Without a file it loads the system's CA pool, which is never
 // reloaded.
@@ -23,7 +23,7 @@ func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, er
 		}
 		return a, nil
 	}
-	if err := a.follow(a.readPool, file); err != nil {
+	if err := a.watch(a.readPool, file); err != nil {
 		return nil, fmt.Errorf("%s: %w", setting, err)
 	}
 	return a, nil

@@ -25,7 +25,7 @@ type readFunc[T any] func() (T, []*x509.Certificate, error)
 
 // reloadable is a value that is loaded from certificate files and reloaded when they change.
 // Without files it is constant.
-type followed[T any] struct {
+type reloadable[T any] struct {
 	what    string // names the value in log lines
 	setting string
 	log     *slog.Logger
@@ -42,18 +42,18 @@ type followed[T any] struct {
 }
 
 // watch sets the files and loads them for the first time.
-func (f *followed[T]) follow(read readFunc[T], files ...string) error {
+func (f *reloadable[T]) watch(read readFunc[T], files ...string) error {
 	f.read, f.files = read, files
 	f.seen, f.checked = f.versions(), time.Now()
 	if err := f.load(); err != nil {
 		return err
 	}
-	f.warnOfEnd()
+	f.warnIfExpiring()
 	return nil
 }
 
 // Current returns the value for a new handshake.
-func (f *followed[T]) Current() T {
+func (f *reloadable[T]) Current() T {
 	f.Check()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -62,7 +62,7 @@ func (f *followed[T]) Current() T {
 
 // Check reloads changed files and warns about a certificate that expires soon. The server calls it
 // periodically, because months may pass without a handshake.
-func (f *followed[T]) Check() {
+func (f *reloadable[T]) Check() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.files) == 0 || time.Since(f.checked) < checkInterval {
@@ -70,12 +70,12 @@ func (f *followed[T]) Check() {
 	}
 	f.checked = time.Now()
 	f.refresh()
-	f.warnOfEnd()
+	f.warnIfExpiring()
 }
 
 // refresh reloads changed files. It also retries unusable files, because chown or chmod can fix
 // them without changing their size or time, but it logs the error only once per change.
-func (f *followed[T]) refresh() {
+func (f *reloadable[T]) refresh() {
 	seen := f.versions() // before the read, so that the next check notices a concurrent change
 	changed := !slices.EqualFunc(seen, f.seen, sameVersion)
 	if !changed && !f.unusable || slices.ContainsFunc(seen, isPipe) {
@@ -88,7 +88,7 @@ func (f *followed[T]) refresh() {
 	}
 }
 
-func (f *followed[T]) versions() []os.FileInfo {
+func (f *reloadable[T]) versions() []os.FileInfo {
 	versions := make([]os.FileInfo, len(f.files))
 	for i, name := range f.files {
 		versions[i], _ = os.Stat(name) // reading the file reports the error
@@ -106,20 +106,20 @@ func sameVersion(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
 
-func (f *followed[T]) load() error {
+func (f *reloadable[T]) load() error {
 	value, certificates, err := f.read()
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(certificates, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 	f.current, f.certificates, f.warned = value, certificates, time.Time{}
-	f.log.Info(f.what+" in use", certificateAttrs(f.setting, f.files[0], f.nextToEnd())...)
+	f.log.Info(f.what+" in use", certificateAttrs(f.setting, f.files[0], f.nextToExpire())...)
 	return nil
 }
 
 // nextToExpire returns the certificate that expires next, or the last one if all have expired. An
 // expired CA certificate often stays in the file next to its successor.
-func (f *followed[T]) nextToEnd() *x509.Certificate {
+func (f *reloadable[T]) nextToExpire() *x509.Certificate {
 	for _, c := range f.certificates {
 		if time.Now().Before(c.NotAfter) {
 			return c
@@ -130,17 +130,17 @@ func (f *followed[T]) nextToEnd() *x509.Certificate {
 
 // Expiry returns when the next certificate in the files expires, or the zero time if there are no
 // files.
-func (f *followed[T]) Expiry() time.Time {
+func (f *reloadable[T]) Expiry() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.certificates) == 0 {
 		return time.Time{}
 	}
-	return f.nextToEnd().NotAfter
+	return f.nextToExpire().NotAfter
 }
 
-func (f *followed[T]) warnOfEnd() {
-	c := f.nextToEnd()
+func (f *reloadable[T]) warnIfExpiring() {
+	c := f.nextToExpire()
 	if time.Until(c.NotAfter) >= expirySoon || time.Since(f.warned) < warnInterval {
 		return
 	}

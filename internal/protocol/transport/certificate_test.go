@@ -154,7 +154,7 @@ func TestCertificateThatEnds(t *testing.T) {
 		for _, step := range []struct {
 			after    time.Duration
 			warnings int
-		}{{selfSignedLife - expirySoon - time.Hour, 0}, {2 * time.Hour, 1}, {time.Hour, 1}, {warnInterval, 2}, {expirySoon, 3}} {
+		}{{selfSignedValidity - expirySoon - time.Hour, 0}, {2 * time.Hour, 1}, {time.Hour, 1}, {warnInterval, 2}, {expirySoon, 3}} {
 			time.Sleep(step.after)
 			c.Check()
 			if got := strings.Count(log.String(), "WARN"); got != step.warnings {
@@ -174,7 +174,7 @@ func TestAuthorities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file, key := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "key.pem")
 		ended := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certFiles(t, file, key)})
-		time.Sleep(selfSignedLife + time.Hour)
+		time.Sleep(selfSignedValidity + time.Hour)
 		successor := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certFiles(t, file, key)})
 		if err := os.WriteFile(file, append(successor, ended...), 0o600); err != nil {
 			t.Fatal(err)
@@ -202,10 +202,10 @@ func TestAuthorities(t *testing.T) {
 // Files that could not be read are tried again although they are the same, as after chown.
 func TestUnreadableFilesAreTriedAgain(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "cert.pem")
-	f := followed[string]{log: slog.New(slog.DiscardHandler)}
+	f := reloadable[string]{log: slog.New(slog.DiscardHandler)}
 	value, denied := "old", error(nil)
 	read := func() (string, []*x509.Certificate, error) { return value, []*x509.Certificate{{}}, denied }
-	if err := errors.Join(f.follow(read, file), os.WriteFile(file, nil, 0o600)); err != nil {
+	if err := errors.Join(f.watch(read, file), os.WriteFile(file, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	value, denied = "new", os.ErrPermission

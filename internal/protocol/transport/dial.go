@@ -29,11 +29,11 @@ func dialStream(ctx context.Context, addr string, config *tls.Config) (net.Conn,
 
 // DialQUIC connects over QUIC. If config names no server, the host of the address is used.
 func DialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error) {
-	return dialQUIC(ctx, addr, named(config, addr))
+	return dialQUIC(ctx, addr, withServerName(config, addr))
 }
 
 // withServerName returns config with ServerName set, by default to the host of addr.
-func named(config *tls.Config, addr string) *tls.Config {
+func withServerName(config *tls.Config, addr string) *tls.Config {
 	if config == nil {
 		config = new(tls.Config)
 	}
@@ -47,11 +47,11 @@ func named(config *tls.Config, addr string) *tls.Config {
 // DialWebSocket connects over WebSocket, under TLS if config is not nil. sizeMax limits the size of
 // a response; 0 means wire.FrameSizeMax.
 func DialWebSocket(ctx context.Context, addr string, config *tls.Config, sizeMax int64) (Conn, error) {
-	var beneath net.Conn
+	var underlying net.Conn
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
 		var err error
-		beneath, err = dialStream(ctx, addr, config)
-		return beneath, err
+		underlying, err = dialStream(ctx, addr, config)
+		return underlying, err
 	}
 	scheme := "ws"
 	if config != nil {
@@ -64,13 +64,13 @@ func DialWebSocket(ctx context.Context, addr string, config *tls.Config, sizeMax
 	}
 	ws, _, err := websocket.Dial(ctx, scheme+"://"+addr+"/", &websocket.DialOptions{HTTPClient: through})
 	if err != nil {
-		if beneath != nil {
-			beneath.Close()
+		if underlying != nil {
+			underlying.Close()
 		}
 		return nil, err
 	}
 	if sizeMax == 0 {
 		sizeMax = wire.FrameSizeMax
 	}
-	return newWebSocketConn(ws, beneath, sizeMax, false), nil
+	return newWebSocketConn(ws, underlying, sizeMax, false), nil
 }

@@ -17,15 +17,15 @@ type framing struct {
 
 // dialect is the framing of one version of Iggy's protocol, in both directions.
 type dialect struct {
-	requests, answers framing
+	requests, responses framing
 	// matches reports whether a frame is a valid response to a request. Both arguments are headers.
-	fits func(answer, request []byte) bool
+	matches func(response, request []byte) bool
 }
 
 // The dialects of the packages wire (long headers) and classic (short headers).
 var (
 	longFrames  = framing{wire.HeaderSize, func(header []byte) int64 { return int64(wire.FrameSize(header)) }}
-	longHeaders = &dialect{longFrames, longFrames, wire.Answers}
+	longHeaders = &dialect{longFrames, longFrames, wire.IsResponseTo}
 
 	shortHeaders = &dialect{
 		framing{classic.RequestHeaderSize, classic.RequestSize},
@@ -51,10 +51,10 @@ func dialectOf(first []byte) *dialect {
 type frameReader struct {
 	// dialect is nil until the client's first bytes are read. The writer reads it without a lock,
 	// which is safe because it has nothing to write before the first request.
-	speaks *dialect
-	header [wire.HeaderSize]byte
-	got    int64
-	probe  [1]byte
+	dialect *dialect
+	header  [wire.HeaderSize]byte
+	got     int64
+	probe   [1]byte
 }
 
 // begin starts a new frame.
@@ -69,8 +69,8 @@ func (i *frameReader) read(from io.Reader, p []byte) (n int, whole bool, err err
 		copy(i.header[i.got:], p[:n])
 	}
 	i.got += int64(n)
-	if i.speaks == nil && i.got >= dialectSize {
-		i.speaks = dialectOf(i.header[:])
+	if i.dialect == nil && i.got >= dialectSize {
+		i.dialect = dialectOf(i.header[:])
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return n, false, err
@@ -97,18 +97,18 @@ func (i *frameReader) read(from io.Reader, p []byte) (n int, whole bool, err err
 
 // size returns the size of the frame, or that of a header while the header is incomplete.
 func (i *frameReader) size() int64 {
-	if i.speaks == nil {
+	if i.dialect == nil {
 		return wire.HeaderSize
 	}
-	least := i.speaks.requests.headerSize
+	least := i.dialect.requests.headerSize
 	if i.got < least {
 		return least
 	}
-	return max(i.speaks.requests.size(i.header[:]), least)
+	return max(i.dialect.requests.size(i.header[:]), least)
 }
 
 // known reports whether the header is complete.
-func (i *frameReader) known() bool { return i.speaks != nil && i.got >= i.speaks.requests.headerSize }
+func (i *frameReader) known() bool { return i.dialect != nil && i.got >= i.dialect.requests.headerSize }
 
 var errPieces = errors.New("transport: what is to be written is not made of whole frames")
 

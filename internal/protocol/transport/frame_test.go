@@ -99,9 +99,9 @@ func TestFirstBytesTellTheDialect(t *testing.T) {
 			}
 		}
 	}
-	answer := []byte{0, 0, 0, 0, 2, 0, 0, 0, 'a', 'b'}
+	response := []byte{0, 0, 0, 0, 2, 0, 0, 0, 'a', 'b'}
 	var sizes []int
-	err := shortHeaders.answers.each([][]byte{append(slices.Clone(answer), answer...)}, func(_ [][]byte, size int) error {
+	err := shortHeaders.responses.each([][]byte{append(slices.Clone(response), response...)}, func(_ [][]byte, size int) error {
 		sizes = append(sizes, size)
 		return nil
 	})

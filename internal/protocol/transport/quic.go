@@ -113,17 +113,17 @@ func (r *quicServerConn) Write(p []byte) (int, error) {
 // WriteFrames writes the response to the waiting request. It drops all other frames, because they
 // have no stream.
 func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
-	err := r.frame.speaks.answers.each(*pieces, r.answer)
+	err := r.frame.dialect.responses.each(*pieces, r.writeResponse)
 	*pieces = nil
 	return err
 }
 
-func (r *quicServerConn) answer(frame [][]byte, _ int) error {
+func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
 	r.mu.Lock()
 	stream, deadline := r.stream, r.writeDeadline
-	fits := r.headerRead && r.frame.speaks.fits(frame[0], r.frame.header[:])
+	matches := r.headerRead && r.frame.dialect.matches(frame[0], r.frame.header[:])
 	r.mu.Unlock()
-	if stream == nil || !fits {
+	if stream == nil || !matches {
 		return nil
 	}
 	defer r.release(stream)

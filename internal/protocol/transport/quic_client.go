@@ -17,7 +17,7 @@ import (
 const (
 	// unreadResponsesMax limits the requests whose responses have not been read. At the limit,
 	// writes block.
-	answersWaiting = 1024
+	unreadResponsesMax = 1024
 	// quicKeepAlive is the interval of packets that keep servers from closing an idle connection.
 	quicKeepAlive = 10 * time.Second
 	// quicWindow is the flow control window in bytes. The largest response fits into it.
@@ -45,7 +45,7 @@ func dialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error
 	if err != nil {
 		return nil, err
 	}
-	return &quicClientConn{conn: conn, unread: make(chan *quic.Stream, answersWaiting)}, nil
+	return &quicClientConn{conn: conn, unread: make(chan *quic.Stream, unreadResponsesMax)}, nil
 }
 
 func (a *quicClientConn) Write(p []byte) (int, error) {
@@ -57,13 +57,13 @@ func (a *quicClientConn) Write(p []byte) (int, error) {
 }
 
 func (a *quicClientConn) WriteFrames(pieces *net.Buffers) error {
-	err := longHeaders.requests.each(*pieces, a.ask)
+	err := longHeaders.requests.each(*pieces, a.writeRequest)
 	*pieces = nil
 	return err
 }
 
 // writeRequest opens a stream, waiting until the server allows one, and writes a request to it.
-func (a *quicClientConn) ask(frame [][]byte, _ int) error {
+func (a *quicClientConn) writeRequest(frame [][]byte, _ int) error {
 	ctx := a.conn.Context()
 	if !a.writeDeadline.IsZero() {
 		var cancel context.CancelFunc

@@ -18,13 +18,13 @@ const (
 	handshakesMax = 1024
 	// handshakesPerAddress limits the pending handshakes of one IP address, so that it cannot lock
 	// out all others.
-	handshakesOfAnAddress = handshakesMax / 2
+	handshakesPerAddress = handshakesMax / 2
 	// handshakesTrusted is the number of pending handshakes from which new peers must validate
 	// their address with a Retry packet, which costs them a round trip.
 	handshakesTrusted = 64
 	// initialWindow is the initial flow control window in bytes. It limits what an unauthenticated
 	// peer can make the server buffer. The window grows as the server reads.
-	windowFirst = 64 << 10
+	initialWindow = 64 << 10
 	// datagramMax is the upper limit of the initial packet size.
 	datagramMax = 1452
 	// streamsAhead is how many streams a client may open beyond QUICOptions.Streams. A stream
@@ -58,9 +58,9 @@ func (o QUICOptions) config() *quic.Config {
 		MaxIncomingStreams:             int64(o.Streams) + streamsAhead,
 		MaxIncomingUniStreams:          -1,
 		InitialPacketSize:              uint16(min(o.InitialMTU, datagramMax)),
-		InitialStreamReceiveWindow:     uint64(min(windowFirst, o.StreamWindow)),
+		InitialStreamReceiveWindow:     uint64(min(initialWindow, o.StreamWindow)),
 		MaxStreamReceiveWindow:         uint64(o.StreamWindow),
-		InitialConnectionReceiveWindow: uint64(min(windowFirst, o.Window)),
+		InitialConnectionReceiveWindow: uint64(min(initialWindow, o.Window)),
 		MaxConnectionReceiveWindow:     uint64(o.Window),
 	}
 }
@@ -131,15 +131,15 @@ func (l *quicListener) admit(ctx context.Context, client *quic.ClientInfo) (cont
 		a.address = from.Addr()
 	}
 	all, own := l.pending.Add(1), l.byAddress.add(a.address, 1)
-	if all > handshakesMax || a.address.IsValid() && own > handshakesOfAnAddress {
-		l.countOut(a)
+	if all > handshakesMax || a.address.IsValid() && own > handshakesPerAddress {
+		l.removePending(a)
 		return nil, errHandshakes
 	}
-	context.AfterFunc(ctx, func() { l.countOut(a) })
+	context.AfterFunc(ctx, func() { l.removePending(a) })
 	return context.WithValue(ctx, pendingKey{}, a), nil
 }
 
-func (l *quicListener) countOut(a *pendingHandshake) {
+func (l *quicListener) removePending(a *pendingHandshake) {
 	a.once.Do(func() {
 		l.pending.Add(-1)
 		l.byAddress.add(a.address, -1)
@@ -155,7 +155,7 @@ func (l *quicListener) Accept() (Incoming, error) {
 		return nil, err
 	}
 	if a, ok := conn.Context().Value(pendingKey{}).(*pendingHandshake); ok {
-		l.countOut(a)
+		l.removePending(a)
 	}
 	return incomingQUIC{newQUICServerConn(conn)}, nil
 }

@@ -40,19 +40,19 @@ func (s stream) WriteFrames(pieces *net.Buffers) error {
 // Some clients write a frame in several pieces. Nagle's algorithm then holds back a short piece
 // until the previous one is acknowledged, and the server's kernel delays that acknowledgement by 40
 // ms.
-func Hurry(conn Conn) {
-	if s, ok := conn.(interface{ hurry() }); ok {
-		s.hurry()
+func QuickAck(conn Conn) {
+	if s, ok := conn.(interface{ quickAck() }); ok {
+		s.quickAck()
 	}
 }
 
-func (s stream) hurry() {
-	beneath := s.Conn
-	if secured, ok := beneath.(*tls.Conn); ok {
-		beneath = secured.NetConn()
+func (s stream) quickAck() {
+	underlying := s.Conn
+	if secured, ok := underlying.(*tls.Conn); ok {
+		underlying = secured.NetConn()
 	}
-	if tcp, ok := beneath.(syscall.Conn); ok {
-		acknowledge(tcp)
+	if tcp, ok := underlying.(syscall.Conn); ok {
+		setQuickAck(tcp)
 	}
 }
 
@@ -115,7 +115,7 @@ func handshake(ctx context.Context, conn net.Conn, config *tls.Config) (*tls.Con
 	secured := tls.Server(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
-		return nil, refusedTLS(err)
+		return nil, explainTLSError(err)
 	}
 	return secured, nil
 }

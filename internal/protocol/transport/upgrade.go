@@ -69,7 +69,7 @@ func acceptWebSocket(ctx context.Context, conn net.Conn, checks []func(*http.Req
 
 func readUpgrade(in *bufio.Reader) (*http.Request, error) {
 	if first, err := in.Peek(dialectSize); err == nil && !isHTTP(first) {
-		return nil, &ForeignError{Spoken(first), "this port wants an HTTP request that asks for WebSocket; clients for TCP have another port"}
+		return nil, &WrongProtocolError{DescribeProtocol(first), "this port wants an HTTP request that asks for WebSocket; clients for TCP have another port"}
 	}
 	request, err := http.ReadRequest(in)
 	if err != nil {

@@ -20,11 +20,11 @@ const (
 	// fragmentMax limits a fragment, in bytes. It is half of what Iggy's clients accept.
 	fragmentMax = 8 << 20
 	// closeTimeout limits the write of the close frame.
-	goodbyeTimeout = time.Second
+	closeTimeout = time.Second
 )
 
 // closeFrame is the server's close frame, with code 1001 (going away).
-var goodbye = []byte{0x88, 2, 0x03, 0xe9}
+var closeFrame = []byte{0x88, 2, 0x03, 0xe9}
 
 var errText = errors.New("transport: a WebSocket message of text, want binary")
 
@@ -42,11 +42,11 @@ type webSocketConn struct {
 	scratch []byte
 }
 
-func newWebSocketConn(ws *websocket.Conn, beneath net.Conn, sizeMax int64, server bool) *webSocketConn {
+func newWebSocketConn(ws *websocket.Conn, underlying net.Conn, sizeMax int64, server bool) *webSocketConn {
 	ws.SetReadLimit(sizeMax)
-	m := &webSocketConn{Conn: beneath, ws: ws, server: server}
+	m := &webSocketConn{Conn: underlying, ws: ws, server: server}
 	if !server {
-		m.frame.speaks = longHeaders
+		m.frame.dialect = longHeaders
 	}
 	return m
 }
@@ -100,7 +100,7 @@ func (m *webSocketConn) Write(p []byte) (int, error) {
 func (m *webSocketConn) WriteFrames(pieces *net.Buffers) error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
-	err := m.frame.speaks.answers.each(*pieces, m.writeMessage)
+	err := m.frame.dialect.responses.each(*pieces, m.writeMessage)
 	*pieces = nil
 	return err
 }
@@ -141,8 +141,8 @@ func (*webSocketConn) Transport() wire.Transport { return wire.TransportWebSocke
 // wait for the peer's close frame.
 func (m *webSocketConn) Close() error {
 	if m.server && m.writing.TryLock() {
-		m.Conn.SetWriteDeadline(time.Now().Add(goodbyeTimeout))
-		m.Conn.Write(goodbye) // an error does not matter: the connection is closed anyway
+		m.Conn.SetWriteDeadline(time.Now().Add(closeTimeout))
+		m.Conn.Write(closeFrame) // an error does not matter: the connection is closed anyway
 		m.writing.Unlock()
 	}
 	m.Conn.Close()

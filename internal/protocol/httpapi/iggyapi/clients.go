@@ -32,11 +32,11 @@ var transports = map[broker.Transport]string{
 }
 
 func clientOf(c broker.Client) client {
-	told := client{ID: c.ID, Address: c.Address, Transport: transports[c.Transport], GroupsCount: len(c.Groups)}
+	out := client{ID: c.ID, Address: c.Address, Transport: transports[c.Transport], GroupsCount: len(c.Groups)}
 	if c.SignedIn {
-		told.UserID = &c.User
+		out.UserID = &c.User
 	}
-	return told
+	return out
 }
 
 func clientDetailsOf(c broker.Client) clientDetails {
@@ -44,11 +44,11 @@ func clientDetailsOf(c broker.Client) clientDetails {
 }
 
 func listClients(r *httpapi.Request) error {
-	return answerOfNode(paramsOf(r), func(all []broker.Client) []client { return each(all, clientOf) }, (*broker.Query).Clients)
+	return respondFromNode(paramsOf(r), func(all []broker.Client) []client { return each(all, clientOf) }, (*broker.Query).Clients)
 }
 
 func getClient(r *httpapi.Request) error {
 	p := paramsOf(r)
 	id := p.pathNumber("client")
-	return answerOfNode(p, clientDetailsOf, func(q *broker.Query) (broker.Client, galgo.Code) { return q.Client(id) })
+	return respondFromNode(p, clientDetailsOf, func(q *broker.Query) (broker.Client, galgo.Code) { return q.Client(id) })
 }

@@ -43,7 +43,7 @@ func (s *sink) Bytes(_ int, _ string, b []byte) error {
 }
 
 func (s *sink) poll(b batch.Batch, forms headerForms) error {
-	return answerInPieces(s, func(w *pieces) { w.polled(polledOf(b), forms) })
+	return respondInPieces(s, func(w *pieces) { w.polled(polledOf(b), forms) })
 }
 
 func polledOf(b batch.Batch) *broker.Messages {

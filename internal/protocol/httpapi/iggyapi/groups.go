@@ -38,13 +38,13 @@ func groupDetailsOf(g schema.ConsumerGroupDetails) groupDetails {
 func listGroups(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic := p.id("stream"), p.id("topic")
-	return answerList(p, groupOf, func(q *broker.Query) (iter.Seq[schema.GroupInfo], galgo.Code) { return q.Groups(stream, topic) })
+	return respondList(p, groupOf, func(q *broker.Query) (iter.Seq[schema.GroupInfo], galgo.Code) { return q.Groups(stream, topic) })
 }
 
 func getGroup(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic, group := p.id("stream"), p.id("topic"), p.id("group")
-	return answerOne(p, groupDetailsOf, func(q *broker.Query) (schema.ConsumerGroupDetails, galgo.Code) { return q.Group(stream, topic, group) })
+	return respondOne(p, groupDetailsOf, func(q *broker.Query) (schema.ConsumerGroupDetails, galgo.Code) { return q.Group(stream, topic, group) })
 }
 
 func groupInPath(p *params) schema.Body {

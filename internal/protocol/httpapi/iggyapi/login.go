@@ -27,22 +27,22 @@ func login(r *httpapi.Request) error {
 		Password string `json:"password"`
 		httpapi.Client
 	}
-	return answerLogin(r, &in, func() (httpapi.Login, error) {
+	return respondToLogin(r, &in, func() (httpapi.Login, error) {
 		return r.SignIn(broker.Credentials{Password: &broker.NameAndPassword{Name: in.Username, Password: in.Password}}, in.Client)
 	})
 }
 
 func loginWithToken(r *httpapi.Request) error {
 	var in tokenBody
-	return answerLogin(r, &in, func() (httpapi.Login, error) { return r.SignIn(broker.Credentials{Token: &in.Token}, httpapi.Client{}) })
+	return respondToLogin(r, &in, func() (httpapi.Login, error) { return r.SignIn(broker.Credentials{Token: &in.Token}, httpapi.Client{}) })
 }
 
 func refreshToken(r *httpapi.Request) error {
 	var in tokenBody
-	return answerLogin(r, &in, func() (httpapi.Login, error) { return r.Renew(in.Token) })
+	return respondToLogin(r, &in, func() (httpapi.Login, error) { return r.Renew(in.Token) })
 }
 
-func answerLogin(r *httpapi.Request, body any, signIn func() (httpapi.Login, error)) error {
+func respondToLogin(r *httpapi.Request, body any, signIn func() (httpapi.Login, error)) error {
 	if err := r.Decode(body); err != nil {
 		return err
 	}

@@ -61,12 +61,12 @@ func byID[T, J any](all []T, as func(T) (uint32, J)) map[uint32]J {
 	if len(all) == 0 {
 		return nil
 	}
-	told := make(map[uint32]J, len(all))
+	out := make(map[uint32]J, len(all))
 	for _, v := range all {
 		id, one := as(v)
-		told[id] = one
+		out[id] = one
 	}
-	return told
+	return out
 }
 
 func (p *params) permissions(in *permissions) *galgo.Permissions {

@@ -16,7 +16,7 @@ const (
 )
 
 // responder is what pieces needs of an httpapi.Request.
-type answerer interface {
+type responder interface {
 	Begin(status int, contentType string)
 	Write([]byte) (int, error)
 	Bytes(status int, contentType string, body []byte) error
@@ -24,7 +24,7 @@ type answerer interface {
 
 // pieces buffers JSON and writes it piece by piece.
 type pieces struct {
-	to    answerer
+	to    responder
 	size  int
 	b     []byte
 	begun bool
@@ -41,20 +41,22 @@ var (
 	largeInUse  = make(chan struct{}, largePiecesMax)
 )
 
-func answerInPieces(to answerer, fill func(*pieces)) error { return answerFrom(&smallPieces, to, fill) }
+func respondInPieces(to responder, fill func(*pieces)) error {
+	return respondFrom(&smallPieces, to, fill)
+}
 
 // respondInLargePieces falls back to small pieces while all large buffers are in use.
-func answerInLargePieces(to answerer, fill func(*pieces)) error {
+func respondInLargePieces(to responder, fill func(*pieces)) error {
 	select {
 	case largeInUse <- struct{}{}:
 		defer func() { <-largeInUse }()
-		return answerFrom(&largePieces, to, fill)
+		return respondFrom(&largePieces, to, fill)
 	default:
-		return answerInPieces(to, fill)
+		return respondInPieces(to, fill)
 	}
 }
 
-func answerFrom(pool *sync.Pool, to answerer, fill func(*pieces)) error {
+func respondFrom(pool *sync.Pool, to responder, fill func(*pieces)) error {
 	w := pool.Get().(*pieces)
 	defer func() {
 		w.to, w.b, w.begun, w.err, w.ahead.left = nil, w.b[:0], false, nil, nil

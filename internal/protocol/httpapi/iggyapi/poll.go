@@ -24,7 +24,7 @@ func poll(r *httpapi.Request) error {
 	if err != nil {
 		return namePartition(err, c.partition.ID)
 	}
-	return answerInLargePieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
+	return respondInLargePieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
 }
 
 // strategy also accepts the parameter names of the Java SDK up to 0.7.

@@ -47,7 +47,7 @@ func TestFewPollsHaveLargePieces(t *testing.T) {
 	var nest func(left int) (large int)
 	nest = func(left int) (large int) {
 		if left > 0 {
-			answerInLargePieces(new(sink), func(w *pieces) { large = nest(left-1) + w.size/largePieceSize })
+			respondInLargePieces(new(sink), func(w *pieces) { large = nest(left-1) + w.size/largePieceSize })
 		}
 		return large
 	}

@@ -22,7 +22,7 @@ func snapshot(r *httpapi.Request) error {
 	if p.err != nil {
 		return p.err
 	}
-	r.Unburden() // building the archive waits for memory
+	r.ReleaseMemory() // building the archive waits for memory
 	q := r.Conn.QueryNode(r.Context(), r.Session)
 	defer q.Done()
 	archive, code := q.Snapshot(sections, compress)

@@ -31,13 +31,13 @@ func streamDetailsOf(s schema.StreamDetails) streamDetails {
 }
 
 func listStreams(r *httpapi.Request) error {
-	return answerList(paramsOf(r), streamOf, (*broker.Query).Streams)
+	return respondList(paramsOf(r), streamOf, (*broker.Query).Streams)
 }
 
 func getStream(r *httpapi.Request) error {
 	p := paramsOf(r)
 	id := p.id("stream")
-	return answerOne(p, streamDetailsOf, func(q *broker.Query) (schema.StreamDetails, galgo.Code) { return q.Stream(id) })
+	return respondOne(p, streamDetailsOf, func(q *broker.Query) (schema.StreamDetails, galgo.Code) { return q.Stream(id) })
 }
 
 func streamInPath(p *params) schema.Body { return schema.StreamRequest{Stream: p.id("stream")} }

@@ -15,7 +15,7 @@ func ping(r *httpapi.Request) error {
 }
 
 // respondFromNode is respondOne for data about this node. It needs no quorum.
-func answerOfNode[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
+func respondFromNode[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
 	if p.err != nil {
 		return p.err
 	}
@@ -29,7 +29,7 @@ func answerOfNode[T, J any](p *params, as func(T) J, find func(*broker.Query) (T
 }
 
 func getStats(r *httpapi.Request) error {
-	return answerOfNode(paramsOf(r), statsOf, (*broker.Query).Stats)
+	return respondFromNode(paramsOf(r), statsOf, (*broker.Query).Stats)
 }
 
 func statsOf(s backend.Stats) map[string]any {
@@ -68,8 +68,8 @@ type endpoints struct {
 }
 
 func getCluster(r *httpapi.Request) error {
-	roster := r.Conn.Cluster()
-	return r.JSON(http.StatusOK, cluster{roster.Name, each(roster.Nodes, func(n backend.Node) clusterNode {
+	membership := r.Conn.Cluster()
+	return r.JSON(http.StatusOK, cluster{membership.Name, each(membership.Nodes, func(n backend.Node) clusterNode {
 		ports := endpoints{n.TCP, n.QUIC, n.HTTP, n.WebSocket, n.WebSocket}
 		return clusterNode{n.Name, n.Address, ports, wire.NodeRole(n.Role).String(), wire.NodeStatus(n.Status).String()}
 	})})

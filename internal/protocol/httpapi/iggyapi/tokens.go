@@ -23,7 +23,7 @@ func tokenOf(t broker.Token) token {
 }
 
 func listTokens(r *httpapi.Request) error {
-	return answerList(paramsOf(r), tokenOf, (*broker.Query).Tokens)
+	return respondList(paramsOf(r), tokenOf, (*broker.Query).Tokens)
 }
 
 func deleteToken(r *httpapi.Request) error {

@@ -44,7 +44,7 @@ func topicDetailsOf(t schema.TopicDetails) topicDetails {
 func listTopics(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream := p.id("stream")
-	return answerList(p, topicOf, func(q *broker.Query) (iter.Seq[schema.TopicInfo], galgo.Code) {
+	return respondList(p, topicOf, func(q *broker.Query) (iter.Seq[schema.TopicInfo], galgo.Code) {
 		_, all, code := q.Topics(stream)
 		return all, code
 	})
@@ -53,7 +53,7 @@ func listTopics(r *httpapi.Request) error {
 func getTopic(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic := p.id("stream"), p.id("topic")
-	return answerOne(p, topicDetailsOf, func(q *broker.Query) (schema.TopicDetails, galgo.Code) { return q.Topic(stream, topic) })
+	return respondOne(p, topicDetailsOf, func(q *broker.Query) (schema.TopicDetails, galgo.Code) { return q.Topic(stream, topic) })
 }
 
 func topicInPath(p *params) schema.Body {

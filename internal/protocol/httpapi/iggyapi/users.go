@@ -45,13 +45,13 @@ func (p *params) status(word string) galgo.UserStatus {
 }
 
 func listUsers(r *httpapi.Request) error {
-	return answerList(paramsOf(r), userOf, (*broker.Query).Users)
+	return respondList(paramsOf(r), userOf, (*broker.Query).Users)
 }
 
 func getUser(r *httpapi.Request) error {
 	p := paramsOf(r)
 	id := p.user()
-	return answerOne(p, userDetailsOf, func(q *broker.Query) (schema.UserDetails, galgo.Code) { return q.User(id) })
+	return respondOne(p, userDetailsOf, func(q *broker.Query) (schema.UserDetails, galgo.Code) { return q.User(id) })
 }
 
 func userInPath(p *params) schema.Body { return schema.UserRequest{User: p.user()} }
@@ -76,7 +76,7 @@ func createUser(r *httpapi.Request) error {
 	if err != nil {
 		return err
 	}
-	return answerMade(r, payload, schema.DecodeUserDetails, userDetailsOf)
+	return respondCreated(r, payload, schema.DecodeUserDetails, userDetailsOf)
 }
 
 func userUpdate(p *params) schema.Body {

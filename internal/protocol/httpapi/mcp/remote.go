@@ -43,7 +43,7 @@ func (r *Remote) Serve(ctx context.Context, version string, send bool, in io.Rea
 		ofCall, cancel := context.WithCancel(ofCall)
 		defer cancel()
 		defer context.AfterFunc(ctx, cancel)() // at shutdown the SDK waits for running calls
-		return r.ask(ofCall, c)
+		return r.do(ofCall, c)
 	})
 	err := server.Run(ctx, &sdk.IOTransport{Reader: io.NopCloser(in), Writer: unclosed{out}})
 	if ctx.Err() != nil {
@@ -58,13 +58,13 @@ func (unclosed) Close() error { return nil }
 
 // do makes a call. If the node has failed or the login has ended, it reconnects and retries, which
 // is safe because sends have an idempotency key.
-func (r *Remote) ask(ctx context.Context, c call) (object, error) {
+func (r *Remote) do(ctx context.Context, c call) (object, error) {
 	var first error
 	if l := r.link.Load(); l != nil {
-		answer, err := r.askAt(ctx, l, c)
+		response, err := r.doAt(ctx, l, c)
 		switch status := statusOf(err); {
 		case err == nil || ctx.Err() != nil:
-			return answer, err
+			return response, err
 		case status == 0 || status >= http.StatusInternalServerError:
 			first = err // its outcome may be unknown, whatever the retry returns
 		case status != http.StatusUnauthorized:
@@ -74,9 +74,9 @@ func (r *Remote) ask(ctx context.Context, c call) (object, error) {
 	urls, err := r.Locate(ctx)
 	failures := []error{first, err}
 	for _, url := range urls {
-		answer, err := r.askAnew(ctx, url, c)
+		response, err := r.reconnectAndDo(ctx, url, c)
 		if err == nil {
-			return answer, nil
+			return response, nil
 		}
 		failures = append(failures, err)
 		if status := statusOf(err); status > 0 && status < http.StatusInternalServerError {
@@ -86,7 +86,7 @@ func (r *Remote) ask(ctx context.Context, c call) (object, error) {
 	return nil, errors.Join(failures...)
 }
 
-func (r *Remote) askAnew(ctx context.Context, url string, c call) (object, error) {
+func (r *Remote) reconnectAndDo(ctx context.Context, url string, c call) (object, error) {
 	l := &link{url: url}
 	if err := r.recognise(ctx, l); err != nil {
 		return nil, fmt.Errorf("no HTTP API of galgo at %s: %w; check http.address and http.tls.enabled of the server, or start galgo mcp with --url", url, err)
@@ -97,13 +97,13 @@ func (r *Remote) askAnew(ctx context.Context, url string, c call) (object, error
 	}
 	l.authorization = "Bearer " + token
 	r.link.Store(l)
-	return r.askAt(ctx, l, c)
+	return r.doAt(ctx, l, c)
 }
 
 // recognise checks that the server is galgo, so that the credentials are not sent to another
 // program on that port.
 func (r *Remote) recognise(ctx context.Context, l *link) error {
-	document, err := r.askAt(ctx, l, call{target: "/v1/openapi.json"})
+	document, err := r.doAt(ctx, l, call{target: "/v1/openapi.json"})
 	var info struct{ Title string }
 	if err == nil && (json.Unmarshal(document["info"], &info) != nil || !strings.HasPrefix(info.Title, "galgo")) {
 		return errors.New("another program answers")
@@ -115,16 +115,16 @@ func (r *Remote) signIn(ctx context.Context, l *link) (token string, _ error) {
 	if r.Token != "" {
 		return r.Token, nil
 	}
-	answer, err := r.askAt(ctx, l, call{target: "/users/login", body: string(encode(map[string]string{"username": r.Username, "password": r.Password}))})
+	response, err := r.doAt(ctx, l, call{target: "/users/login", body: string(encode(map[string]string{"username": r.Username, "password": r.Password}))})
 	if err != nil {
 		return "", err
 	}
 	var access struct{ Token string }
-	err = json.Unmarshal(answer["access_token"], &access)
+	err = json.Unmarshal(response["access_token"], &access)
 	return access.Token, err
 }
 
-func (r *Remote) askAt(ctx context.Context, l *link, c call) (object, error) {
+func (r *Remote) doAt(ctx context.Context, l *link, c call) (object, error) {
 	request, err := c.request(ctx, l.url, l.authorization)
 	if err != nil {
 		return nil, err
@@ -134,9 +134,9 @@ func (r *Remote) askAt(ctx context.Context, l *link, c call) (object, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerMax+1))
+	body, err := io.ReadAll(io.LimitReader(response.Body, responseMax+1))
 	if err != nil {
 		return nil, fmt.Errorf("the answer of %s broke off: %w", l.url, err)
 	}
-	return decodeAnswer(response.StatusCode, body)
+	return decodeResponse(response.StatusCode, body)
 }

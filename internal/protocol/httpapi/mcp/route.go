@@ -23,13 +23,13 @@ import (
 const (
 	requestsMax = 8
 	requestMax  = 256 << 10 // bytes
-	turnWait    = 10 * time.Second
+	slotWait    = 10 * time.Second
 )
 
 // endpoint serves /mcp without sessions, so that any node can serve any request.
 type endpoint struct {
 	handlers map[string]func() http.Handler // by query string; created on first use
-	turns    *httpapi.Turns
+	limit    *httpapi.ConcurrencyLimit
 }
 
 // caller is the key of the *httpapi.Request in the context of a tool.
@@ -40,12 +40,12 @@ type caller struct{}
 func Routes(version string) []httpapi.Route {
 	reading := sync.OnceValue(func() http.Handler { return newHandler(version, false) })
 	sending := sync.OnceValue(func() http.Handler { return newHandler(version, true) })
-	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, &httpapi.Turns{Limit: "mcp_requests", Max: requestsMax}}
+	e := endpoint{map[string]func() http.Handler{"": reading, "allow_send=false": reading, "allow_send=true": sending}, &httpapi.ConcurrencyLimit{Limit: "mcp_requests", Max: requestsMax}}
 	return []httpapi.Route{{Pattern: "POST /mcp", NamedOrigins: true, Uncounted: true, Serve: e.serve}}
 }
 
 func newHandler(version string, send bool) http.Handler {
-	s := newServer(version, send, askHere)
+	s := newServer(version, send, callLocal)
 	s.AddReceivingMiddleware(recovering)
 	// The SDK's check of Host would refuse every proxy on this machine. A page that rebinds a name is refused by its Origin.
 	return sdk.NewStreamableHTTPHandler(func(*http.Request) *sdk.Server { return s },
@@ -57,31 +57,31 @@ func (e endpoint) serve(r *httpapi.Request) error {
 	if !ok {
 		return httpapi.Invalid("", "the query is %q, want none or allow_send=true", r.URL.RawQuery)
 	}
-	waiting, cancel := context.WithTimeout(r.Context(), turnWait)
+	waiting, cancel := context.WithTimeout(r.Context(), slotWait)
 	defer cancel()
-	if !e.turns.Take(waiting, r) {
+	if !e.limit.Acquire(waiting, r) {
 		return httpapi.Refuse(http.StatusServiceUnavailable, "this node serves %d other requests to /mcp", requestsMax).Advise("try again")
 	}
-	defer e.turns.Release()
-	end := e.turns.AwaitClient(r)
+	defer e.limit.Release()
+	end := e.limit.AwaitClient(r)
 	message, err := readMessage(r)
 	end()
 	if err != nil {
 		return err
 	}
-	answer := respond(message, r.Header.Get("MCP-Protocol-Version"), func(message []byte) *recorder {
-		request, answer := r.WithContext(context.WithValue(r.Context(), caller{}, r)), newRecorder()
+	response := respond(message, r.Header.Get("MCP-Protocol-Version"), func(message []byte) *recorder {
+		request, response := r.WithContext(context.WithValue(r.Context(), caller{}, r)), newRecorder()
 		request.Body = io.NopCloser(bytes.NewReader(message))
-		handler().ServeHTTP(answer, request)
-		return answer
+		handler().ServeHTTP(response, request)
+		return response
 	})
-	maps.Copy(r.Writer().Header(), answer.header)
-	defer e.turns.AwaitClient(r)()
-	return r.Bytes(cmp.Or(answer.status, http.StatusOK), "", answer.body)
+	maps.Copy(r.Writer().Header(), response.header)
+	defer e.limit.AwaitClient(r)()
+	return r.Bytes(cmp.Or(response.status, http.StatusOK), "", response.body)
 }
 
 func readMessage(r *httpapi.Request) ([]byte, error) {
-	defer r.Unburden()
+	defer r.ReleaseMemory()
 	message, err := r.ReadJSON()
 	switch {
 	case err != nil:
@@ -93,7 +93,7 @@ func readMessage(r *httpapi.Request) ([]byte, error) {
 }
 
 // callLocal makes a call to this server's /v1 with the client's credentials.
-func askHere(ctx context.Context, c call) (object, error) {
+func callLocal(ctx context.Context, c call) (object, error) {
 	outer := ctx.Value(caller{}).(*httpapi.Request)
 	// The SDK's context does not end when the client leaves or the server stops.
 	request, err := c.request(outer.Context(), "", outer.Header.Get("Authorization"))
@@ -101,9 +101,9 @@ func askHere(ctx context.Context, c call) (object, error) {
 		return nil, err
 	}
 	request.Host, request.RemoteAddr = "localhost", outer.RemoteAddr // the outer request has passed the check of its Host
-	answer := newRecorder()
-	outer.Server.ServeHTTP(answer, request)
-	return decodeAnswer(answer.status, answer.body)
+	response := newRecorder()
+	outer.Server.ServeHTTP(response, request)
+	return decodeResponse(response.status, response.body)
 }
 
 // recovering keeps a panic from ending the node: the SDK runs methods on goroutines of its own.
@@ -133,6 +133,6 @@ func (w *recorder) WriteHeader(status int) { w.status = cmp.Or(w.status, status)
 func (w *recorder) Flush()                 {}
 
 func (w *recorder) Write(b []byte) (int, error) {
-	w.body = append(w.body, b[:min(len(b), answerMax+1-len(w.body))]...)
+	w.body = append(w.body, b[:min(len(b), responseMax+1-len(w.body))]...)
 	return len(b), nil
 }

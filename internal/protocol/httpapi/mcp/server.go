@@ -51,16 +51,16 @@ func (c call) request(ctx context.Context, base, authorization string) (*http.Re
 // *httpapi.Error.
 type api func(context.Context, call) (object, error)
 
-func newServer(version string, send bool, ask api) *sdk.Server {
+func newServer(version string, send bool, do api) *sdk.Server {
 	s := sdk.NewServer(&sdk.Implementation{Name: "galgo", Version: version}, &sdk.ServerOptions{
 		Instructions: instructions,
 		Capabilities: &sdk.ServerCapabilities{Tools: new(sdk.ToolCapabilities)}, // the list never changes, so no request stays open
 	})
 	for _, t := range readingTools() {
-		t.add(s, true, ask.read)
+		t.add(s, true, do.read)
 	}
 	if send {
-		sendingTool().add(s, false, ask.send, "messages")
+		sendingTool().add(s, false, do.send, "messages")
 	}
 	return s
 }
@@ -80,34 +80,34 @@ func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string
 			}
 			path = strings.Replace(path, "{"+name+"}", part, 1)
 		}
-		answer, err := run(ctx, path, arguments)
+		response, err := run(ctx, path, arguments)
 		if err != nil {
 			return nil, nil, err
 		}
 		// Structured content would double the response, and clients would round large numbers in
 		// payloads.
-		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(encode(answer))}}}, nil, nil
+		return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: string(encode(response))}}}, nil, nil
 	})
 }
 
 // read runs a reading tool. If a page is too long, it requests fewer rows instead of truncating,
 // because a cursor is only valid after the last row.
-func (ask api) read(ctx context.Context, path string, arguments object) (object, error) {
+func (do api) read(ctx context.Context, path string, arguments object) (object, error) {
 	first, limit := arguments.takeNumber(firstPartition), arguments.takeNumber("limit")
 	query := queryOf(arguments)
 	for {
 		if limit > 0 {
 			query.Set("limit", fmt.Sprint(limit))
 		}
-		answer, err := ask(ctx, call{target: path + "?" + query.Encode()})
+		response, err := do(ctx, call{target: path + "?" + query.Encode()})
 		if err != nil {
 			return nil, err
 		}
-		answer.skip("partitions", first)
-		answer.shorten()
-		size := len(encode(answer))
+		response.skip("partitions", first)
+		response.shorten()
+		size := len(encode(response))
 		if size <= pageMax || limit <= 1 {
-			return answer, nil
+			return response, nil
 		}
 		limit = max(1, min(limit/2, limit*pageMax/size))
 	}
@@ -126,14 +126,14 @@ func queryOf(arguments object) url.Values {
 	return query
 }
 
-func (ask api) send(ctx context.Context, path string, arguments object) (object, error) {
+func (do api) send(ctx context.Context, path string, arguments object) (object, error) {
 	key := cmp.Or(arguments.take(idempotencyKey), rand.Text())
-	answer, err := ask(ctx, call{path, string(encode(arguments)), key})
+	response, err := do(ctx, call{path, string(encode(arguments)), key})
 	if err != nil {
 		return nil, fmt.Errorf("%w. To send the same messages again, set %s to %q: those that are stored already are not stored twice", err, idempotencyKey, key)
 	}
-	answer.shorten()
-	return answer, nil
+	response.shorten()
+	return response, nil
 }
 
 // statusOf returns the HTTP status of an error response, or 0.

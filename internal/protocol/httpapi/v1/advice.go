@@ -8,9 +8,9 @@ import (
 
 // advice says what to do about the log messages that start with one of its prefixes.
 type advice struct {
-	next    string
-	grave   bool // the overview lists it as a problem, although the node keeps running and logs only a warning
-	records []string
+	next     string
+	severe   bool // the overview lists it as a problem, although the node keeps running and logs only a warning
+	prefixes []string
 }
 
 const limitAdvice = "look the limit up by its name in docs/limits.md, which says how to free or raise it"
@@ -41,7 +41,7 @@ var advices = []advice{
 
 func adviceOn(w *logging.Warning) advice {
 	for _, a := range advices {
-		for _, begin := range a.records {
+		for _, begin := range a.prefixes {
 			if strings.HasPrefix(w.Message, begin) {
 				return a
 			}

@@ -35,7 +35,7 @@ func TestAdviceIsOnRecordsThatTheServerWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, a := range advices {
-		for _, begin := range a.records {
+		for _, begin := range a.prefixes {
 			if !bytes.Contains(sources, []byte(`"`+begin)) {
 				t.Errorf("no record begins with %q", begin)
 			}

@@ -20,19 +20,19 @@ import (
 type rights map[string]bool
 
 type stream struct {
-	ID        uint32  `json:"id"`
-	Name      string  `json:"name"`
-	CreatedAt moment  `json:"created_at"`
-	Topics    uint32  `json:"topic_count"`
-	Messages  *uint64 `json:"message_count,omitempty"`
-	Size      *uint64 `json:"size,omitempty"`
-	Can       rights  `json:"can"`
+	ID        uint32    `json:"id"`
+	Name      string    `json:"name"`
+	CreatedAt timestamp `json:"created_at"`
+	Topics    uint32    `json:"topic_count"`
+	Messages  *uint64   `json:"message_count,omitempty"`
+	Size      *uint64   `json:"size,omitempty"`
+	Can       rights    `json:"can"`
 }
 
 // streamRow omits the sizes, which would require visiting every partition of the stream.
 func streamRow(q *broker.Query, e broker.Entry) stream {
 	return stream{
-		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: moment(e.Stream.CreatedAt), Topics: e.Stream.Topics,
+		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: timestamp(e.Stream.CreatedAt), Topics: e.Stream.Topics,
 		Can: rights{"manage": q.May(metadata.RuleManageStream, e), "create_topic": q.May(metadata.RuleCreateTopic, e)},
 	}
 }
@@ -55,7 +55,7 @@ type topic struct {
 	StreamID       uint32            `json:"stream_id"`
 	ID             uint32            `json:"id"`
 	Name           string            `json:"name"`
-	CreatedAt      moment            `json:"created_at"`
+	CreatedAt      timestamp         `json:"created_at"`
 	PartitionCount uint32            `json:"partition_count"`
 	Groups         uint32            `json:"group_count"`
 	Messages       uint64            `json:"message_count"`
@@ -78,7 +78,7 @@ type topicPartition struct {
 func topicRow(q *broker.Query, e broker.Entry) topic {
 	size, messages := q.Size(e)
 	return topic{
-		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: moment(e.Topic.CreatedAt),
+		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size,
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
@@ -181,8 +181,8 @@ func createTopic(r *request) error {
 }
 
 func (r *request) create(kind, name string, op schema.Operation, fields schema.Body) error {
-	if r.checkName("name", name); r.wrong != nil {
-		return r.wrong
+	if r.checkName("name", name); r.paramErr != nil {
+		return r.paramErr
 	}
 	r.SetPathValue(kind, name) // for error responses
 	_, err := r.Change(op, fields)

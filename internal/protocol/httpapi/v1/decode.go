@@ -102,7 +102,7 @@ func (s *sending) decodeList() error {
 }
 
 // given counts the members of a message that exclude each other.
-type given struct{ payloads, headers, keys, places int }
+type given struct{ payloads, headers, keys, partitions int }
 
 // decodeMessage reads a NewMessage.
 func (s *sending) decodeMessage() error {
@@ -123,7 +123,7 @@ func (s *sending) decodeMessage() error {
 		return httpapi.Invalid("headers", "want only one of headers and headers_base64")
 	case n.keys > 1:
 		return httpapi.Invalid("key", "want only one of key and key_base64")
-	case n.places > 1:
+	case n.partitions > 1:
 		return httpapi.Invalid("partition", "want only one partition")
 	case len(m.headers) > codec.UserHeadersMax:
 		return httpapi.Invalid("headers", "the headers have %d bytes, want at most %d", len(m.headers), codec.UserHeadersMax)
@@ -173,7 +173,7 @@ func (s *sending) decodeMember(name []byte, m *outgoing, n *given) (err error) {
 		n.keys++
 	case "partition":
 		m.to, err = s.decodePartition()
-		n.places++
+		n.partitions++
 	case "id":
 		m.id, err = s.decodeID()
 	case "offset", "time", "sent_at", "size":

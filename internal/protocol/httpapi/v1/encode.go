@@ -36,7 +36,7 @@ type encoder struct {
 	scratch      []byte
 	stored, sent timeText
 	count, bytes int  // of the messages encoded so far
-	metBroken    bool // a payload looked like JSON but was invalid
+	sawInvalid   bool // a payload looked like JSON but was invalid
 }
 
 // timeText caches the last formatted time, which the messages of a batch share.
@@ -47,7 +47,7 @@ type timeText struct {
 
 func (t *timeText) of(µs uint64) []byte {
 	if t.µs != µs || t.text == nil {
-		t.µs, t.text = µs, moment(µs).append(t.text[:0])
+		t.µs, t.text = µs, timestamp(µs).append(t.text[:0])
 	}
 	return t.text
 }
@@ -61,7 +61,7 @@ func (e *encoder) done(b *broker.Broker) {
 	b.Counters().Served(e.count, e.bytes)
 	if cap(e.Buf)+cap(e.scratch) <= pooledMax {
 		e.parser.ResetBytes(nil)
-		e.Buf, e.count, e.bytes, e.metBroken = e.Buf[:0], 0, 0, false
+		e.Buf, e.count, e.bytes, e.sawInvalid = e.Buf[:0], 0, 0, false
 		encoders.Put(e)
 	}
 }
@@ -170,11 +170,11 @@ func (e *encoder) embeds(p []byte) bool {
 	if !mayBeJSON(p) || bytes.IndexByte(p, '\n') >= 0 || bytes.IndexByte(p, '\r') >= 0 {
 		return false
 	}
-	if e.metBroken { // jx is faster on valid text, but wraps an error once for each level of nesting
+	if e.sawInvalid { // jx is faster on valid text, but wraps an error once for each level of nesting
 		return json.Valid(p) && isPortable(p)
 	}
-	e.metBroken = !isValue(&e.parser, p)
-	return !e.metBroken && isPortable(p)
+	e.sawInvalid = !isValue(&e.parser, p)
+	return !e.sawInvalid && isPortable(p)
 }
 
 // isValue reports whether text is exactly one JSON value.

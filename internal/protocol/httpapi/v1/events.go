@@ -24,12 +24,12 @@ const (
 // eventFeed is the common part of the feeds of server-sent events.
 type eventFeed struct {
 	httpapi.Feed
-	pulse *pulse
-	beat  int64 // heartbeat number of the last write; 0 before the first
+	notifier *notifier
+	beat     int64 // heartbeat number of the last write; 0 before the first
 }
 
-func (f *eventFeed) serve(r *request, p *pulse, feeder httpapi.Feeder) error {
-	f.pulse = p
+func (f *eventFeed) serve(r *request, p *notifier, feeder httpapi.Feeder) error {
+	f.notifier = p
 	p.add(f)
 	f.Serve(r.Request, "text/event-stream; charset=utf-8", feeder)
 	return nil
@@ -54,7 +54,7 @@ func (f *eventFeed) send(r *httpapi.Request, events []byte) error {
 }
 
 func (f *eventFeed) End(r *httpapi.Request, why *httpapi.Error) {
-	f.pulse.remove(f)
+	f.notifier.remove(f)
 	if why != nil {
 		_ = f.send(r, event("end", why)) // the client may be gone
 	}
@@ -73,9 +73,9 @@ type messageFeed struct {
 	style  style
 	wake   func()
 
-	out    *encoder  // during a step
-	moved  bool      // the reader has advanced since the last id was written
-	toldAt time.Time // when the last position event was written
+	out        *encoder  // during a step
+	moved      bool      // the reader has advanced since the last id was written
+	positionAt time.Time // when the last position event was written
 }
 
 func followMessages(r *request) (err error) {
@@ -96,8 +96,8 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.reader.Keep(0)
 	}()
 	if f.beat == 0 { // so that a client can resume before its first message, even if the first read fails
-		f.tellGaps()
-		f.tellPosition()
+		f.writeGaps()
+		f.writePosition()
 		f.Wake()
 		return f.send(r, f.out.Buf)
 	}
@@ -108,10 +108,10 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 	if err := r.Reauthenticate(); err != nil { // after the read, which may have waited
 		return err
 	}
-	f.tellGaps()
+	f.writeGaps()
 	caughtUp := f.reader.Remaining() == 0
-	if f.moved && (len(f.out.Buf) > 0 || behind && caughtUp || time.Since(f.toldAt) > positionInterval) {
-		f.tellPosition()
+	if f.moved && (len(f.out.Buf) > 0 || behind && caughtUp || time.Since(f.positionAt) > positionInterval) {
+		f.writePosition()
 	}
 	if caughtUp {
 		f.reader.Watch(f.wake)
@@ -123,12 +123,12 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 }
 
 func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
-	f.tellGaps() // before any id that is past the gaps
+	f.writeGaps() // before any id that is past the gaps
 	if f.moved = true; !f.filter.selects(f.out, m) {
 		return true
 	}
 	if f.reader.Partitions() <= idPartitionsMax {
-		f.tellID()
+		f.writeID()
 	}
 	f.out.RawStr("data: ")
 	f.out.message(partition, m, f.style)
@@ -136,19 +136,19 @@ func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
 	return len(f.out.Buf) < 2*eventBytes
 }
 
-func (f *messageFeed) tellID() {
+func (f *messageFeed) writeID() {
 	f.out.Buf = append(f.out.appendCursor(append(f.out.Buf, "id: "...), f.reader), '\n')
 	f.moved = false
 }
 
-func (f *messageFeed) tellPosition() {
-	f.tellID()
+func (f *messageFeed) writePosition() {
+	f.writeID()
 	f.out.number("event: position\ndata: {\"remaining\":", f.reader.Remaining())
 	f.out.RawStr("}\n\n")
-	f.toldAt = time.Now()
+	f.positionAt = time.Now()
 }
 
-func (f *messageFeed) tellGaps() {
+func (f *messageFeed) writeGaps() {
 	for _, g := range f.reader.TakeGaps() {
 		f.out.RawStr("event: gap\ndata: ")
 		f.out.gap(g)

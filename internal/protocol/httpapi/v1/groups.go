@@ -24,16 +24,16 @@ import (
 const lagTime = 5 * time.Second
 
 type lag struct {
-	Messages *uint64 `json:"lag,omitempty"`
-	Seconds  *int64  `json:"lag_seconds,omitempty"`
-	Oldest   moment  `json:"oldest_unread,omitzero"`
+	Messages *uint64   `json:"lag,omitempty"`
+	Seconds  *int64    `json:"lag_seconds,omitempty"`
+	Oldest   timestamp `json:"oldest_unread,omitzero"`
 }
 
 func lagOf(known bool, messages, oldest uint64) lag {
 	if !known {
 		return lag{}
 	}
-	l := lag{&messages, new(int64), moment(oldest)}
+	l := lag{&messages, new(int64), timestamp(oldest)}
 	if messages > 0 {
 		*l.Seconds = position.Age(oldest, time.Now())
 	}
@@ -135,19 +135,19 @@ func getGroup(r *request) error {
 		})
 	}
 	for _, m := range e.Group.Members {
-		told := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
-		slices.Sort(told.Partitions)
+		out := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
+		slices.Sort(out.Partitions)
 		if replica, address, ok := q.Whereabouts(&m); ok {
-			told.Node, told.Address = nodes[r.rosterIndex(replica)].Name, address
+			out.Node, out.Address = nodes[r.nodeIndex(replica)].Name, address
 		}
-		g.Members = append(g.Members, told)
+		g.Members = append(g.Members, out)
 	}
 	for i, m := range e.Group.Subscribers() {
-		told := member{ID: e.Group.SubscriberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
+		out := member{ID: e.Group.SubscriberID(i), Partitions: append([]uint32{}, m.Partitions...), Kafka: &m.Client}
 		if q.May(metadata.RuleServerInfo, broker.Entry{}) {
-			told.Address = m.Address
+			out.Address = m.Address
 		}
-		g.Members = append(g.Members, told)
+		g.Members = append(g.Members, out)
 	}
 	return r.JSON(http.StatusOK, g)
 }
@@ -184,17 +184,17 @@ func seekGroup(r *request) error {
 		return err
 	}
 	run := func() ([]byte, error) { return r.seek(&in) }
-	var answer []byte
+	var response []byte
 	var err error
 	if in.DryRun {
-		answer, err = run()
+		response, err = run()
 	} else {
-		answer, err = r.Remember(run) // a retried seek to the end would skip the messages that arrived in between
+		response, err = r.RunOnce(run) // a retried seek to the end would skip the messages that arrived in between
 	}
 	if err != nil {
 		return err
 	}
-	return r.JSON(http.StatusOK, json.RawMessage(answer))
+	return r.JSON(http.StatusOK, json.RawMessage(response))
 }
 
 func (r *request) seek(in *seek) ([]byte, error) {
@@ -207,11 +207,11 @@ func (r *request) seek(in *seek) ([]byte, error) {
 			return nil, r.seekRefusal(code, moves[:made])
 		}
 	}
-	told := []move{}
+	out := []move{}
 	for _, m := range moves {
-		told = append(told, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
+		out = append(out, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
 	}
-	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": told})
+	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": out})
 }
 
 func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err error) {
@@ -220,8 +220,8 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err e
 		r.refuse("to", "want one of to, offset and time")
 	}
 	ids := r.seekPartitions(in.Partitions)
-	if r.wrong != nil {
-		return e, nil, r.wrong
+	if r.paramErr != nil {
+		return e, nil, r.paramErr
 	}
 	q, e, err := r.find()
 	if err != nil {
@@ -267,10 +267,10 @@ func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
 		e.Advise("seek again")
 	case galgo.CodeInvalidOffset:
 		e = httpapi.Refuse(http.StatusConflict, "topic %q was purged during the seek, or it or group %q was made anew", r.path.Topic, r.path.Group)
-		e.Word, e.Next = "changed_meanwhile", "look at the group, and seek again"
+		e.CodeName, e.Next = "changed_meanwhile", "look at the group, and seek again"
 	case galgo.CodeConsumerGroupPartitionNotOwned:
 		e = httpapi.Refuse(http.StatusConflict, "group %q of topic %q has members, who would go on from where they are", r.path.Group, r.path.Topic)
-		e.Word, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
+		e.CodeName, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
 	}
 	if len(made) > 0 {
 		e.Reason += fmt.Sprintf("; the partitions up to %d were moved", made[len(made)-1].Partition)

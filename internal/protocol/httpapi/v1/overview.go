@@ -29,8 +29,8 @@ const (
 )
 
 type overview struct {
-	Time      moment            `json:"time"`
-	StartedAt moment            `json:"started_at"`
+	Time      timestamp         `json:"time"`
+	StartedAt timestamp         `json:"started_at"`
 	Problems  []problem         `json:"problems"`
 	Cluster   cluster           `json:"cluster"`
 	Disk      map[string]uint64 `json:"disk"`
@@ -49,12 +49,12 @@ type problem struct {
 }
 
 type logEntry struct {
-	Severity string `json:"severity"`
-	Message  string `json:"message"`
-	Details  string `json:"details"`
-	Count    uint64 `json:"count"`
-	Time     moment `json:"time"`
-	Next     string `json:"next"`
+	Severity string    `json:"severity"`
+	Message  string    `json:"message"`
+	Details  string    `json:"details"`
+	Count    uint64    `json:"count"`
+	Time     timestamp `json:"time"`
+	Next     string    `json:"next"`
 }
 
 // getOverview contacts no other node, because it is needed most when none responds.
@@ -74,7 +74,7 @@ func getOverview(r *request) error {
 	}
 	t := r.Server.Broker.Counters().Totals()
 	o := overview{
-		Time: moment(time.Now().UnixMicro()), StartedAt: moment(s.StartTime), Cluster: c, Problems: []problem{}, Log: []logEntry{},
+		Time: timestamp(time.Now().UnixMicro()), StartedAt: timestamp(s.StartTime), Cluster: c, Problems: []problem{}, Log: []logEntry{},
 		Disk:   map[string]uint64{"free": s.FreeDiskSpace, "total": s.TotalDiskSpace},
 		Memory: map[string]uint64{"process": s.MemoryUsage, "available": s.AvailableMemory, "total": s.TotalMemory, "budget": uint64(r.Server.Config.System.MemoryBudget)},
 		Totals: map[string]any{
@@ -86,18 +86,18 @@ func getOverview(r *request) error {
 		},
 		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
 	}
-	o.judgeLimits(r.Server.Broker.Limits().Read())
-	o.judgeHolds(q, r.Server.Broker.HeldTopics(ctx))
-	o.judge(&s, r.warnings.Warnings())
+	o.checkLimits(r.Server.Broker.Limits().Read())
+	o.checkHolds(q, r.Server.Broker.HeldTopics(ctx))
+	o.findProblems(&s, r.warnings.Warnings())
 	return r.JSON(http.StatusOK, o)
 }
 
 // findProblems collects the problems, errors first.
-func (o *overview) judge(s *backend.Stats, warnings []logging.Warning) {
-	o.judgeCluster()
-	o.judgeHost(s)
+func (o *overview) findProblems(s *backend.Stats, warnings []logging.Warning) {
+	o.checkCluster()
+	o.checkHost(s)
 	for _, g := range o.Behind {
-		o.judgeGroup(&g)
+		o.checkGroup(&g)
 	}
 	for _, w := range warnings {
 		o.addWarning(&w)
@@ -109,7 +109,7 @@ func (o *overview) report(severity, code, reason, next string) {
 	o.Problems = append(o.Problems, problem{severity, code, reason, next})
 }
 
-func (o *overview) judgeCluster() {
+func (o *overview) checkCluster() {
 	c := &o.Cluster
 	if !c.Quorum {
 		o.report(severityError, "no_quorum", "this node has no majority or no leader: nothing can be sent or changed through it", "start the nodes that are down, and check the network between the nodes")
@@ -129,7 +129,7 @@ func (o *overview) judgeCluster() {
 	}
 }
 
-func (o *overview) judgeHost(s *backend.Stats) {
+func (o *overview) checkHost(s *backend.Stats) {
 	if free := 100 * s.FreeDiskSpace; free < diskLowPercent*s.TotalDiskSpace {
 		severity := severityWarning
 		if free < diskFullPercent*s.TotalDiskSpace {
@@ -142,7 +142,7 @@ func (o *overview) judgeHost(s *backend.Stats) {
 	}
 }
 
-func (o *overview) judgeLimits(limits []broker.Limit) {
+func (o *overview) checkLimits(limits []broker.Limit) {
 	for _, l := range limits {
 		if l.NearlyReached() {
 			o.report(severityWarning, "limit_nearly_reached", fmt.Sprintf("the limit %s is at %d of %d", l.Name, l.Used, l.Max), limitAdvice)
@@ -150,7 +150,7 @@ func (o *overview) judgeLimits(limits []broker.Limit) {
 	}
 }
 
-func (o *overview) judgeGroup(g *group) {
+func (o *overview) checkGroup(g *group) {
 	if g.Abandoned || g.Seconds == nil || *g.Seconds < int64(lagAlarm.Seconds()) {
 		return
 	}
@@ -165,8 +165,8 @@ func (o *overview) judgeGroup(g *group) {
 // cause one.
 func (o *overview) addWarning(w *logging.Warning) {
 	a := adviceOn(w)
-	e := logEntry{severityWarning, w.Message, w.Details, w.Count, moment(w.Time.UnixMicro()), a.next}
-	if w.Level >= slog.LevelError || a.grave {
+	e := logEntry{severityWarning, w.Message, w.Details, w.Count, timestamp(w.Time.UnixMicro()), a.next}
+	if w.Level >= slog.LevelError || a.severe {
 		e.Severity = severityError
 		o.report(severityError, "logged_error", w.Message, e.Next)
 	}

@@ -12,11 +12,11 @@ import (
 
 func TestProblems(t *testing.T) {
 	well := overview{Cluster: cluster{Quorum: true, Nodes: []node{{Status: "healthy"}}}, Behind: []group{{}, {lag: lag{Seconds: new(int64(299))}}}}
-	if well.judge(&backend.Stats{}, []logging.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
+	if well.findProblems(&backend.Stats{}, []logging.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
 		t.Errorf("got %+v, want no problem and one record", well)
 	}
 	ill := overview{Cluster: cluster{Quorum: true, Leaderless: 1, Behind: 1, Nodes: []node{{Status: "starting"}}}, Behind: []group{{lag: lagOf(true, 1, 1)}}}
-	ill.judge(&backend.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []logging.Warning{{Level: slog.LevelError}})
+	ill.findProblems(&backend.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []logging.Warning{{Level: slog.LevelError}})
 	var got []string
 	for _, p := range ill.Problems {
 		if got = append(got, p.Code); p.Next == "" {
@@ -30,7 +30,7 @@ func TestProblems(t *testing.T) {
 
 func TestLimitThatIsNearlyReachedIsAProblem(t *testing.T) {
 	var o overview
-	o.judgeLimits([]broker.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
+	o.checkLimits([]broker.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
 	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice}}; !slices.Equal(o.Problems, want) {
 		t.Errorf("got %v, want %v", o.Problems, want)
 	}

@@ -43,8 +43,8 @@ func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 			r.refuse("cursor", "the cursor is not that of a list")
 		}
 	}
-	if r.wrong != nil {
-		return p, r.wrong
+	if r.paramErr != nil {
+		return p, r.paramErr
 	}
 	if p.Query, err = r.Query(); err != nil {
 		return p, err

@@ -53,8 +53,8 @@ func (r *request) openReader(reading broker.Reading, cursor string) (reader *bro
 	if reading.Marks, reading.Created = parseCursor(cursor); reading.Marks == nil && cursor != "" {
 		r.refuse("cursor", "the cursor is not one that a read or an event has given, or it is cut short")
 	}
-	if r.wrong != nil {
-		return nil, r.wrong
+	if r.paramErr != nil {
+		return nil, r.paramErr
 	}
 	err := tryReading(r.Request, func() (code galgo.Code) {
 		reader, code = r.readers.Open(r.Context(), r.Conn, r.Session, reading)
@@ -100,12 +100,12 @@ func readMessages(r *request) (err error) {
 	}
 	defer p.reader.Close()
 	if format := r.query.Get("format"); format == "ndjson" || format == "" && strings.Contains(r.Header.Get("Accept"), ndjsonType) {
-		return p.answerLines(r, wait)
+		return p.respondLines(r, wait)
 	}
-	return p.answerJSON(r, wait)
+	return p.respondJSON(r, wait)
 }
 
-func (p *messagePage) answerLines(r *request, wait time.Duration) error {
+func (p *messagePage) respondLines(r *request, wait time.Duration) error {
 	p.separator = "\n"
 	if err := p.await(r, wait); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (p *messagePage) answerLines(r *request, wait time.Duration) error {
 	return r.Bytes(http.StatusOK, ndjsonType, p.Buf)
 }
 
-func (p *messagePage) answerJSON(r *request, wait time.Duration) error {
+func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	start := p.appendCursor(nil, p.reader)
 	p.separator = ","
 	p.RawStr(`{"messages":[`)
@@ -143,7 +143,7 @@ func (p *messagePage) await(r *request, wait time.Duration) error {
 	}
 	waiting, cancel := context.WithTimeout(r.Server.Stopping(), wait)
 	defer cancel()
-	woken := make(bell, 1)
+	woken := make(wakeChan, 1)
 	r.metadata.add(woken)
 	defer r.metadata.remove(woken)
 	for {
@@ -192,14 +192,14 @@ func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
 
 func getMessage(r *request) error {
 	s := r.style()
-	return r.answerOne(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
+	return r.respondWithMessage(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
 		e.message(partition, m, s)
 		e.RawStr("\n")
 	})
 }
 
 func getPayload(r *request) error {
-	return r.answerOne("application/octet-stream", func(e *encoder, partition uint32, m *galgo.Message) {
+	return r.respondWithMessage("application/octet-stream", func(e *encoder, partition uint32, m *galgo.Message) {
 		// If a browser rendered a payload as a page, its scripts would run with the console's
 		// privileges.
 		h := r.Writer().Header()
@@ -210,7 +210,7 @@ func getPayload(r *request) error {
 }
 
 // respondWithMessage responds with the message in the path, as encoded by write.
-func (r *request) answerOne(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
+func (r *request) respondWithMessage(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
 	reader, err := r.openReader(broker.Reading{Bytes: eventBytes}, "")
 	if err != nil {
 		return err
@@ -227,7 +227,7 @@ func (r *request) answerOne(contentType string, write func(*encoder, uint32, *ga
 	for e.count == 0 {
 		if gone || reader.Remaining() == 0 {
 			no := httpapi.Refuse(http.StatusNotFound, "partition %s of topic %q has no message at offset %s", r.PathValue("partition"), r.path.Topic, r.PathValue("offset"))
-			no.Word, no.Field = "message_not_found", "offset"
+			no.CodeName, no.Field = "message_not_found", "offset"
 			return no.Advise("GET of the topic shows which offsets it has; retention or a purge may have removed this one")
 		}
 		if err := tryReading(r.Request, func() galgo.Code { return reader.Read(r.Context(), 1, visit) }); err != nil {

@@ -36,14 +36,14 @@ const (
 type request struct {
 	*httpapi.Request
 	*api
-	path  broker.Path
-	query url.Values
-	wrong error
+	path     broker.Path
+	query    url.Values
+	paramErr error
 }
 
 func (r *request) refuse(field, format string, args ...any) {
-	if r.wrong == nil {
-		r.wrong = httpapi.Invalid(field, format, args...)
+	if r.paramErr == nil {
+		r.paramErr = httpapi.Invalid(field, format, args...)
 	}
 }
 
@@ -188,13 +188,13 @@ func (r *request) find() (*broker.Query, broker.Entry, error) {
 }
 
 // timestamp is a time in µs since the epoch.
-type moment uint64
+type timestamp uint64
 
-func (m moment) append(b []byte) []byte {
+func (m timestamp) append(b []byte) []byte {
 	return time.UnixMicro(int64(min(m, timeMax))).UTC().AppendFormat(b, timeLayout)
 }
 
-func (m moment) MarshalText() ([]byte, error) { return m.append(nil), nil }
+func (m timestamp) MarshalText() ([]byte, error) { return m.append(nil), nil }
 
 // optional is v, or nil for a member that is left out.
 func optional[T any](v T, present bool) *T {

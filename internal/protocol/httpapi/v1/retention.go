@@ -12,7 +12,7 @@ const heldTopicsShown = 10
 
 // checkHolds reports the topics that consumers keep beyond their retention, if the caller may see
 // them.
-func (o *overview) judgeHolds(q *broker.Query, all []broker.HeldTopic) {
+func (o *overview) checkHolds(q *broker.Query, all []broker.HeldTopic) {
 	shown := 0
 	for _, t := range all {
 		if shown == heldTopicsShown || !q.May(metadata.RuleGetTopic, t.Entry) {

@@ -23,7 +23,7 @@ type api struct {
 	lags     *broker.LagMeter
 	warnings *logging.Recent
 	// metadata wakes the message feeds, and anything wakes the change feeds.
-	metadata, anything pulse
+	metadata, anything notifier
 }
 
 const (
@@ -36,8 +36,8 @@ const (
 // Routes returns the routes of /v1.
 func Routes(b *broker.Broker, lags *broker.LagMeter, warnings *logging.Recent) []httpapi.Route {
 	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings}
-	a.metadata.look = func() state { return state{metadata: b.AppliedOp()} }
-	a.anything.look = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.Visit(0, ""))} }
+	a.metadata.readState = func() state { return state{metadata: b.AppliedOp()} }
+	a.anything.readState = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.Visit(0, ""))} }
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
 	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
 	open.Open = true
@@ -83,8 +83,8 @@ func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error
 	return httpapi.Route{Pattern: pattern, Kind: kind, Serve: func(plain *httpapi.Request) error {
 		r := &request{Request: plain, api: a}
 		r.readQuery(parameters()[pattern])
-		if r.readPath(); r.wrong != nil {
-			return r.wrong
+		if r.readPath(); r.paramErr != nil {
+			return r.paramErr
 		}
 		return serve(r)
 	}}

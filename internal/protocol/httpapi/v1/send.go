@@ -70,8 +70,8 @@ func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 	case p.Present:
 		s.to = galgo.ToPartition(p.ID)
 	}
-	if r.wrong != nil {
-		return nil, nil, r.wrong
+	if r.paramErr != nil {
+		return nil, nil, r.paramErr
 	}
 	if body, err = r.ReadBody(); err != nil {
 		return nil, nil, err
@@ -173,9 +173,9 @@ func (r *request) store(s *sending) error {
 	if len(s.messages) == 0 {
 		return httpapi.Invalid("", "the body has no message")
 	}
-	var told []sentPart
+	var out []sentPart
 	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitions uint32) (parts []httpapi.Part) {
-		told = nil
+		out = nil
 		split := s.split(partitions)
 		for _, id := range slices.Sorted(maps.Keys(split)) {
 			messages, to := split[id], galgo.ToPartition(id)
@@ -184,7 +184,7 @@ func (r *request) store(s *sending) error {
 			} else if id >= partitions {
 				r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
 			}
-			told = append(told, sentPart{Count: len(messages)})
+			out = append(out, sentPart{Count: len(messages)})
 			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
 				return batch.Append(make([]byte, 0, batch.Size(messages)), messages)
 			}})
@@ -195,9 +195,9 @@ func (r *request) store(s *sending) error {
 		return err
 	}
 	for i, at := range stored {
-		told[i].Partition, told[i].Offset = at.Partition, at.Base
+		out[i].Partition, out[i].Offset = at.Partition, at.Base
 	}
-	return r.JSON(http.StatusOK, map[string]any{"count": len(s.messages), "partitions": told})
+	return r.JSON(http.StatusOK, map[string]any{"count": len(s.messages), "partitions": out})
 }
 
 const anyPartition = math.MaxUint32

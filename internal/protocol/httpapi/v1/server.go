@@ -51,17 +51,17 @@ type node struct {
 var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
 
 // nodeIndex returns the index of a replica in cluster.nodes.
-func (r *request) rosterIndex(replica uint8) int {
+func (r *request) nodeIndex(replica uint8) int {
 	c := &r.Server.Config.Cluster
 	return max(0, slices.IndexFunc(c.Nodes, func(n config.Node) bool { return c.Enabled && n.ReplicaID == int(replica) }))
 }
 
 func (r *request) cluster() (cluster, error) {
 	_, groups, code := r.Conn.Groups(r.Context(), r.Session)
-	roster, reached := r.Conn.Cluster(), 0
-	c := cluster{Name: roster.Name, Version: r.Server.Broker.Version()}
-	for i, n := range roster.Nodes {
-		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == roster.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0})
+	membership, reached := r.Conn.Cluster(), 0
+	c := cluster{Name: membership.Name, Version: r.Server.Broker.Version()}
+	for i, n := range membership.Nodes {
+		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == membership.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0})
 		if n.Status != backend.NodeUnreachable {
 			reached++
 		}
@@ -74,7 +74,7 @@ func (r *request) cluster() (cluster, error) {
 		case !g.Led:
 			c.Leaderless++
 		default:
-			if c.Nodes[r.rosterIndex(g.Leader)].Leads++; g.Transferring || !g.Readable {
+			if c.Nodes[r.nodeIndex(g.Leader)].Leads++; g.Transferring || !g.Readable {
 				c.Behind++
 			}
 		}
@@ -117,15 +117,15 @@ func stepDown(r *request) error {
 	return r.JSON(http.StatusOK, map[string]any{"node": in.Node, "handed_over": outcomes[backend.StepDownBegun], "kept": outcomes[backend.StepDownNoSuccessor]})
 }
 
-func checkIsSelf(roster backend.Roster, name string) error {
-	self := roster.Nodes[roster.Self].Name
-	switch at := slices.IndexFunc(roster.Nodes, func(n backend.Node) bool { return n.Name == name }); {
+func checkIsSelf(membership backend.Roster, name string) error {
+	self := membership.Nodes[membership.Self].Name
+	switch at := slices.IndexFunc(membership.Nodes, func(n backend.Node) bool { return n.Name == name }); {
 	case at < 0:
 		return httpapi.Invalid("node", "the cluster has no node %q; this one is %q", name, self).Advise("GET /v1/cluster lists the nodes")
-	case at != roster.Self:
-		n := roster.Nodes[at]
+	case at != membership.Self:
+		n := membership.Nodes[at]
 		e := httpapi.Refuse(http.StatusConflict, "this is node %q; %q is at %s, port %d", self, name, n.Address, n.HTTP)
-		e.Word, e.Field = "other_node", "node"
+		e.CodeName, e.Field = "other_node", "node"
 		return e.Advise("send the request there, or use galgo cluster step-down")
 	}
 	return nil

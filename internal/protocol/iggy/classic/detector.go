@@ -28,20 +28,22 @@ type Detector struct {
 	// clients; 0 is G7. It may be set at any time.
 	Others Generation
 
-	guess   Generation // from the login; 0 is G7
-	shown   span       // generations that fit the layouts of the requests so far
-	begun   bool       // a request has arrived
-	pinged  bool       // the first request was an early ping
-	twofold bool       // the login fits G6 and G7
-	doubt   bool       // no later request has decided between G6 and G7
+	guess          Generation // from the login; 0 is G7
+	shown          span       // generations that fit the layouts of the requests so far
+	begun          bool       // a request has arrived
+	pinged         bool       // the first request was an early ping
+	loginAmbiguous bool       // the login fits G6 and G7
+	ambiguous      bool       // no later request has decided between G6 and G7
 }
 
 // Ambiguous reports whether the client could be either G6 or G7.
-func (d *Detector) InDoubt() bool { return d.doubt }
+func (d *Detector) Ambiguous() bool { return d.ambiguous }
 
 // Resolved returns the generation of a client whose login was ambiguous. ok is true once it has
 // been determined.
-func (d *Detector) Resolved() (g Generation, ok bool) { return d.generation(), d.twofold && !d.doubt }
+func (d *Detector) Resolved() (g Generation, ok bool) {
+	return d.generation(), d.loginAmbiguous && !d.ambiguous
+}
 
 // span is a range of generations. The zero value means unknown.
 type span struct{ oldest, newest Generation }
@@ -61,12 +63,12 @@ func (d *Detector) Observe(command wire.Command, body []byte, age uint64) (Gener
 			return 0, err
 		}
 	case wire.CommandPing:
-		if d.doubt && ping {
+		if d.ambiguous && ping {
 			d.guess = G6
-		} else if d.doubt {
+		} else if d.ambiguous {
 			d.guess = G7
 		}
-		d.doubt = false
+		d.ambiguous = false
 	}
 	d.narrow(shownBy(command, body))
 	return d.generation(), nil
@@ -74,7 +76,7 @@ func (d *Detector) Observe(command wire.Command, body []byte, age uint64) (Gener
 
 // login guesses the generation from the version and context in a login.
 func (d *Detector) login(body []byte) error {
-	d.guess, d.twofold, d.doubt = G7, false, false
+	d.guess, d.loginAmbiguous, d.ambiguous = G7, false, false
 	r, err := DecodeLoginRequest(G7, body)
 	if err != nil {
 		return nil // the login handler reports the error to the client
@@ -92,9 +94,9 @@ func (d *Detector) login(body []byte) error {
 	case minor == 7:
 		d.guess = G5
 	case minor == 8 && (d.pinged || d.Transport == wire.TransportQUIC || d.Transport == wire.TransportWebSocket):
-		d.guess, d.twofold = G6, true
+		d.guess, d.loginAmbiguous = G6, true
 	case minor == 8:
-		d.twofold, d.doubt = true, true
+		d.loginAmbiguous, d.ambiguous = true, true
 	}
 	return nil
 }
@@ -124,14 +126,14 @@ func (d *Detector) narrow(s span) {
 	}
 	d.shown = both
 	if both.newest <= G6 || both.oldest >= G7 {
-		d.doubt = false
+		d.ambiguous = false
 	}
 }
 
 // generation returns the guess, clamped to the generations that fit the requests.
 func (d *Detector) generation() Generation {
 	g := d.guess
-	if d.doubt {
+	if d.ambiguous {
 		g = d.Others
 	}
 	if g == 0 {

@@ -163,8 +163,8 @@ func TestDetectorInDoubt(t *testing.T) {
 		{name: "no doubt", version: "0.9.0", others: G6, first: G7, command: wire.CommandPing},
 	} {
 		d := Detector{Others: tt.others}
-		if got, _ := d.Observe(CommandLogin, login(tt.version, ""), 0); got != tt.first || d.InDoubt() != (tt.version == "0.8.0") {
-			t.Errorf("%s: taken for %s after the login, in doubt: %t", tt.name, got, d.InDoubt())
+		if got, _ := d.Observe(CommandLogin, login(tt.version, ""), 0); got != tt.first || d.Ambiguous() != (tt.version == "0.8.0") {
+			t.Errorf("%s: taken for %s after the login, in doubt: %t", tt.name, got, d.Ambiguous())
 		}
 		d.Observe(tt.command, codectest.Unhex(t, tt.body), tt.age)
 		if got, ok := d.Resolved(); ok != (tt.resolved != 0) || ok && got != tt.resolved {

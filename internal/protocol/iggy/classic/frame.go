@@ -82,12 +82,12 @@ func AppendReply(b []byte, g Generation, r Reply) []byte {
 	if r != nil {
 		b = r.Append(b, g)
 	}
-	sealReply(b[start:])
+	setReplyLength(b[start:])
 	return b
 }
 
 // setReplyLength writes the body length into the header of an otherwise complete reply.
-func sealReply(reply []byte) {
+func setReplyLength(reply []byte) {
 	n := len(reply) - ReplyHeaderSize
 	if n == 1 {
 		panic("classic: reply with a body of one byte, which clients leave unread")

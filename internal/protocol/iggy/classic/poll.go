@@ -48,7 +48,7 @@ func AppendPoll(b []byte, g Generation, p *Polled, sizeMax int) (reply []byte, c
 		}
 	}
 	wire.PollPrefix{PartitionID: g.idOut(p.PartitionID), CurrentOffset: p.CurrentOffset, Count: count}.Put(b[start+ReplyHeaderSize:])
-	sealReply(b[start:])
+	setReplyLength(b[start:])
 	return b, count, last
 }
 

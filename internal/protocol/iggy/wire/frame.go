@@ -64,9 +64,9 @@ func CheckFrame(header []byte, sizeMax uint32) error {
 
 // IsResponseTo reports whether a frame completes a request: it is a reply with the same request
 // number, or an eviction. Both arguments are headers.
-func Answers(answer, request []byte) bool {
-	if FrameCommandOf(answer) == FrameEviction {
+func IsResponseTo(response, request []byte) bool {
+	if FrameCommandOf(response) == FrameEviction {
 		return true
 	}
-	return FrameCommandOf(answer) == FrameReply && le.Uint64(answer[offReplyRequest:]) == le.Uint64(request[offRequestNumber:])
+	return FrameCommandOf(response) == FrameReply && le.Uint64(response[offReplyRequest:]) == le.Uint64(request[offRequestNumber:])
 }

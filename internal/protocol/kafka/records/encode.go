@@ -48,7 +48,7 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 			e.scratch = s.Codec.compress(e.scratch[:0], b[start+headerSize:])
 			b = append(b[:start+headerSize], e.scratch...)
 		}
-		e.seal(b[start:], s)
+		e.writeHeader(b[start:], s)
 	}
 	return b, plain
 }
@@ -113,7 +113,7 @@ func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
 
 // writeHeader writes the header of a record batch. Leader epoch, producer id, producer epoch and
 // sequence are -1: galgo has no leader epochs, and segments do not store the producer.
-func (e *Encoder) seal(b []byte, s Style) {
+func (e *Encoder) writeHeader(b []byte, s Style) {
 	attributes := uint16(s.Codec)
 	if s.AppendTime {
 		attributes |= appendTimeBit

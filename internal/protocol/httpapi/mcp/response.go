@@ -13,10 +13,10 @@ import (
 
 // Limits of responses, in bytes.
 const (
-	pageMax    = 32 << 10 // unless the page has one row
-	payloadMax = 16 << 10
-	detailMax  = 8 << 10  // of each list that has no cursor
-	answerMax  = 16 << 20 // of /v1, before it is shortened
+	pageMax     = 32 << 10 // unless the page has one row
+	payloadMax  = 16 << 10
+	detailMax   = 8 << 10  // of each list that has no cursor
+	responseMax = 16 << 20 // of /v1, before it is shortened
 )
 
 // details lists the members of responses and messages whose size no parameter of /v1 limits.
@@ -26,13 +26,13 @@ var details = []string{"partitions", "members", "problems", "log", "gaps", "head
 type object map[string]json.RawMessage
 
 // decodeResponse returns the body of a response, or its error.
-func decodeAnswer(status int, body []byte) (answer object, _ error) {
+func decodeResponse(status int, body []byte) (response object, _ error) {
 	refusal := &httpapi.Error{Status: status}
 	switch {
-	case len(body) > answerMax:
-		return nil, fmt.Errorf("the answer is longer than %d MiB; ask for less, or use the HTTP API", answerMax>>20)
-	case status == http.StatusOK && json.Unmarshal(body, &answer) == nil:
-		return answer, nil
+	case len(body) > responseMax:
+		return nil, fmt.Errorf("the answer is longer than %d MiB; ask for less, or use the HTTP API", responseMax>>20)
+	case status == http.StatusOK && json.Unmarshal(body, &response) == nil:
+		return response, nil
 	case json.Unmarshal(body, refusal) == nil && refusal.Reason != "":
 		return nil, refusal
 	}

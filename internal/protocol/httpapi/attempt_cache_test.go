@@ -6,13 +6,13 @@ import (
 )
 
 func TestBusyUserDoesNotPushOutTheKeysOfOthers(t *testing.T) {
-	var s shelf
+	var s attemptCache
 	quiet := &attempt{user: 1, name: digestOf("quiet")}
 	s.put(quiet, time.Hour)
-	for i := range shelfWeightMax / 8 {
+	for i := range cacheWeightMax / 8 {
 		s.put(&attempt{user: 2, name: digestOf("%d", i), send: sending{parts: make([]sentPart, 15)}}, time.Hour)
 	}
-	if s.weight > shelfWeightMax || s.take(quiet.name) != quiet {
+	if s.weight > cacheWeightMax || s.take(quiet.name) != quiet {
 		t.Errorf("the weight is %d, and the quiet user's write must be kept", s.weight)
 	}
 }

@@ -21,7 +21,7 @@ func TestSpoken(t *testing.T) {
 		"ab":                        "something that begins with the bytes 6162",
 		"":                          "nothing",
 	} {
-		if got := Spoken([]byte(first)); got != want {
+		if got := DescribeProtocol([]byte(first)); got != want {
 			t.Errorf("%q: %q, want %q", first, got, want)
 		}
 	}
@@ -54,8 +54,8 @@ func TestForeignPeersAreToldApart(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = incoming.Open(context.Background())
-		foreign, ok := errors.AsType[*ForeignError](err)
-		if ok != (c.spoke != "") || ok && foreign.Spoke != c.spoke {
+		foreign, ok := errors.AsType[*WrongProtocolError](err)
+		if ok != (c.spoke != "") || ok && foreign.Sent != c.spoke {
 			t.Errorf("%s: refused with %v, want one who spoke %q", name, err, c.spoke)
 		}
 		peer.Wait()

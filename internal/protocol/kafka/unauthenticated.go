@@ -15,27 +15,27 @@ const signInAdvice = "sign in with SASL PLAIN, or set kafka.anonymous_user of th
 // refuseUnauthenticated responds to a client that has not authenticated. Kafka closes the
 // connection, which clients treat as a network error and retry forever. Here the requests that
 // clients start with get errors that they display. No response depends on stored data.
-func refuseStranger(r *request) kmsg.Response {
-	answer := strangerAnswer(r)
-	if answer == nil {
+func refuseUnauthenticated(r *request) kmsg.Response {
+	response := unauthenticatedResponse(r)
+	if response == nil {
 		return closing(errors.New("not signed in: " + signInAdvice))(r)
 	}
 	r.outcome = galgo.CodeUnauthenticated
 	r.conn.Fault("Kafka client refused: "+signInAdvice, slog.String("request", kmsg.NameForKey(r.api.key)))
-	return answer
+	return response
 }
 
-func strangerAnswer(r *request) kmsg.Response {
-	advice, denied := new(signInAdvice), kerr.ClusterAuthorizationFailed.Code
+func unauthenticatedResponse(r *request) kmsg.Response {
+	advice, failed := new(signInAdvice), kerr.ClusterAuthorizationFailed.Code
 	switch q := r.body.(type) {
 	case *kmsg.MetadataRequest:
-		return strangerMetadata(r, q)
+		return unauthenticatedMetadata(r, q)
 	case *kmsg.InitProducerIDRequest:
-		return &kmsg.InitProducerIDResponse{ErrorCode: denied, ProducerID: -1, ProducerEpoch: -1}
+		return &kmsg.InitProducerIDResponse{ErrorCode: failed, ProducerID: -1, ProducerEpoch: -1}
 	case *kmsg.DescribeClusterRequest:
-		return &kmsg.DescribeClusterResponse{ErrorCode: denied, ErrorMessage: advice, EndpointType: q.EndpointType, ControllerID: -1}
+		return &kmsg.DescribeClusterResponse{ErrorCode: failed, ErrorMessage: advice, EndpointType: q.EndpointType, ControllerID: -1}
 	case *kmsg.ListGroupsRequest:
-		return &kmsg.ListGroupsResponse{ErrorCode: denied}
+		return &kmsg.ListGroupsResponse{ErrorCode: failed}
 	case *kmsg.FindCoordinatorRequest:
 		a := &kmsg.FindCoordinatorResponse{ErrorCode: kerr.GroupAuthorizationFailed.Code, ErrorMessage: advice, NodeID: -1}
 		for _, key := range q.CoordinatorKeys {
@@ -46,7 +46,7 @@ func strangerAnswer(r *request) kmsg.Response {
 	case *kmsg.CreateTopicsRequest:
 		a := kmsg.NewPtrCreateTopicsResponse()
 		for _, t := range q.Topics {
-			a.Topics = append(a.Topics, kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: denied, ErrorMessage: advice})
+			a.Topics = append(a.Topics, kmsg.CreateTopicsResponseTopic{Topic: t.Topic, ErrorCode: failed, ErrorMessage: advice})
 		}
 		return a
 	}
@@ -54,7 +54,7 @@ func strangerAnswer(r *request) kmsg.Response {
 }
 
 // unauthenticatedMetadata lists only this node.
-func strangerMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
+func unauthenticatedMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	if wantsAllTopics(q) {
 		return nil // the client would believe an empty list
 	}

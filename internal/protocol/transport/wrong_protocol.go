@@ -11,18 +11,18 @@ import (
 
 // Results of DescribeProtocol for the protocols that it recognises.
 const (
-	SpokenHTTP = "an HTTP request"
-	SpokenTLS  = "a TLS handshake"
+	ProtocolHTTP = "an HTTP request"
+	ProtocolTLS  = "a TLS handshake"
 )
 
 // WrongProtocolError reports a peer that uses a protocol which the port does not serve.
-type ForeignError struct {
-	Spoke string // see DescribeProtocol
-	Works string // how to fix the client or the server
+type WrongProtocolError struct {
+	Sent string // see DescribeProtocol
+	Hint string // how to fix the client or the server
 }
 
-func (e *ForeignError) Error() string {
-	return fmt.Sprintf("the peer sent %s; %s", e.Spoke, e.Works)
+func (e *WrongProtocolError) Error() string {
+	return fmt.Sprintf("the peer sent %s; %s", e.Sent, e.Hint)
 }
 
 // httpMethods are the first four bytes of HTTP requests. "PRI " starts the preface of HTTP/2.
@@ -39,16 +39,16 @@ func isTLS(first []byte) bool {
 
 // IsHTTPOrTLS reports whether the first bytes of a connection, at least four, start an HTTP request
 // or a TLS handshake.
-func Known(first []byte) bool { return isHTTP(first) || isTLS(first) }
+func IsHTTPOrTLS(first []byte) bool { return isHTTP(first) || isTLS(first) }
 
 // DescribeProtocol names the protocol of a connection by its first bytes, for log lines.
 // Unrecognised bytes are untrusted input and appear only in hexadecimal.
-func Spoken(first []byte) string {
+func DescribeProtocol(first []byte) string {
 	switch {
 	case isHTTP(first):
-		return SpokenHTTP
+		return ProtocolHTTP
 	case isTLS(first):
-		return SpokenTLS
+		return ProtocolTLS
 	case len(first) == 0:
 		return "nothing"
 	}
@@ -57,10 +57,10 @@ func Spoken(first []byte) string {
 
 // explainTLSError turns a handshake error into a WrongProtocolError if the peer did not use TLS at
 // all.
-func refusedTLS(err error) error {
+func explainTLSError(err error) error {
 	record, ok := errors.AsType[tls.RecordHeaderError](err)
 	if !ok || record.Conn == nil { // Conn is nil if the peer did start a handshake
 		return err
 	}
-	return &ForeignError{Spoken(record.RecordHeader[:]), "this port wants TLS: turn it on in the client"}
+	return &WrongProtocolError{DescribeProtocol(record.RecordHeader[:]), "this port wants TLS: turn it on in the client"}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	pulseInterval = time.Second
+	notifyInterval = time.Second
 	// heartbeat is how often an idle feed writes a comment and checks whether its token has expired. Usual proxies close a connection
 	// that is silent for 60 s.
 	heartbeat = 50 * time.Second
@@ -21,9 +21,9 @@ type state struct{ metadata, messages, cluster uint64 }
 type waker interface{ Wake() }
 
 // wakeChan is a waker for a waiting goroutine. Its capacity is 1.
-type bell chan struct{}
+type wakeChan chan struct{}
 
-func (b bell) Wake() {
+func (b wakeChan) Wake() {
 	select {
 	case b <- struct{}{}:
 	default:
@@ -32,25 +32,25 @@ func (b bell) Wake() {
 
 // notifier wakes its listeners when the state changes, and at each heartbeat. All listeners share
 // one timer, which runs only while there are any.
-type pulse struct {
-	look func() state
+type notifier struct {
+	readState func() state
 
 	mu        sync.Mutex
 	listeners map[waker]struct{}
 	stop      chan struct{}
 }
 
-func (p *pulse) add(w waker) {
+func (p *notifier) add(w waker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.listeners) == 0 {
 		p.listeners, p.stop = map[waker]struct{}{}, make(chan struct{})
-		go p.run(p.look(), p.stop)
+		go p.run(p.readState(), p.stop)
 	}
 	p.listeners[w] = struct{}{}
 }
 
-func (p *pulse) remove(w waker) {
+func (p *notifier) remove(w waker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if delete(p.listeners, w); len(p.listeners) == 0 {
@@ -58,8 +58,8 @@ func (p *pulse) remove(w waker) {
 	}
 }
 
-func (p *pulse) run(was state, stop <-chan struct{}) {
-	ticker := time.NewTicker(pulseInterval)
+func (p *notifier) run(was state, stop <-chan struct{}) {
+	ticker := time.NewTicker(notifyInterval)
 	defer ticker.Stop()
 	for last := beat(); ; {
 		select {
@@ -67,14 +67,14 @@ func (p *pulse) run(was state, stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		if is, now := p.look(), beat(); is != was || now != last {
+		if is, now := p.readState(), beat(); is != was || now != last {
 			was, last = is, now
 			p.wake()
 		}
 	}
 }
 
-func (p *pulse) wake() {
+func (p *notifier) wake() {
 	p.mu.Lock()
 	all := slices.Collect(maps.Keys(p.listeners))
 	p.mu.Unlock()

@@ -49,11 +49,11 @@ func creating[T, J any](op schema.Operation, fields func(*params) schema.Body, d
 		if err != nil {
 			return err
 		}
-		return answerMade(r, payload, decode, as)
+		return respondCreated(r, payload, decode, as)
 	}
 }
 
-func answerMade[T, J any](r *httpapi.Request, payload []byte, decode func([]byte) (T, error), as func(T) J) error {
+func respondCreated[T, J any](r *httpapi.Request, payload []byte, decode func([]byte) (T, error), as func(T) J) error {
 	made, err := decode(payload)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func lookUp[T any](p *params, find func(*broker.Query) (T, galgo.Code)) (found T
 	return found, p.r.Refusal(code)
 }
 
-func answerOne[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
+func respondOne[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, galgo.Code)) error {
 	found, err := lookUp(p, find)
 	if err != nil {
 		return err
@@ -83,12 +83,12 @@ func answerOne[T, J any](p *params, as func(T) J, find func(*broker.Query) (T, g
 }
 
 // respondList streams an array during the iteration, because the API has no pagination.
-func answerList[T, J any](p *params, as func(T) J, find func(*broker.Query) (iter.Seq[T], galgo.Code)) error {
+func respondList[T, J any](p *params, as func(T) J, find func(*broker.Query) (iter.Seq[T], galgo.Code)) error {
 	all, err := lookUp(p, find)
 	if err != nil {
 		return err
 	}
-	return answerInPieces(p.r, func(w *pieces) {
+	return respondInPieces(p.r, func(w *pieces) {
 		w.text("[")
 		comma := ""
 		for v := range all {
@@ -107,9 +107,9 @@ func answerList[T, J any](p *params, as func(T) J, find func(*broker.Query) (ite
 
 // each converts a slice. The result is never nil: clients refuse null for an array.
 func each[T, J any](all []T, as func(T) J) []J {
-	told := make([]J, len(all))
+	out := make([]J, len(all))
 	for i := range all {
-		told[i] = as(all[i])
+		out[i] = as(all[i])
 	}
-	return told
+	return out
 }

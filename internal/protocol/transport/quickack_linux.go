@@ -3,7 +3,7 @@ package transport
 import "syscall"
 
 // setQuickAck makes the kernel send pending TCP acknowledgements immediately.
-func acknowledge(conn syscall.Conn) {
+func setQuickAck(conn syscall.Conn) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return

@@ -4,4 +4,4 @@ package transport
 
 import "syscall"
 
-func acknowledge(syscall.Conn) {}
+func setQuickAck(syscall.Conn) {}

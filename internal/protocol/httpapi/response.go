@@ -23,7 +23,7 @@ func (r *Request) Begin(status int, contentType string) {
 	if contentType != "" {
 		r.w.Header().Set("Content-Type", contentType)
 	}
-	r.answering, r.status = true, status
+	r.responding, r.status = true, status
 	if r.withheld = !r.acknowledge(); r.withheld {
 		open := r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, ""))
 		r.status = open.Status

@@ -19,7 +19,7 @@ import (
 // baseConn is the part of a connection that both dialects share: buffered input, queued output and
 // their deadlines. It has two goroutines. The reader handles one request at a time and does all the
 // blocking work. The writer sends the responses that the node completes in the meantime.
-type line struct {
+type baseConn struct {
 	*broker.Conn
 	server *Server
 	socket transport.Conn
@@ -31,12 +31,12 @@ type line struct {
 	began  time.Time
 	// responseMax is the largest response that clients accept by default, in bytes, header
 	// included.
-	answerMax int
-	speaks    dialect // nil until the first bytes arrive; set before there is a session
+	responseMax int
+	dialect     dialect // nil until the first bytes arrive; set before there is a session
 }
 
 // quicResponseMax is the largest response that clients accept over QUIC by default, in bytes.
-const quicAnswerMax = 10_000_000
+const quicResponseMax = 10_000_000
 
 // Errors that close a connection.
 var (
@@ -44,12 +44,12 @@ var (
 	errStopped     = errors.New("iggy: server stops")
 )
 
-func newLine(s *Server, id uint32, socket transport.Conn, fail context.CancelFunc) *line {
-	l := &line{
-		server: s, socket: socket, freed: make(chan struct{}, 1), end: fail, began: time.Now(), answerMax: int(s.options.FrameMax),
+func newBaseConn(s *Server, id uint32, socket transport.Conn, fail context.CancelFunc) *baseConn {
+	l := &baseConn{
+		server: s, socket: socket, freed: make(chan struct{}, 1), end: fail, began: time.Now(), responseMax: int(s.options.FrameMax),
 	}
 	if socket.Transport() == wire.TransportQUIC {
-		l.answerMax = min(l.answerMax, quicAnswerMax)
+		l.responseMax = min(l.responseMax, quicResponseMax)
 	}
 	l.out = newOutbox(socket, s.options.WriteTimeout, fail, l.taken)
 	l.Conn = s.broker.Connect(id, broker.Transport(socket.Transport()), socket.RemoteAddr(), l)
@@ -60,27 +60,27 @@ func newLine(s *Server, id uint32, socket transport.Conn, fail context.CancelFun
 }
 
 // Flush implements broker.Link.
-func (l *line) Flush() { l.out.flush() }
+func (l *baseConn) Flush() { l.out.flush() }
 
 // Writing implements broker.Link.
-func (l *line) Writing() bool { return l.out.busy() }
+func (l *baseConn) Writing() bool { return l.out.busy() }
 
 // Close implements broker.Link.
-func (l *line) Close() { l.end() }
+func (l *baseConn) Close() { l.end() }
 
 // SessionEnded implements broker.Link.
-func (l *line) SessionEnded(why schema.SessionEnd) { l.speaks.sessionEnded(why) }
+func (l *baseConn) SessionEnded(why schema.SessionEnd) { l.dialect.sessionEnded(why) }
 
 // run serves the connection until it ends, and closes the socket.
-func (l *line) run(ctx context.Context, cancel context.CancelFunc) {
+func (l *baseConn) run(ctx context.Context, cancel context.CancelFunc) {
 	closed := context.AfterFunc(ctx, func() { l.socket.Close() })
 	defer closed()
 	var writer sync.WaitGroup
 	writer.Go(func() { l.out.run(ctx) })
 	err := l.read(ctx)
-	if errors.Is(err, io.EOF) && l.speaks != nil {
+	if errors.Is(err, io.EOF) && l.dialect != nil {
 		// The peer has half-closed the connection and may still be waiting for its responses.
-		l.waitUntil(ctx, func() bool { return l.speaks.idle() && l.out.backlog() == 0 })
+		l.waitUntil(ctx, func() bool { return l.dialect.idle() && l.out.backlog() == 0 })
 	}
 	l.out.flush()
 	if ctx.Err() == nil {
@@ -94,7 +94,7 @@ func (l *line) run(ctx context.Context, cancel context.CancelFunc) {
 
 // read serves frame after frame. The error is io.EOF when the peer ended the
 // stream between two frames.
-func (l *line) read(ctx context.Context) error {
+func (l *baseConn) read(ctx context.Context) error {
 	for {
 		err := l.readFrame(ctx)
 		switch {
@@ -108,23 +108,23 @@ func (l *line) read(ctx context.Context) error {
 	}
 }
 
-func (l *line) readFrame(ctx context.Context) error {
-	if l.speaks == nil {
+func (l *baseConn) readFrame(ctx context.Context) error {
+	if l.dialect == nil {
 		if err := l.findDialect(); err != nil {
 			return err
 		}
 	}
-	return l.speaks.readFrame(ctx)
+	return l.dialect.readFrame(ctx)
 }
 
 // taken is called when responses have been written to the peer.
-func (l *line) taken() {
+func (l *baseConn) taken() {
 	l.Taken()
 	l.notify()
 }
 
 // notify wakes the reader after a queue has shrunk.
-func (l *line) notify() {
+func (l *baseConn) notify() {
 	select {
 	case l.freed <- struct{}{}:
 	default:
@@ -133,7 +133,7 @@ func (l *line) notify() {
 
 // waitUntil blocks the reader until a condition holds, checking it after each notify. It reports
 // false if the connection ends first.
-func (l *line) waitUntil(ctx context.Context, holds func() bool) bool {
+func (l *baseConn) waitUntil(ctx context.Context, holds func() bool) bool {
 	for !holds() {
 		l.out.flush()
 		if holds() {
@@ -148,12 +148,12 @@ func (l *line) waitUntil(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
-func (l *line) ignored(why string) { l.Fault("frame ignored", slog.String("reason", why)) }
+func (l *baseConn) ignored(why string) { l.Fault("frame ignored", slog.String("reason", why)) }
 
 // waitForFrame waits for the next frame and reads its header. A connection may be idle
 // indefinitely, but not within a header. Responses are flushed only when no further request is
 // buffered, so that they share one write.
-func (l *line) waitForFrame(header []byte) error {
+func (l *baseConn) waitForFrame(header []byte) error {
 	if l.in.Buffered() < len(header) {
 		l.out.flush()
 	}
@@ -164,7 +164,7 @@ func (l *line) waitForFrame(header []byte) error {
 }
 
 // fill reads the first bytes of a body of size bytes.
-func (l *line) fill(b []byte, size int) error {
+func (l *baseConn) fill(b []byte, size int) error {
 	if len(b) == 0 {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (l *line) fill(b []byte, size int) error {
 }
 
 // fillCharged is fill for a body that has reserved charge bytes of the memory budget.
-func (l *line) fillCharged(b []byte, size int, charge int64) error {
+func (l *baseConn) fillCharged(b []byte, size int, charge int64) error {
 	if charge == 0 || l.in.Buffered() >= len(b) {
 		return l.fill(b, size)
 	}
@@ -187,7 +187,7 @@ func (l *line) fillCharged(b []byte, size int, charge int64) error {
 }
 
 // discard skips a body.
-func (l *line) discard(size int64) error {
+func (l *baseConn) discard(size int64) error {
 	if size == 0 {
 		return nil
 	}
@@ -199,7 +199,7 @@ func (l *line) discard(size int64) error {
 
 // within runs a read of n bytes under the frame timeout. Without it, a peer that never completes a
 // frame would hold memory forever.
-func (l *line) within(n int, read func() error) error {
+func (l *baseConn) within(n int, read func() error) error {
 	if l.in.Buffered() >= n {
 		return read()
 	}
@@ -208,7 +208,7 @@ func (l *line) within(n int, read func() error) error {
 	if err := l.socket.SetReadDeadline(deadline); err != nil {
 		return err
 	}
-	transport.Hurry(l.socket)
+	transport.QuickAck(l.socket)
 	switch err := read(); {
 	case errors.Is(err, io.EOF):
 		return io.ErrUnexpectedEOF

@@ -7,43 +7,43 @@ import (
 
 // attemptCache keeps attempts for their retries. When it is full, it evicts the oldest attempt of a
 // user with at least the average weight, so that a busy user cannot evict the writes of others.
-type shelf struct {
+type attemptCache struct {
 	order  list.List // of *attempt, oldest first
-	byName map[digest][]shelved
-	byUser map[uint32]*userShelf
+	byName map[digest][]cacheEntry
+	byUser map[uint32]*userEntries
 	weight int
 }
 
-type userShelf struct {
+type userEntries struct {
 	order  list.List // of *attempt, oldest first
 	weight int
 }
 
 // cacheEntry is an attempt's position in the global order and in its user's order.
-type shelved struct{ ofAll, ofUser *list.Element }
+type cacheEntry struct{ ofAll, ofUser *list.Element }
 
-func (s *shelf) put(a *attempt, life time.Duration) {
+func (s *attemptCache) put(a *attempt, lifetime time.Duration) {
 	if s.byName == nil {
-		s.byName, s.byUser = map[digest][]shelved{}, map[uint32]*userShelf{}
+		s.byName, s.byUser = map[digest][]cacheEntry{}, map[uint32]*userEntries{}
 	}
 	own := s.byUser[a.user]
 	if own == nil {
-		own = new(userShelf)
+		own = new(userEntries)
 		s.byUser[a.user] = own
 	}
-	a.expires = time.Now().Add(life)
-	s.byName[a.name] = append(s.byName[a.name], shelved{s.order.PushBack(a), own.order.PushBack(a)})
+	a.expires = time.Now().Add(lifetime)
+	s.byName[a.name] = append(s.byName[a.name], cacheEntry{s.order.PushBack(a), own.order.PushBack(a)})
 	s.weight += a.weight()
 	own.weight += a.weight()
-	s.trim()
-	for s.weight > shelfWeightMax {
+	s.expire()
+	for s.weight > cacheWeightMax {
 		s.take(s.aboveAverage().order.Front().Value.(*attempt).name)
 	}
 }
 
 // aboveAverage returns the entries of a user with at least the average weight. The cache must not
 // be empty.
-func (s *shelf) aboveAverage() *userShelf {
+func (s *attemptCache) aboveAverage() *userEntries {
 	for _, u := range s.byUser {
 		if u.weight >= s.weight/len(s.byUser) {
 			return u
@@ -53,7 +53,7 @@ func (s *shelf) aboveAverage() *userShelf {
 }
 
 // expire drops the expired attempts.
-func (s *shelf) trim() {
+func (s *attemptCache) expire() {
 	for s.order.Len() > 0 {
 		oldest := s.order.Front().Value.(*attempt)
 		if time.Now().Before(oldest.expires) {
@@ -64,7 +64,7 @@ func (s *shelf) trim() {
 }
 
 // take removes the oldest attempt of a name; nil if there is none.
-func (s *shelf) take(name digest) *attempt {
+func (s *attemptCache) take(name digest) *attempt {
 	same := s.byName[name]
 	if len(same) == 0 {
 		return nil
