@@ -70,13 +70,15 @@ func (r *Record) takeReserved(h galgo.Header, rest []byte) (_ []byte, ok bool) {
 
 func (r *Record) takeEscaped(first galgo.Value, rest []byte) (_ []byte, ok bool) {
 	var h Header
-	if h.Name, rest, ok = r.field(first, rest); !ok || h.Name == nil {
+	h.Name, rest, ok = r.field(first, rest)
+	if !ok || h.Name == nil {
 		return nil, false
 	}
 	if first, rest, ok = cutNamed(rest, nameData); !ok {
 		return nil, false
 	}
-	if h.Value, rest, ok = r.field(first, rest); ok {
+	h.Value, rest, ok = r.field(first, rest)
+	if ok {
 		r.Headers = append(r.Headers, h)
 	}
 	return rest, ok

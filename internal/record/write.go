@@ -109,7 +109,8 @@ func AppendKeyed(b, headers, key []byte) []byte {
 			return w.Bytes
 		}
 	}
-	if w.Key(key); len(w.Bytes)-len(b) > codec.UserHeadersMax {
+	w.Key(key)
+	if len(w.Bytes)-len(b) > codec.UserHeadersMax {
 		return w.Bytes[:len(b)+len(headers)]
 	}
 	return w.Bytes

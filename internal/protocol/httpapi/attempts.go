@@ -111,7 +111,8 @@ func (t *attempts) release(a *attempt, acknowledged bool) (kept bool) {
 	defer t.mu.Unlock()
 	close(a.ended)
 	a.owner, a.ended = nil, nil
-	if t.running[a.name] = slices.DeleteFunc(t.running[a.name], func(other *attempt) bool { return other == a }); len(t.running[a.name]) == 0 {
+	t.running[a.name] = slices.DeleteFunc(t.running[a.name], func(other *attempt) bool { return other == a })
+	if len(t.running[a.name]) == 0 {
 		delete(t.running, a.name)
 	}
 	switch {
@@ -141,7 +142,8 @@ func (r *Request) beginAttempt() (*attempt, error) {
 	}
 	for {
 		var taken <-chan struct{}
-		if r.attempt, taken = r.Server.attempts.acquire(r.Context(), a); taken == nil {
+		r.attempt, taken = r.Server.attempts.acquire(r.Context(), a)
+		if taken == nil {
 			break
 		}
 		select {
@@ -188,7 +190,8 @@ func (r *Request) acknowledge() bool {
 // endAttempt caches the attempt for a retry, or frees its resources.
 func (r *Request) endAttempt(acknowledged bool) {
 	a := r.attempt
-	if r.attempt = nil; a == nil || r.Server.attempts.release(a, acknowledged) {
+	r.attempt = nil
+	if a == nil || r.Server.attempts.release(a, acknowledged) {
 		return
 	}
 	if a.change.session != nil {

@@ -108,7 +108,8 @@ func loginEnded() *Error {
 
 func (r *Request) checkBearer() (broker.Identity, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	switch token = strings.TrimSpace(token); {
+	token = strings.TrimSpace(token)
+	switch {
 	case token == "" || !strings.EqualFold(scheme, "Bearer"):
 		return broker.Identity{}, Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
 	case strings.Count(token, ".") == 2: // an access token has no dot

@@ -12,7 +12,8 @@ func (r *Request) ReserveGrowth(n int) error {
 	r.ReleaseMemory()
 	ctx, cancel := context.WithTimeout(r.Context(), budgetWait)
 	defer cancel()
-	if r.body.charge, ok = r.Conn.Acquire(ctx, want); !ok {
+	r.body.charge, ok = r.Conn.Acquire(ctx, want)
+	if !ok {
 		return busy()
 	}
 	return nil

@@ -33,7 +33,8 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Res
 	var result metadata.Response
 	code := r.retryWrite(func() galgo.Code {
 		result = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Response {
-			if a.change.session = s; !r.stillSignedIn() {
+			a.change.session = s
+			if !r.stillSignedIn() {
 				return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
 			}
 			return a.change.try(once, run)
@@ -53,7 +54,8 @@ func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repe
 		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
 	}
 	result := run(c.session, once)
-	if c.committed = c.committed || result.Outcome == metadata.OutcomeReply; c.committed || result.Code == galgo.CodeTransientNotCommitted {
+	c.committed = c.committed || result.Outcome == metadata.OutcomeReply
+	if c.committed || result.Code == galgo.CodeTransientNotCommitted {
 		c.entry = once.Entry
 	}
 	return result

@@ -39,7 +39,8 @@ type Feed struct {
 func (f *Feed) Wake() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.woken = true; f.open && !f.running {
+	f.woken = true
+	if f.open && !f.running {
 		f.running = true
 		f.steps.Go(f.run)
 	}

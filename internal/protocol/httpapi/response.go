@@ -24,7 +24,8 @@ func (r *Request) Begin(status int, contentType string) {
 		r.w.Header().Set("Content-Type", contentType)
 	}
 	r.responding, r.status = true, status
-	if r.withheld = !r.acknowledge(); r.withheld {
+	r.withheld = !r.acknowledge()
+	if r.withheld {
 		open := r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, ""))
 		r.status = open.Status
 		writeError(r.w, open)

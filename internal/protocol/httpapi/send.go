@@ -150,7 +150,8 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32)
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
 		}
-		if s.parts[i].Place, code = to.Choose(p.Partitioning); code != galgo.CodeOK {
+		s.parts[i].Place, code = to.Choose(p.Partitioning)
+		if code != galgo.CodeOK {
 			return nil, code
 		}
 	}
@@ -228,7 +229,8 @@ func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
 		var answered atomic.Int64
 		for i, records := range batches {
 			reply := func(reply partition.SendReply) {
-				if replies[i] = reply; answered.Add(1) == int64(len(replies)) {
+				replies[i] = reply
+				if answered.Add(1) == int64(len(replies)) {
 					done(replies)
 				}
 			}

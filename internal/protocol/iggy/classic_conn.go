@@ -94,7 +94,8 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	kept, weight := r.kept()
 	if weight > 0 {
 		var ok bool
-		if r.charge, ok = c.Acquire(ctx, weight); !ok {
+		r.charge, ok = c.Acquire(ctx, weight)
+		if !ok {
 			return errStopped
 		}
 		defer func() { c.Release(r.charge) }()
@@ -190,7 +191,8 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 	c.out.transfer.Add(copied)
 	c.write(r.response)
 	c.out.transfer.Add(-copied)
-	if c.response = r.response; cap(c.response) > bufferKeepMax {
+	c.response = r.response
+	if cap(c.response) > bufferKeepMax {
 		c.response = nil
 	}
 	r.drop()

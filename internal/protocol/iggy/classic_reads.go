@@ -52,7 +52,8 @@ func list[T any, R classic.Reply](c *classicConn, r *classicRequest, all iter.Se
 	}
 	return c.reply(r, listing(func(b []byte, g classic.Generation) []byte {
 		for v := range all {
-			if b = as(&v).Append(b, g); len(b) > c.responseMax {
+			b = as(&v).Append(b, g)
+			if len(b) > c.responseMax {
 				break
 			}
 		}

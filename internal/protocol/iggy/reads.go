@@ -175,7 +175,8 @@ func (a *reader) users([]byte) galgo.Code {
 		return code
 	}
 	for u := range all {
-		if a.body = schema.AppendUsers(a.body, []schema.UserInfo{u}); a.full() {
+		a.body = schema.AppendUsers(a.body, []schema.UserInfo{u})
+		if a.full() {
 			break
 		}
 	}
@@ -211,7 +212,8 @@ func (a *reader) streams([]byte) galgo.Code {
 		return code
 	}
 	for s := range all {
-		if a.body = s.Append(a.body); a.full() {
+		a.body = s.Append(a.body)
+		if a.full() {
 			break
 		}
 	}
@@ -276,7 +278,8 @@ func (a *reader) groups(body []byte) galgo.Code {
 		return code
 	}
 	for g := range all {
-		if a.body = schema.AppendGroups(a.body, []schema.GroupInfo{g}); a.full() {
+		a.body = schema.AppendGroups(a.body, []schema.GroupInfo{g})
+		if a.full() {
 			break
 		}
 	}

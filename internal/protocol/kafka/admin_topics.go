@@ -41,7 +41,8 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 			r.audit(galgo.CodeUnauthorized, item.Topic)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
-		if t.Topic, t.ErrorCode, t.ErrorMessage = item.Topic, d.code, d.text; !d.failed() {
+		t.Topic, t.ErrorCode, t.ErrorMessage = item.Topic, d.code, d.text
+		if !d.failed() {
 			r.describeCreated(&t, plan)
 		}
 		response.Topics = append(response.Topics, t)

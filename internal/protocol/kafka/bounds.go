@@ -92,7 +92,8 @@ func skimProduce(q *kmsg.ProduceRequest, src []byte) (entries int, err error) {
 		}
 		s.tags()
 	}
-	switch s.tags(); {
+	s.tags()
+	switch {
 	case s.entries > s.most:
 		return 0, errEntries
 	case !s.Ok():
@@ -109,7 +110,8 @@ type skimmer struct {
 
 // count returns n, or 0 once there are too many entries.
 func (s *skimmer) count(n int) int {
-	if s.entries += n; s.entries > s.most {
+	s.entries += n
+	if s.entries > s.most {
 		return 0
 	}
 	return n

@@ -85,7 +85,8 @@ func (r *request) retry(try func() apiError) (d apiError) {
 	before := r.outcome
 	r.conn.Insist(r.ctx, func() galgo.Code {
 		r.refreshed, r.outcome = false, before
-		if d = topicError(kerr.NotLeaderForPartition.Code, ""); r.refresh() {
+		d = topicError(kerr.NotLeaderForPartition.Code, "")
+		if r.refresh() {
 			d = try()
 		}
 		if d.code == kerr.NotController.Code {

@@ -36,7 +36,8 @@ func (r *request) cluster() cluster {
 		} else if m.Status != backend.NodeHealthy {
 			continue
 		}
-		if c.reachable = append(c.reachable, n.id); port != 0 {
+		c.reachable = append(c.reachable, n.id)
+		if port != 0 {
 			c.live = append(c.live, n)
 		}
 		if m.Role == backend.RoleLeader {

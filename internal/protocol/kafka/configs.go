@@ -113,7 +113,8 @@ func setConfig(configs map[string]string, name string, value *string) apiError {
 // itemsOf splits a comma-separated list and removes duplicates.
 func itemsOf(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item != "" && !slices.Contains(items, item) {
+		item = strings.TrimSpace(item)
+		if item != "" && !slices.Contains(items, item) {
 			items = append(items, item)
 		}
 	}

@@ -74,7 +74,8 @@ func (c *connection) readAll(ctx context.Context) error {
 		if _, err := c.in.Peek(1); err != nil { // before the wait below, so that a disconnect also ends a request that is waiting
 			return err
 		}
-		if c.exclusive.Wait(); ctx.Err() != nil {
+		c.exclusive.Wait()
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		r := &request{ctx: ctx, server: c.server, link: c}

@@ -90,7 +90,8 @@ func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.
 		for _, p := range t.Partitions {
 			a := kmsg.OffsetForLeaderEpochResponseTopicPartition{Partition: p.Partition, LeaderEpoch: leaderEpoch, EndOffset: -1}
 			l, code := r.describeLog(partitionName{topic: t.Topic, index: p.Partition})
-			if a.ErrorCode = code; code == 0 && p.LeaderEpoch >= 0 {
+			a.ErrorCode = code
+			if code == 0 && p.LeaderEpoch >= 0 {
 				span, code := r.confirmedSpan(&l)
 				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.End), code
 			}

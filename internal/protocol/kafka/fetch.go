@@ -106,7 +106,8 @@ func (f *fetching) readAll(all []*fetchPartition, last bool) {
 	expected, first, messageSize := 0, 0, int64(0)
 	for i, w := range all {
 		p := fetched{fetchPartition: w}
-		if p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll); p.code == 0 {
+		p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll)
+		if p.code == 0 {
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Figures
 			p.has = offsets{int64(stats.FirstOffset), int64(stats.FirstOffset + stats.Messages)}
@@ -260,7 +261,8 @@ func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched) {
 	a := kmsg.NewFetchResponseTopicPartition()
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
-	if p.reported = p.has; p.to > p.from {
+	p.reported = p.has
+	if p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]
 	}
 	if n := len(response.Topics); n == 0 || response.Topics[n-1].Topic != p.topic || response.Topics[n-1].TopicID != p.id {

@@ -59,7 +59,8 @@ func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*fetchPartitio
 		r.server.broker.Limits().Refused(limitFetchSessions, slog.String("address", r.conn.Address))
 	}
 	if q.SessionEpoch < 0 || longName || full {
-		if s.close(data); q.SessionEpoch > 0 {
+		s.close(data)
+		if q.SessionEpoch > 0 {
 			return nil, kerr.FetchSessionIDNotFound
 		}
 	}

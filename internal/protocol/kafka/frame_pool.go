@@ -17,7 +17,8 @@ func (r *request) newFrame(size int) []byte {
 	if r.api.start == nil || class >= len(framePools) {
 		return make([]byte, size)
 	}
-	if r.frame, _ = framePools[class].Get().(*[]byte); r.frame == nil {
+	r.frame, _ = framePools[class].Get().(*[]byte)
+	if r.frame == nil {
 		r.frame = new(make([]byte, 1<<class-1))
 	}
 	return (*r.frame)[:size]

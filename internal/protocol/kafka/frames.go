@@ -77,7 +77,8 @@ func (c *connection) readStart(r *request) (size int, err error) {
 	}
 	size, key := int(int32(binary.BigEndian.Uint32(start))), int16(binary.BigEndian.Uint16(start[lengthSize:]))
 	least := headerMin
-	if r.bare = c.login.step == stepBareToken; r.bare {
+	r.bare = c.login.step == stepBareToken
+	if r.bare {
 		key, least = kmsg.SASLAuthenticate.Int16(), 0
 	}
 	r.api = c.server.apis[key]
@@ -184,7 +185,8 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 	case r.version < r.api.oldest || r.version > r.api.newest:
 		return 0, fmt.Errorf("versions %d to %d are served; if the client has a setting for Kafka's version, set it to 2.8.0", r.api.oldest, r.api.newest)
 	}
-	if r.body.SetVersion(r.version); r.body.IsFlexible() {
+	r.body.SetVersion(r.version)
+	if r.body.IsFlexible() {
 		kmsg.SkipTags(&b)
 	}
 	if err := b.Complete(); err != nil {
@@ -200,7 +202,8 @@ const pooledMax = 16 << 20
 
 func (c *connection) write(r *request, response kmsg.Response) error {
 	buffer := responseBuffers.Get().(*[]byte)
-	if *buffer = r.encode((*buffer)[:0], response); *buffer == nil {
+	*buffer = r.encode((*buffer)[:0], response)
+	if *buffer == nil {
 		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}
 	frame := *buffer
@@ -239,14 +242,17 @@ func (c *connection) writeFrame(frame []byte) error {
 // encode writes a response frame into an empty buffer. It returns nil if a field is longer than the
 // protocol allows.
 func (r *request) encode(b []byte, response kmsg.Response) []byte {
-	if b = kbin.AppendInt32(b, 0); r.bare {
+	b = kbin.AppendInt32(b, 0)
+	if r.bare {
 		return b
 	}
 	b = kbin.AppendInt32(b, r.correlation)
-	if response.SetVersion(r.version); response.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
+	response.SetVersion(r.version)
+	if response.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
 		b = append(b, 0) // no tags
 	}
-	if b = response.AppendTo(b); b == nil {
+	b = response.AppendTo(b)
+	if b == nil {
 		return nil
 	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-lengthSize))

@@ -48,7 +48,8 @@ func (x *timeIndex) blocks(l indexedLog, first uint64) []block {
 	defer x.mu.Unlock()
 	all := x.logs[l]
 	deleted := sort.Search(len(all), func(i int) bool { return all[i].to > first })
-	switch x.count -= deleted; {
+	x.count -= deleted
+	switch {
 	case deleted == len(all):
 		delete(x.logs, l)
 	case deleted > 0:

@@ -61,7 +61,8 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	return func() kmsg.Response {
 		defer cancel()
 		for _, d := range all {
-			if d.finish(ctx, r); q.Acks == 0 && d.response.ErrorCode != 0 { // closing the connection is the only way to tell the client
+			d.finish(ctx, r)
+			if q.Acks == 0 && d.response.ErrorCode != 0 { // closing the connection is the only way to tell the client
 				r.hangUp(fmt.Errorf("records for partition %d with acks 0 may be lost: %w", d.response.Partition, kerr.ErrorForCode(d.response.ErrorCode)))
 			}
 		}
@@ -92,7 +93,8 @@ func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw []byte) {
 	p, err := records.Parse(raw)
 	session, b, checked := r.number(n, &p)
-	if d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend); d.response.ErrorCode != 0 {
+	d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend)
+	if d.response.ErrorCode != 0 {
 		return
 	}
 	if err == nil {
@@ -202,7 +204,8 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 
 func (d *delivery) refuse(r *request, code *kerr.Error, why string) {
 	d.response.ErrorCode, d.response.ErrorMessage = code.Code, &why
-	if r.outcome = galgo.CodeInvalidCommand; code == kerr.RequestTimedOut {
+	r.outcome = galgo.CodeInvalidCommand
+	if code == kerr.RequestTimedOut {
 		r.outcome = galgo.CodeTransientNotAccepted
 	}
 }

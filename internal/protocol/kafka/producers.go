@@ -70,7 +70,8 @@ func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Sessio
 func (l *producerStates) swap(key uint64, this *lastBatch) *lastBatch {
 	last := (*l)[key]
 	if len(*l) >= producerStatesMax {
-		if maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.checked.Load() }); len(*l) > producerStatesMax/2 {
+		maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.checked.Load() })
+		if len(*l) > producerStatesMax/2 {
 			clear(*l)
 		}
 	}

@@ -154,7 +154,8 @@ func authenticate(r *request, name, secret string) (broker.Identity, broker.Refu
 
 func refuseLogin(r *request, e *kerr.Error, text string) kmsg.Response {
 	r.outcome = galgo.CodeInvalidCredentials
-	if r.hangUp(errors.New(text)); r.bare {
+	r.hangUp(errors.New(text))
+	if r.bare {
 		return nil
 	}
 	return &kmsg.SASLAuthenticateResponse{ErrorCode: e.Code, ErrorMessage: &text}

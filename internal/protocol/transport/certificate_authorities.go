@@ -18,7 +18,8 @@ func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, er
 	a := &Authorities{}
 	a.what, a.setting, a.log = "certificate authority", setting, log
 	if file == "" {
-		if a.current, err = x509.SystemCertPool(); err != nil {
+		a.current, err = x509.SystemCertPool()
+		if err != nil {
 			return nil, fmt.Errorf("%s is not set, and the authorities of the system cannot be read: %w", setting, err)
 		}
 		return a, nil

@@ -86,7 +86,8 @@ func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Liste
 		VerifySourceAddress: func(net.Addr) bool { return l.pending.Load() >= handshakesTrusted },
 	}
 	var err error
-	if l.listener, err = l.transport.Listen(config, o.config()); err != nil {
+	l.listener, err = l.transport.Listen(config, o.config())
+	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil

@@ -23,7 +23,8 @@ func paramsOf(r *httpapi.Request) *params {
 	p := &params{r: r}
 	var err error
 	// URL.Query would drop a pair that it cannot read, and a poll would then be that of the default consumer.
-	if p.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
+	p.query, err = url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
 		p.fail(httpapi.Invalid("", "the query cannot be read: %v", err))
 	}
 	return p

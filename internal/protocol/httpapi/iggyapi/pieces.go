@@ -63,7 +63,8 @@ func respondFrom(pool *sync.Pool, to responder, fill func(*pieces)) error {
 		pool.Put(w)
 	}()
 	w.to = to
-	switch fill(w); {
+	fill(w)
+	switch {
 	case w.err != nil:
 		return w.err
 	case !w.begun:

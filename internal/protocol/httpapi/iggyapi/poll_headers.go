@@ -74,7 +74,8 @@ func (w *pieces) headerList(stored []byte) {
 func (w *pieces) headerMap(stored []byte) {
 	for before := "{"; len(stored) > 0; {
 		var h galgo.Header
-		if h, stored, _ = codec.CutHeader(stored); h.Key.Kind != galgo.KindString {
+		h, stored, _ = codec.CutHeader(stored)
+		if h.Key.Kind != galgo.KindString {
 			continue
 		}
 		w.quoter.Buf = append(w.b, before...)

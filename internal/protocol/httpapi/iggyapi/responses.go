@@ -93,11 +93,13 @@ func respondList[T, J any](p *params, as func(T) J, find func(*broker.Query) (it
 		comma := ""
 		for v := range all {
 			var item []byte
-			if item, w.err = json.Marshal(as(v)); w.err != nil {
+			item, w.err = json.Marshal(as(v))
+			if w.err != nil {
 				return
 			}
 			w.b, comma = append(append(w.b, comma...), item...), ","
-			if w.spill(); w.err != nil {
+			w.spill()
+			if w.err != nil {
 				return
 			}
 		}

@@ -190,7 +190,8 @@ func (s *sendDecoder) appendBase64(b []byte, d *jx.Decoder) (_ []byte, err error
 	if d.Next() != jx.String {
 		return b, errors.New("want a string of base64")
 	}
-	if s.text, err = d.StrAppend(s.text[:0]); err != nil {
+	s.text, err = d.StrAppend(s.text[:0])
+	if err != nil {
 		return b, err
 	}
 	b = slices.Grow(b, base64.StdEncoding.DecodedLen(len(s.text)))

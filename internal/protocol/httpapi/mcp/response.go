@@ -103,7 +103,8 @@ func (o object) cut(name string) {
 	}
 	size := 0
 	for i, element := range list {
-		if size += len(element) + 1; size > detailMax {
+		size += len(element) + 1
+		if size > detailMax {
 			o[name], o[name+"_omitted"] = encode(list[:i]), encode(len(list)-i)
 			return
 		}

@@ -95,7 +95,8 @@ func getTopic(r *request) error {
 		return err
 	}
 	t := topicRow(q, e)
-	if t.Options, err = optionsOf(e.Topic); err != nil {
+	t.Options, err = optionsOf(e.Topic)
+	if err != nil {
 		return err
 	}
 	t.TopicRetention, t.Partitions = q.Retention(e.Topic), []topicPartition{}
@@ -181,7 +182,8 @@ func createTopic(r *request) error {
 }
 
 func (r *request) create(kind, name string, op schema.Operation, fields schema.Body) error {
-	if r.checkName("name", name); r.paramErr != nil {
+	r.checkName("name", name)
+	if r.paramErr != nil {
 		return r.paramErr
 	}
 	r.SetPathValue(kind, name) // for error responses

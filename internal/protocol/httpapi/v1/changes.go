@@ -42,7 +42,8 @@ func (f *changeFeed) Step(r *httpapi.Request) error {
 	note("metadata", is.metadata != f.was.metadata)
 	note("messages", is.messages != f.was.messages)
 	note("cluster", is.cluster != f.was.cluster)
-	if f.was = is; kinds == nil {
+	f.was = is
+	if kinds == nil {
 		return f.send(r, nil)
 	}
 	return f.send(r, event("change", map[string]any{"kinds": kinds}))

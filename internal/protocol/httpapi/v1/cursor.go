@@ -49,7 +49,8 @@ func parseMarks(b []byte) []broker.Mark {
 		var n [4]uint64
 		for i := range n {
 			var size int
-			if n[i], size = binary.Uvarint(b); size <= 0 {
+			n[i], size = binary.Uvarint(b)
+			if size <= 0 {
 				return nil
 			}
 			b = b[size:]

@@ -141,7 +141,8 @@ func (s *sending) addKeyed(m outgoing) error {
 		if len(s.arena)-start == len(m.headers) && len(m.key) > galgo.KeyMax {
 			return httpapi.Invalid("key", "the headers have no room for a key of %d bytes", len(m.key))
 		}
-		if m.headers = s.arena[start:]; m.to.Kind == 0 {
+		m.headers = s.arena[start:]
+		if m.to.Kind == 0 {
 			m.to = galgo.ByKey(m.key)
 		}
 	}
@@ -196,7 +197,8 @@ func (s *sending) text() (_ []byte, err error) {
 		return nil, fmt.Errorf("is a JSON %v, want a string", kind)
 	}
 	start, before := len(s.arena), s.parser
-	if s.arena, err = s.parser.StrAppend(s.arena); err != nil {
+	s.arena, err = s.parser.StrAppend(s.arena)
+	if err != nil {
 		return nil, err
 	}
 	if bytes.Contains(s.arena[start:], []byte("\ufffd")) { // the parser substitutes U+FFFD for an unpaired surrogate
@@ -218,7 +220,8 @@ func (s *sending) scalar() ([]byte, error) {
 
 func (s *sending) base64() (_ []byte, err error) {
 	if start := len(s.arena); s.parser.Next() == jx.String {
-		if s.arena, err = s.parser.Base64Append(s.arena); err == nil {
+		s.arena, err = s.parser.Base64Append(s.arena)
+		if err == nil {
 			return s.arena[start:], nil
 		}
 	}

@@ -82,7 +82,8 @@ func followMessages(r *request) (err error) {
 	f := &messageFeed{filter: r.filter(), style: r.style()}
 	f.wake = f.Wake
 	reading := broker.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
-	if f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor"))); err != nil {
+	f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor")))
+	if err != nil {
 		return err
 	}
 	return f.serve(r, &r.metadata, f)
@@ -124,7 +125,8 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 
 func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
 	f.writeGaps() // before any id that is past the gaps
-	if f.moved = true; !f.filter.selects(f.out, m) {
+	f.moved = true
+	if !f.filter.selects(f.out, m) {
 		return true
 	}
 	if f.reader.Partitions() <= idPartitionsMax {

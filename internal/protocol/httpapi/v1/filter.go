@@ -58,7 +58,8 @@ func (f *filter) selects(e *encoder, m *galgo.Message) bool {
 		}
 	}
 	for _, want := range f.fields {
-		if e.parser.ResetBytes(m.Payload); !mayBeJSON(bytes.TrimSpace(m.Payload)) {
+		e.parser.ResetBytes(m.Payload)
+		if !mayBeJSON(bytes.TrimSpace(m.Payload)) {
 			return false
 		}
 		if found, _ := e.findField(want.key, want.value, depthMax); !found {
@@ -148,7 +149,8 @@ func unescapeRune(text []byte) (r rune, size int) {
 		return r, size
 	}
 	low, _ := unescapeUnit(text[size:])
-	if r = utf16.DecodeRune(r, low); r == unicode.ReplacementChar {
+	r = utf16.DecodeRune(r, low)
+	if r == unicode.ReplacementChar {
 		return 0, 0
 	}
 	return r, 2 * size

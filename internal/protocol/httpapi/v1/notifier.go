@@ -53,7 +53,8 @@ func (p *notifier) add(w waker) {
 func (p *notifier) remove(w waker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if delete(p.listeners, w); len(p.listeners) == 0 {
+	delete(p.listeners, w)
+	if len(p.listeners) == 0 {
 		close(p.stop)
 	}
 }
@@ -79,7 +80,8 @@ func (p *notifier) wake() {
 	all := slices.Collect(maps.Keys(p.listeners))
 	p.mu.Unlock()
 	for i, w := range all {
-		if w.Wake(); i%64 == 63 {
+		w.Wake()
+		if i%64 == 63 {
 			runtime.Gosched() // otherwise thousands of goroutines would be scheduled ahead of the producers'
 		}
 	}

@@ -46,7 +46,8 @@ func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 	if r.paramErr != nil {
 		return p, r.paramErr
 	}
-	if p.Query, err = r.Query(); err != nil {
+	p.Query, err = r.Query()
+	if err != nil {
 		return p, err
 	}
 	l := broker.Listing{Of: of, In: r.path, Contains: r.query.Get("q"), Page: p.limit}

@@ -22,12 +22,14 @@ func isPortable(p []byte) bool {
 		case c == ']' || c == '}':
 			depth--
 		case c == '[' || c == '{':
-			if depth++; depth > depthMax {
+			depth++
+			if depth > depthMax {
 				return false
 			}
 		case c-'0' <= 9:
 			size, fits := scanNumber(p[i:])
-			if i += size - 1; !fits {
+			i += size - 1
+			if !fits {
 				return false
 			}
 		}

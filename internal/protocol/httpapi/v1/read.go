@@ -50,7 +50,8 @@ func (r *request) openReader(reading broker.Reading, cursor string) (reader *bro
 	_, byOffset := r.value("offset")
 	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
 	reading.Topic, reading.Partition, reading.From = r.path, r.partition(), cmp.Or(from, reading.From)
-	if reading.Marks, reading.Created = parseCursor(cursor); reading.Marks == nil && cursor != "" {
+	reading.Marks, reading.Created = parseCursor(cursor)
+	if reading.Marks == nil && cursor != "" {
 		r.refuse("cursor", "the cursor is not one that a read or an event has given, or it is cut short")
 	}
 	if r.paramErr != nil {
@@ -91,11 +92,13 @@ func readMessages(r *request) (err error) {
 	defer p.done(r.Server.Broker)
 	reading, wait := broker.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
 	if r.query.Get("order") == "newest" {
-		if reading.From, reading.Backward = galgo.FromLast(), true; wait > 0 {
+		reading.From, reading.Backward = galgo.FromLast(), true
+		if wait > 0 {
 			r.refuse("wait", "order=newest reads into the past, where nothing arrives; wait with from=end")
 		}
 	}
-	if p.reader, err = r.openReader(reading, r.query.Get("cursor")); err != nil {
+	p.reader, err = r.openReader(reading, r.query.Get("cursor"))
+	if err != nil {
 		return err
 	}
 	defer p.reader.Close()
@@ -183,7 +186,8 @@ func (p *messagePage) fill(r *request) error {
 }
 
 func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
-	if p.scanned++; p.filter.selects(p.encoder, m) {
+	p.scanned++
+	if p.filter.selects(p.encoder, m) {
 		p.message(partition, m, p.style)
 		p.RawStr(p.separator)
 	}
@@ -219,7 +223,8 @@ func (r *request) respondWithMessage(contentType string, write func(*encoder, ui
 	e, gone := newEncoder(), false
 	defer e.done(r.Server.Broker)
 	visit := func(partition uint32, m *galgo.Message) bool {
-		if gone = len(reader.TakeGaps()) > 0; !gone {
+		gone = len(reader.TakeGaps()) > 0
+		if !gone {
 			write(e, partition, m)
 		}
 		return false

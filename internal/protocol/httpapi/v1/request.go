@@ -49,7 +49,8 @@ func (r *request) refuse(field, format string, args ...any) {
 
 func (r *request) readQuery(known []parameter) {
 	var err error
-	if r.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
+	r.query, err = url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
 		r.refuse("", "the query cannot be read: %v; write %% as %%25 and ; as %%3B", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.query)) {

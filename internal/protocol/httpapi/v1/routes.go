@@ -83,7 +83,8 @@ func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error
 	return httpapi.Route{Pattern: pattern, Kind: kind, Serve: func(plain *httpapi.Request) error {
 		r := &request{Request: plain, api: a}
 		r.readQuery(parameters()[pattern])
-		if r.readPath(); r.paramErr != nil {
+		r.readPath()
+		if r.paramErr != nil {
 			return r.paramErr
 		}
 		return serve(r)

@@ -153,7 +153,8 @@ func sendMessages(r *request) error {
 	}
 	s.arena = make([]byte, 0, len(body))
 	if err := s.eachValue(body, isLines(kind), func(value []byte) error {
-		if s.parser.ResetBytes(value); kind == jsonType {
+		s.parser.ResetBytes(value)
+		if kind == jsonType {
 			return s.decodeAll()
 		}
 		return s.decodeMessage()

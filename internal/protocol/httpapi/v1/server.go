@@ -74,7 +74,8 @@ func (r *request) cluster() (cluster, error) {
 		case !g.Led:
 			c.Leaderless++
 		default:
-			if c.Nodes[r.nodeIndex(g.Leader)].Leads++; g.Transferring || !g.Readable {
+			c.Nodes[r.nodeIndex(g.Leader)].Leads++
+			if g.Transferring || !g.Readable {
 				c.Behind++
 			}
 		}

@@ -48,7 +48,8 @@ func parseUint128(digits []byte) (n uint128, ok bool) {
 		up, low := bits.Mul64(n.low, 10)
 		var carry uint64
 		n.low, carry = bits.Add64(low, uint64(c-'0'), 0)
-		if n.high, carry = bits.Add64(high, up, carry); c-'0' > 9 || over|carry != 0 {
+		n.high, carry = bits.Add64(high, up, carry)
+		if c-'0' > 9 || over|carry != 0 {
 			return n, false
 		}
 	}
@@ -58,10 +59,12 @@ func parseUint128(digits []byte) (n uint128, ok bool) {
 // integer is the sign and the magnitude of a value of an integer kind.
 func integer(v galgo.Value) (negative bool, n uint128) {
 	var b [16]byte
-	if negative = v.Kind <= galgo.KindInt128 && v.Data[len(v.Data)-1] >= 0x80; negative {
+	negative = v.Kind <= galgo.KindInt128 && v.Data[len(v.Data)-1] >= 0x80
+	if negative {
 		b = uint128{math.MaxUint64, math.MaxUint64}.bytes()
 	}
-	if copy(b[:], v.Data); negative {
+	copy(b[:], v.Data)
+	if negative {
 		return true, uint128Of(b).negated()
 	}
 	return false, uint128Of(b)

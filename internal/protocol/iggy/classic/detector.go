@@ -173,7 +173,8 @@ func shownBySend(body []byte) span {
 		return span{}
 	}
 	metadata := uint64(le.Uint32(body))
-	if body = body[4:]; metadata < 4 || metadata > uint64(len(body)) {
+	body = body[4:]
+	if metadata < 4 || metadata > uint64(len(body)) {
 		return span{}
 	}
 	count := uint64(le.Uint32(body[metadata-4:])) // the last field of the metadata

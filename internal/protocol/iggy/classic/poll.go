@@ -40,7 +40,8 @@ func AppendPoll(b []byte, g Generation, p *Polled, sizeMax int) (reply []byte, c
 		header, frames, batches = batch.CutChunks(batches)
 		for it := batch.FramesIn(frames); !full && it.Next(); {
 			f := it.Frame()
-			if full = count > 0 && len(b)-start+g.messageSize(f) > sizeMax; !full {
+			full = count > 0 && len(b)-start+g.messageSize(f) > sizeMax
+			if !full {
 				b = g.appendMessage(b, header, f)
 				last = header.BaseOffset() + uint64(f.OffsetDelta())
 				count++

@@ -31,7 +31,8 @@ type Decoder struct {
 // limit.
 func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 	if p.Codec != None {
-		if d.plain, err = p.Codec.decompress(d.plain[:0], p.records, limit); err != nil {
+		d.plain, err = p.Codec.decompress(d.plain[:0], p.records, limit)
+		if err != nil {
 			return 0, err
 		}
 		p.records = d.plain
@@ -45,7 +46,8 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 		}
 		earliest, latest = min(earliest, r.time), max(latest, r.time)
 	}
-	if d.oldest = max(d.oldest, d.newest-spanMax); earliest < d.oldest || latest > d.newest {
+	d.oldest = max(d.oldest, d.newest-spanMax)
+	if earliest < d.oldest || latest > d.newest {
 		d.size += int(p.Count) * record.TimeSize
 	}
 	switch {
@@ -110,7 +112,8 @@ const keepMax = 4 << 20
 
 // Reset drops the references to the records.
 func (d *Decoder) Reset() {
-	if d.from = (Produced{}); cap(d.plain) > keepMax {
+	d.from = (Produced{})
+	if cap(d.plain) > keepMax {
 		d.plain = nil
 	}
 }

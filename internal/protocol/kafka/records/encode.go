@@ -44,7 +44,8 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		for len(chunks) > 0 && joins && len(b)-start < joinBelow {
 			b, chunks = e.appendStored(b, chunks, s)
 		}
-		if plain += len(b) - start; s.Codec != None {
+		plain += len(b) - start
+		if s.Codec != None {
 			e.scratch = s.Codec.compress(e.scratch[:0], b[start+headerSize:])
 			b = append(b[:start+headerSize], e.scratch...)
 		}
