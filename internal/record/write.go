@@ -33,8 +33,8 @@ var le = binary.LittleEndian
 
 // Writer appends the user headers of one message. The key comes last.
 type Writer struct {
-	Bytes    []byte
-	numbered int64
+	Bytes  []byte
+	suffix int64 // the last number appended to a reserved name
 }
 
 // Header adds a header. A nil value is null.
@@ -83,8 +83,8 @@ func (w *Writer) field(name string, data []byte) {
 func (w *Writer) entry(name string, value galgo.Value) {
 	text := append(make([]byte, 0, 32), name...)
 	if name[len(name)-1] == '.' {
-		w.numbered++
-		text = strconv.AppendInt(text, w.numbered, 10)
+		w.suffix++
+		text = strconv.AppendInt(text, w.suffix, 10)
 	}
 	w.Bytes = codec.AppendField(codec.AppendField(w.Bytes, galgo.Value{Kind: galgo.KindString, Data: text}), value)
 }

@@ -168,8 +168,8 @@ func keyReused() *Error {
 // take a 4xx to mean that nothing was done.
 func (r *Request) outcomeUnknown(refusal error) *Error {
 	e := r.refusal(galgo.CodeTransientNotCommitted, "")
-	e.Reason += "; its repeat was refused: " + r.asError(refusal).Reason
-	return e.Advise("look whether it has taken effect before you send it again")
+	e.Reason += "; its retry was refused: " + r.asError(refusal).Reason
+	return e.Advise("check whether it has taken effect before you retry")
 }
 
 // acknowledge is called before a successful response is written, and reports whether it may be. A

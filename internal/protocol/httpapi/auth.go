@@ -199,7 +199,7 @@ func (r *Request) Renew(token string) (Login, error) {
 		return Login{}, err
 	}
 	if r.token == nil || !r.Conn.Renewable(&r.token.verified) {
-		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token is of another issuer, or of a login with an access token that is gone")
+		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
 	ticket := r.token.verified
 	ticket.Op = max(ticket.Op, checkedAt) // this login may have changed the password since it began

@@ -72,7 +72,7 @@ func (r *Request) ReadBody() ([]byte, error) {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, Refuse(http.StatusRequestTimeout, "the body did not arrive within %v", StallTime).Advise("send it again, or in smaller parts")
 	case err != nil:
-		return nil, Refuse(http.StatusBadRequest, "the body broke off after %d bytes", buffer.Len()).Advise("send it again")
+		return nil, Refuse(http.StatusBadRequest, "the body ended early, after %d bytes", buffer.Len()).Advise("send it again")
 	}
 	r.body.sum = xxh3.Hash128(buffer.Bytes()).Bytes()
 	r.Conn.Begin()
@@ -97,7 +97,7 @@ func (r *Request) reserveBody(limit int64) (ok bool) {
 func tooLarge(limit int64) *Error {
 	e := Refuse(http.StatusRequestEntityTooLarge, "the body is longer than %v", config.ByteSize(limit))
 	e.CodeName = "payload_too_large"
-	return e.Advise("send less at a time; http.max_request_size sets the limit for those who have signed in")
+	return e.Advise("send less at a time; http.max_request_size sets the limit for authenticated requests")
 }
 
 // MediaType is the Content-Type of the body in lower case, without parameters; empty if there is none.

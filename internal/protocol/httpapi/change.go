@@ -74,7 +74,7 @@ func (r *Request) resultOf(result *metadata.Response, code galgo.Code) ([]byte, 
 		}
 		if code == galgo.CodeRequestAlreadyApplied { // only successful results are too long for the client table
 			e := r.refusal(code, "")
-			e.Reason = "the request came before and succeeded; its answer is not kept"
+			e.Reason = "the request is a retry of one that succeeded; its response is no longer available"
 			return nil, e
 		}
 		return payload, r.Refusal(code)

@@ -85,7 +85,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidPersonalAccessToken: signIn,
 	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "make a new one: galgo pat create"},
 	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
-	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user has no right to do this", next: "have the right granted: galgo user grant"},
+	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user has no right to do this", next: "have the permission granted: galgo user grant"},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),
@@ -112,16 +112,16 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidOffset:                    {field: "offset"},
 
 	galgo.CodeRequestAlreadyApplied: {status: http.StatusConflict,
-		reason: "the request came before and is not run again; its answer is not kept, so it cannot be known whether it succeeded", next: "look at what it was to change"},
+		reason: "the request is a retry and is not run again; the first response is no longer available, so its outcome is unknown", next: "check the resource that it was meant to change"},
 
-	galgo.CodeError:             {status: http.StatusInternalServerError, next: "look at the log of the server"},
-	galgo.CodeCannotReadMessage: {status: http.StatusInternalServerError, next: "ask another node; the log of this one names the damaged file"},
+	galgo.CodeError:             {status: http.StatusInternalServerError, next: "see the server's log"},
+	galgo.CodeCannotReadMessage: {status: http.StatusInternalServerError, next: "read from another node; this node's log names the corrupt file"},
 	galgo.CodeCannotFetchJWKS:   {status: http.StatusServiceUnavailable, next: "try again; the log of the server says why"},
 	galgo.CodeTransientNotAccepted: {status: http.StatusServiceUnavailable,
-		reason: "nothing was done: the node has no majority, no room on its disk or no free memory, or it is stopping",
+		reason: "nothing was done: the node has no quorum, no disk space or no free memory, or it is stopping",
 		next:   "try again, here or at another node; galgo cluster status shows the nodes"},
 	galgo.CodeTransientNotCommitted: {status: http.StatusGatewayTimeout, reason: "the request may or may not have taken effect",
-		next: "send the same request to this node within a minute, or to any node at once if it has an Idempotency-Key: a repeat that is recognised does not run again"},
+		next: "send the same request to this node within a minute, or to any node at once if it has an Idempotency-Key: a recognised retry does not run twice"},
 }
 
 func statusOf(code galgo.Code) int { return cmp.Or(meanings[code].status, http.StatusBadRequest) }
@@ -167,8 +167,8 @@ func (r *Request) asError(err error) *Error {
 	if r.responding || r.Context().Err() != nil {
 		return r.refusal(galgo.CodeDisconnected, "")
 	}
-	r.Server.Log.Error("a route failed", "route", r.Pattern, "err", err)
-	return r.refusal(galgo.CodeError, "a fault of the server")
+	r.Server.Log.Error("an HTTP handler failed", "route", r.Pattern, "err", err)
+	return r.refusal(galgo.CodeError, "internal server error")
 }
 
 // counted returns the code under which metrics count the response. e may be nil.

@@ -49,7 +49,7 @@ func (f *Feed) Wake() {
 func (f *Feed) run() {
 	for f.takeWake() {
 		if f.r.Server.stopping.Err() != nil {
-			f.why = Refuse(http.StatusServiceUnavailable, "the server stops").Advise("connect again, here or at another node")
+			f.why = Refuse(http.StatusServiceUnavailable, "the server is stopping").Advise("connect again, here or at another node")
 		} else {
 			f.why = f.r.asError(f.r.run(&f.route))
 		}

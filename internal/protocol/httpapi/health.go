@@ -59,11 +59,11 @@ func Serve(ctx context.Context, l net.Listener, h Health, metrics http.Handler, 
 func handler(h Health, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", metrics)
-	for path, ask := range map[string]func(context.Context) Status{"/livez": h.Live, "/readyz": h.Ready} {
+	for path, probe := range map[string]func(context.Context) Status{"/livez": h.Live, "/readyz": h.Ready} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), requestTime/2)
 			defer cancel()
-			writeStatus(w, ask(ctx))
+			writeStatus(w, probe(ctx))
 		})
 	}
 	return mux

@@ -36,7 +36,7 @@ type issuer struct {
 	set atomic.Pointer[keySet]
 
 	fetching sync.Mutex
-	asked    time.Time
+	lastTry  time.Time
 }
 
 type keySet struct {
@@ -83,8 +83,8 @@ func (s *keySet) verifies(token *jwt.JSONWebToken) bool {
 func (i *issuer) update(s *Server) *keySet {
 	i.fetching.Lock()
 	defer i.fetching.Unlock()
-	if time.Since(i.asked) >= keySetPause {
-		i.asked = time.Now()
+	if time.Since(i.lastTry) >= keySetPause {
+		i.lastTry = time.Now()
 		if set, err := fetchKeys(s.stopping, i.JWKSURL); err != nil {
 			s.Log.Warn("the keys of a trusted issuer cannot be fetched", "issuer", i.Issuer, "url", i.JWKSURL, "err", err)
 		} else {
@@ -128,17 +128,17 @@ func (i *issuer) identity(r *Request) (broker.Identity, error) {
 	if i.Username != "" {
 		who, ok := r.Conn.VouchedByName(i.Username)
 		if !ok || who.Actor.User == rootID {
-			return broker.Identity{}, invalidToken(fmt.Sprintf("stands for user %q, who does not exist, is inactive or is root", i.Username)).
+			return broker.Identity{}, invalidToken(fmt.Sprintf("maps to user %q, who does not exist, is inactive or is root", i.Username)).
 				Advise("correct username in http.jwt.trusted_issuers")
 		}
 		return who, nil
 	}
 	who, ok := r.Conn.Vouched(uint32(i.UserID))
 	if !ok {
-		return who, invalidToken(fmt.Sprintf("stands for user %d, who does not exist or is inactive", i.UserID)).Advise("correct user_id in http.jwt.trusted_issuers")
+		return who, invalidToken(fmt.Sprintf("maps to user %d, who does not exist or is inactive", i.UserID)).Advise("correct user_id in http.jwt.trusted_issuers")
 	}
 	if !r.Server.issuerUsers.isFirst(i.Issuer, who.Actor) {
-		return broker.Identity{}, invalidToken(fmt.Sprintf("stands for user %d, who was deleted; another user has that id now", i.UserID)).
+		return broker.Identity{}, invalidToken(fmt.Sprintf("maps to user %d, who was deleted; another user has that id now", i.UserID)).
 			Advise("replace user_id by username in http.jwt.trusted_issuers")
 	}
 	return who, nil

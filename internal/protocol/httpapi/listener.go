@@ -13,7 +13,7 @@ import (
 // not wait in a queue.
 type limited struct {
 	net.Listener
-	enter func(net.Conn) (leave func()) // returns nil if there is no room
+	enter func(net.Conn) (leave func()) // returns nil if no slot is free
 }
 
 func (l *limited) Accept() (net.Conn, error) {

@@ -92,7 +92,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	writeError(w, Refuse(http.StatusMethodNotAllowed, "the path %q takes no %s", r.URL.EscapedPath(), r.Method).Advise("use "+strings.Join(allowed, " or ")))
+	writeError(w, Refuse(http.StatusMethodNotAllowed, "the path %q does not allow %s", r.URL.EscapedPath(), r.Method).Advise("use "+strings.Join(allowed, " or ")))
 }
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
@@ -142,8 +142,8 @@ func (r *Request) count(route *Route, begun time.Time, code galgo.Code) {
 func (r *Request) run(route *Route) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = galgo.Errorf(galgo.CodeError, "a fault of the server")
-			r.Server.Log.Error("a route panicked", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			err = galgo.Errorf(galgo.CodeError, "internal server error")
+			r.Server.Log.Error("an HTTP handler panicked", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 		}
 	}()
 	if route.NamedOrigins {

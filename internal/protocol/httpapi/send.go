@@ -130,7 +130,7 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 		e = r.outcomeUnknown(e)
 	}
 	if len(stored) > 0 {
-		e.Reason += "; stored are the messages for the partitions"
+		e.Reason += "; the messages were stored for the partitions"
 		for _, s := range stored {
 			e.Reason += fmt.Sprint(" ", s.Partition)
 		}
@@ -226,11 +226,11 @@ func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
 	replies, ok := broker.Ask(r.Context(), conn, func(done func([]partition.SendReply)) {
 		replies := make([]partition.SendReply, len(batches))
-		var answered atomic.Int64
+		var completed atomic.Int64
 		for i, records := range batches {
 			reply := func(reply partition.SendReply) {
 				replies[i] = reply
-				if answered.Add(1) == int64(len(replies)) {
+				if completed.Add(1) == int64(len(replies)) {
 					done(replies)
 				}
 			}

@@ -145,7 +145,7 @@ func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
 		return who, invalidToken("has no expiry")
 	}
 	if c.ValidateWithLeeway(jwt.Expected{}, r.Server.tokens.ClockSkew) != nil {
-		return who, invalidToken("has expired or is not valid yet; it ends at " + c.Expiry.Time().UTC().Format(time.RFC3339))
+		return who, invalidToken("has expired or is not valid yet; it expires at " + c.Expiry.Time().UTC().Format(time.RFC3339))
 	}
 	if c.issuer != nil {
 		return c.issuer.identity(r)
@@ -178,7 +178,7 @@ func (r *Request) signedClaims(text string) (*claims, error) {
 	c := &claims{text: text}
 	token, err := jwt.ParseSigned(text, append(slices.Clip(issuerAlgorithms), own))
 	if err != nil || token.UnsafeClaimsWithoutVerification(c) != nil {
-		return nil, invalidToken("is no JWT with an accepted algorithm")
+		return nil, invalidToken("is not a JWT with an accepted algorithm")
 	}
 	if token.Headers[0].Algorithm != string(own) {
 		return c, r.verifyForeign(token, c)
@@ -199,10 +199,10 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	}
 	switch {
 	case err != nil || c.ID == "":
-		return invalidToken("is not of a login")
+		return invalidToken("is not a login token")
 	case c.Issuer != t.Issuer && !slices.Contains(t.ValidIssuers, c.Issuer),
 		!c.Audience.Contains(t.Audience) && !slices.ContainsFunc(t.ValidAudiences, c.Audience.Contains):
-		return invalidToken("has another issuer or audience than http.jwt accepts")
+		return invalidToken("has an issuer or audience that http.jwt does not accept")
 	case len(t.keys) == 0 && r.Server.Broker.AppliedOp() < c.Login.Op && !r.Conn.Refresh(r.Context()):
 		return busy() // this node may not know the key yet
 	case slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):

@@ -41,7 +41,7 @@ const quicResponseMax = 10_000_000
 // Errors that close a connection.
 var (
 	errPeerTooSlow = errors.New("iggy: frame took too long to arrive")
-	errStopped     = errors.New("iggy: server stops")
+	errStopped     = errors.New("iggy: the server is stopping")
 )
 
 func newBaseConn(s *Server, id uint32, socket transport.Conn, fail context.CancelFunc) *baseConn {

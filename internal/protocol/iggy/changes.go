@@ -33,7 +33,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 	case metadata.OutcomeEvict:
 		c.refuseSession(r, r.session.Client, wire.EvictionReason(result.Reason))
 	case metadata.OutcomeDrop:
-		c.drop("request contradicts one with the same number, or its session was never given out")
+		c.drop("the request differs from an earlier one with the same number, or its session never existed")
 	}
 }
 

@@ -124,9 +124,9 @@ func (c *conn) triage() (r *request, why string) {
 	case h.Client.IsZero():
 		return nil, "client id is zero"
 	case h.Operation == wire.OperationRegister && (h.Session != 0 || h.Request != 0):
-		return nil, "register with a session or a number"
+		return nil, "login with a session or a request number"
 	case h.Operation.NeedsSession() && (h.Session == 0 || h.Request == 0):
-		return nil, "no session or no number"
+		return nil, "session or request number is missing"
 	}
 	return &request{RequestHeader: h, session: c.Session()}, ""
 }

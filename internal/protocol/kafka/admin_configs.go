@@ -93,11 +93,11 @@ func (r *request) describeNode(name string) (all []describedConfig, _ apiError) 
 	s, self := r.server, r.cluster().self
 	switch {
 	case !r.mayReadServer():
-		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "the user needs the right read_servers")
+		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "the user needs the permission read_servers")
 	case name == "": // the cluster-wide dynamic configs, of which there are none
 		return nil, apiError{}
 	case name != fmt.Sprint(self.id):
-		return nil, newAPIError(kerr.InvalidRequest, "this is broker %d: ask %.20q itself", self.id, name)
+		return nil, newAPIError(kerr.InvalidRequest, "this is broker %d: send the request to broker %.20q", self.id, name)
 	}
 	add := func(name string, kind kmsg.ConfigType, value any) {
 		all = append(all, describedConfig{Name: name, Value: new(fmt.Sprint(value)), ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig, ConfigType: kind})

@@ -23,8 +23,8 @@ const (
 )
 
 var (
-	errCutShort = errors.New("the request ends before its fields do")
-	errEntries  = errors.New("the lists of the request have too many entries: ask for less at a time")
+	errCutShort = errors.New("the request is truncated")
+	errEntries  = errors.New("the arrays of the request have too many entries: split it into smaller requests")
 )
 
 // decodedMax returns the memory to reserve for a request until its entries are counted.

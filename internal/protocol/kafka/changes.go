@@ -35,15 +35,15 @@ func topicError(code int16, name string) apiError {
 	case nil:
 		return apiError{}
 	case kerr.NotLeaderForPartition:
-		return newAPIError(kerr.NotController, "nothing was changed: this node is busy or hears no majority; try again")
+		return newAPIError(kerr.NotController, "nothing was changed: this node is busy or has no quorum; try again")
 	case kerr.RequestTimedOut:
-		return newAPIError(e, "the change of topic %.249q may have been made: look before you try again", name)
+		return newAPIError(e, "the change of topic %.249q has an unknown outcome: check the topic before you retry", name)
 	case kerr.TopicAlreadyExists:
 		return newAPIError(e, "Topic '%s' already exists.", name) // scripts match on Kafka's exact text
 	case kerr.TopicAuthorizationFailed:
-		return newAPIError(e, "the user may not do that with topic %.249q: see galgo user get", name)
+		return newAPIError(e, "the user lacks the permission for this operation on topic %.249q: see galgo user get", name)
 	case kerr.InvalidTopicException:
-		return newAPIError(e, "%.249q is no name for a topic: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
+		return newAPIError(e, "%.249q is not a valid topic name: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
 	default:
 		return newAPIError(e, "topic %.249q: %s", name, e.Description)
 	}
@@ -124,7 +124,7 @@ func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
 // stop at the unknown operation.
 func (r *request) checkUpgraded() apiError {
 	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 {
-		return newAPIError(kerr.PolicyViolation, "upgrade %s first: an earlier release of galgo does not know this change", strings.Join(older, ", "))
+		return newAPIError(kerr.PolicyViolation, "upgrade %s first: the earlier release of galgo there does not support this change", strings.Join(older, ", "))
 	}
 	return apiError{}
 }

@@ -92,7 +92,7 @@ func setConfig(configs map[string]string, name string, value *string) apiError {
 	case !known:
 		return unknownConfig(name)
 	case value == nil || len(*value) > configValueMax || strings.Contains(*value, "\n"):
-		return newAPIError(kerr.InvalidConfig, "%s wants a value of one line with at most %d bytes", name, configValueMax)
+		return newAPIError(kerr.InvalidConfig, "%s must be a single line of at most %d bytes", name, configValueMax)
 	}
 	items := []string{strings.TrimSpace(*value)}
 	switch c.kind {
@@ -148,7 +148,7 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 		}
 		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas()/2+1); {
 		case name == "max.message.bytes" && n > frame:
-			return newAPIError(kerr.InvalidConfig, "%s=%d is above what the server takes in a request: want at most %d, or raise message_bus.max_message_size", name, n, frame)
+			return newAPIError(kerr.InvalidConfig, "%s=%d exceeds the server's maximum request size: want at most %d, or raise message_bus.max_message_size", name, n, frame)
 		case name == "min.insync.replicas" && n > majority:
 			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d nodes have it, so want at most %d", name, n, majority, s.replicas(), majority)
 		case (name == "flush.messages" || name == "flush.ms") && n < math.MaxInt64 && !s.syncs(o):

@@ -192,12 +192,12 @@ func (f *fetching) read(p *fetched) int16 {
 }
 
 func (f *fetching) readHere(p *fetched) galgo.Code {
-	room, count, next := min(p.bytes, f.remaining), uint32(math.MaxUint32), p.offset
-	if room <= 0 && f.messages > 0 {
+	limit, count, next := min(p.bytes, f.remaining), uint32(math.MaxUint32), p.offset
+	if limit <= 0 && f.messages > 0 {
 		count = 0
 	}
-	span, code := f.conn.ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, room, func(m *broker.Messages) {
-		if m.First == uint64(p.offset) && (m.Bytes <= room || f.messages == 0) { // the first record may have any size
+	span, code := f.conn.ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *broker.Messages) {
+		if m.First == uint64(p.offset) && (m.Bytes <= limit || f.messages == 0) { // the first record may have any size
 			f.take(p, m)
 			next += int64(m.Count)
 		}

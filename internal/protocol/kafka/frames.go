@@ -102,7 +102,7 @@ func (c *connection) frameMax(key int16) (_ int, why string) {
 	case key == kmsg.Produce.Int16():
 		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"
 	}
-	return plainFrameMax, "at most: ask for less at a time"
+	return plainFrameMax, "at most: split it into smaller requests"
 }
 
 func wrongProtocol(start []byte) error {
@@ -183,7 +183,7 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 	case r.version > r.api.newest && r.api.key == kmsg.ApiVersions.Int16():
 		return 0, nil
 	case r.version < r.api.oldest || r.version > r.api.newest:
-		return 0, fmt.Errorf("versions %d to %d are served; if the client has a setting for Kafka's version, set it to 2.8.0", r.api.oldest, r.api.newest)
+		return 0, fmt.Errorf("versions %d to %d are supported; if the client has a setting for Kafka's version, set it to 2.8.0", r.api.oldest, r.api.newest)
 	}
 	r.body.SetVersion(r.version)
 	if r.body.IsFlexible() {
@@ -204,7 +204,7 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 	buffer := responseBuffers.Get().(*[]byte)
 	*buffer = r.encode((*buffer)[:0], response)
 	if *buffer == nil {
-		return faultf("the answer to %s has a text that is too long for the protocol", kmsg.NameForKey(r.api.key))
+		return faultf("the response to %s has a string that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}
 	frame := *buffer
 	if len(frame) < cap(frame)/4 && cap(frame) > broker.WritePiece {

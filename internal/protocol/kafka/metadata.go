@@ -14,7 +14,7 @@ import (
 // messages are never truncated.
 const leaderEpoch = -1
 
-var errNoQuorum = errors.New("this node hears no majority, so the client has to ask another one")
+var errNoQuorum = errors.New("this node has no quorum, so the client must use another node")
 
 func wantsAllTopics(q *kmsg.MetadataRequest) bool {
 	return q.Topics == nil || q.Version == 0 && len(q.Topics) == 0
@@ -97,7 +97,7 @@ func partitionsOf(topics []broker.Entry) (n int) {
 // closes instead.
 func (r *request) reserve(entries int) bool {
 	if entries > responseEntriesMax {
-		r.hangUp(errors.New("the answer would be too long: ask for fewer topics at a time"))
+		r.hangUp(errors.New("the response would be too large: request fewer topics at a time"))
 		return false
 	}
 	q, ok := r.conn.Reserve(r.ctx, r.session, entries*entrySize)

@@ -76,7 +76,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	}
 }
 
-const oldProduce = "messages of before Kafka 0.11 are not taken; if the client has a setting for Kafka's version, set it to 2.8.0"
+const oldProduce = "message formats older than Kafka 0.11 are not supported; if the client has a setting for Kafka's version, set it to 2.8.0"
 
 func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 	switch {
@@ -145,7 +145,7 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	return b
 }
 
-var errNoCapacity = errors.New("the node had no room for the batch in time; it is not stored")
+var errNoCapacity = errors.New("timed out waiting for memory or for the partition's queue; the batch is not stored")
 
 // convert builds the batch to store. It reserves charge bytes of the broker's memory budget.
 func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
@@ -224,9 +224,9 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 			})
 		}
 	case partition.CodeGap:
-		d.refuse(r, kerr.OutOfOrderSequenceNumber, "the batch does not continue the last one of its producer")
+		d.refuse(r, kerr.OutOfOrderSequenceNumber, "the batch's sequence number does not follow the producer's previous batch")
 	case partition.CodeFenced:
-		d.refuse(r, kerr.InvalidProducerEpoch, "the producer has sent in a later epoch")
+		d.refuse(r, kerr.InvalidProducerEpoch, "the producer is fenced by a later epoch")
 	default:
 		d.response.ErrorCode = r.code(reply.Code)
 	}

@@ -104,7 +104,7 @@ func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
 		r.hangUp(errors.New("a connection signs in once, before its other requests"))
 	case q.Mechanism != mechanism:
 		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
-		r.hangUp(fmt.Errorf("the mechanism %.20q is not served: set sasl.mechanism=PLAIN in the client", q.Mechanism))
+		r.hangUp(fmt.Errorf("the mechanism %.20q is not supported: set sasl.mechanism=PLAIN in the client", q.Mechanism))
 	case q.Version == 0:
 		l.step = stepBareToken
 	default:
@@ -119,13 +119,13 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	}
 	parts := strings.SplitN(string(q.SASLAuthBytes), "\x00", 3)
 	if len(parts) != 3 || parts[0] != "" && parts[0] != parts[1] {
-		return refuseLogin(r, kerr.SaslAuthenticationFailed, "PLAIN wants a user name and a password, and no other authorization id")
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, "PLAIN requires a user name and a password, and no other authorization id")
 	}
 	who, no := authenticate(r, parts[1], parts[2])
 	switch {
 	case no.Code != galgo.CodeOK: // clients treat every SASL error as fatal, but reconnect after a close
 		r.outcome = no.Code
-		r.hangUp(errors.New("the login cannot be checked now: there are too many, or this node hears no majority"))
+		r.hangUp(errors.New("the login cannot be checked now: too many logins are in progress, or this node has no quorum"))
 		return nil
 	case no.Cause == galgo.CodePersonalAccessTokenExpired:
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, "the access token has expired: give the client a new one")

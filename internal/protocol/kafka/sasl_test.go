@@ -114,7 +114,7 @@ func TestRightsOfAWriter(t *testing.T) {
 	}
 	c := n.Dial()
 	if plainLogin(c, "\x00writer\x00secret"); !isServed(c) {
-		t.Fatal("not served")
+		t.Fatal("not supported")
 	}
 	n.Do("PUT /users/writer/password", `{"current_password":"secret","new_password":"other"}`).Want(204)
 	if isServed(c) {

@@ -113,7 +113,7 @@ func (c *Certificate) selfSign() error {
 	if c.source.Exposed {
 		level = slog.LevelWarn
 	}
-	c.log.Log(context.Background(), level, "the certificate is signed by itself and made anew at each start: for development; clients cannot tell this server from another", certificateAttrs(c.setting, c.source.CertFile, pair.Leaf)...)
+	c.log.Log(context.Background(), level, "using a self-signed certificate that changes at each start: clients cannot verify this server, so use it only for development", certificateAttrs(c.setting, c.source.CertFile, pair.Leaf)...)
 	return nil
 }
 

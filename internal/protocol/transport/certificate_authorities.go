@@ -20,7 +20,7 @@ func OpenAuthorities(setting, file string, log *slog.Logger) (_ *Authorities, er
 	if file == "" {
 		a.current, err = x509.SystemCertPool()
 		if err != nil {
-			return nil, fmt.Errorf("%s is not set, and the authorities of the system cannot be read: %w", setting, err)
+			return nil, fmt.Errorf("%s is not set, and the system's CA certificates cannot be read: %w", setting, err)
 		}
 		return a, nil
 	}
@@ -45,7 +45,7 @@ func (a *Authorities) readPool() (*x509.CertPool, []*x509.Certificate, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, nil, fmt.Errorf("%s holds no certificate in PEM", a.files[0])
+		return nil, nil, fmt.Errorf("%s contains no PEM certificate", a.files[0])
 	}
 	return pool, all, nil
 }

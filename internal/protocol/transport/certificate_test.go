@@ -101,7 +101,7 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	complaints := func() int { return strings.Count(log.String(), "cannot be used") }
+	complaints := func() int { return strings.Count(log.String(), "is unusable") }
 	if !bytes.Equal(shown(t, c), first) {
 		t.Fatal("not the certificate of the file")
 	}
@@ -193,7 +193,7 @@ func TestAuthorities(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(checkInterval)
-		if a.Current() != before || !strings.Contains(log.String(), "cannot be used") {
+		if a.Current() != before || !strings.Contains(log.String(), "is unusable") {
 			t.Errorf("an empty file is used, or not told\n%s", &log)
 		}
 	})

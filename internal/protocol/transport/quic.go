@@ -23,7 +23,7 @@ const (
 // server's own request timeouts are much shorter.
 const noReplyMax = time.Minute
 
-var errNoReply = errors.New("transport: a request on a QUIC stream got no answer")
+var errNoReply = errors.New("transport: a request on a QUIC stream got no response")
 
 // quicServerConn is the server's end of a QUIC connection. Each stream carries one request and its
 // response. The server accepts the next stream only after it has written the previous response.

@@ -53,4 +53,4 @@ type Incoming interface {
 }
 
 // errLonger means that a WebSocket message or QUIC stream continues after its frame.
-var errLonger = errors.New("transport: more bytes than the frame has")
+var errLonger = errors.New("transport: the message continues after its frame")

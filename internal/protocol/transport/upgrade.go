@@ -69,11 +69,11 @@ func acceptWebSocket(ctx context.Context, conn net.Conn, checks []func(*http.Req
 
 func readUpgrade(in *bufio.Reader) (*http.Request, error) {
 	if first, err := in.Peek(dialectSize); err == nil && !isHTTP(first) {
-		return nil, &WrongProtocolError{DescribeProtocol(first), "this port wants an HTTP request that asks for WebSocket; clients for TCP have another port"}
+		return nil, &WrongProtocolError{DescribeProtocol(first), "this port expects a WebSocket upgrade request; TCP clients use tcp.address"}
 	}
 	request, err := http.ReadRequest(in)
 	if err != nil {
-		return nil, fmt.Errorf("request to upgrade: %w", err)
+		return nil, fmt.Errorf("WebSocket upgrade request: %w", err)
 	}
 	return request, nil
 }

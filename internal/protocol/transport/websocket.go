@@ -26,7 +26,7 @@ const (
 // closeFrame is the server's close frame, with code 1001 (going away).
 var closeFrame = []byte{0x88, 2, 0x03, 0xe9}
 
-var errText = errors.New("transport: a WebSocket message of text, want binary")
+var errText = errors.New("transport: got a WebSocket text message, want binary")
 
 // webSocketConn is a WebSocket connection. Each binary message is one frame.
 type webSocketConn struct {

@@ -52,7 +52,7 @@ func DescribeProtocol(first []byte) string {
 	case len(first) == 0:
 		return "nothing"
 	}
-	return "something that begins with the bytes " + hex.EncodeToString(first[:min(len(first), dialectSize)])
+	return "unknown data that begins with the bytes " + hex.EncodeToString(first[:min(len(first), dialectSize)])
 }
 
 // explainTLSError turns a handshake error into a WrongProtocolError if the peer did not use TLS at
@@ -62,5 +62,5 @@ func explainTLSError(err error) error {
 	if !ok || record.Conn == nil { // Conn is nil if the peer did start a handshake
 		return err
 	}
-	return &WrongProtocolError{DescribeProtocol(record.RecordHeader[:]), "this port wants TLS: turn it on in the client"}
+	return &WrongProtocolError{DescribeProtocol(record.RecordHeader[:]), "this port requires TLS: turn it on in the client"}
 }

@@ -15,10 +15,10 @@ func TestSpoken(t *testing.T) {
 		"GET / HTTP/1.1":            "an HTTP request",
 		"PRI * HTTP/2.0":            "an HTTP request",
 		"\x16\x03\x01\x02\x00\x01":  "a TLS handshake",
-		"\x16\x03\x09\x02":          "something that begins with the bytes 16030902",
-		"secret":                    "something that begins with the bytes 73656372",
-		"\x00\x00\x00\x00\x00\x00a": "something that begins with the bytes 00000000",
-		"ab":                        "something that begins with the bytes 6162",
+		"\x16\x03\x09\x02":          "unknown data that begins with the bytes 16030902",
+		"secret":                    "unknown data that begins with the bytes 73656372",
+		"\x00\x00\x00\x00\x00\x00a": "unknown data that begins with the bytes 00000000",
+		"ab":                        "unknown data that begins with the bytes 6162",
 		"":                          "nothing",
 	} {
 		if got := DescribeProtocol([]byte(first)); got != want {
@@ -39,10 +39,10 @@ func TestForeignPeersAreToldApart(t *testing.T) {
 		said     string
 		spoke    string // empty: the peer is not foreign
 	}{
-		"a request at a port for TLS":    {func(l net.Listener) Listener { return ListenTCP(l, config) }, "\x04\x00\x00\x00\x01\x00\x00\x00", "something that begins with the bytes 04000000"},
+		"a request at a port for TLS":    {func(l net.Listener) Listener { return ListenTCP(l, config) }, "\x04\x00\x00\x00\x01\x00\x00\x00", "unknown data that begins with the bytes 04000000"},
 		"HTTP at a port for TLS":         {func(l net.Listener) Listener { return ListenTCP(l, config) }, "GET / HTTP/1.1\r\n\r\n", "an HTTP request"},
 		"a handshake that ends early":    {func(l net.Listener) Listener { return ListenTCP(l, config) }, "\x16\x03\x01\x02\x00", ""},
-		"a request at one for WebSocket": {func(l net.Listener) Listener { return ListenWebSocket(l, nil, 1<<20) }, "\x04\x00\x00\x00\x01\x00\x00\x00", "something that begins with the bytes 04000000"},
+		"a request at one for WebSocket": {func(l net.Listener) Listener { return ListenWebSocket(l, nil, 1<<20) }, "\x04\x00\x00\x00\x01\x00\x00\x00", "unknown data that begins with the bytes 04000000"},
 		"TLS at one for plain WebSocket": {func(l net.Listener) Listener { return ListenWebSocket(l, nil, 1<<20) }, "\x16\x03\x01\x02\x00", "a TLS handshake"},
 		"half a request to upgrade":      {func(l net.Listener) Listener { return ListenWebSocket(l, nil, 1<<20) }, "GET / HTTP/1.1\r\n", ""},
 	} {

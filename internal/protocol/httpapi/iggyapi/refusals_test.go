@@ -106,7 +106,7 @@ func TestRefusalsNameTheFault(t *testing.T) {
 		{"GET " + messages + "?consumer_kind=consumer_group", "", `"field":"consumer_kind"`},
 		{"POST " + messages + "?ack=all", toFirst("a"), `"field":"ack"`},
 		{"POST " + messages, `{"messages":[]}`, `"id":4009`},
-		{"POST " + messages, toFirst("a") + toFirst("b"), "goes on"},
+		{"POST " + messages, toFirst("a") + toFirst("b"), "data after"},
 		{"POST " + messages, sendBody("partition_id", "1", "a"), `"field":"partitioning"`},
 		{"POST " + messages, sendBody("messages_key", long, "a"), "256 bytes"},
 	} {

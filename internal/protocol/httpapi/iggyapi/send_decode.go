@@ -52,7 +52,7 @@ func (s *sendDecoder) decode(body []byte) error {
 	case err != nil:
 		return badSend("", "the body", err)
 	case s.json.Skip() != io.EOF:
-		return httpapi.Invalid("", "the body goes on after its JSON object")
+		return httpapi.Invalid("", "the body has data after its JSON object")
 	case s.count == 0:
 		return refuseField("messages", galgo.CodeInvalidMessagesCount, "the body has no messages")
 	}

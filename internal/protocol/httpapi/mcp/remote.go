@@ -106,7 +106,7 @@ func (r *Remote) recognise(ctx context.Context, l *link) error {
 	document, err := r.doAt(ctx, l, call{target: "/v1/openapi.json"})
 	var info struct{ Title string }
 	if err == nil && (json.Unmarshal(document["info"], &info) != nil || !strings.HasPrefix(info.Title, "galgo")) {
-		return errors.New("another program answers")
+		return errors.New("another program listens there")
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (r *Remote) doAt(ctx context.Context, l *link, c call) (object, error) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, responseMax+1))
 	if err != nil {
-		return nil, fmt.Errorf("the answer of %s broke off: %w", l.url, err)
+		return nil, fmt.Errorf("the response from %s ended early: %w", l.url, err)
 	}
 	return decodeResponse(response.StatusCode, body)
 }

@@ -30,13 +30,13 @@ func decodeResponse(status int, body []byte) (response object, _ error) {
 	refusal := &httpapi.Error{Status: status}
 	switch {
 	case len(body) > responseMax:
-		return nil, fmt.Errorf("the answer is longer than %d MiB; ask for less, or use the HTTP API", responseMax>>20)
+		return nil, fmt.Errorf("the response is longer than %d MiB; request less, or use the HTTP API", responseMax>>20)
 	case status == http.StatusOK && json.Unmarshal(body, &response) == nil:
 		return response, nil
 	case json.Unmarshal(body, refusal) == nil && refusal.Reason != "":
 		return nil, refusal
 	}
-	return nil, fmt.Errorf("the answer has status %d and is not galgo's; check the address, and any proxy on the way", status)
+	return nil, fmt.Errorf("the response has status %d and does not come from galgo; check the address, and any proxy on the way", status)
 }
 
 // encode writes <, > and & as they are.

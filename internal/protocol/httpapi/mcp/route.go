@@ -111,7 +111,7 @@ func recovering(next sdk.MethodHandler) sdk.MethodHandler {
 	return func(ctx context.Context, method string, request sdk.Request) (_ sdk.Result, err error) {
 		defer func() {
 			if p := recover(); p != nil {
-				err = errors.New("a fault of the server; look at its log")
+				err = errors.New("internal server error; see the server's log")
 				ctx.Value(caller{}).(*httpapi.Request).Server.Log.Error("a method of /mcp panicked", "method", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			}
 		}()

@@ -13,28 +13,28 @@ type advice struct {
 	prefixes []string
 }
 
-const limitAdvice = "look the limit up by its name in docs/limits.md, which says how to free or raise it"
+const limitAdvice = "look up the limit by its name in docs/limits.md, which says how to free or raise it"
 
 var advices = []advice{
 	{limitAdvice, false, []string{"a limit is nearly reached", "a limit was reached"}},
-	{"make room on the disk, or check the device; the node goes on by itself", true,
+	{"free disk space, or check the device; the node recovers by itself", true,
 		[]string{"checkpoint failed", "segment not written", "the log takes nothing", "the superblock was not written"}},
-	{"stored data may be damaged: stop this node and run galgo verify on its directory", true,
+	{"stored data may be corrupt: stop this node and run galgo verify on its directory", true,
 		[]string{"poll could not be read", "a peer asked for an op that cannot be read"}},
-	{"galgo cluster status tells whether all is mended; check disk and memory of the node", false,
+	{"galgo cluster status shows whether everything is repaired; check the node's disk and memory", false,
 		[]string{"damage found", "damage mended", "a damaged file was not written", "another replica has other messages"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability memory"}},
-	{"if the node is not healthy again, look at its process and at the network to it", false,
+	{"if the node does not recover, check its process and the network to it", false,
 		[]string{"a node is gone", "no connection to a node", "connection of a peer ended"}},
-	{"compare cluster.name, the roster, the shared secret and the certificates of both nodes", false, []string{"a connection between nodes is refused"}},
+	{"compare cluster.name, cluster.nodes, the shared secret and the certificates of both nodes", false, []string{"a connection between nodes is refused"}},
 	{"nothing, if a node was restarted or stepped down; otherwise check the network and the disks for pauses", false,
 		[]string{"a view has", "this node gives up", "a partition group goes back", "more changes of views"}},
-	{"nothing: this node catches up with the others", false,
+	{"nothing: this node is catching up with the others", false,
 		[]string{"ops of the log are missing here", "the missing ops have come", "a checkpoint is taken from", "the transfer of a checkpoint"}},
 	{"raise limits.connections and the limit of open files, or find the client that keeps so many: galgo client list", false,
 		[]string{"connection refused: limits.connections", "fewer connections than configured"}},
 	{"check the port, the TLS settings and the credentials of the client at this address", false,
-		[]string{"connection closed: the TLS or WebSocket handshake failed", "connection closed: the peer is no client", "session refused or ended"}},
+		[]string{"connection closed: the TLS or WebSocket handshake failed", "connection closed: the peer does not use Iggy's protocol", "session refused or ended"}},
 	{"before other machines can reach this server: galgo user password", false, []string{"root user made with the well-known"}},
 	{"check the time service", false, []string{"the clock"}},
 }
@@ -49,7 +49,7 @@ func adviceOn(w *logging.Warning) advice {
 	}
 	for detail := range strings.FieldsSeq(w.Details) {
 		if setting, ok := strings.CutPrefix(detail, "setting="); ok {
-			return advice{next: "look at the setting " + setting}
+			return advice{next: "check the setting " + setting}
 		}
 	}
 	return advice{next: "read the log of this node around this time; galgo snapshot fetches it"}

@@ -165,7 +165,7 @@ func createTopic(r *request) error {
 	for _, key := range slices.Sorted(maps.Keys(in.Options)) {
 		var value string
 		if json.Unmarshal(in.Options[key], &value) != nil {
-			return httpapi.Invalid("options", "the value of option %.60q is no string", key).Advise("put it in quotes")
+			return httpapi.Invalid("options", "the value of option %.60q is not a string", key).Advise("put it in quotes")
 		}
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
 	}

@@ -73,7 +73,7 @@ func (s *sending) decodeAll() error {
 	const want = `want {"messages": [{"text": "hello"}]}`
 	members, err := s.parser.ObjIter()
 	if err != nil {
-		return httpapi.Invalid("", "the body is no object, %s", want).Advise(toPayloads)
+		return httpapi.Invalid("", "the body is not an object, %s", want).Advise(toPayloads)
 	}
 	for err == nil && members.Next() {
 		switch name := brief(members.Key()); name {
@@ -91,7 +91,7 @@ func (s *sending) decodeAll() error {
 func (s *sending) decodeList() error {
 	elements, err := s.parser.ArrIter()
 	if err != nil {
-		return httpapi.Invalid("messages", "messages is no array")
+		return httpapi.Invalid("messages", "messages is not an array")
 	}
 	for elements.Next() {
 		if err := s.decodeMessage(); err != nil {
@@ -108,7 +108,7 @@ type given struct{ payloads, headers, keys, partitions int }
 func (s *sending) decodeMessage() error {
 	members, err := s.parser.ObjIter()
 	if err != nil {
-		return httpapi.Invalid("", `a message is no object such as {"text": "hello"}`).Advise(toPayloads)
+		return httpapi.Invalid("", `a message is not an object such as {"text": "hello"}`).Advise(toPayloads)
 	}
 	m, n := outgoing{id: randomID()}, given{}
 	for members.Next() {
@@ -139,7 +139,7 @@ func (s *sending) addKeyed(m outgoing) error {
 	if start := len(s.arena); m.key != nil {
 		s.arena = record.AppendKeyed(s.arena, m.headers, m.key)
 		if len(s.arena)-start == len(m.headers) && len(m.key) > galgo.KeyMax {
-			return httpapi.Invalid("key", "the headers have no room for a key of %d bytes", len(m.key))
+			return httpapi.Invalid("key", "the headers leave no space for a key of %d bytes", len(m.key))
 		}
 		m.headers = s.arena[start:]
 		if m.to.Kind == 0 {

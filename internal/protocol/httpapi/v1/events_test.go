@@ -76,7 +76,7 @@ func TestEventsEndWithRightsLoginAndServer(t *testing.T) {
 	rights.want("end", "unauthorized").want("closed", "")
 	server.want("message", "secret")
 	n.Stop()
-	server.want("end", "the server stops").want("closed", "")
+	server.want("end", "the server is stopping").want("closed", "")
 }
 
 func TestEventsMissNothingBesideProducers(t *testing.T) {

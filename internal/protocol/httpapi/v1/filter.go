@@ -40,7 +40,7 @@ func (r *request) pairs(name, form string) (all []pair) {
 func (r *request) filter() *filter {
 	text := r.query.Get("contains")
 	if n := utf8.RuneCountInString(text); n > containsMax {
-		r.refuse("contains", "contains has %d letters, want at most %d", n, containsMax)
+		r.refuse("contains", "contains has %d characters, want at most %d", n, containsMax)
 	}
 	f := filter{appendFolded(nil, []byte(text)), r.pairs("field", "PATH=VALUE, such as customer.id=7"), r.pairs("header", "KEY=VALUE")}
 	return optional(f, len(f.contains)+len(f.fields)+len(f.headers) > 0)

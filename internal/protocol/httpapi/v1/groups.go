@@ -266,10 +266,10 @@ func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
 	case galgo.CodeTransientNotCommitted:
 		e.Advise("seek again")
 	case galgo.CodeInvalidOffset:
-		e = httpapi.Refuse(http.StatusConflict, "topic %q was purged during the seek, or it or group %q was made anew", r.path.Topic, r.path.Group)
-		e.CodeName, e.Next = "changed_meanwhile", "look at the group, and seek again"
+		e = httpapi.Refuse(http.StatusConflict, "topic %q was purged during the seek, or it or group %q was recreated", r.path.Topic, r.path.Group)
+		e.CodeName, e.Next = "changed_meanwhile", "check the group, and seek again"
 	case galgo.CodeConsumerGroupPartitionNotOwned:
-		e = httpapi.Refuse(http.StatusConflict, "group %q of topic %q has members, who would go on from where they are", r.path.Group, r.path.Topic)
+		e = httpapi.Refuse(http.StatusConflict, "group %q of topic %q has members, which would continue from their current offsets", r.path.Group, r.path.Topic)
 		e.CodeName, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
 	}
 	if len(made) > 0 {

@@ -67,7 +67,7 @@ func TestBadSendsNameTheirCauseAndStoreNothing(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"order":1}`:                          "/payloads",
 		`{}`:                                   "exactly one of",
-		`[]`:                                   "no object",
+		`[]`:                                   "not an object",
 		`{"text":"a"}{"text":"b"}`:             "--data-binary",
 		`{"text":"a","json":1}`:                "exactly one of",
 		`{"text":1}`:                           "want a string",

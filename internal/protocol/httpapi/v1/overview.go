@@ -112,20 +112,20 @@ func (o *overview) report(severity, code, reason, next string) {
 func (o *overview) checkCluster() {
 	c := &o.Cluster
 	if !c.Quorum {
-		o.report(severityError, "no_quorum", "this node has no majority or no leader: nothing can be sent or changed through it", "start the nodes that are down, and check the network between the nodes")
+		o.report(severityError, "no_quorum", "this node has no quorum or no leader: nothing can be sent or changed through it", "start the nodes that are down, and check the network between the nodes")
 	} else if c.Leaderless > 0 {
 		o.report(severityError, "partitions_leaderless", fmt.Sprint("partitions without a leader: ", c.Leaderless), "if it lasts more than seconds: galgo cluster status --groups --unwell")
 	}
 	for _, n := range c.Nodes {
 		if n.Status != statusNames[backend.NodeHealthy] {
-			o.report(severityWarning, "node_"+n.Status, fmt.Sprintf("node %q is %s", n.Name, n.Status), "look at its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
+			o.report(severityWarning, "node_"+n.Status, fmt.Sprintf("node %q is %s", n.Name, n.Status), "check its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
 		}
 	}
 	if waiting := c.Damage.Waiting; len(waiting) > 0 {
-		o.report(severityError, "damage_waiting", fmt.Sprint("damaged files or states of this node that are not mended: ", len(waiting)), "galgo cluster status names them, and what to do")
+		o.report(severityError, "damage_waiting", fmt.Sprint("corrupt files or states on this node that are not repaired: ", len(waiting)), "galgo cluster status names them, and what to do")
 	}
 	if c.Quorum && c.Behind > 0 {
-		o.report(severityWarning, "partitions_behind", fmt.Sprint("partitions in which this node catches up: ", c.Behind), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
+		o.report(severityWarning, "partitions_behind", fmt.Sprint("partitions in which this node is catching up: ", c.Behind), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
 	}
 }
 

@@ -40,7 +40,7 @@ func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 	p.limit = int(r.number("limit", pageDefault, 1, pageMax))
 	if cursor := r.query.Get("cursor"); cursor != "" {
 		if text, err := base64.RawURLEncoding.DecodeString(cursor); err != nil || json.Unmarshal(text, (*plainCursor)(&p.after)) != nil {
-			r.refuse("cursor", "the cursor is not that of a list")
+			r.refuse("cursor", "the cursor does not come from a listing")
 		}
 	}
 	if r.paramErr != nil {

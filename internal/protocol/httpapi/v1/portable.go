@@ -9,7 +9,7 @@ import (
 // digitsMax is the length up to which a number without an exponent always fits a float64.
 const digitsMax = 308
 
-var errHalfPair = errors.New(`has half a surrogate pair (\ud800 to \udfff), which UTF-8 cannot hold; cut texts between letters`)
+var errHalfPair = errors.New(`has half a surrogate pair (\ud800 to \udfff), which UTF-8 cannot hold; split texts only between characters`)
 
 // isPortable reports whether valid JSON has nothing that usual parsers refuse: deep nesting, a number beyond a float64, or half
 // a surrogate pair.

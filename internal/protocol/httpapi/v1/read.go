@@ -52,7 +52,7 @@ func (r *request) openReader(reading broker.Reading, cursor string) (reader *bro
 	reading.Topic, reading.Partition, reading.From = r.path, r.partition(), cmp.Or(from, reading.From)
 	reading.Marks, reading.Created = parseCursor(cursor)
 	if reading.Marks == nil && cursor != "" {
-		r.refuse("cursor", "the cursor is not one that a read or an event has given, or it is cut short")
+		r.refuse("cursor", "the cursor does not come from a read or an event, or it is truncated")
 	}
 	if r.paramErr != nil {
 		return nil, r.paramErr
@@ -68,7 +68,7 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 	code := r.Try(call)
 	switch code {
 	case galgo.CodeInvalidOffset:
-		return httpapi.Invalid("cursor", "the cursor is not of topic %q", r.PathValue("topic")).Advise("begin without a cursor")
+		return httpapi.Invalid("cursor", "the cursor does not belong to topic %q", r.PathValue("topic")).Advise("begin without a cursor")
 	case galgo.CodeTooManyPartitions:
 		return httpapi.Invalid("partition", "topic %q has more than %d partitions", r.PathValue("topic"), broker.ReaderPartitionsMax).Advise("read one partition at a time")
 	}

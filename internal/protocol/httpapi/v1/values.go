@@ -127,7 +127,7 @@ func appendField(b []byte, kind galgo.ValueKind, text []byte) ([]byte, error) {
 	case !ok && kind == galgo.KindRaw:
 		return b, fmt.Errorf("%.60q is not hexadecimal", string(text))
 	case !ok:
-		return b, fmt.Errorf("%.60q is no %v", string(text), kind)
+		return b, fmt.Errorf("%.60q is not a valid %v", string(text), kind)
 	case len(data) < galgo.ValueMin || len(data) > galgo.ValueMax:
 		return b, fmt.Errorf("a key or value has %d bytes, want %d to %d", len(data), galgo.ValueMin, galgo.ValueMax)
 	}

@@ -115,14 +115,14 @@ func (m *Messages) check() (origin uint64, size int, err error) {
 			return 0, 0, err
 		}
 		if end, got := le.Uint32(m.index[i*indexSize+4:]), len(m.encoded)-len(rest)+n; uint64(end) != uint64(got) {
-			return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "message %d ends at byte %d, by the index at %d", i, got, end)
+			return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "message %d ends at byte %d, but the index says %d", i, got, end)
 		}
 		origin = min(origin, le.Uint64(rest[40:]))
 		size += n - m.g.messageHeaderSize() + batch.FrameHeaderSize + added
 		rest = rest[n:]
 	}
 	if len(rest) > 0 {
-		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "%d bytes behind message %d, the last one", len(rest), m.count-1)
+		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "%d bytes after the last message, %d", len(rest), m.count-1)
 	}
 	return origin, size, nil
 }

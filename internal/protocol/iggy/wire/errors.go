@@ -11,7 +11,7 @@ import (
 var (
 	// ErrHeader means that 256 bytes are not a valid header of the expected kind, so the sender has
 	// lost the framing. It carries CodeInvalidCommand.
-	ErrHeader = errors.New("wire: header is damaged")
+	ErrHeader = errors.New("wire: malformed header")
 )
 
 var (

@@ -27,7 +27,7 @@ func ParseReply(frame []byte) (ReplyHeader, []byte, error) {
 		return ReplyHeader{}, nil, err
 	}
 	if uint64(h.Size) > uint64(len(frame)) {
-		return ReplyHeader{}, nil, headerErrorf("frame size %d, %d bytes are there", h.Size, len(frame))
+		return ReplyHeader{}, nil, headerErrorf("frame size %d, but only %d bytes were received", h.Size, len(frame))
 	}
 	if h.Status != galgo.CodeOK {
 		return h, nil, serverError(h.Status, "denied")

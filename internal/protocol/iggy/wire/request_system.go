@@ -64,7 +64,7 @@ func DecodeGetSnapshotRequest(body []byte) (GetSnapshotRequest, error) {
 		kind := SnapshotType(t)
 		known := kind >= SnapshotFilesystem && kind <= SnapshotServerConfig || kind == SnapshotAll && len(types) == 1
 		if !known {
-			c.Fail("types", "unknown type "+strconv.Itoa(int(t))+", or all beside others")
+			c.Fail("types", "unknown type "+strconv.Itoa(int(t))+", or all combined with other types")
 		}
 		r.Types = append(r.Types, kind)
 	}

@@ -76,7 +76,7 @@ func (w *words) str(key string) string {
 	w.t.Helper()
 	s, ok := w.get(key).(string)
 	if !ok {
-		w.t.Fatalf("field %q is no string", key)
+		w.t.Fatalf("field %q is not a string", key)
 	}
 	return s
 }

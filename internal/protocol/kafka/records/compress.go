@@ -109,7 +109,7 @@ func (c Codec) decompress(b, packed []byte, limit int) (_ []byte, err error) {
 		b, err = unzstd(b, packed, limit)
 	}
 	if err != nil && !errors.Is(err, ErrTooLarge) {
-		err = invalid("its records do not open with %s: %v", codecNames[c], err)
+		err = invalid("its records cannot be decompressed with %s: %v", codecNames[c], err)
 	}
 	return b, err
 }

@@ -74,7 +74,7 @@ func (d *Decoder) measureRecord(r *produced, index int32) error {
 	}
 	switch {
 	case r.headers.bad:
-		return invalid("record %d is malformed, or has another offset delta", index)
+		return invalid("record %d is malformed, or has a wrong offset delta", index)
 	case size > headersMax:
 		return fmt.Errorf("%w: key and headers of record %d take more than %d bytes; move some into the value", ErrTooLarge, index, headersMax)
 	case r.time >= timeMin && r.time <= timeMax:

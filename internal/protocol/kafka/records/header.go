@@ -11,10 +11,10 @@ import (
 
 // Each error of this package wraps one of these.
 var (
-	ErrCorrupt  = errors.New("the batch was damaged on its way")
+	ErrCorrupt  = errors.New("the batch was corrupted in transit")
 	ErrInvalid  = errors.New("the batch is not valid")
 	ErrTooLarge = errors.New("the batch is too large")
-	ErrTime     = errors.New("the batch has a time that the topic does not take")
+	ErrTime     = errors.New("the batch has a timestamp outside the topic's limits")
 )
 
 func invalid(format string, args ...any) error {
@@ -80,9 +80,9 @@ func (b *Bounds) check(r *produced, index int32, codec Codec) error {
 		return invalid("record %d has %d bytes, and max.decompressed.message.bytes of the topic is %d", index, r.size, b.Size)
 	case !b.Timed || r.time == noTime:
 	case r.time < b.Earliest:
-		return fmt.Errorf("%w: record %d has %d ms, and message.timestamp.before.max.ms allows none before %d", ErrTime, index, r.time, b.Earliest)
+		return fmt.Errorf("%w: record %d has the timestamp %d, and message.timestamp.before.max.ms allows none before %d", ErrTime, index, r.time, b.Earliest)
 	case r.time > b.Latest:
-		return fmt.Errorf("%w: record %d has %d ms, and message.timestamp.after.max.ms allows none after %d", ErrTime, index, r.time, b.Latest)
+		return fmt.Errorf("%w: record %d has the timestamp %d, and message.timestamp.after.max.ms allows none after %d", ErrTime, index, r.time, b.Latest)
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func Parse(b []byte) (Produced, error) {
 	case length != int64(len(b)):
 		return p, invalid("it claims %d of %d bytes, want exactly one batch", length, len(b))
 	case be.Uint32(b[atCRC:]) != crc32.Checksum(b[atAttributes:], castagnoli):
-		return p, fmt.Errorf("%w: its checksum does not fit", ErrCorrupt)
+		return p, fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
 	case p.Count < 1 || last != p.Count-1:
 		return p, invalid("it has %d records, and %d as its last offset delta", p.Count, last)
 	case attributes&transactionBits != 0:
