@@ -12,8 +12,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// bootstrap creates the root user at the first start. At every start it brings the replicated
-// settings in line with the configuration. Both are operations of the log. A new node or cluster
+// bootstrap creates the root user at the first start, and at every start updates the replicated
+// settings from the configuration. Both are operations of the metadata log. A new node or cluster
 // raises its level first, so that no client sees the lower one.
 func (n *Node) bootstrap(ctx context.Context) error {
 	settings := metadata.Settings{ClientsMax: uint32(n.cfg.Metadata.ClientsTableMax), TokensMax: uint32(n.cfg.Tokens.MaxPerUser)}
@@ -21,14 +21,15 @@ func (n *Node) bootstrap(ctx context.Context) error {
 		return err
 	}
 	if n.cluster != nil {
-		return n.bootstrapTogether(ctx, settings)
+		return n.bootstrapCluster(ctx, settings)
 	}
 	if !n.engine.View().Bootstrapped() {
 		n.raiseLevel(ctx)
 	}
 	for {
-		// A log on a full disk keeps the first operation, and refuses those behind it.
-		if err := n.bootstrapAlone(ctx, settings); !retriable(err) {
+		// On a full disk the log queues the first operation and refuses later ones, so they are
+		// retried.
+		if err := n.bootstrapSingle(ctx, settings); !retriable(err) {
 			return err
 		}
 		select {
@@ -39,7 +40,7 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	}
 }
 
-func (n *Node) bootstrapAlone(ctx context.Context, settings metadata.Settings) error {
+func (n *Node) bootstrapSingle(ctx context.Context, settings metadata.Settings) error {
 	if !n.engine.View().Bootstrapped() {
 		return n.makeRoot(ctx, settings)
 	}
@@ -49,9 +50,9 @@ func (n *Node) bootstrapAlone(ctx context.Context, settings metadata.Settings) e
 	return n.detachLostSessions(ctx)
 }
 
-// detachLostSessions ends the connections of the node's last life in the log. Otherwise a
-// consumer-group member that is no longer connected would keep its partitions from others. It is
-// for a single node; in a cluster the leader of the metadata does that.
+// detachLostSessions records that the connections from before the restart are closed. Otherwise a
+// disconnected member of a consumer group would keep its partitions. Only a single node calls it:
+// in a cluster the primary of the metadata does this.
 func (n *Node) detachLostSessions(ctx context.Context) error {
 	for {
 		d, any := n.engine.View().DepartureOf(0, 0)
@@ -75,9 +76,9 @@ func (n *Node) configure(ctx context.Context, settings metadata.Settings) error 
 	return n.runOperation(ctx, schema.OperationConfigure, body)
 }
 
-// bootstrapTogether waits until the cluster has its root user, which the leader creates. It does
-// not wait for the settings, so that a node that comes back serves even without a leader.
-func (n *Node) bootstrapTogether(ctx context.Context, settings metadata.Settings) error {
+// bootstrapCluster waits until the primary has created the root user. It does not wait for the
+// settings, so that a restarted node serves clients even while there is no primary.
+func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings) error {
 	again := time.NewTicker(bootstrapRetry)
 	defer again.Stop()
 	for !n.engine.View().Bootstrapped() {
@@ -94,13 +95,13 @@ func (n *Node) bootstrapTogether(ctx context.Context, settings metadata.Settings
 		}
 	}
 	n.warnOfOtherRoot()
-	n.cluster.running.Go(func() { n.configureTogether(ctx, settings) })
+	n.cluster.running.Go(func() { n.configureCluster(ctx, settings) })
 	return nil
 }
 
-// configureTogether brings the settings of the cluster in line with the configuration, as soon as
-// there is a leader.
-func (n *Node) configureTogether(ctx context.Context, settings metadata.Settings) {
+// configureCluster updates the replicated settings from the configuration as soon as there is a
+// primary.
+func (n *Node) configureCluster(ctx context.Context, settings metadata.Settings) {
 	again := time.NewTicker(bootstrapRetry)
 	defer again.Stop()
 	for {
@@ -120,7 +121,7 @@ func (n *Node) configureTogether(ctx context.Context, settings metadata.Settings
 	}
 }
 
-// bootstrapRetry is the pause between attempts at an operation that cannot be decided yet.
+// bootstrapRetry is the backoff between attempts of an operation that cannot be committed yet.
 const bootstrapRetry = 20 * time.Millisecond
 
 func retriable(err error) bool {
@@ -134,8 +135,8 @@ type rootUser struct {
 	generated  bool // the password was generated, and the log shows it
 }
 
-// makeRoot creates the root user. Each attempt uses the same name and password, as the outcome of
-// an earlier one may be open and a generated password is logged only once.
+// makeRoot creates the root user. Every attempt uses the same name and password, because an earlier
+// attempt may have an unknown outcome and a generated password is logged only once.
 func (n *Node) makeRoot(ctx context.Context, settings metadata.Settings) error {
 	if n.root == nil {
 		name, password, generated := n.rootCredentials()
@@ -167,8 +168,8 @@ func (n *Node) warnOfOtherRoot() {
 	}
 }
 
-// generatedMark begins the only log message that holds a secret. Diagnostic snapshots leave such
-// lines out.
+// generatedMark is the prefix of the only log message that contains a secret. Diagnostic snapshots
+// omit such lines.
 const generatedMark = "root user made: name"
 
 // rootCredentials chooses the first password: see the decision on root credentials in
@@ -184,7 +185,7 @@ func (n *Node) rootCredentials() (name, password string, generated bool) {
 		return auth.WellKnown, auth.WellKnown, false
 	}
 	password = rand.Text()
-	// The password is in the text, as the log masks attributes with secrets.
+	// The password is part of the message, because the logger masks attributes that hold secrets.
 	n.log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
 	return auth.WellKnown, password, true
 }

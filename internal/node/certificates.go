@@ -10,11 +10,12 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// certificateInterval is how often the files of certificates are checked without a handshake.
+// certificateInterval is how often certificate files are checked when no handshake does it.
 const certificateInterval = time.Minute
 
-// certificateWatch checks the certificates and authorities of a node. Connections may stay for
-// months, and without it nobody would learn that the next one will fail.
+// certificateWatch checks the certificates and CA bundles of a node periodically. Connections can
+// last for months, so without it an expired certificate would go unnoticed until the next handshake
+// fails.
 type certificateWatch struct {
 	mu     sync.Mutex
 	checks []func()
@@ -51,7 +52,7 @@ func (n *Node) openCertificate(source transport.CertificateSource) (*transport.C
 	return c, err
 }
 
-// linkTLS returns what secures the links to other nodes; nil if TLS is off.
+// linkTLS returns the TLS configuration for connections to other nodes, or nil if TLS is off.
 func (n *Node) linkTLS() (*peer.TLS, error) {
 	t := n.cfg.Cluster.TLS
 	if !t.Enabled {

@@ -21,10 +21,10 @@ import (
 )
 
 // issue replaces a file by a new key with a certificate for *.nodes.test, which is its own authority.
-func issue(t *testing.T, file string, life time.Duration) {
+func issue(t *testing.T, file string, boot time.Duration) {
 	t.Helper()
 	public, key, _ := ed25519.GenerateKey(rand.Reader)
-	c := &x509.Certificate{DNSNames: []string{"*.nodes.test"}, NotBefore: time.Now(), NotAfter: time.Now().Add(life)}
+	c := &x509.Certificate{DNSNames: []string{"*.nodes.test"}, NotBefore: time.Now(), NotAfter: time.Now().Add(boot)}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...)

@@ -7,29 +7,30 @@ import (
 )
 
 const (
-	// clockTolerance is by how much two clocks may differ before the log tells of it.
+	// clockTolerance is how far two clocks may differ before a warning is logged.
 	clockTolerance = 5 * time.Second
-	// clockSettle is how long the wall clock has to run without a jump until anything is deleted by
-	// it. After a boot, a time service has set it by then.
+	// clockSettle is how long the wall clock must run without a jump before anything is deleted by
+	// time. After a boot, NTP has corrected the clock by then.
 	clockSettle = 10 * time.Minute
 )
 
 // clockWatch compares the wall clock with the monotonic clock and with the clocks of other nodes,
 // for the jobs that delete by time. docs/decisions/0024 has the reasons.
 //
-// It keeps a clock as its origin: its reading less the uptime, in µs. That changes only by a jump.
+// It represents a clock by its origin: its reading minus the uptime, in µs. The origin changes
+// only when the clock jumps.
 type clockWatch struct {
 	log    *slog.Logger
 	wall   func() uint64 // µs since the Unix epoch
 	uptime func() uint64 // µs, monotonic
 
-	mu       sync.Mutex
-	origin   int64            // of the wall clock, as last read
-	jumped   uint64           // uptime at which the last jump was seen; 0: none was
-	settled  bool             // the wall clock has once run for clockSettle without a jump
-	believed int64            // its origin then
-	peers    map[string]int64 // origins by name, as last heard
-	differs  map[string]bool  // the log has told that the clock of this peer differs
+	mu      sync.Mutex
+	origin  int64            // The origin of the wall clock at the last reading.
+	jumped  uint64           // The uptime at the last jump, or 0.
+	settled bool             // The wall clock has once run for clockSettle without a jump.
+	trusted int64            // The origin when the clock first settled.
+	peers   map[string]int64 // The last known origins of the other nodes' clocks, by name.
+	differs map[string]bool  // The peers whose clock skew has been logged.
 }
 
 func newClockWatch(log *slog.Logger, wall func() uint64) *clockWatch {
@@ -40,8 +41,8 @@ func newClockWatch(log *slog.Logger, wall func() uint64) *clockWatch {
 	}
 }
 
-// read reads both clocks and notices a jump. steady says that there was no jump or start for
-// clockSettle. The caller holds the lock.
+// read reads both clocks and detects a jump. steady is true if neither a jump nor the start was
+// within clockSettle. The caller holds the lock.
 func (w *clockWatch) read() (uptime int64, steady bool) {
 	up := w.uptime()
 	origin := int64(w.wall()) - int64(up)
@@ -53,19 +54,19 @@ func (w *clockWatch) read() (uptime int64, steady bool) {
 	w.origin = origin
 	steady = up-w.jumped >= uint64(clockSettle.Microseconds())
 	if steady && !w.settled {
-		w.settled, w.believed = true, origin
+		w.settled, w.trusted = true, origin
 	}
 	return int64(up), steady
 }
 
-// apart returns by how much one origin is ahead of another, and whether that is worth telling.
+// apart returns how far one origin is ahead of another, and whether that exceeds clockTolerance.
 func apart(from, to int64) (by time.Duration, far bool) {
 	by = time.UnixMicro(to).Sub(time.UnixMicro(from))
 	return by.Round(time.Second), by.Abs() > clockTolerance
 }
 
-// heard takes a reading of the clock of another node.
-func (w *clockWatch) heard(name string, clock uint64) {
+// recordPeer records a reading of the clock of another node.
+func (w *clockWatch) recordPeer(name string, clock uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	uptime, _ := w.read()
@@ -87,7 +88,7 @@ func (w *clockWatch) earliest() uint64 {
 	if !w.settled {
 		return 0
 	}
-	return uint64(max(0, min(w.believed, w.leastOrigin())+uptime))
+	return uint64(max(0, min(w.trusted, w.leastOrigin())+uptime))
 }
 
 func (w *clockWatch) leastOrigin() int64 {
@@ -98,8 +99,8 @@ func (w *clockWatch) leastOrigin() int64 {
 	return origin
 }
 
-// reached reports whether a time has come, on all nodes. It waits out a jump, and a start if the time
-// was over by then.
+// reached reports whether a time has passed on all nodes. It returns false for clockSettle after a
+// jump, and also after the start if the time had passed before the start.
 func (w *clockWatch) reached(at uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

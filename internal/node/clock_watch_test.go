@@ -75,8 +75,8 @@ func TestClockThatIsWrongAtTheStart(t *testing.T) {
 
 func TestClockThatIsAheadOfAPeer(t *testing.T) {
 	watching(t, 24*time.Hour, func(c *settable) {
-		c.heard("b", fromNow(0))
-		c.heard("b", fromNow(0))
+		c.recordPeer("b", fromNow(0))
+		c.recordPeer("b", fromNow(0))
 		time.Sleep(clockSettle)
 		c.want(fromNow(0), false)
 		c.wantTold("node=b")

@@ -6,8 +6,9 @@ import (
 	"galgo/internal/shard"
 )
 
-// newClocks returns the clocks of this machine. What CLOCK_BOOTTIME has beyond the monotonic clock, the
-// time of a suspension, the wall clock has too, and Go reads that without a system call.
+// newClocks returns the clocks of this machine. The monotonic clock stops while the machine is
+// suspended. The wall clock shows that time as CLOCK_BOOTTIME does, and Go reads it without a
+// system call.
 func newClocks() shard.Clocks {
 	start := time.Now()
 	return func() (wall, monotonic int64) {

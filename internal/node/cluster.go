@@ -22,23 +22,23 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Refusals of a node among others.
+// These errors keep a node of a cluster from starting.
 var (
-	// ErrEmpty: the data directory is empty, although the cluster has begun.
+	// ErrEmpty means that the data directory is empty, although the cluster is already running.
 	ErrEmpty = errors.New("node: the data directory is empty, but the cluster has begun")
-	// ErrNothingToReplace: a node was started with --replace, but the cluster has
-	// not begun.
+	// ErrNothingToReplace means that a node was started with --replace before the cluster was
+	// formed.
 	ErrNothingToReplace = errors.New("node: nothing to replace, as the cluster has not begun")
-	// ErrLifeLost: the replica has taken part, but FORMAT or LIFE is missing.
-	ErrLifeLost = errors.New("node: the data directory holds data but not both of FORMAT and LIFE")
-	// ErrPast: the disk is an old copy. See peer.ErrPast.
-	ErrPast = errors.New("node: the disk of this replica is of the past")
-	// ErrOutlived: another node knows a later life of this replica.
-	ErrOutlived = errors.New("node: the cluster knows a later life of this replica")
+	// ErrBootRecordLost means that the replica has run before, but FORMAT or LIFE is missing.
+	ErrBootRecordLost = errors.New("node: the data directory holds data but not both of FORMAT and LIFE")
+	// ErrOutdatedDisk means that the data directory is an old copy. See peer.ErrOutdatedDisk.
+	ErrOutdatedDisk = errors.New("node: the disk of this replica is of the past")
+	// ErrNewerBoot means that another node has seen a higher boot number from this replica.
+	ErrNewerBoot = errors.New("node: the cluster knows a later life of this replica")
 )
 
-// cluster is this node's part in a cluster: its links to the others, what they have said of
-// themselves, and how the node begins. docs/decisions/0018 has the rules.
+// cluster is this node's membership in a cluster: its connections to the other nodes, the state
+// that they have reported, and the rules for joining. docs/decisions/0018 explains the rules.
 type cluster struct {
 	node     *Node
 	disk     disk.Disk
@@ -46,22 +46,22 @@ type cluster struct {
 	replicas int
 	links    *peer.Links
 	running  sync.WaitGroup
-	insane   insaneFrames
+	invalid  invalidMessages
 
 	engine atomic.Pointer[engine.Engine]
 	router atomic.Pointer[router.Router]
 
-	mu        sync.Mutex
-	reported  []bool        // peers that the log has reported as connected
-	knownLife uint64        // latest life of this replica that a peer knows of
-	life      uint64        // number of this life; 0 before the node takes part
-	wake      chan struct{} // something changed that awaitOthers looks at
+	mu       sync.Mutex
+	reported []bool        // Which peers were last logged as connected.
+	bootSeen uint64        // The highest boot number of this replica that a peer has seen.
+	boot     uint64        // The boot number of this process, or 0 before it has joined.
+	wake     chan struct{} // Wakes awaitOthers when the state of a peer changes.
 
 	writing sync.Mutex // held while the file LIFE is written
 	written superblock.Boot
 }
 
-// joinCluster prepares the links to the other nodes, if the roster has any.
+// joinCluster prepares the connections to the other nodes, if any are configured.
 func (n *Node) joinCluster(d disk.Disk) error {
 	c := &n.cfg.Cluster
 	if !c.Enabled || len(c.Nodes) < 2 {
@@ -98,18 +98,18 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Home, o.Refused = c.home(), c.refusedFrame
+	o.Home, o.Refused = c.home(), c.logInvalid
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
-	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.life, c.links, timing(&c.node.cfg.Cluster.Timing)
+	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
 
-// home names this node and its life, which must have begun. The log records it as the place where
-// sessions are connected.
+// home identifies this node and its boot number, so it is valid only after the node has joined. The
+// metadata log records it as the node that a session is connected to.
 func (c *cluster) home() metadata.Home {
 	if c == nil {
 		return metadata.Home{}
 	}
-	return metadata.Home{Replica: c.self, Boot: c.life}
+	return metadata.Home{Replica: c.self, Boot: c.boot}
 }
 
 func timing(t *config.ClusterTiming) vsr.Timing {
@@ -121,8 +121,8 @@ func timing(t *config.ClusterTiming) vsr.Timing {
 	}
 }
 
-// begin connects to the other nodes and returns when this node may take part. By then the number
-// of its life is durable.
+// begin connects to the other nodes and returns when this node may take part in consensus. Its boot
+// number is durable by then.
 func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if c == nil {
 		return nil
@@ -130,12 +130,12 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	o.Replica, o.Replicas = c.self, c.replicas
 	var phase peer.Phase
 	var number, last uint64
-	err := c.node.withRoom(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
+	err := c.node.retryOnFullDisk(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
 	if err != nil {
 		return err
 	}
 	if phase == peer.Begun {
-		err = c.node.withRoom(ctx, work, func() error { return c.takePart(number, last) })
+		err = c.node.retryOnFullDisk(ctx, work, func() error { return c.takePart(number, last) })
 	} else {
 		c.links.SetState(number, last, phase)
 	}
@@ -145,11 +145,11 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if err := c.listen(work); err != nil || phase == peer.Begun {
 		return err
 	}
-	if err := c.node.withRoom(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
+	if err := c.node.retryOnFullDisk(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
 		return err
 	}
-	number = max(number, c.latestLife()+1)
-	return c.node.withRoom(ctx, work, func() error { return c.takePart(number, number-1) })
+	number = max(number, c.highestBootSeen()+1)
+	return c.node.retryOnFullDisk(ctx, work, func() error { return c.takePart(number, number-1) })
 }
 
 func (c *cluster) listen(work context.Context) error {
@@ -166,8 +166,8 @@ func (c *cluster) listen(work context.Context) error {
 	return nil
 }
 
-// readPhase reads from the disk how far this replica has come, and chooses the number of its new
-// life.
+// readPhase reads from the disk how far this replica has got in forming the cluster, and chooses
+// its new boot number.
 func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last uint64, err error) {
 	_, err = superblock.ReadIdentity(c.disk)
 	formatted := err == nil
@@ -179,31 +179,31 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 			return 0, 0, 0, err
 		}
 	}
-	l, lived, err := superblock.ReadBoot(c.disk)
+	l, booted, err := superblock.ReadBoot(c.disk)
 	if err != nil {
 		return 0, 0, 0, err
 	}
 	if l.Outdated {
-		return 0, 0, 0, fmt.Errorf("%w: %w", ErrPast, peer.ErrPast)
+		return 0, 0, 0, fmt.Errorf("%w: %w", ErrOutdatedDisk, peer.ErrPast)
 	}
 	number = max(o.Clock.Now(), l.Number+1)
-	if lived && formatted {
+	if booted && formatted {
 		return peer.Begun, number, l.Number, nil
 	}
 	untouched, err := engine.Untouched(c.disk, o)
 	switch {
 	case err != nil:
 		return 0, 0, 0, err
-	case lived || !untouched && formatted:
-		return 0, 0, 0, fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrLifeLost)
+	case booted || !untouched && formatted:
+		return 0, 0, 0, fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
 	case formatted:
 		return peer.Formed, number, 0, nil
 	}
 	return peer.Empty, number, 0, nil
 }
 
-// awaitOthers waits until this node may take part. It decides by what the others say of themselves
-// while this process runs, and by nothing older.
+// awaitOthers waits until this node may take part in consensus. It relies only on what the other
+// nodes report while this process runs.
 func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint64, o engine.Options) error {
 	remind := time.NewTicker(10 * time.Second)
 	defer remind.Stop()
@@ -229,12 +229,12 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 	}
 }
 
-// nextPhase decides, by what the others have said, whether the node advances to the next phase.
+// nextPhase decides from the other nodes' reports whether this node advances to the next phase.
 func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, error) {
 	all, begun, formed := c.others()
 	switch {
-	case phase == peer.Formed && c.latestLife() > 0:
-		return phase, c.endAsPast(c.latestLife(), peer.ErrPast)
+	case phase == peer.Formed && c.highestBootSeen() > 0:
+		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrPast)
 	case phase == peer.Formed && formed:
 		return peer.Begun, nil
 	case phase == peer.Formed:
@@ -252,30 +252,30 @@ func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, err
 	return phase, nil
 }
 
-// latestLife is the latest life of this replica that a peer knows of, 0 for none. If the disk has
-// no life at all, it is an old copy.
-func (c *cluster) latestLife() uint64 {
+// highestBootSeen is the highest boot number of this replica that a peer has seen, or 0. If a peer
+// has seen one and the disk records none, the disk is an old copy.
+func (c *cluster) highestBootSeen() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.knownLife
+	return c.bootSeen
 }
 
-// endAsPast marks the disk as an old copy, so that later starts refuse it too, and returns why the
-// node ends.
-func (c *cluster) endAsPast(life uint64, cause error) error {
-	return errors.Join(fmt.Errorf("%w: %w", ErrPast, cause), c.writeLife(superblock.Boot{Number: life, Outdated: true}))
+// failOutdatedDisk marks the disk as an old copy, so that later starts refuse it too. It returns
+// the error with which the node stops.
+func (c *cluster) failOutdatedDisk(boot uint64, cause error) error {
+	return errors.Join(fmt.Errorf("%w: %w", ErrOutdatedDisk, cause), c.writeBoot(superblock.Boot{Number: boot, Outdated: true}))
 }
 
-// endAsOutlived records a later life of this replica, so that the next start gets a higher number,
-// and returns why the node ends.
-func (c *cluster) endAsOutlived(life, own uint64) error {
-	err := fmt.Errorf("%w: %d, this one is %d; make sure that it does not run twice, and that the clock of this machine is right; then start it again", ErrOutlived, life, own)
-	return errors.Join(err, c.writeLife(superblock.Boot{Number: life}))
+// failNewerBoot records the higher boot number that a peer has seen, so that the next start chooses
+// one above it. It returns the error with which the node stops.
+func (c *cluster) failNewerBoot(boot, own uint64) error {
+	err := fmt.Errorf("%w: %d, this one is %d; make sure that it does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
+	return errors.Join(err, c.writeBoot(superblock.Boot{Number: boot}))
 }
 
-// writeLife makes a life durable. Several goroutines may call it at once, as peers report lives.
-// The number never decreases, and a disk that is marked as an old copy stays marked.
-func (c *cluster) writeLife(l superblock.Boot) error {
+// writeBoot makes a boot record durable. Several goroutines may call it at once, when peers report
+// boot numbers. The number never decreases, and a disk that is marked as an old copy stays marked.
+func (c *cluster) writeBoot(l superblock.Boot) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	l = superblock.Boot{Number: max(l.Number, c.written.Number), Outdated: l.Outdated || c.written.Outdated}
@@ -289,8 +289,9 @@ func (c *cluster) writeLife(l superblock.Boot) error {
 	return nil
 }
 
-// others sums up what the other nodes say: whether all are connected, the name of one that has
-// begun, and whether all have formatted their disks and said which life of this node they know.
+// others summarizes the other nodes: whether all are connected, the name of one that is running,
+// and whether all have formatted their disks and reported the boot number that they know for this
+// node.
 func (c *cluster) others() (all bool, begun string, formed bool) {
 	all, formed = true, true
 	for i := range c.replicas {
@@ -326,21 +327,20 @@ func (c *cluster) name(replica int) string {
 	return ""
 }
 
-// takePart makes the number of this life durable, and then tells the others that the node has
-// begun. If a peer has reported a later life meanwhile the node ends. From here on Outlived
-// handles such reports.
+// takePart makes the boot number durable, and then announces that this node is running. It fails if
+// a peer has reported a higher boot number meanwhile. NewerBootSeen handles later reports.
 func (c *cluster) takePart(number, last uint64) error {
-	if err := c.writeLife(superblock.Boot{Number: number}); err != nil {
+	if err := c.writeBoot(superblock.Boot{Number: number}); err != nil {
 		return err
 	}
 	c.mu.Lock()
-	known := c.knownLife
+	known := c.bootSeen
 	if known < number {
-		c.life = number
+		c.boot = number
 	}
 	c.mu.Unlock()
 	if known >= number {
-		return c.endAsOutlived(known, number)
+		return c.failNewerBoot(known, number)
 	}
 	c.links.SetState(number, last, peer.Begun)
 	return nil
@@ -361,8 +361,8 @@ func (n *Node) beginStop() {
 	}
 }
 
-// connect routes the messages and questions of other nodes to the engine. It returns the backend
-// for the edge.
+// connect routes the messages and requests of other nodes to the engine. It returns the backend for
+// the broker.
 func (c *cluster) connect(e *engine.Engine) *router.Router {
 	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64})
 	c.engine.Store(e)
@@ -419,20 +419,20 @@ func (c *cluster) setReported(replica uint8, there bool) bool {
 	return changed
 }
 
-// Outlived implements peer.Handler. A life that has begun cannot get another number, so the node
-// ends. The next start gets a higher number, unless the disk is an old copy.
-func (c *cluster) Outlived(life uint64, cause error) {
+// NewerBootSeen implements peer.Handler. A running process cannot change its boot number, so the
+// node stops. The next start chooses a higher number, unless the disk is an old copy.
+func (c *cluster) Outlived(boot uint64, cause error) {
 	c.mu.Lock()
-	c.knownLife = max(c.knownLife, life)
-	own := c.life
+	c.bootSeen = max(c.bootSeen, boot)
+	own := c.boot
 	c.mu.Unlock()
 	switch {
 	case own == 0:
 		c.wakeUp()
 	case errors.Is(cause, peer.ErrPast):
-		c.node.fail(c.endAsPast(own, cause))
-	case life > own:
-		c.node.fail(c.endAsOutlived(life, own))
+		c.node.fail(c.failOutdatedDisk(own, cause))
+	case boot > own:
+		c.node.fail(c.failNewerBoot(boot, own))
 	}
 }
 

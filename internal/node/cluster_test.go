@@ -155,7 +155,7 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := begin(t, c[0], formed)
-	if _, err := p.ends(t); !errors.Is(err, ErrLifeLost) {
+	if _, err := p.ends(t); !errors.Is(err, ErrBootRecordLost) {
 		t.Errorf("a node with a past and without its lives: %v", err)
 	}
 	n := &Node{cfg: c[0], log: slog.New(slog.DiscardHandler)}
@@ -204,7 +204,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 		p.serves(t)
 	}
 	for _, other := range []*running{a, b} {
-		for other.node.cluster.links.Status(2).Life < p.node.cluster.life {
+		for other.node.cluster.links.Status(2).Life < p.node.cluster.boot {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -215,7 +215,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 	for range 2 {
 		again := begin(t, c[2], copied)
 		var err error
-		if copied, err = again.ends(t); !errors.Is(err, ErrPast) {
+		if copied, err = again.ends(t); !errors.Is(err, ErrOutdatedDisk) {
 			t.Fatalf("ended with %v", err)
 		}
 	}
@@ -275,7 +275,7 @@ func TestDiskOfThePast(t *testing.T) {
 		p.serves(t)
 	}
 	for _, other := range []*running{a, b} {
-		for other.node.cluster.links.Status(2).Life < p.node.cluster.life {
+		for other.node.cluster.links.Status(2).Life < p.node.cluster.boot {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -285,10 +285,10 @@ func TestDiskOfThePast(t *testing.T) {
 		t.Fatal(err)
 	}
 	copied, err = begin(t, c[2], copied).ends(t)
-	if !errors.Is(err, ErrPast) || !errors.Is(err, ErrFailed) {
+	if !errors.Is(err, ErrOutdatedDisk) || !errors.Is(err, ErrFailed) {
 		t.Errorf("a copy of the past ends with %v", err)
 	}
-	if _, err := begin(t, c[2], copied).ends(t); !errors.Is(err, ErrPast) || errors.Is(err, ErrFailed) {
+	if _, err := begin(t, c[2], copied).ends(t); !errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrFailed) {
 		t.Errorf("the second time it ends with %v", err)
 	}
 	begin(t, c[2], later).serves(t)
@@ -319,7 +319,7 @@ func TestLivesGrow(t *testing.T) {
 func TestLivesThatAreToldAtOnce(t *testing.T) {
 	d := empty()
 	n := &Node{log: slog.New(slog.DiscardHandler), fatal: func(error) {}}
-	c := &cluster{node: n, disk: d, life: 1000, wake: make(chan struct{}, 1)}
+	c := &cluster{node: n, disk: d, boot: 1000, wake: make(chan struct{}, 1)}
 	var all sync.WaitGroup
 	for i := range uint64(50) {
 		all.Go(func() { c.Outlived(1001+i, nil) })
@@ -340,8 +340,8 @@ func TestLifeThatIsOutlivedBeforeItBegins(t *testing.T) {
 	n := &Node{log: slog.New(slog.DiscardHandler), fatal: func(error) {}}
 	c := &cluster{node: n, disk: d, wake: make(chan struct{}, 1)}
 	c.Outlived(500, nil)
-	if err := c.takePart(400, 300); !errors.Is(err, ErrOutlived) || c.life != 0 {
-		t.Errorf("takes part as %d: %v", c.life, err)
+	if err := c.takePart(400, 300); !errors.Is(err, ErrNewerBoot) || c.boot != 0 {
+		t.Errorf("takes part as %d: %v", c.boot, err)
 	}
 	if l, _, err := superblock.ReadBoot(d); err != nil || l.Number != 500 {
 		t.Errorf("the disk knows %+v, %v: the next start is not above what was heard", l, err)

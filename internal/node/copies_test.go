@@ -27,7 +27,7 @@ func TestRottenLivesAreMended(t *testing.T) {
 			t.Errorf("life %d, %v", l.Number, err)
 		}
 	}
-	if _, err := all[2].ends(t); !errors.Is(err, ErrPast) {
+	if _, err := all[2].ends(t); !errors.Is(err, ErrOutdatedDisk) {
 		t.Errorf("a disk of the past ends with %v", err)
 	}
 }

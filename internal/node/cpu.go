@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// cpuWindow is the shortest time over which CPU use is measured. Within it the last figures are
-// repeated, as shorter measurements would be noise.
+// cpuWindow is the shortest interval over which CPU usage is measured. Calls within it return the
+// previous result, because shorter measurements are noise.
 const cpuWindow = time.Second
 
-// cpuTimes is how much processor time had been used at one moment.
+// cpuTimes is the CPU time used up to one moment.
 type cpuTimes struct {
 	at      time.Time
-	process time.Duration // used by this process, summed over processors
-	busy    uint64        // used on the machine, in ticks, summed over processors
+	process time.Duration // By this process, summed over all CPUs.
+	busy    uint64        // By the machine, in ticks, summed over all CPUs.
 	idle    uint64
 }
 
@@ -28,20 +28,20 @@ type cpuMeter struct {
 	mu             sync.Mutex
 	last           cpuTimes
 	process, total float32
-	told           bool
+	measured       bool
 }
 
 func newCPUMeter(read func() cpuTimes) *cpuMeter { return &cpuMeter{read: read, last: read()} }
 
-// usage is the use of processors in percent. For the process 100 is one processor, for the machine
-// it is all of them.
+// usage returns CPU usage in percent. For the process 100 is one CPU, and for the machine it is all
+// CPUs.
 func (m *cpuMeter) usage() (process, total float32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.read()
-	if !m.told || now.at.Sub(m.last.at) >= cpuWindow {
+	if !m.measured || now.at.Sub(m.last.at) >= cpuWindow {
 		m.process, m.total = usageBetween(m.last, now)
-		m.last, m.told = now, true
+		m.last, m.measured = now, true
 	}
 	return m.process, m.total
 }

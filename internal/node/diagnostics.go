@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// listedMax bounds the lines in the lists of files and of processes.
+	// listedMax limits the lines of the file list and the process list.
 	listedMax = 20_000
-	// logTail is how many bytes of the log files a snapshot has at most: the newest.
+	// logTail is how many of the newest bytes of the log files a snapshot includes.
 	logTail = 8 << 20
 )
 
@@ -159,7 +159,8 @@ func (n *Node) writeLogs(w io.Writer) error {
 	return nil
 }
 
-// readTail reads at most the last most bytes of a file, from the beginning of a line.
+// readTail reads up to the given number of bytes from the end of a file, and drops a partial first
+// line.
 func readTail(name string, most int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {

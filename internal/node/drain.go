@@ -23,8 +23,8 @@ func (n *Node) drain(ctx context.Context) {
 	}
 }
 
-// lastCheckpoint asks twice. The first call may join a checkpoint that began before the last ops; the second takes none
-// if nothing has changed.
+// lastCheckpoint requests a checkpoint twice, because the first request may join one that began
+// before the last ops. The second does nothing if nothing has changed.
 func lastCheckpoint(d engine.Driver, done func(error)) {
 	d.Checkpoint(func(err error) {
 		if err != nil {
@@ -35,8 +35,9 @@ func lastCheckpoint(d engine.Driver, done func(error)) {
 	})
 }
 
-// logCheckpointed says whether ops are left in the logs, which an earlier release may be unable to replay. It is called
-// when the loops have ended: peers bring ops until then, also after the last checkpoint.
+// logCheckpointed logs whether ops remain outside the checkpoints, because an earlier release may
+// be unable to replay them. It runs after the loops have stopped, since peers can replicate ops
+// until then.
 func (n *Node) logCheckpointed() {
 	for _, d := range n.engine.Drivers() {
 		if !d.Checkpointed() {

@@ -14,10 +14,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// turnMax is how long a loop may take to answer before it counts as hanging.
+// turnMax is how long a shard's loop may take to respond before it counts as stuck.
 const turnMax = 3 * time.Second
 
-// health is what the node tells of its own state. Any goroutine may read it.
+// health is the state that the health endpoints report. Any goroutine may read it.
 type health struct {
 	running atomic.Pointer[loopSet]
 	waits   atomic.Pointer[string] // what the start waits for
@@ -31,8 +31,8 @@ type loopSet struct {
 	loops  []*loop
 }
 
-// openAdmin answers health requests at admin.address until work ends. It begins before the
-// recovery. wait returns when it has ended.
+// openAdmin serves the health endpoints at admin.address until work ends. It starts before
+// recovery. wait returns when the listener has stopped.
 func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	if n.cfg.Admin.Address == "" {
 		return func() {}, nil
@@ -75,7 +75,8 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 	} else if r := n.health.running.Load(); r != nil {
 		groups, silent := r.statuses(ctx)
 		s.WaitsFor = silent
-		// The node stays ready: it serves polls, and who deletes a topic to make room must reach it.
+		// The node stays ready: it still serves polls, and an operator must reach it to delete a
+		// topic.
 		if diskFull(groups) {
 			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, changes and logins may be refused with code 58 until there is room")
 		}
@@ -109,13 +110,13 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 	return s
 }
 
-// diskFull reports whether any of the groups refuses writes for want of room.
+// diskFull reports whether any of the groups refuses writes because the disk is full.
 func diskFull(groups []shard.Status) bool {
 	return slices.ContainsFunc(groups, func(g shard.Status) bool { return g.DiskFull })
 }
 
-// statuses asks every loop for the state of its groups. silent names the loops that do not answer
-// in time. A loop that has ended has no groups.
+// statuses collects the state of the groups from every loop. silent names the loops that do not
+// respond in time. A loop that has stopped has no groups.
 func (r *loopSet) statuses(ctx context.Context) (groups []shard.Status, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, turnMax)
 	defer cancel()
@@ -144,7 +145,7 @@ func loopName(i int) string {
 	return fmt.Sprintf("shard %d", i-1)
 }
 
-// reasonsBehind lists what the groups wait for before everything that is read here is current.
+// reasonsBehind lists the reasons why reads on this node may not be current.
 func (r *loopSet) reasonsBehind(ctx context.Context) []string {
 	groups, lacks := r.statuses(ctx)
 	var behind []string
@@ -172,7 +173,7 @@ func whyBehind(g *shard.Status) string {
 	case g.Holes > 0 && g.Group == vsr.MetadataGroup:
 		return fmt.Sprintf("its log has %d damaged ops", g.Holes)
 	case !g.Standing.Sound() || g.Holes > 0:
-		return "" // it is not read at all, perhaps on any node; the other partitions must stay reachable
+		return "" // No read is served from it, perhaps on any node. The other partitions must stay reachable.
 	case g.Transferring:
 		return "it takes a checkpoint from another node"
 	case !g.Led:

@@ -13,7 +13,7 @@ import (
 
 var processStart = time.Now()
 
-// host describes the process and the machine for the stats command. Figures that the system does
+// Meter reports statistics of the process and the machine. Values that the operating system does
 // not provide are zero.
 type host struct {
 	version string
@@ -48,7 +48,7 @@ func (h *host) stats() backend.Stats {
 	return s
 }
 
-// process fills in the figures that the kernel has of this process.
+// process fills in the kernel's statistics of this process.
 func process(s *backend.Stats) {
 	status, _ := os.ReadFile("/proc/self/status")
 	s.MemoryUsage = field(status, "VmRSS:") * 1024
@@ -57,7 +57,7 @@ func process(s *backend.Stats) {
 	s.ReadBytes, s.WrittenBytes = field(io, "read_bytes:"), field(io, "write_bytes:")
 }
 
-// field returns the number behind a name in a file of /proc.
+// field returns the number that follows a name in a file of /proc.
 func field(text []byte, name string) uint64 {
 	for line := range bytes.Lines(text) {
 		if rest, ok := bytes.CutPrefix(line, []byte(name)); ok {

@@ -19,7 +19,7 @@ import (
 // httpRetry is the pause between attempts to bind an address for HTTP that was taken.
 const httpRetry = time.Second
 
-// issuerUsersName is the file in system.runtime.path that says which users the trusted issuers stand for.
+// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
 const issuerUsersName = "issuer_users.json"
 
 // httpListener is the node's listener for HTTP.
@@ -30,8 +30,8 @@ type httpListener struct {
 	awaited  atomic.Bool  // the address is still taken
 }
 
-// listenHTTP opens the listener for HTTP. An address that is taken does not stop the start: many programs have port 3000, and
-// servers that were set up beside them before galgo spoke HTTP have to keep starting.
+// listenHTTP opens the HTTP listener. An address in use does not fail the start: many programs use
+// port 3000, and servers that ran beside them before galgo had HTTP must keep starting.
 func (n *Node) listenHTTP() error {
 	address := n.cfg.Listen().HTTP
 	if address == "" {
@@ -57,7 +57,7 @@ func (n *Node) listenHTTP() error {
 	switch h.listener, err = n.listenStream(address); {
 	case err == nil:
 		n.http, n.bound.HTTP = h, h.listener.Addr().String()
-	case address == config.Default().HTTP.Address: // waiting would take the port from its owner at that one's next restart
+	case address == config.Default().HTTP.Address: // A retry would take the port from the other program when that restarts.
 		n.log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
 	default:
 		n.http = h
@@ -99,7 +99,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 	return n.http.server.Serve(ctx, l, n.http.secure)
 }
 
-// httpURL is a bound address as people open it.
+// httpURL formats a bound address as a URL.
 func (n *Node) httpURL(address string) string {
 	switch {
 	case address == "":

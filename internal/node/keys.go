@@ -13,7 +13,7 @@ import (
 // keyFileMax bounds a file of keys, in bytes.
 const keyFileMax = 16 << 10
 
-// ErrKeyFile: the file of the keys cannot be used.
+// ErrKeyFile means that the file with the encryption keys cannot be used.
 var ErrKeyFile = errors.New("node: system.encryption.key_file")
 
 // Keys reads the encryption keys that the configuration names; nil if encryption is off. No error

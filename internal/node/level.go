@@ -13,7 +13,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// ErrLevelAboveMax: cluster.level_max asks for a level below the one that the cluster has reached.
+// ErrLevelAboveMax means that cluster.level_max is below the level that the cluster has reached.
 var ErrLevelAboveMax = errors.New("node: the level of the cluster is above cluster.level_max")
 
 const (
@@ -56,8 +56,8 @@ func (n *Node) keepRaisingLevel(ctx context.Context) {
 	})
 }
 
-// raiseLevel makes one attempt to raise the level to the highest that all nodes allow. It asks every
-// node again each time: one that is down may come back with an earlier release.
+// raiseLevel makes one attempt to raise the level to the highest that all nodes allow. It queries
+// every node each time, because a node that is down may come back with an earlier release.
 func (n *Node) raiseLevel(ctx context.Context) {
 	raise, before := metadata.RaiseLevel{Level: n.allowedLevel()}, n.engine.View()
 	if raise.Level <= before.Level() || !n.leads() {
@@ -85,7 +85,7 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	}
 }
 
-// levels combines the level of the metadata with what the handshakes have said of the other nodes.
+// levels combines the level of the metadata with the levels that the other nodes' handshakes imply.
 func (n *Node) levels() backend.Levels {
 	l := backend.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
 	if c := n.cluster; c != nil {
@@ -102,7 +102,7 @@ func (n *Node) levels() backend.Levels {
 	return l
 }
 
-// levelOf is the level that the last handshake with a peer proves; 0 if there was none.
+// levelOf is the level that the last handshake with a peer implies, or 0 if there was none.
 func (c *cluster) levelOf(replica int) schema.Level {
 	return levelOfLinks(c.links.Status(uint8(replica)).Version)
 }

@@ -35,8 +35,8 @@ func (l *loop) Go(lane shard.Lane, job func() error, done func(error)) {
 	})
 }
 
-// run drives d until ctx ends. The timer runs only while the driver needs time to pass, so an idle
-// node does not wake up. The lanes are run apart by runLane.
+// run drives d until ctx ends. The timer runs only while the driver needs ticks, so an idle node
+// does not wake up. Disk jobs run on other goroutines.
 func (l *loop) run(ctx context.Context, d engine.Driver) error {
 	tick := time.NewTimer(engine.Tick)
 	defer tick.Stop()
@@ -51,8 +51,8 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 			armed = false
 			d.Tick()
 		case <-l.inbox.wake:
-			// Go runs a woken goroutine before all others that are ready. Those are mostly
-			// connections with further requests, which can share this turn and its write.
+			// Go runs a woken goroutine before all others that are ready. Most of those are
+			// connections with more requests, so yielding lets them join this turn and its write.
 			runtime.Gosched()
 		}
 		batch := l.inbox.take(spare)
@@ -60,7 +60,7 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 			f()
 		}
 		d.Turn()
-		clear(batch) // an idle loop keeps no request alive
+		clear(batch) // An idle loop must not keep requests from being garbage collected.
 		spare = batch
 		if !armed && d.Ticking() {
 			tick.Reset(engine.Tick)
@@ -81,8 +81,9 @@ func (l *loop) runLane(ctx context.Context, lane int) error {
 		case <-q.wake:
 		}
 		if shard.Lane(lane) == shard.LaneSegments {
-			// Answers seldom wait for this lane. The loop wakes it last, so it would run first, and keep the
-			// writers of connections from this processor for as long as its system calls take.
+			// Responses seldom wait for segment writes. The loop wakes this goroutine last, so Go
+			// would run it first, and its system calls would keep the connections' writers off the
+			// CPU.
 			runtime.Gosched()
 		}
 		batch := q.take(spare)

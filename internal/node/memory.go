@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// AllowedMemory returns how many bytes of memory the process may use: the least of what its control
-// groups, the groups above them and the machine allow. It is 0 if the system does not tell. root is the
-// root of the file system.
+// AllowedMemory returns how many bytes of memory the process may use: the lowest limit of its
+// cgroups, their ancestors and the machine. It is 0 if that is unknown. root is the root of the
+// file system.
 func AllowedMemory(root fs.FS) int64 {
 	least := machineMemory(root)
 	for _, g := range memoryGroups(root) {
@@ -22,8 +22,8 @@ func AllowedMemory(root fs.FS) int64 {
 	return least
 }
 
-// scarcestMemory returns the size and the available bytes of the machine or control group that has the fewest left.
-// Both are 0 if the system does not tell.
+// scarcestMemory returns the total and available bytes of the machine or cgroup that has the least
+// available. Both are 0 if that is unknown.
 func scarcestMemory(root fs.FS) (total, available uint64) {
 	meminfo, _ := fs.ReadFile(root, "proc/meminfo")
 	total, available = field(meminfo, "MemTotal:")<<10, field(meminfo, "MemAvailable:")<<10
@@ -57,7 +57,7 @@ type cgroupVersion struct {
 	filesystem string
 	limits     []string
 	usage      string
-	statPrefix string // of the figures in memory.stat that include the groups below
+	statPrefix string // The prefix of the entries in memory.stat that include descendant cgroups.
 }
 
 var (

@@ -20,7 +20,7 @@ func (n *Node) watchProcess(o *Options) {
 	}
 }
 
-// watchDisk returns the disk to use in the place of d.
+// watchDisk returns d, wrapped for metrics if they are enabled.
 func (n *Node) watchDisk(d disk.Disk) disk.Disk {
 	if !n.cfg.HTTP.Metrics.Enabled {
 		return d
@@ -65,7 +65,7 @@ func (n *Node) watchEngine(work context.Context) {
 	}
 }
 
-// adminMetrics answers /metrics at admin.address.
+// adminMetrics returns the handler of /metrics at admin.address.
 func (n *Node) adminMetrics() http.Handler {
 	if !n.cfg.HTTP.Metrics.Enabled {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -25,7 +25,7 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Options is what a node is made of.
+// Options configure a node.
 type Options struct {
 	Config config.Config
 	Log    *slog.Logger
@@ -34,11 +34,11 @@ type Options struct {
 	Disk disk.Disk
 	// Network, if set, is used instead of the machine's network.
 	Network Network
-	// Version is the server version that clients are told.
+	// Version is the server version that is reported to clients.
 	Version string
-	// Tracer, if set, is told of the requests of clients.
+	// Tracer, if set, is called for the requests of clients.
 	Tracer broker.Tracer
-	// LogDropped, if set, tells the metrics how many records of Log were dropped.
+	// LogDropped, if set, returns how many records of Log were dropped, for the metrics.
 	LogDropped func() (stderr, file uint64)
 	// Opened, if set, is called when the data directory is locked. The function that it
 	// returns is called before the lock is released.
@@ -61,9 +61,9 @@ type Node struct {
 	version string
 	owned   *disk.OS // the data directory, if the node opened it
 	engine  *engine.Engine
-	backend backend.Backend // the engine; in a cluster the router before it
+	backend backend.Backend // The router in a cluster, otherwise the engine.
 	cluster *cluster        // nil for a single node
-	loops   []*loop         // the metadata's, then one for each data shard
+	loops   []*loop         // The loop of the metadata, then one for each data shard.
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	http    *httpListener      // nil without HTTP
@@ -71,7 +71,7 @@ type Node struct {
 	addr    net.Addr           // address of the first listener
 	bound   config.Bound       // addresses of all listeners
 
-	files        fileShares
+	files        fileBudget
 	certificates certificateWatch
 	metrics      metrics.Metrics
 	tracer       broker.Tracer
@@ -79,7 +79,7 @@ type Node struct {
 	root   *rootUser // root user that this node tries to create, if any
 	health health
 
-	warnings logging.Recent // of the log, for the overview
+	warnings logging.Recent // Recent warnings of the log, for the overview.
 
 	clock *clockWatch
 
@@ -87,11 +87,11 @@ type Node struct {
 	fatal    context.CancelCauseFunc
 }
 
-// balanceInterval is how often a node returns leadership of partitions to their home nodes.
+// balanceInterval is how often a node moves primaries of partitions to their preferred nodes.
 const balanceInterval = time.Minute
 
-// ErrFailed is the cause of a stop that the node decided itself, because it could otherwise lose
-// acknowledged data or serve wrong data.
+// ErrFailed means that the node stopped itself, because it could otherwise lose acknowledged data
+// or serve wrong data.
 var ErrFailed = errors.New("node: stopped because it cannot go on safely")
 
 func randomUint64() uint64 {
@@ -100,24 +100,24 @@ func randomUint64() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// Run recovers the node from its data directory, serves clients until ctx ends, and stops in
-// order. It returns nil after an orderly stop, a refusal if the data must not be served, or an
-// error that wraps ErrFailed if the node gave up.
+// Run recovers the node from its data directory, serves clients until ctx ends, and shuts down. It
+// returns nil after a graceful shutdown, an error if the data must not be served, or an error that
+// wraps ErrFailed if the node stopped itself.
 //
-// Run returns at most shutdown_timeout after the stop began. What hangs then is left behind with
-// the lock of the data directory, and the caller should end the process.
+// Run returns at most shutdown_timeout after the shutdown began. Work that is stuck then keeps the
+// lock of the data directory, so the caller should exit the process.
 func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
 	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
 	n.clock = newClockWatch(n.log, wallClock{}.Now)
-	return n.boundStop(ctx, work, func(patience context.Context) error { return n.run(ctx, work, patience, o) })
+	return n.boundStop(ctx, work, func(grace context.Context) error { return n.run(ctx, work, grace, o) })
 }
 
-// run is the life of a node. Clients are served until ctx ends, the last checkpoints are waited for
-// until patience ends, and everything else runs until work ends.
-func (n *Node) run(ctx, work, patience context.Context, o Options) error {
+// run starts the node and stops it again. Clients are served until ctx ends, the last checkpoints
+// are awaited until grace ends, and everything else runs until work ends.
+func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 	n.tracer = o.Tracer
 	n.watchProcess(&o)
 	closed, err := n.openAdmin(work)
@@ -129,8 +129,8 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	d := o.Disk
 	if d == nil {
 		var opened *disk.OS
-		if err := n.withRoom(ctx, work, func() (err error) { opened, err = openDirectory(o.Config); return err }); err != nil {
-			if ctx.Err() != nil { // it was stopped while it waited for room
+		if err := n.retryOnFullDisk(ctx, work, func() (err error) { opened, err = openDirectory(o.Config); return err }); err != nil {
+			if ctx.Err() != nil { // The node was stopped while it waited for disk space.
 				return nil
 			}
 			return err
@@ -153,11 +153,11 @@ func (n *Node) run(ctx, work, patience context.Context, o Options) error {
 	lanes, loops := n.start(work)
 	n.watchEngine(work)
 	err = n.serve(ctx, work, o.Ready)
-	return errors.Join(err, n.stop(work, patience, lanes, loops))
+	return errors.Join(err, n.stop(work, grace, lanes, loops))
 }
 
-// start runs the loops of the shards, their lanes and the periodic jobs. When the node stops, a
-// disk job that has begun is finished. What has not begun is recovered at the next start.
+// start runs the loops of the shards, their I/O queues and the periodic jobs. When the node stops,
+// a disk job that has begun is finished. The next start recovers the rest.
 func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 	lanes, loops = new(errgroup.Group), new(errgroup.Group)
 	run := func(l *loop, d engine.Driver) {
@@ -187,7 +187,7 @@ func (n *Node) applyRetention(work context.Context, retain func()) {
 	every(work, c.Interval, retain)
 }
 
-// balance returns leadership of partitions to their home nodes, a few per minute.
+// balance moves primaries of partitions to their preferred nodes, a few per minute.
 func (n *Node) balance(work context.Context, give func(settled uint64, most int)) {
 	c := n.cfg.Cluster.Rebalance
 	if !c.Enabled || n.cluster == nil {
@@ -196,15 +196,14 @@ func (n *Node) balance(work context.Context, give func(settled uint64, most int)
 	every(work, balanceInterval, func() { give(uint64(c.Settled/engine.Tick), c.MovesPerMinute) })
 }
 
-// serve opens the listeners and serves until ctx ends or the node fails. stop finds out which of
-// the two it was.
+// serve opens the listeners and serves until ctx ends or the node fails.
 func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	defer context.AfterFunc(work, stop)()
 	defer context.AfterFunc(ctx, n.beginStop)()
 	if err := n.bootstrap(ctx); err != nil {
-		if ctx.Err() != nil { // it was stopped while it waited for room on the disk
+		if ctx.Err() != nil { // The node was stopped while it waited for disk space.
 			return nil
 		}
 		return err
@@ -213,7 +212,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	if err != nil {
 		return err
 	}
-	if n.cluster == nil { // only now, so that a start that fails leaves the downgrade possible
+	if n.cluster == nil { // The level is raised only now, so that a failed start still allows a downgrade.
 		n.raiseLevel(ctx)
 	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
@@ -237,7 +236,7 @@ func (n *Node) Addr() net.Addr { return n.addr }
 // Bound returns the addresses of all transports, empty for those that are off.
 func (n *Node) Bound() config.Bound { return n.bound }
 
-// fail makes the node stop for good. The first reason is the one that is reported.
+// fail stops the node. Only the first error is returned by Run.
 func (n *Node) fail(err error) {
 	n.log.Error("the node stops: it cannot go on safely", "err", err)
 	reason := err.Error()
@@ -247,13 +246,13 @@ func (n *Node) fail(err error) {
 
 func (n *Node) note(msg string, args ...any) { n.log.Warn(msg, args...) }
 
-// stop ends what serve has left running. The shards finish their work, take a checkpoint so that
-// the next start is short, and close their logs. What is cut short is recovered
-// at the next start.
-func (n *Node) stop(work, patience context.Context, lanes, loops *errgroup.Group) error {
+// stop shuts down the shards after serve has returned. They finish their work, take a checkpoint so
+// that the next start is fast, and close their logs. The next start recovers whatever the timeout
+// interrupts.
+func (n *Node) stop(work, grace context.Context, lanes, loops *errgroup.Group) error {
 	failed := context.Cause(work)
 	if failed == nil {
-		ctx, cancel := context.WithTimeout(patience, n.cfg.ShutdownTimeout) // also if nobody asked for the stop
+		ctx, cancel := context.WithTimeout(grace, n.cfg.ShutdownTimeout) // The timeout also applies if a listener has failed.
 		n.drain(ctx)
 		cancel()
 	}

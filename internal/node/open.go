@@ -48,7 +48,7 @@ func emptyDirectory(dir string) error {
 	return err
 }
 
-// recover opens the engine on the data directory, after this node has begun in its cluster.
+// recover joins the cluster, if there is one, and opens the engine on the data directory.
 func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	keys, err := Keys(n.cfg.System.Encryption)
 	if err != nil {
@@ -58,7 +58,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		return err
 	}
 	n.watchPeers()
-	n.files = shareFiles(filesAllowed(), n.cfg.Limits.Connections)
+	n.files = divideFiles(filesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
 		SegmentFiles: n.files.segments, UnsyncedGroups: n.files.unsynced,
@@ -68,7 +68,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 			return l
 		},
 	}
-	if err := n.withRoom(ctx, work, func() error { return n.cluster.mend(&o) }); err != nil {
+	if err := n.retryOnFullDisk(ctx, work, func() error { return n.cluster.repair(&o) }); err != nil {
 		return n.inDirectory(err)
 	}
 	if err := n.cluster.begin(ctx, work, o); err != nil {
@@ -76,8 +76,8 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	}
 	n.cluster.setOptions(&o)
 	var e *engine.Engine
-	err = n.withRoom(ctx, work, func() (err error) {
-		n.loops = nil // those of a failed attempt have never run, so nothing was sent or answered
+	err = n.retryOnFullDisk(ctx, work, func() (err error) {
+		n.loops = nil // The loops of a failed attempt have never run, so they have sent nothing.
 		e, err = engine.Open(d, o)
 		return err
 	})
@@ -91,8 +91,8 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	return n.makeBroker()
 }
 
-// mend replaces damaged files by their second copies, before begin reads FORMAT and LIFE.
-func (c *cluster) mend(o *engine.Options) error {
+// repair replaces corrupt files with their second copies, before begin reads FORMAT and LIFE.
+func (c *cluster) repair(o *engine.Options) error {
 	if c == nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (n *Node) makeBroker() error {
 	return nil
 }
 
-// heartbeat is the configured interval, or 0 if silent clients are not to be looked for.
+// heartbeat returns the configured interval, or 0 if the check for silent clients is off.
 func heartbeat(c config.Heartbeat) time.Duration {
 	if !c.Enabled {
 		return 0
@@ -135,10 +135,10 @@ func heartbeat(c config.Heartbeat) time.Duration {
 	return c.Interval
 }
 
-// announce tells clients, the current configuration file and the log where the node can be
-// reached.
+// announce publishes the addresses of the node: to clients, in the current configuration file and
+// in the log.
 func (n *Node) announce() {
-	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.roster(n.bound, client) }, newHost(n.version, n.owned).stats)
+	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.membership(n.bound, client) }, newHost(n.version, n.owned).stats)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
 		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),

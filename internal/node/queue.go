@@ -2,9 +2,8 @@ package node
 
 import "sync"
 
-// queue passes functions from any goroutine to the one that owns it, in order. The owner takes
-// everything that waits at once. The queue has no limit of its own: each sender limits what it has
-// under way.
+// queue passes functions from any goroutine to its owner, in order. The owner takes all waiting
+// functions at once. The queue is unbounded, because each sender limits its own work in flight.
 type queue struct {
 	mu      sync.Mutex
 	waiting []func()
@@ -33,8 +32,8 @@ func (q *queue) put(f func()) bool {
 	return true
 }
 
-// take returns what waits, in order. It keeps spare, which the caller has cleared, as the buffer
-// for what comes next.
+// take returns the waiting functions in order. It reuses spare, which the caller has cleared, as
+// the next buffer.
 func (q *queue) take(spare []func()) []func() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -43,7 +42,7 @@ func (q *queue) take(spare []func()) []func() {
 	return taken
 }
 
-// close makes put fail from now on, and returns what still waited.
+// close makes put fail from now on, and returns the functions that were still waiting.
 func (q *queue) close() []func() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

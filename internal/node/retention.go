@@ -32,7 +32,7 @@ func (c *cluster) survey(work context.Context, links router.Peers) schema.Level 
 		response, ok := router.Survey(ctx, links, uint8(replica))
 		cancel()
 		if ok {
-			c.node.clock.heard(c.name(replica), response.Clock)
+			c.node.clock.recordPeer(c.name(replica), response.Clock)
 		}
 		level = min(level, response.Level)
 	}

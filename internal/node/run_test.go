@@ -135,16 +135,16 @@ func TestFresh(t *testing.T) {
 func TestShareFiles(t *testing.T) {
 	for _, c := range []struct {
 		allowed, connections int
-		want                 fileShares
+		want                 fileBudget
 	}{
-		{1 << 20, 8192, fileShares{8192, filesOpen, 1 << 17}},
-		{16384, 8192, fileShares{8192, filesOpen, 2048}},
-		{4096, 8192, fileShares{2048, filesOpen, 512}},
-		{1024, 8192, fileShares{512, 128, 128}},
-		{1024, 10, fileShares{10, 128, 128}},
-		{1, 8192, fileShares{1, 1, 1}},
+		{1 << 20, 8192, fileBudget{8192, filesOpen, 1 << 17}},
+		{16384, 8192, fileBudget{8192, filesOpen, 2048}},
+		{4096, 8192, fileBudget{2048, filesOpen, 512}},
+		{1024, 8192, fileBudget{512, 128, 128}},
+		{1024, 10, fileBudget{10, 128, 128}},
+		{1, 8192, fileBudget{1, 1, 1}},
 	} {
-		if got := shareFiles(c.allowed, c.connections); got != c.want {
+		if got := divideFiles(c.allowed, c.connections); got != c.want {
 			t.Errorf("%d files allowed, %d connections configured: %+v, want %+v", c.allowed, c.connections, got, c.want)
 		}
 	}
@@ -258,7 +258,7 @@ func TestCrashReleasesMembers(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	life := func(n *Node) {
+	boot := func(n *Node) {
 		defer cancel()
 		root, _ := n.engine.View().User(galgo.NumericID(metadata.RootUser))
 		must(n.propose(ctx, metadata.Request{Operation: schema.OperationRegister, Client: member, Body: metadata.PasswordOf(root).Append(nil)}))
@@ -281,7 +281,7 @@ func TestCrashReleasesMembers(t *testing.T) {
 		image = d.Clone()
 	}
 	log := slog.New(slog.DiscardHandler)
-	if err := Run(ctx, Options{Config: runConfig(), Log: log, Disk: d, Ready: life}); err != nil {
+	if err := Run(ctx, Options{Config: runConfig(), Log: log, Disk: d, Ready: boot}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel = context.WithCancel(t.Context())

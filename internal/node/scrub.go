@@ -20,21 +20,22 @@ func (n *Node) scrub(work context.Context) {
 		n.engine.Scrub(step)
 		if idle += step.Elapsed; n.cluster != nil && step.Period > 0 && idle >= step.Period/2 {
 			idle = 0
-			for _, f := range n.cluster.scrubLife() {
+			for _, f := range n.cluster.scrubBootRecord() {
 				n.engine.Mended(f)
 			}
 		}
 	})
 }
 
-// scrubLife reads the one file that no shard writes, and returns what it has mended.
-func (c *cluster) scrubLife() []shard.Finding {
+// scrubBootRecord verifies the file LIFE, which no shard covers, and returns the repairs that it
+// made.
+func (c *cluster) scrubBootRecord() []shard.Finding {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	device := disk.Device(c.disk)
-	mended, _ := shard.MendCopies(device, superblock.BootName) // what it leaves shows below
-	if life, _, _ := superblock.ReadBoot(device); life.Number < c.written.Number && superblock.WriteBoot(c.disk, c.written) == nil {
-		mended = append(mended, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "written anew from memory"})
+	repaired, _ := shard.MendCopies(device, superblock.BootName) // Corruption that remains is repaired from memory below.
+	if boot, _, _ := superblock.ReadBoot(device); boot.Number < c.written.Number && superblock.WriteBoot(c.disk, c.written) == nil {
+		repaired = append(repaired, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "written anew from memory"})
 	}
-	return mended
+	return repaired
 }

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// boundStop calls run, and waits for it at most shutdown_timeout from the moment at which ctx or work
-// ends. A call of the disk cannot be interrupted, so run has a goroutine that can be left behind.
-// Its patience ends after four fifths of the time: the rest is for closing the logs.
+// boundStop calls run, and waits for it at most shutdown_timeout after ctx or work has ended. A
+// disk call cannot be interrupted, so run has a goroutine that can be abandoned. The context that
+// run gets ends after four fifths of the timeout, which leaves the rest for closing the logs.
 //
-// A stop that is cut short is no error: it leaves what a crash of the process leaves.
-func (n *Node) boundStop(ctx, work context.Context, run func(patience context.Context) error) error {
-	patience, hurry := context.WithCancel(work)
+// A shutdown that times out is not an error: it leaves the disk as a crash of the process does.
+func (n *Node) boundStop(ctx, work context.Context, run func(grace context.Context) error) error {
+	grace, hurry := context.WithCancel(work)
 	defer hurry()
 	ended := make(chan error, 1)
-	go func() { ended <- run(patience) }()
+	go func() { ended <- run(grace) }()
 	select {
 	case err := <-ended:
 		return err
@@ -28,17 +28,17 @@ func (n *Node) boundStop(ctx, work context.Context, run func(patience context.Co
 		return err
 	case <-time.After(limit):
 	}
-	n.logCutShort()
+	n.logTimeout()
 	n.fatal(nil)
 	failed := notCanceled(context.Cause(work))
-	if failed == nil && ctx.Err() == nil { // run is ending with an error, and cannot return it
+	if failed == nil && ctx.Err() == nil { // run is failing, and is stuck before it can return the error.
 		return ErrFailed
 	}
 	return failed
 }
 
-// logCutShort waits for the log for a second at most: its file may be on the disk that hangs.
-func (n *Node) logCutShort() {
+// logTimeout waits at most a second for the logger, whose file may be on the disk that is stuck.
+func (n *Node) logTimeout() {
 	written, done := context.WithTimeout(context.Background(), time.Second)
 	go func() {
 		defer done()

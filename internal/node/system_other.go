@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Nodes run here only in tests of clients, with their data in memory: see disk.OpenOS.
+// On these systems nodes run only in tests of clients, with their data in memory. See disk.OpenOS.
 
 func filesAllowed() int { return math.MaxInt32 }
 

@@ -6,9 +6,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// sweepTokens removes expired access tokens at the configured interval until ctx ends. It does so
-// by an operation of the log, so that all replicas remove the same tokens. In a cluster the leader
-// of the metadata does it.
+// sweepTokens removes expired access tokens at the configured interval until ctx ends. It uses an
+// operation of the metadata log, so that all replicas remove the same tokens. In a cluster only the
+// primary of the metadata proposes it.
 func (n *Node) sweepTokens(ctx context.Context) {
 	cleaner := n.cfg.Tokens.Cleaner
 	if !cleaner.Enabled {

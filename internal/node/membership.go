@@ -8,8 +8,8 @@ import (
 	"galgo/internal/config"
 )
 
-// roster describes the cluster to a client with this address. self is the index of this node.
-func (n *Node) roster(bound config.Bound, client netip.Addr) (roster backend.Roster) {
+// membership describes the cluster to a client with this address. self is the index of this node.
+func (n *Node) membership(bound config.Bound, client netip.Addr) (roster backend.Roster) {
 	roster.Name, roster.ID, roster.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
 	for i, m := range n.cfg.Roster(bound, client) {
 		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()

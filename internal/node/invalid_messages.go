@@ -1,0 +1,33 @@
+package node
+
+import (
+	"sync"
+	"time"
+
+	"galgo/internal/vsr"
+)
+
+// invalidLogInterval limits how often invalid messages from one peer are logged.
+const invalidLogInterval = 10 * time.Second
+
+// invalidMessages counts the invalid messages from each peer.
+type invalidMessages struct {
+	mu     sync.Mutex
+	count  [vsr.ReplicasMax]int
+	logged [vsr.ReplicasMax]time.Time
+}
+
+// logInvalid logs the sender of a message that no correct node sends. The handshake has
+// authenticated that sender.
+func (c *cluster) logInvalid(from uint8, err error) {
+	f := &c.invalid
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.count[from]++
+	if time.Since(f.logged[from]) < invalidLogInterval {
+		return
+	}
+	f.logged[from] = time.Now()
+	c.node.log.Error("a frame of another node is refused; restart that node, and check its memory if this goes on",
+		"node", c.name(int(from)), "replica", from, "refused so far", f.count[from], "err", err)
+}
