@@ -398,7 +398,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, status := run(t, f[2].environment(), "server")
-	if status != 1 || !strings.Contains(out, "--replace") || !strings.Contains(out, "the cluster has begun") {
+	if status != 1 || !strings.Contains(out, "--replace") || !strings.Contains(out, "the cluster is already running") {
 		t.Fatalf("an empty directory: status %d\n%s", status, out)
 	}
 	f[2].args = []string{"--replace"}

@@ -239,7 +239,7 @@ func (k *kubelet) delete(pods ...*pod) {
 	}
 	for _, p := range pods {
 		until(k.t, p.name+" ends", p.ended)
-		if !p.cmd.ProcessState.Success() || strings.Contains(p.log(), "cut short") {
+		if !p.cmd.ProcessState.Success() || strings.Contains(p.log(), "shutdown timed out") {
 			k.t.Fatalf("%s did not stop in order: %v", p.name, p.cmd.ProcessState)
 		}
 		failOnAny(k.t, p.host.unplug())

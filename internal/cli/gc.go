@@ -12,10 +12,11 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/node/host"
 )
 
 // allowedMemory returns how many bytes of memory the process may use, 0 if that is not known.
-func allowedMemory(root fs.FS) int64 { return node.AllowedMemory(root) }
+func allowedMemory(root fs.FS) int64 { return host.AllowedMemory(root) }
 
 // garbagePercent is the GOGC of a server: how much garbage there may be before it is collected, in
 // percent of the memory in use. Most garbage is received batches of about 1 MB. While little memory is

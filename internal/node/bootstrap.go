@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -94,7 +92,7 @@ func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings)
 		case <-again.C:
 		}
 	}
-	n.warnOfOtherRoot()
+	n.root.warnIfReplaced(n.engine.View(), n.log)
 	n.cluster.running.Go(func() { n.configureCluster(ctx, settings) })
 	return nil
 }
@@ -110,7 +108,7 @@ func (n *Node) configureCluster(ctx context.Context, settings metadata.Settings)
 		case err == nil || ctx.Err() != nil:
 			return
 		case !retriable(err):
-			n.log.Error("the settings of the cluster are not brought in line with this configuration", "err", err)
+			n.log.Error("cannot update the replicated settings from this configuration", "err", err)
 			return
 		}
 		select {
@@ -129,65 +127,21 @@ func retriable(err error) bool {
 	return ok && code.Retriable()
 }
 
-// rootUser is the first user as this node would create it.
-type rootUser struct {
-	name, hash string
-	generated  bool // the password was generated, and the log shows it
-}
-
 // makeRoot creates the root user. Every attempt uses the same name and password, because an earlier
 // attempt may have an unknown outcome and a generated password is logged only once.
 func (n *Node) makeRoot(ctx context.Context, settings metadata.Settings) error {
 	if n.root == nil {
-		name, password, generated := n.rootCredentials()
-		hasher, err := auth.NewHasher(auth.HasherOptions{})
+		root, err := newRootUser(ctx, &n.cfg, n.log)
 		if err != nil {
 			return err
 		}
-		hash, err := hasher.Hash(ctx, []byte(password))
-		if err != nil {
-			return fmt.Errorf("root user: %w", err)
-		}
-		n.root = &rootUser{name, hash, generated}
+		n.root = root
 	}
 	body, err := metadata.Bootstrap{Username: n.root.name, PasswordHash: n.root.hash, Settings: settings}.Encode()
 	if err != nil {
 		return fmt.Errorf("root user: %w", err)
 	}
 	return n.runOperation(ctx, schema.OperationBootstrap, body)
-}
-
-// warnOfOtherRoot warns if another node created the root user, as the log of this one may show a
-// password that does not work.
-func (n *Node) warnOfOtherRoot() {
-	if n.root == nil || !n.root.generated {
-		return
-	}
-	if root, ok := n.engine.View().User(galgo.NumericID(0)); ok && root.PasswordHash != n.root.hash {
-		n.log.Warn("the root user was made by another node: its name and password are those of that node's configuration or log, not those shown here")
-	}
-}
-
-// generatedMark is the prefix of the only log message that contains a secret. Diagnostic snapshots
-// omit such lines.
-const generatedMark = "root user made: name"
-
-// rootCredentials chooses the first password: see the decision on root credentials in
-// docs/decisions.
-func (n *Node) rootCredentials() (name, password string, generated bool) {
-	root := n.cfg.Root
-	switch {
-	case root.Username != "":
-		n.log.Info("root user made with the configured name and password", "username", root.Username)
-		return root.Username, root.Password, false
-	case !reachable(n.cfg.Listen()):
-		n.log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", auth.WellKnown)
-		return auth.WellKnown, auth.WellKnown, false
-	}
-	password = rand.Text()
-	// The password is part of the message, because the logger masks attributes that hold secrets.
-	n.log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
-	return auth.WellKnown, password, true
 }
 
 // runOperation runs an operation of the node itself through the metadata log.

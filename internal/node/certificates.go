@@ -3,10 +3,13 @@ package node
 import (
 	"context"
 	"crypto/tls"
+	"log/slog"
 	"sync"
 	"time"
 
 	"galgo/internal/cluster/peer"
+	"galgo/internal/config"
+	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/transport"
 )
 
@@ -17,6 +20,9 @@ const certificateInterval = time.Minute
 // last for months, so without it an expired certificate would go unnoticed until the next handshake
 // fails.
 type certificateWatch struct {
+	log     *slog.Logger
+	metrics *metrics.Metrics
+
 	mu     sync.Mutex
 	checks []func()
 }
@@ -42,19 +48,18 @@ func (w *certificateWatch) check() {
 // CheckCertificates reads the certificates and authorities whose files have changed, without waiting for the next check.
 func (n *Node) CheckCertificates() { n.certificates.check() }
 
-// openCertificate opens a certificate that is watched for as long as the node runs.
-func (n *Node) openCertificate(source transport.CertificateSource) (*transport.Certificate, error) {
-	c, err := transport.OpenCertificate(source, n.log)
+// open opens a certificate that is watched for as long as the node runs.
+func (w *certificateWatch) open(source transport.CertificateSource) (*transport.Certificate, error) {
+	c, err := transport.OpenCertificate(source, w.log)
 	if err == nil {
-		n.certificates.add(c.Check)
-		n.metrics.WatchCertificate(source.Setting, c.Expiry)
+		w.add(c.Check)
+		w.metrics.WatchCertificate(source.Setting, c.Expiry)
 	}
 	return c, err
 }
 
-// linkTLS returns the TLS configuration for connections to other nodes, or nil if TLS is off.
-func (n *Node) linkTLS() (*peer.TLS, error) {
-	t := n.cfg.Cluster.TLS
+// forPeers returns the TLS configuration for connections to other nodes, or nil if TLS is off.
+func (w *certificateWatch) forPeers(t config.ClusterTLS) (*peer.TLS, error) {
 	if !t.Enabled {
 		return nil, nil
 	}
@@ -62,15 +67,29 @@ func (n *Node) linkTLS() (*peer.TLS, error) {
 		pair, err := transport.SelfSigned("localhost")
 		return &peer.TLS{Certificate: func() *tls.Certificate { return &pair }}, err
 	}
-	own, err := n.openCertificate(transport.CertificateSource{Setting: "cluster.tls", CertFile: t.CertFile, KeyFile: t.KeyFile})
+	own, err := w.open(transport.CertificateSource{Setting: "cluster.tls", CertFile: t.CertFile, KeyFile: t.KeyFile})
 	if err != nil {
 		return nil, err
 	}
-	roots, err := transport.OpenAuthorities("cluster.tls.ca_file", t.CAFile, n.log)
+	roots, err := transport.OpenAuthorities("cluster.tls.ca_file", t.CAFile, w.log)
 	if err != nil {
 		return nil, err
 	}
-	n.certificates.add(roots.Check)
-	n.metrics.WatchCertificate("cluster.tls.ca_file", roots.Expiry)
+	w.add(roots.Check)
+	w.metrics.WatchCertificate("cluster.tls.ca_file", roots.Expiry)
 	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
+}
+
+// forListener returns the TLS configuration of a listener, or nil if TLS is off.
+func (w *certificateWatch) forListener(setting string, t config.TLS, address string) (*tls.Config, error) {
+	if !t.Enabled {
+		return nil, nil
+	}
+	certificate, err := w.open(transport.CertificateSource{
+		Setting: setting, CertFile: t.CertFile, KeyFile: t.KeyFile, SelfSigned: t.SelfSigned, Exposed: !isLoopback(address),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return certificate.Config(), nil
 }

@@ -48,7 +48,7 @@ func (w *clockWatch) read() (uptime int64, steady bool) {
 	origin := int64(w.wall()) - int64(up)
 	if by, far := apart(w.origin, origin); far {
 		w.jumped = up
-		w.log.Warn("the clock has jumped; messages do not expire by the jump, and expired tokens stay for a while. Check the time service of this machine",
+		w.log.Warn("the wall clock jumped; retention ignores the jump, and the removal of expired tokens is delayed. Check NTP on this machine",
 			"by", by, "tokens stay for", clockSettle)
 	}
 	w.origin = origin
@@ -73,7 +73,7 @@ func (w *clockWatch) recordPeer(name string, clock uint64) {
 	w.peers[name] = int64(clock) - uptime
 	by, far := apart(w.origin, w.peers[name])
 	if far && !w.differs[name] {
-		w.log.Warn("the clock of another node differs; retention goes by the earlier one. Check the time service of both machines", "node", name, "ahead by", by)
+		w.log.Warn("clock skew to another node; retention uses the earlier clock. Check NTP on both machines", "node", name, "ahead by", by)
 	}
 	w.differs[name] = far
 }

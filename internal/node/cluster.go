@@ -25,16 +25,16 @@ import (
 // These errors keep a node of a cluster from starting.
 var (
 	// ErrEmpty means that the data directory is empty, although the cluster is already running.
-	ErrEmpty = errors.New("node: the data directory is empty, but the cluster has begun")
+	ErrEmpty = errors.New("node: the data directory is empty, but the cluster is already running")
 	// ErrNothingToReplace means that a node was started with --replace before the cluster was
 	// formed.
-	ErrNothingToReplace = errors.New("node: nothing to replace, as the cluster has not begun")
+	ErrNothingToReplace = errors.New("node: nothing to replace, because the cluster has not been formed yet")
 	// ErrBootRecordLost means that the replica has run before, but FORMAT or LIFE is missing.
 	ErrBootRecordLost = errors.New("node: the data directory holds data but not both of FORMAT and LIFE")
 	// ErrOutdatedDisk means that the data directory is an old copy. See peer.ErrOutdatedDisk.
-	ErrOutdatedDisk = errors.New("node: the disk of this replica is of the past")
+	ErrOutdatedDisk = errors.New("node: the data directory is an outdated copy")
 	// ErrNewerBoot means that another node has seen a higher boot number from this replica.
-	ErrNewerBoot = errors.New("node: the cluster knows a later life of this replica")
+	ErrNewerBoot = errors.New("node: the cluster has seen a higher boot number from this replica")
 )
 
 // cluster is this node's membership in a cluster: its connections to the other nodes, the state
@@ -87,7 +87,7 @@ func (c *cluster) makeLinks() (err error) {
 	if cfg.Auth.Enabled {
 		o.Secret, o.Previous = []byte(cfg.Auth.SharedSecret), []byte(cfg.Auth.PreviousSharedSecret)
 	}
-	if o.TLS, err = c.node.linkTLS(); err == nil {
+	if o.TLS, err = c.node.certificates.forPeers(cfg.TLS); err == nil {
 		c.links, err = peer.New(o, c)
 	}
 	return err
@@ -393,7 +393,7 @@ func (c *cluster) Asked(from, subject uint8, question []byte, answer func([]byte
 // Heard implements peer.Handler.
 func (c *cluster) Heard(replica uint8) {
 	if s := c.links.Status(replica); c.setReported(replica, s.Connected) && s.Connected {
-		c.node.log.Info("a node is there", "node", c.name(int(replica)), "it is", s.Phase.String())
+		c.node.log.Info("connected to a peer", "node", c.name(int(replica)), "it is", s.Phase.String())
 	}
 	c.wakeUp()
 }
@@ -401,7 +401,7 @@ func (c *cluster) Heard(replica uint8) {
 // LinkDown implements peer.Handler.
 func (c *cluster) LinkDown(replica uint8) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected {
-		c.node.log.Warn("a node is gone, or cannot be reached", "node", c.name(int(replica)))
+		c.node.log.Warn("lost the connection to a peer", "node", c.name(int(replica)))
 	}
 	if e := c.engine.Load(); e != nil {
 		e.LinkDown(replica)

@@ -8,17 +8,17 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"strconv"
 	"time"
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
+	"galgo/internal/node/host"
+	"galgo/internal/storage/disk"
 )
 
 const (
-	// listedMax limits the lines of the file list and the process list.
+	// listedMax limits the lines of the file list.
 	listedMax = 20_000
 	// logTail is how many of the newest bytes of the log files a snapshot includes.
 	logTail = 8 << 20
@@ -27,39 +27,46 @@ const (
 // errNoSection is returned for a section that this node does not have.
 var errNoSection = errors.New("node: no such section of diagnostics")
 
+// diagnostics implements broker.Diagnostics.
+type diagnostics struct {
+	cfg   *config.Config
+	bound *config.Bound
+	dir   *disk.OS // Nil if the node has no directory of its own.
+}
+
 // Collect writes one section of a diagnostic snapshot. It runs no program, and reads only the
 // node's own directory and the kernel's files about processes. Command lines, environments and
 // secrets of the configuration are left out.
-func (n *Node) Collect(section broker.Section, w io.Writer) error {
+func (s diagnostics) Collect(section broker.Section, w io.Writer) error {
 	switch section {
 	case broker.SectionFilesystem:
-		return n.listFiles(w)
+		return s.listFiles(w)
 	case broker.SectionProcesses:
-		return listProcesses(w)
+		return host.ListProcesses(w)
 	case broker.SectionResources:
-		return writeResources(w)
+		return host.WriteResources(w)
 	case broker.SectionTest:
 		_, err := io.WriteString(w, "test\n")
 		return err
 	case broker.SectionLogs:
-		return n.writeLogs(w)
+		return s.writeLogs(w)
 	case broker.SectionConfig:
-		_, err := io.WriteString(w, config.CurrentTOML(n.cfg, n.bound))
+		_, err := io.WriteString(w, config.CurrentTOML(*s.cfg, *s.bound))
 		return err
 	}
 	return errNoSection
 }
 
 // listFiles lists the data directory.
-func (n *Node) listFiles(w io.Writer) error {
-	if n.owned == nil {
+func (s diagnostics) listFiles(w io.Writer) error {
+	if s.dir == nil {
 		return errNoSection
 	}
-	if free, total, err := n.owned.Free(); err == nil {
-		fmt.Fprintf(w, "%s: %d bytes free of %d\n\n", n.cfg.System.Path, free, total)
+	if free, total, err := s.dir.Free(); err == nil {
+		fmt.Fprintf(w, "%s: %d bytes free of %d\n\n", s.cfg.System.Path, free, total)
 	}
 	left := listedMax
-	return filepath.WalkDir(n.owned.Dir(), func(path string, d fs.DirEntry, err error) error {
+	return filepath.WalkDir(s.dir.Dir(), func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			_, err = fmt.Fprintf(w, "%s: %v\n", path, err)
 			return err
@@ -77,51 +84,12 @@ func (n *Node) listFiles(w io.Writer) error {
 	})
 }
 
-// listProcesses lists the processes of the machine by name.
-func listProcesses(w io.Writer) error {
-	dirs, err := os.ReadDir("/proc")
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(w, "%10s %12s %8s  %s\n", "pid", "memory KiB", "threads", "name")
-	for i, d := range dirs {
-		if _, err := strconv.Atoi(d.Name()); err != nil || i > listedMax {
-			continue
-		}
-		status, err := os.ReadFile(filepath.Join("/proc", d.Name(), "status"))
-		if err != nil {
-			continue // ended meanwhile, or not readable for this user
-		}
-		name, _, _ := bytes.Cut(bytes.TrimPrefix(status, []byte("Name:\t")), []byte("\n"))
-		if _, err := fmt.Fprintf(w, "%10s %12d %8d  %s\n", d.Name(), field(status, "VmRSS:"), field(status, "Threads:"), name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// writeResources writes the resource use of the machine and of this process.
-func writeResources(w io.Writer) error {
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	fmt.Fprintf(w, "goroutines %d, processors %d, heap %d bytes, from the system %d bytes, collections %d\n",
-		runtime.NumGoroutine(), runtime.GOMAXPROCS(0), m.HeapAlloc, m.Sys, m.NumGC)
-	for _, name := range []string{"/proc/loadavg", "/proc/meminfo", "/proc/pressure/cpu", "/proc/pressure/io", "/proc/pressure/memory", "/proc/self/status", "/proc/self/io", "/proc/self/limits"} {
-		if text, err := os.ReadFile(name); err == nil {
-			if _, err := fmt.Fprintf(w, "\n%s\n%s", name, text); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // writeLogs writes the newest part of the log files, oldest line first.
-func (n *Node) writeLogs(w io.Writer) error {
-	if !n.cfg.System.Logging.FileEnabled {
+func (s diagnostics) writeLogs(w io.Writer) error {
+	if !s.cfg.System.Logging.FileEnabled {
 		return errNoSection
 	}
-	dir := filepath.Join(n.cfg.System.Path, n.cfg.System.Logging.Path)
+	dir := filepath.Join(s.cfg.System.Path, s.cfg.System.Logging.Path)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err

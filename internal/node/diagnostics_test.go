@@ -35,19 +35,20 @@ func TestDiagnosticsHoldNoSecret(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err := Run(ctx, Options{Config: c, Log: slog.New(slog.DiscardHandler), Version: "1.0.0", Ready: func(n *Node) {
 		defer cancel()
+		d := diagnostics{&n.cfg, &n.bound, n.owned}
 		for section, want := range map[broker.Section]string{
 			broker.SectionFilesystem: "metadata/", broker.SectionProcesses: "pid", broker.SectionResources: "goroutines",
 			broker.SectionTest: "test\n", broker.SectionLogs: "second\n", broker.SectionConfig: "[tcp]",
 		} {
 			var b bytes.Buffer
-			if err := n.Collect(section, &b); err != nil || !strings.Contains(b.String(), want) {
+			if err := d.Collect(section, &b); err != nil || !strings.Contains(b.String(), want) {
 				t.Errorf("section %d: %v, has no %q in\n%.300s", section, err, want, &b)
 			}
 			if strings.Contains(b.String(), secret) || strings.Contains(b.String(), "hunter2") {
 				t.Errorf("section %d holds a password", section)
 			}
 		}
-		if n.Collect(99, new(bytes.Buffer)) == nil {
+		if d.Collect(99, new(bytes.Buffer)) == nil {
 			t.Error("a section that does not exist")
 		}
 	}})

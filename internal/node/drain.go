@@ -14,10 +14,10 @@ func (n *Node) drain(ctx context.Context) {
 		select {
 		case err := <-done:
 			if err != nil {
-				n.log.Warn("no checkpoint at shutdown; the next start replays the log", "err", err)
+				n.log.Warn("the checkpoint at shutdown failed; the next start replays the log", "err", err)
 			}
 		case <-ctx.Done():
-			n.log.Warn("shutdown ran out of time; the next start replays the log", "setting", "shutdown_timeout")
+			n.log.Warn("the checkpoint at shutdown timed out; the next start replays the log", "setting", "shutdown_timeout")
 			return
 		}
 	}

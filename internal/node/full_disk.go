@@ -30,10 +30,10 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		n.health.waitsFor("room: " + n.fullDisk())
+		n.health.waitsFor("disk space: " + n.fullDisk())
 		if time.Since(told) >= spaceLogInterval {
 			told = time.Now()
-			n.log.Warn("the start waits for room on the disk", "err", err)
+			n.log.Warn("waiting for free disk space to start", "err", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -21,7 +21,7 @@ func TestStartWaitsForRoom(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		waited, served := false, false
 		log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {
-			if !strings.Contains(msg, "waits for room") {
+			if !strings.Contains(msg, "free disk space") {
 				return
 			}
 			if waited = true; room {

@@ -41,12 +41,12 @@ func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("admin.address: %w; is another server running?", err)
 	}
-	n.log.Info("health is told", "address", l.Addr().String(), "paths", "/livez /readyz /metrics")
+	n.log.Info("serving health checks and metrics", "address", l.Addr().String(), "paths", "/livez /readyz /metrics")
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		if err := httpapi.Serve(work, l, n, n.adminMetrics(), httpapi.NewOriginGuard(&n.cfg), n.log); err != nil {
-			n.log.Error("health is told no more; the node goes on", "err", err)
+			n.log.Error("the health listener failed; the node keeps serving", "err", err)
 		}
 	}()
 	return func() { <-ended }, nil
@@ -78,10 +78,10 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 		// The node stays ready: it still serves polls, and an operator must reach it to delete a
 		// topic.
 		if diskFull(groups) {
-			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, changes and logins may be refused with code 58 until there is room")
+			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, metadata changes and logins may be refused with code 58 until disk space is freed")
 		}
 		if i := slices.IndexFunc(groups, func(g shard.Status) bool { return !g.Standing.Sound() || g.Holes > 0 }); i >= 0 {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("group %d is not served here, as its log is damaged or its state in question: see galgo cluster status", groups[i].Group))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("group %d is not served by this node, because its log is corrupt or its state differs from other replicas: see galgo cluster status", groups[i].Group))
 		}
 	}
 	s.OK = len(s.WaitsFor) == 0
@@ -132,7 +132,7 @@ func (r *loopSet) statuses(ctx context.Context) (groups []shard.Status, silent [
 		case found := <-answer:
 			groups = append(groups, found...)
 		case <-ctx.Done():
-			silent = append(silent, fmt.Sprintf("a turn of the loop of %s, for %v", loopName(i), turnMax))
+			silent = append(silent, fmt.Sprintf("the event loop of %s, which has not responded for %v", loopName(i), turnMax))
 		}
 	}
 	return groups, silent
@@ -171,15 +171,15 @@ func whyBehind(g *shard.Status) string {
 	case !g.Standing.Sound() && g.Group == vsr.MetadataGroup:
 		return "its state differs from that of other replicas"
 	case g.Holes > 0 && g.Group == vsr.MetadataGroup:
-		return fmt.Sprintf("its log has %d damaged ops", g.Holes)
+		return fmt.Sprintf("its log has %d corrupt ops", g.Holes)
 	case !g.Standing.Sound() || g.Holes > 0:
 		return "" // No read is served from it, perhaps on any node. The other partitions must stay reachable.
 	case g.Transferring:
-		return "it takes a checkpoint from another node"
+		return "it is receiving a checkpoint from another node"
 	case !g.Led:
-		return fmt.Sprintf("no primary is heard in view %d", g.State.View)
+		return fmt.Sprintf("no heartbeat from the primary in view %d", g.State.View)
 	case g.Barrier > 0:
-		return fmt.Sprintf("op %d of %d, which was there at the start, is applied", g.CommitMin, g.Barrier)
+		return fmt.Sprintf("it has applied op %d of the %d that were in its log at the start", g.CommitMin, g.Barrier)
 	case !g.Readable:
 		return fmt.Sprintf("op %d of %d is applied", g.CommitMin, g.CommitMax)
 	}

@@ -37,7 +37,7 @@ func (n *Node) listenHTTP() error {
 	if address == "" {
 		return nil
 	}
-	secure, err := n.secured("http.tls", n.cfg.HTTP.TLS, address)
+	secure, err := n.certificates.forListener("http.tls", n.cfg.HTTP.TLS, address)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (n *Node) listenHTTP() error {
 		return err
 	}
 	if secure == nil && !isLoopback(address) {
-		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read on the way", "setting", "http.tls.enabled")
+		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit", "setting", "http.tls.enabled")
 	}
 	switch h.listener, err = n.listenStream(address); {
 	case err == nil:
@@ -93,7 +93,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 			bound := n.bound
 			bound.HTTP = l.Addr().String()
 			n.writeCurrent(bound)
-			n.log.Info("HTTP is served now", "http", n.httpURL(bound.HTTP))
+			n.log.Info("http.address became free; serving HTTP", "http", n.httpURL(bound.HTTP))
 		}
 	}
 	return n.http.server.Serve(ctx, l, n.http.secure)

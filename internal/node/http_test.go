@@ -59,7 +59,7 @@ func TestATakenAddressForHTTPDoesNotStopTheStart(t *testing.T) {
 	served, isServed := context.WithCancel(t.Context())
 	defer isServed()
 	current := serveUntilTheEnd(t, c, onMessage{slog.DiscardHandler, func(msg string) {
-		if msg == "HTTP is served now" {
+		if msg == "http.address became free; serving HTTP" {
 			isServed()
 		}
 	}})

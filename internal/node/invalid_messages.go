@@ -28,6 +28,6 @@ func (c *cluster) logInvalid(from uint8, err error) {
 		return
 	}
 	f.logged[from] = time.Now()
-	c.node.log.Error("a frame of another node is refused; restart that node, and check its memory if this goes on",
+	c.node.log.Error("dropped an invalid message from a peer; restart that node, and check its RAM if this continues",
 		"node", c.name(int(from)), "replica", from, "refused so far", f.count[from], "err", err)
 }

@@ -15,7 +15,7 @@ func (n *Node) listenKafka() error {
 	if address == "" {
 		return nil
 	}
-	secure, err := n.secured("kafka.tls", n.cfg.Kafka.TLS, address)
+	secure, err := n.certificates.forListener("kafka.tls", n.cfg.Kafka.TLS, address)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (n *Node) listenKafka() error {
 func (n *Node) warnOfKafka(address string) {
 	self, clustered := n.cfg.Cluster.Self()
 	if clustered && isLoopback(address) && !isLoopback(self.PeerAddress()) {
-		n.log.Warn("Kafka clients are told the host of cluster.nodes, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
+		n.log.Warn("the host of cluster.nodes is advertised to Kafka clients, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
 	}
 	if user := n.cfg.Kafka.AnonymousUser; user != "" && !isLoopback(address) {
 		n.log.Warn("Kafka clients on other machines need no password", "setting", "kafka.anonymous_user", "user", user)

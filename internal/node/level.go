@@ -73,7 +73,7 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	}
 	rand.Read(raise.ID[:])
 	if err := n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode()); err != nil {
-		n.log.Debug("the level of the cluster is not raised yet", "level", raise.Level, "err", err)
+		n.log.Debug("cannot raise the level of the cluster yet", "level", raise.Level, "err", err)
 		return
 	}
 	if before.Bootstrapped() {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -64,7 +63,7 @@ func (n *Node) listenStream(address string) (net.Listener, error) {
 }
 
 func (n *Node) listenTCP(address string) (transport.Listener, error) {
-	secure, err := n.secured("tcp.tls", n.cfg.TCP.TLS, address)
+	secure, err := n.certificates.forListener("tcp.tls", n.cfg.TCP.TLS, address)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +76,7 @@ func (n *Node) listenTCP(address string) (transport.Listener, error) {
 
 func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 	w := n.cfg.WebSocket
-	secure, err := n.secured("websocket.tls", w.TLS, address)
+	secure, err := n.certificates.forListener("websocket.tls", w.TLS, address)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +90,7 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 
 func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 	q := n.cfg.QUIC
-	certificate, err := n.openCertificate(transport.CertificateSource{
+	certificate, err := n.certificates.open(transport.CertificateSource{
 		Setting: "quic.certificate", CertFile: q.Certificate.CertFile, KeyFile: q.Certificate.KeyFile,
 		SelfSigned: q.Certificate.SelfSigned, Always: q.Certificate.SelfSigned, Exposed: !isLoopback(address),
 	})
@@ -106,20 +105,6 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 		Streams: q.Streams, InitialMTU: int(q.InitialMTU), Window: int64(q.ReceiveWindow), StreamWindow: int64(q.StreamReceiveWindow),
 		KeepAlive: q.KeepAliveInterval, IdleTimeout: q.MaxIdleTimeout, HandshakeTime: n.cfg.MessageBus.HandshakeGrace,
 	})
-}
-
-// secured returns the TLS configuration of a listener, or nil if TLS is off.
-func (n *Node) secured(setting string, t config.TLS, address string) (*tls.Config, error) {
-	if !t.Enabled {
-		return nil, nil
-	}
-	certificate, err := n.openCertificate(transport.CertificateSource{
-		Setting: setting, CertFile: t.CertFile, KeyFile: t.KeyFile, SelfSigned: t.SelfSigned, Exposed: !isLoopback(address),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return certificate.Config(), nil
 }
 
 // serveAll serves clients on all listeners until ctx ends or one of them fails.

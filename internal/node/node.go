@@ -92,7 +92,7 @@ const balanceInterval = time.Minute
 
 // ErrFailed means that the node stopped itself, because it could otherwise lose acknowledged data
 // or serve wrong data.
-var ErrFailed = errors.New("node: stopped because it cannot go on safely")
+var ErrFailed = errors.New("node: stopped because it cannot continue safely")
 
 func randomUint64() uint64 {
 	var b [8]byte
@@ -111,6 +111,7 @@ func Run(ctx context.Context, o Options) error {
 	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
+	n.certificates.log, n.certificates.metrics = n.log, &n.metrics
 	n.clock = newClockWatch(n.log, wallClock{}.Now)
 	return n.boundStop(ctx, work, func(grace context.Context) error { return n.run(ctx, work, grace, o) })
 }
@@ -147,7 +148,7 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 		if ctx.Err() != nil { // it was stopped while it waited for the other nodes
 			return nil
 		}
-		n.log.Error("the node does not start", "err", err)
+		n.log.Error("the node failed to start", "err", err)
 		return err
 	}
 	lanes, loops := n.start(work)
@@ -238,7 +239,7 @@ func (n *Node) Bound() config.Bound { return n.bound }
 
 // fail stops the node. Only the first error is returned by Run.
 func (n *Node) fail(err error) {
-	n.log.Error("the node stops: it cannot go on safely", "err", err)
+	n.log.Error("stopping the node, because it cannot continue safely", "err", err)
 	reason := err.Error()
 	n.health.failure.CompareAndSwap(nil, &reason)
 	n.fatal(fmt.Errorf("%w: %w", ErrFailed, err))

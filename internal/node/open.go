@@ -14,6 +14,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/storage/disk"
 )
@@ -58,7 +59,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		return err
 	}
 	n.watchPeers()
-	n.files = divideFiles(filesAllowed(), n.cfg.Limits.Connections)
+	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
 		SegmentFiles: n.files.segments, UnsyncedGroups: n.files.unsynced,
@@ -108,14 +109,14 @@ func (n *Node) inDirectory(err error) error {
 func (n *Node) makeBroker() error {
 	l := n.cfg.Limits
 	if n.files.connections < l.Connections {
-		n.log.Warn("fewer connections than configured: the system allows too few open files", "limits.connections", l.Connections, "connections", n.files.connections, "open files allowed", filesAllowed())
+		n.log.Warn("lowered limits.connections, because the limit of open files (ulimit -n) is too low", "limits.connections", l.Connections, "connections", n.files.connections, "open files allowed", host.FilesAllowed())
 	}
 	hasher, err := auth.NewHasher(auth.HasherOptions{Concurrency: l.LoginConcurrency})
 	if err != nil {
 		return err
 	}
 	n.broker = broker.New(broker.Options{
-		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: n, Tracer: n.tracer,
+		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), AnswerMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		LoginsUnslowed: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax,
@@ -138,11 +139,11 @@ func heartbeat(c config.Heartbeat) time.Duration {
 // announce publishes the addresses of the node: to clients, in the current configuration file and
 // in the log.
 func (n *Node) announce() {
-	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.membership(n.bound, client) }, newHost(n.version, n.owned).stats)
+	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.membership(n.bound, client) }, host.NewMeter(n.version, n.owned).Stats)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
 		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),
-		"data", n.cfg.System.Path, "took", time.Since(processStart).Round(time.Millisecond),
+		"data", n.cfg.System.Path, "took", time.Since(host.ProcessStart).Round(time.Millisecond),
 		"version", n.version)
 }
 
@@ -156,7 +157,7 @@ func (n *Node) writeCurrent(bound config.Bound) {
 	if err := config.WriteCurrent(c.CurrentPath(), config.CurrentTOML(c, bound)); err != nil {
 		// A server on a full disk has to start, so that topics can be deleted. The
 		// file of an earlier run is outdated.
-		n.log.Warn("the current configuration is not written; the server goes on without it", "err", err)
+		n.log.Warn("cannot write the current configuration file; the server continues without it", "err", err)
 		os.Remove(c.CurrentPath())
 	}
 }

@@ -32,7 +32,7 @@ func TestSurveyWantsAllNodes(t *testing.T) {
 			if c.survey(clock.t.Context(), odd) != 0 {
 				clock.t.Errorf("a node that is %s counts", name)
 			}
-			clock.wantTold("another node differs")
+			clock.wantTold("clock skew")
 		})
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/freeport"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/node/host"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -148,8 +149,8 @@ func TestShareFiles(t *testing.T) {
 			t.Errorf("%d files allowed, %d connections configured: %+v, want %+v", c.allowed, c.connections, got, c.want)
 		}
 	}
-	if filesAllowed() < 1 {
-		t.Errorf("%d files allowed", filesAllowed())
+	if host.FilesAllowed() < 1 {
+		t.Errorf("%d files allowed", host.FilesAllowed())
 	}
 }
 

@@ -35,7 +35,7 @@ func (c *cluster) scrubBootRecord() []shard.Finding {
 	device := disk.Device(c.disk)
 	repaired, _ := shard.MendCopies(device, superblock.BootName) // Corruption that remains is repaired from memory below.
 	if boot, _, _ := superblock.ReadBoot(device); boot.Number < c.written.Number && superblock.WriteBoot(c.disk, c.written) == nil {
-		repaired = append(repaired, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "written anew from memory"})
+		repaired = append(repaired, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "rewritten from memory"})
 	}
 	return repaired
 }

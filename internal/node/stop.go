@@ -42,7 +42,7 @@ func (n *Node) logTimeout() {
 	written, done := context.WithTimeout(context.Background(), time.Second)
 	go func() {
 		defer done()
-		n.log.Error("the stop is cut short; the next start recovers as after a crash. Does the disk hang?",
+		n.log.Error("shutdown timed out; the next start recovers as after a crash. Check whether the disk is stuck",
 			"shutdown_timeout", n.cfg.ShutdownTimeout, "data", n.cfg.System.Path)
 	}()
 	<-written.Done()

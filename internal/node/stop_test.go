@@ -31,7 +31,7 @@ func TestStopWithAHangingDisk(t *testing.T) {
 					}
 				}})
 				log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {
-					if strings.Contains(msg, "cut short") {
+					if strings.Contains(msg, "shutdown timed out") {
 						told.Store(true)
 						<-t.Context().Done() // the log is on that disk, too
 					}

@@ -17,7 +17,7 @@ func (n *Node) sweepTokens(ctx context.Context) {
 	every(ctx, cleaner.Interval, func() {
 		for n.tokenExpired() {
 			if err := n.runOperation(ctx, schema.OperationSweepTokens, nil); err != nil {
-				n.log.Debug("expired access tokens are not removed yet", "err", err)
+				n.log.Debug("cannot remove expired access tokens yet", "err", err)
 				break
 			}
 		}

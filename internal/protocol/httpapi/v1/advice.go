@@ -25,18 +25,18 @@ var advices = []advice{
 		[]string{"damage found", "damage mended", "a damaged file was not written", "another replica has other messages"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability memory"}},
 	{"if the node does not recover, check its process and the network to it", false,
-		[]string{"a node is gone", "no connection to a node", "connection of a peer ended"}},
+		[]string{"lost the connection to a peer", "no connection to a node", "connection of a peer ended"}},
 	{"compare cluster.name, cluster.nodes, the shared secret and the certificates of both nodes", false, []string{"a connection between nodes is refused"}},
 	{"nothing, if a node was restarted or stepped down; otherwise check the network and the disks for pauses", false,
 		[]string{"a view has", "this node gives up", "a partition group goes back", "more changes of views"}},
 	{"nothing: this node is catching up with the others", false,
 		[]string{"ops of the log are missing here", "the missing ops have come", "a checkpoint is taken from", "the transfer of a checkpoint"}},
 	{"raise limits.connections and the limit of open files, or find the client that keeps so many: galgo client list", false,
-		[]string{"connection refused: limits.connections", "fewer connections than configured"}},
+		[]string{"connection refused: limits.connections", "lowered limits.connections"}},
 	{"check the port, the TLS settings and the credentials of the client at this address", false,
 		[]string{"connection closed: the TLS or WebSocket handshake failed", "connection closed: the peer does not use Iggy's protocol", "session refused or ended"}},
 	{"before other machines can reach this server: galgo user password", false, []string{"root user made with the well-known"}},
-	{"check the time service", false, []string{"the clock"}},
+	{"check the time service", false, []string{"the wall clock jumped", "clock skew"}},
 }
 
 func adviceOn(w *logging.Warning) advice {

@@ -1,4 +1,6 @@
-package node
+// Package host reads what the operating system knows about this process and its machine: CPU,
+// memory, cgroup limits and open files. Nothing here fails: an unknown value is zero.
+package host
 
 import (
 	"bytes"
@@ -11,21 +13,23 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-var processStart = time.Now()
+// ProcessStart is when this process started.
+var ProcessStart = time.Now()
 
 // Meter reports statistics of the process and the machine. Values that the operating system does
 // not provide are zero.
-type host struct {
+type Meter struct {
 	version string
 	data    *disk.OS // nil if the node has no directory of its own
 	fixed   backend.Stats
 	cpu     *cpuMeter
 }
 
-func newHost(version string, data *disk.OS) *host {
-	h := &host{version: version, data: data, cpu: newCPUMeter(readCPUTimes)}
+// NewMeter returns a meter for a server of the given version. data may be nil.
+func NewMeter(version string, data *disk.OS) *Meter {
+	h := &Meter{version: version, data: data, cpu: newCPUMeter(readCPUTimes)}
 	h.fixed = backend.Stats{
-		ProcessID: uint32(os.Getpid()), StartTime: uint64(processStart.UnixMicro()),
+		ProcessID: uint32(os.Getpid()), StartTime: uint64(ProcessStart.UnixMicro()),
 		OSName: runtime.GOOS, ServerVersion: version,
 	}
 	h.fixed.Hostname, _ = os.Hostname()
@@ -33,9 +37,10 @@ func newHost(version string, data *disk.OS) *host {
 	return h
 }
 
-func (h *host) stats() backend.Stats {
+// Stats is safe for concurrent use.
+func (h *Meter) Stats() backend.Stats {
 	s := h.fixed
-	up := time.Since(processStart).Truncate(time.Second)
+	up := time.Since(ProcessStart).Truncate(time.Second)
 	s.RunTime = uint64(up.Microseconds())
 	process(&s)
 	s.CPUUsage, s.TotalCPUUsage = h.cpu.usage()

@@ -1,6 +1,6 @@
 //go:build linux || darwin
 
-package node
+package host
 
 import (
 	"math"
@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// filesAllowed is how many files the operating system lets this process open.
-func filesAllowed() int {
+// FilesAllowed is how many files the operating system lets this process open.
+func FilesAllowed() int {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > math.MaxInt32 {
 		return math.MaxInt32

@@ -1,6 +1,6 @@
 //go:build !linux && !darwin
 
-package node
+package host
 
 import (
 	"math"
@@ -9,7 +9,7 @@ import (
 
 // On these systems nodes run only in tests of clients, with their data in memory. See disk.OpenOS.
 
-func filesAllowed() int { return math.MaxInt32 }
+func FilesAllowed() int { return math.MaxInt32 }
 
 func processTime() time.Duration { return 0 }
 

@@ -1,10 +1,10 @@
-package node
+package host
 
 import "testing"
 
 // The figures of the machine and the process are plausible.
 func TestHostStats(t *testing.T) {
-	s := newHost("1.2.3-dev", nil).stats()
+	s := NewMeter("1.2.3-dev", nil).Stats()
 	if s.TotalMemory == 0 || s.AvailableMemory == 0 || s.AvailableMemory > s.TotalMemory || s.MemoryUsage > s.TotalMemory {
 		t.Errorf("memory: process %d, available %d, total %d", s.MemoryUsage, s.AvailableMemory, s.TotalMemory)
 	}

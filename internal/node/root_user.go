@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/auth"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+)
+
+// rootUser is the first user as this node would create it.
+type rootUser struct {
+	name, hash string
+	generated  bool // The password was generated, and the log shows it.
+}
+
+// newRootUser chooses the name and the password, and logs the choice.
+func newRootUser(ctx context.Context, cfg *config.Config, log *slog.Logger) (*rootUser, error) {
+	name, password, generated := rootCredentials(cfg, log)
+	hasher, err := auth.NewHasher(auth.HasherOptions{})
+	if err != nil {
+		return nil, err
+	}
+	hash, err := hasher.Hash(ctx, []byte(password))
+	if err != nil {
+		return nil, fmt.Errorf("root user: %w", err)
+	}
+	return &rootUser{name, hash, generated}, nil
+}
+
+// warnIfReplaced warns if another node created the root user, as the log of this one may show a
+// password that does not work.
+func (r *rootUser) warnIfReplaced(view *metadata.View, log *slog.Logger) {
+	if r == nil || !r.generated {
+		return
+	}
+	if root, ok := view.User(galgo.NumericID(0)); ok && root.PasswordHash != r.hash {
+		log.Warn("another node created the root user; use the name and password from that node's configuration or log, not those logged here")
+	}
+}
+
+// generatedMark is the prefix of the only log message that contains a secret. Diagnostic snapshots
+// omit such lines.
+const generatedMark = "root user made: name"
+
+// rootCredentials chooses the first password: see the decision on root credentials in
+// docs/decisions.
+func rootCredentials(cfg *config.Config, log *slog.Logger) (name, password string, generated bool) {
+	root := cfg.Root
+	switch {
+	case root.Username != "":
+		log.Info("root user made with the configured name and password", "username", root.Username)
+		return root.Username, root.Password, false
+	case !reachable(cfg.Listen()):
+		log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", auth.WellKnown)
+		return auth.WellKnown, auth.WellKnown, false
+	}
+	password = rand.Text()
+	// The password is part of the message, because the logger masks attributes that hold secrets.
+	log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
+	return auth.WellKnown, password, true
+}
