@@ -22,7 +22,7 @@ type Backend interface {
 	Fresh(done func(ok bool))
 	// Stats are the node's numbers of a partition group; false when the node
 	// does not (yet) have the group.
-	Stats(group uint64) (partition.Figures, bool)
+	Stats(group uint64) (partition.Snapshot, bool)
 	// Shown runs done when Stats of a group include all that clients of this node were told is
 	// stored; with false if that takes too long.
 	Shown(group uint64, done func(ok bool))
@@ -89,7 +89,7 @@ type PollRequest struct {
 	Ticket   any             // what the reply had, for Polled
 	// Suspect is where the last plan could not be read (partition.Plan.ReadOrSuspect). The node gets that batch from its
 	// peers before it plans again. If it cannot, the plan is lenient.
-	Suspect *partition.Spot
+	Suspect *partition.Position
 }
 
 // PollReply answers a PollRequest.

@@ -39,7 +39,7 @@ type pollShape struct {
 	bytes        int
 }
 
-var aheadPool = sync.Pool{New: func() any { return new(partition.Ahead) }}
+var aheadPool = sync.Pool{New: func() any { return new(partition.ReadAhead) }}
 
 // follow is called with the messages of each poll. It reads ahead if the poll was the expected one.
 func (a *readAhead) follow(b *Broker, request *backend.PollRequest, m *Messages) {
@@ -69,7 +69,7 @@ func (a *readAhead) follow(b *Broker, request *backend.PollRequest, m *Messages)
 }
 
 // takeAhead takes a place, and charge bytes of the budget. It returns nil if either is short.
-func (b *Broker) takeAhead(charge int64) *partition.Ahead {
+func (b *Broker) takeAhead(charge int64) *partition.ReadAhead {
 	budget := b.budget.Usage()
 	if budget.Used+charge > budget.Limit/aheadShare || !b.aheads.TryAcquire(1) {
 		return nil
@@ -78,10 +78,10 @@ func (b *Broker) takeAhead(charge int64) *partition.Ahead {
 		b.aheads.Release(1)
 		return nil
 	}
-	return aheadPool.Get().(*partition.Ahead)
+	return aheadPool.Get().(*partition.ReadAhead)
 }
 
-func (b *Broker) releaseAhead(ahead *partition.Ahead, charge int64) {
+func (b *Broker) releaseAhead(ahead *partition.ReadAhead, charge int64) {
 	ahead.Reset()
 	aheadPool.Put(ahead)
 	b.budget.Release(charge)
@@ -89,7 +89,7 @@ func (b *Broker) releaseAhead(ahead *partition.Ahead, charge int64) {
 }
 
 // serveAhead reads, and gives the messages to the poll that wants them.
-func serveAhead(ahead *partition.Ahead, wanted <-chan *Messages) bool {
+func serveAhead(ahead *partition.ReadAhead, wanted <-chan *Messages) bool {
 	if !ahead.Read() {
 		return false
 	}

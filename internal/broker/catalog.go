@@ -172,7 +172,7 @@ func (q *Query) Size(e Entry) (bytes, messages uint64) {
 }
 
 // Figures yields those of each partition of a topic, by id.
-func (q *Query) Figures(e Entry) iter.Seq[partition.Figures] {
+func (q *Query) Figures(e Entry) iter.Seq[partition.Snapshot] {
 	return each(q.view.Partitions(e.Topic), q.figures)
 }
 

@@ -22,7 +22,7 @@ func (c *Conn) claim(ctx context.Context, who *Caller, view *metadata.View, g *m
 		return since, galgo.CodeOK
 	}
 	request := who.write(p.Group, galgo.ConsumerGroup, g.ID)
-	request.Member, request.Tenure = who.Member, since
+	request.Member, request.OwnerEpoch = who.Member, since
 	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.Fence, request, done) }, nil)
 	switch {
 	case !ok, reply.Code == galgo.CodeTransientNotCommitted:

@@ -2,7 +2,7 @@ package broker
 
 import "galgo/internal/metadata"
 
-// TopicSize is what this node holds of a topic: sums of partition.Figures.
+// TopicSize is what this node holds of a topic: sums of partition.Snapshot.
 type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64

@@ -133,7 +133,7 @@ func (k *keptOffsets) write(w *keptWrite) partition.OffsetReply {
 	if g == nil {
 		return partition.OffsetReply{Code: galgo.CodeResourceNotFound}
 	}
-	if since, owns := g.OwnerEpoch(w.Member, p.ID); !owns || since != w.Tenure {
+	if since, owns := g.OwnerEpoch(w.Member, p.ID); !owns || since != w.OwnerEpoch {
 		return partition.OffsetReply{Code: galgo.CodeResourceNotFound}
 	}
 	if code := k.reaches(w.Group, uint64(w.next)); code != galgo.CodeOK {

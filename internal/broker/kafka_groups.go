@@ -116,7 +116,7 @@ func (c *Conn) adoption(ctx context.Context, view *metadata.View, by metadata.Ac
 			a.Topic, a.Purges = p.Group, p.PurgeGeneration
 		}
 		c.Begin()
-		claim := partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Tenure: g.Generation, User: by.User, Born: by.Born}
+		claim := partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, OwnerEpoch: g.Generation, User: by.User, Born: by.Born}
 		if _, code := c.askOffset(ctx, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.Fence, claim, done) }); code != galgo.CodeOK {
 			return a, false
 		}

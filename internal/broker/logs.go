@@ -17,7 +17,7 @@ import (
 type Log struct {
 	partition *metadata.Partition
 	// Figures are those of this node when the log was opened. They may be out of date; a read is not.
-	Figures partition.Figures
+	Figures partition.Snapshot
 }
 
 // OpenLog finds a partition of a topic, and checks a right on it: that of what the caller is going to do.
@@ -111,13 +111,13 @@ func (c *Conn) ConfirmLog(ctx context.Context, s *Session, l *Log) galgo.Code {
 	return c.writeLog(ctx, s, l, 0, backend.ReadBarrier)
 }
 
-// TrimLog deletes the messages below an offset, or with partition.TrimAll all. CodeInvalidOffset: it is beyond the
+// TrimLog deletes the messages below an offset, or with partition.DeleteAllRecords all. CodeInvalidOffset: it is beyond the
 // end. CodeFeatureUnavailable: a node of an earlier release would stop at the op.
 func (c *Conn) TrimLog(ctx context.Context, s *Session, l *Log, below uint64) galgo.Code {
 	if !c.Cluster().Levels.Supports(schema.Level2) {
 		return galgo.CodeFeatureUnavailable
 	}
-	if below != partition.TrimAll {
+	if below != partition.DeleteAllRecords {
 		below -= min(below, l.Base())
 	}
 	return c.writeLog(ctx, s, l, below, backend.DeleteRecords)

@@ -242,4 +242,4 @@ func (c *Conn) AcquireResponse(ctx context.Context, least, expected int64) (char
 }
 
 // MeanSize is the average size of the messages of a partition. No response that has a message can be cut below it.
-func MeanSize(f *partition.Figures) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }
+func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }

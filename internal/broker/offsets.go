@@ -88,7 +88,7 @@ func (c *Conn) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic g
 		if who.isFormer(view) {
 			return OffsetTarget{}, galgo.CodeResourceNotFound
 		}
-		request.Tenure = who.As.tenures.Since(group, who.Member, found)
+		request.OwnerEpoch = who.As.tenures.Since(group, who.Member, found)
 	}
 	return OffsetTarget{Place{t.Stream, t.ID, found.ID, found.Group}, request, consumer}, galgo.CodeOK
 }

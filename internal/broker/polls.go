@@ -206,7 +206,7 @@ func (m *Messages) empty(partition uint32) {
 // the data.
 func (c *Conn) unreadable(p *metadata.Partition, m *Messages, err error) galgo.Code {
 	c.broker.events.readFailed(p.Group, err)
-	if _, damaged := errors.AsType[*partition.DamageError](err); damaged {
+	if _, damaged := errors.AsType[*partition.CorruptionError](err); damaged {
 		return galgo.CodeCannotReadMessage
 	}
 	m.empty(p.ID)
@@ -301,7 +301,7 @@ func (c *Conn) readPlanned(ctx context.Context, request *backend.PollRequest, in
 const mendTries = 64
 
 // estimate is about how many bytes a poll will hold.
-func estimate(request *backend.PollRequest, f *partition.Figures) int64 {
+func estimate(request *backend.PollRequest, f *partition.Snapshot) int64 {
 	if f.Messages == 0 {
 		return pollLeast
 	}
@@ -321,7 +321,7 @@ func (c *Conn) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRe
 	request := who.write(poll.Group, poll.Kind, poll.Key)
 	request.Offset, request.Monotone = m.Last, true
 	nameGeneration(&request, c.broker.backend.View(), m.plan.Generation)
-	request.Member, request.Tenure = poll.Member, poll.Tenure
+	request.Member, request.OwnerEpoch = poll.Member, poll.Tenure
 	reply, ok := Ask(ctx, c, func(done func(partition.OffsetReply)) { c.broker.backend.Write(backend.StoreOffset, request, done) }, nil)
 	switch {
 	case ok && isMember && reply.Code == galgo.CodeResourceNotFound:

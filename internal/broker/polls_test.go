@@ -36,7 +36,7 @@ func TestUnreadablePoll(t *testing.T) {
 		err  error
 		want galgo.Code
 	}{
-		"damage":   {&partition.DamageError{Kind: partition.ErrDamaged}, galgo.CodeCannotReadMessage},
+		"damage":   {&partition.CorruptionError{Kind: partition.ErrCorrupt}, galgo.CodeCannotReadMessage},
 		"stale":    {partition.ErrStale, galgo.CodeOK},
 		"io error": {errors.New("input/output error"), galgo.CodeOK},
 	} {

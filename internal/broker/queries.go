@@ -65,13 +65,13 @@ func (q *Query) allows(rule metadata.Rule, stream, topic uint32) bool {
 
 // figures are the node's numbers of a partition, which has what this node has told its clients of; those of an empty
 // one while the node does not have its group yet.
-func (q *Query) figures(p *metadata.Partition) partition.Figures {
+func (q *Query) figures(p *metadata.Partition) partition.Snapshot {
 	f, ok := q.conn.broker.backend.Stats(p.Group)
 	if f.Behind && q.shown(p.Group) {
 		f, ok = q.conn.broker.backend.Stats(p.Group)
 	}
 	if !ok {
-		f = partition.Figures{}
+		f = partition.Snapshot{}
 	}
 	f.Segments = max(f.Segments, 1)
 	return f

@@ -65,7 +65,7 @@ type lane struct {
 	Mark
 	partition  *metadata.Partition
 	first, end uint64 // as of the last poll
-	arrived    uint64 // see partition.Figures; from before the last poll
+	arrived    uint64 // see partition.Snapshot; from before the last poll
 
 	nextTime uint64  // of the next message; 0 if it is not known
 	window   *window // during a round

@@ -78,7 +78,7 @@ type Batch struct {
 func (c *Conn) Send(s *Session, to Place, b Batch, done func(partition.SendReply)) {
 	c.broker.counters.received(b.Records)
 	c.broker.backend.Send(partition.SendRequest{
-		Group: to.group, Batch: b.Records, Client: s.Client, Request: b.Number, Numbered: b.Once,
+		Group: to.group, Batch: b.Records, Client: s.Client, Request: b.Number, Idempotent: b.Once,
 		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
 	}, done)
 }

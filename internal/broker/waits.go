@@ -30,7 +30,7 @@ func (w Wait) enough(m *Messages, count uint32) bool {
 // missing is how many bytes have to arrive before it is worth while to look again.
 func (w Wait) missing(m *Messages) uint64 { return uint64(max(w.Bytes-m.Bytes, 1)) }
 
-// arrival is when so many bytes have arrived in a consensus group, see partition.Figures.
+// arrival is when so many bytes have arrived in a consensus group, see partition.Snapshot.
 type arrival struct{ group, arrived uint64 }
 
 // awaitMore waits for an arrival, and reports whether it came before the deadline.

@@ -307,7 +307,7 @@ func (in *inspection) segmentOf(r partition.SegmentReport) segmentReport {
 		in.note(key, n)
 	}
 	return segmentReport{
-		File: r.File, Partition: r.Partition, Bytes: r.Size, Sound: r.Sound, Records: r.Records, Messages: r.Messages,
+		File: r.File, Partition: r.Partition, Bytes: r.Size, Sound: r.ValidBytes, Records: r.Records, Messages: r.Messages,
 		FirstOffset: r.Base, LastOffset: r.Last, FirstTime: timeOf(r.FirstTime), LastTime: timeOf(r.LastTime),
 		IndexEntries: r.IndexEntries, IndexProblem: r.IndexProblem, Problem: in.problem(r.Problem),
 	}

@@ -150,8 +150,8 @@ func TestIdlePartitionIsMended(t *testing.T) {
 	for victim := range 3 {
 		c := newComparing(t)
 		c.checkpoints()
-		c.machine(victim).Spoil(7)
-		c.until("the state is replaced", func() bool { return c.machine(victim).Spoiled() == 0 && c.status(victim, c.group).Standing == 0 })
+		c.machine(victim).CorruptState(7)
+		c.until("the state is replaced", func() bool { return c.machine(victim).CorruptionMark() == 0 && c.status(victim, c.group).Standing == 0 })
 		c.kill((victim + 1) % 3)
 		c.more(2)
 		c.equal(c.group, c.want)
@@ -163,11 +163,11 @@ func TestOutvotedReplicaKeepsWhatItAcknowledged(t *testing.T) {
 	c := newComparing(t)
 	leader := c.leader(c.group)
 	victim, third := (leader+1)%3, (leader+2)%3
-	c.machine(victim).Spoil(7)
+	c.machine(victim).CorruptState(7)
 	c.until("it is outvoted", func() bool { return c.status(victim, c.group).Standing == shard.Wrong })
 	c.kill(third)
 	c.more(20)
-	c.until("the state is replaced", func() bool { return c.machine(victim).Spoiled() == 0 })
+	c.until("the state is replaced", func() bool { return c.machine(victim).CorruptionMark() == 0 })
 	c.kill(leader)
 	c.start(third, false)
 	c.equal(c.group, c.want)
@@ -288,7 +288,7 @@ func TestBatchThatChangesInMemoryIsNeitherServedNorWritten(t *testing.T) {
 			if first == "poll of a written batch" {
 				c.checkpoints()
 			}
-			c.machine(0).SpoilBatch(1, 8*len(batchOf("m1"))-1)
+			c.machine(0).CorruptBatch(1, 8*len(batchOf("m1"))-1)
 			if first == "write" {
 				c.checkpoints()
 				c.round()
@@ -385,7 +385,7 @@ func TestDisputedPartitionDoesNotPinTheLog(t *testing.T) {
 	}
 	c.start(0, false)
 	c.start(1, false)
-	c.machine(0).Spoil(7)
+	c.machine(0).CorruptState(7)
 	c.until("it is disputed", func() bool { return c.status(0, c.group).Standing == shard.Disputed })
 	for range 100 {
 		c.send(c.group+1, "other")

@@ -46,7 +46,7 @@ type Engine struct {
 	commit atomic.Uint64
 	stats  sync.Map // group id -> *partition.Stats
 	scrubs sync.Map // numbers of the loops at which a step of the scrub waits
-	files  *partition.Files
+	files  *partition.FileCache
 
 	deliveries    *deliveries
 	retention     retention
@@ -215,13 +215,13 @@ func (e *Engine) Cluster(client netip.Addr) backend.Roster {
 func (e *Engine) Host() backend.Stats { return e.host() }
 
 // Stats implements backend.Backend.
-func (e *Engine) Stats(group uint64) (partition.Figures, bool) {
+func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	s, ok := e.stats.Load(group)
 	if !ok {
-		return partition.Figures{}, false
+		return partition.Snapshot{}, false
 	}
 	waking := e.data[e.shardOf(group)].Waking() // first: the figures are as new or newer
-	f := s.(*partition.Stats).Figures()
+	f := s.(*partition.Stats).Snapshot()
 	f.Behind, f.ShardSurplus = f.Behind || waking, e.data[e.shardOf(group)].SurplusProducers()
 	return f, true
 }

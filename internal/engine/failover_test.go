@@ -46,7 +46,7 @@ func isolated(i int) func(vsr.Message) bool {
 // numbered sends one numbered message at a node. reply is set when the answer comes.
 func (c *cluster) numbered(i int, group, number uint64, reply *partition.SendReply) {
 	c.nodes[i].engine.Send(partition.SendRequest{
-		Group: group, Batch: batchOf(fmt.Sprint("n", number)), Client: galgo.ClientID{7}, Request: number, Numbered: true,
+		Group: group, Batch: batchOf(fmt.Sprint("n", number)), Client: galgo.ClientID{7}, Request: number, Idempotent: true,
 	}, func(r partition.SendReply) { *reply = r })
 }
 
@@ -112,7 +112,7 @@ func TestNumberedSendsAtTheNextPrimary(t *testing.T) {
 		c.asking("the repeated send is answered", func(w *world, done func(bool)) {
 			at := slices.Index(c.nodes, w)
 			c.nodes[at].engine.Send(partition.SendRequest{
-				Group: g, Batch: batchOf(fmt.Sprint("n", i+1)), Client: galgo.ClientID{7}, Request: uint64(i + 1), Numbered: true,
+				Group: g, Batch: batchOf(fmt.Sprint("n", i+1)), Client: galgo.ClientID{7}, Request: uint64(i + 1), Idempotent: true,
 			}, func(r partition.SendReply) { again = r; done(r.Code == galgo.CodeOK) })
 		})
 		if again.Base != first[i].Base {
@@ -125,7 +125,7 @@ func TestNumberedSendsAtTheNextPrimary(t *testing.T) {
 	c.call(admin, schema.OperationPurgeTopic, topicBody("t"))
 	var reply partition.SendReply
 	c.asking("a send after the purge is answered", func(w *world, done func(bool)) {
-		w.engine.Send(partition.SendRequest{Group: g, Batch: batchOf("after"), Client: galgo.ClientID{7}, Request: 6, Numbered: true},
+		w.engine.Send(partition.SendRequest{Group: g, Batch: batchOf("after"), Client: galgo.ClientID{7}, Request: 6, Idempotent: true},
 			func(r partition.SendReply) { reply = r; done(r.Code == galgo.CodeOK) })
 	})
 	if c.equal(g, []string{"after"}); reply.Base != 0 {

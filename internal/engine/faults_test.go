@@ -25,7 +25,7 @@ var refusals = []error{
 	superblock.ErrUnreadable, superblock.ErrIdentityCorrupt, superblock.ErrIdentityVersion, superblock.ErrStateLength, superblock.ErrStateViews,
 	superblock.ErrCheckpointAhead, superblock.ErrCheckpointChecksum,
 	snapshot.ErrNotASnapshot, snapshot.ErrVersion, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed,
-	partition.ErrDamaged, partition.ErrMissing, partition.ErrUnexplained,
+	partition.ErrCorrupt, partition.ErrMissing, partition.ErrUnexplained,
 }
 
 func refused(err error) bool {

@@ -25,7 +25,7 @@ func TestWritesPassTheirGate(t *testing.T) {
 	send := func(number uint64) galgo.Code {
 		reply := partition.SendReply{Code: unanswered}
 		c.nodes[at].engine.Send(partition.SendRequest{
-			Group: g, Batch: batchOf("m"), Client: galgo.ClientID{7}, Request: number, Numbered: true, Gate: shut,
+			Group: g, Batch: batchOf("m"), Client: galgo.ClientID{7}, Request: number, Idempotent: true, Gate: shut,
 		}, func(r partition.SendReply) { reply = r })
 		c.until("the send is answered", func() bool { return reply.Code != unanswered })
 		return reply.Code

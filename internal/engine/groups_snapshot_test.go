@@ -30,7 +30,7 @@ func TestDeletionOfAGroupThatComesWithASnapshot(t *testing.T) {
 	member := c.signInAt(20, decides)
 	c.call(member, schema.OperationJoinConsumerGroup, namedGroup())
 	c.asking("an offset is stored", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Member: member.id, Tenure: 1}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
+		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Member: member.id, OwnerEpoch: 1}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
 	})
 	c.until("it is known where the deletion is decided", func() (found bool) {
 		c.nodes[decides].engine.Offset(g, galgo.ConsumerGroup, 0, func(r partition.OffsetReply) { found = r.Found })

@@ -191,7 +191,7 @@ func TestBatchThatIsDamagedEverywhere(t *testing.T) {
 			}
 			s.wantRead(0, 0, 7)
 			s.wantRead(0, 8, 20)
-			if got, err := s.read(0, 7); !errors.Is(err, partition.ErrDamaged) {
+			if got, err := s.read(0, 7); !errors.Is(err, partition.ErrCorrupt) {
 				t.Errorf("the damaged batch: %q, %v", got, err)
 			}
 			s.scrubUntil("the wound is saved", 0, func() bool { return slices.ContainsFunc(s.disks[0].Names(), named("SCRUB")) })

@@ -108,7 +108,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFiles(d, o.SegmentFiles),
+	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFileCache(d, o.SegmentFiles),
 		deliveries: newDeliveries(), retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
 	vault, err := shard.VaultOf(d, o.Keys)
 	if err != nil {

@@ -292,7 +292,7 @@ func (l *lives) submit(g *lifeGroup, payload string) {
 	l.open++
 	done := l.once("send")
 	l.w.engine.Send(partition.SendRequest{
-		Group: g.id, Batch: batchOf(payload), Client: galgo.ClientID{5, byte(s.number)}, Request: s.number, Numbered: s.number > 0,
+		Group: g.id, Batch: batchOf(payload), Client: galgo.ClientID{5, byte(s.number)}, Request: s.number, Idempotent: s.number > 0,
 	}, func(r partition.SendReply) {
 		done()
 		s.answered = l.now()

@@ -136,7 +136,7 @@ func TestFiveSendsRepeatedAfterACrash(t *testing.T) {
 	group, id := w.group("s", "t", 0), galgo.ClientID{9}
 	answers := 0
 	for n := range uint64(5) {
-		w.engine.Send(partition.SendRequest{Group: group, Batch: batchOf(fmt.Sprint(n)), Client: id, Request: n + 1, Numbered: true},
+		w.engine.Send(partition.SendRequest{Group: group, Batch: batchOf(fmt.Sprint(n)), Client: id, Request: n + 1, Idempotent: true},
 			func(partition.SendReply) { answers++ })
 	}
 	w.turn(1)

@@ -49,7 +49,7 @@ func openedLog(t *testing.T, d *memdisk.Disk, ring *cipher.Ring, name string, b 
 	}
 	var group uint64
 	fmt.Sscanf(name, "groups/%d/", &group)
-	if b, err = partition.OpenLog(b, group, name, ring.Vault(id.Node)); err != nil {
+	if b, err = partition.DecryptLog(b, group, name, ring.Vault(id.Node)); err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
 	return b

@@ -137,7 +137,7 @@ func TestDeletedFilesGoOnAQuietNode(t *testing.T) {
 			g.must(0, schema.OperationDeleteSegments, schema.DeleteSegmentsRequest{Stream: s, Topic: topic, Segments: 1}.Append(nil))
 		}, 2},
 		"trim":     {trim(4), 1},
-		"trim all": {trim(partition.TrimAll), 0},
+		"trim all": {trim(partition.DeleteAllRecords), 0},
 		"expiry":   {func(g *grouped, _ uint64) { g.pass(time.Hour); g.retain(false) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

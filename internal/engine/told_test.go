@@ -27,7 +27,7 @@ func TestFiguresAreBehindOverATransfer(t *testing.T) {
 		return s.(*partition.Stats)
 	}
 	before := figures()
-	if !before.Figures().Behind {
+	if !before.Snapshot().Behind {
 		t.Fatal("the node is not behind")
 	}
 	b.until("the machine is another one", func() bool { return figures() != before })

@@ -184,7 +184,7 @@ func TestVerifyAfterPowerLossAnywhere(t *testing.T) {
 		}
 		for n := range uint64(3) {
 			if w := c.nodes[rng.IntN(3)]; w != nil {
-				w.engine.Send(partition.SendRequest{Group: g, Batch: batchOf(fmt.Sprint("flying", n)), Client: galgo.ClientID{7}, Request: n + 1, Numbered: true}, func(r partition.SendReply) { flying = r })
+				w.engine.Send(partition.SendRequest{Group: g, Batch: batchOf(fmt.Sprint("flying", n)), Client: galgo.ClientID{7}, Request: n + 1, Idempotent: true}, func(r partition.SendReply) { flying = r })
 			}
 			for range rng.IntN(6) {
 				c.pass()

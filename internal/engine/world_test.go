@@ -165,7 +165,7 @@ func (w *world) send(group uint64, client galgo.ClientID, number uint64, payload
 	batch := batchOf(payloads...)
 	ok = w.run(func(done func()) {
 		w.engine.Send(partition.SendRequest{
-			Group: group, Batch: batch, Client: client, Request: number, Numbered: number > 0,
+			Group: group, Batch: batch, Client: client, Request: number, Idempotent: number > 0,
 		}, func(got partition.SendReply) { r = got; done() })
 	})
 	return r, ok

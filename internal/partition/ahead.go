@@ -1,9 +1,9 @@
 package partition
 
-// Ahead reads what a consumer will probably poll next, while it is busy with the answer before. It saves that poll the
+// ReadAhead reads what a consumer will probably poll next, while it is busy with the answer before. It saves that poll the
 // reading, and decides nothing: the poll is planned as any other, and gets these messages only if its own plan would read
 // the very same. Committed batches of a segment never change.
-type Ahead struct {
+type ReadAhead struct {
 	plan  Plan // has one span
 	bytes int  // that the request allows; the plan may take fewer
 	reply Reply
@@ -12,7 +12,7 @@ type Ahead struct {
 
 // Follow plans the request of p once more, behind the messages that p has read into r, for at most limit bytes. It returns
 // false unless those came from one sound file.
-func (a *Ahead) Follow(p *Plan, r *Reply, limit int) bool {
+func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	a.Reset()
 	next := r.Last + 1
 	switch {
@@ -28,14 +28,14 @@ func (a *Ahead) Follow(p *Plan, r *Reply, limit int) bool {
 
 // Read reads and verifies the messages, on any goroutine, and reports whether they can serve a poll. A fault is left
 // to the poll, which meets it too.
-func (a *Ahead) Read() bool {
+func (a *ReadAhead) Read() bool {
 	full, err := a.plan.readSpan(0, &a.reply)
 	a.whole = err == nil && full && (a.plan.bytes == a.bytes || a.reply.Count == a.plan.count)
 	return a.whole
 }
 
 // Serve does the work of p.Read(r), if the messages that were read ahead are its outcome.
-func (a *Ahead) Serve(p *Plan, r *Reply) bool {
+func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	if !a.whole || len(p.spans) == 0 || p.spans[0].seg != a.plan.spans[0].seg || !p.plain(&p.spans[0]) {
 		return false
 	}
@@ -47,7 +47,7 @@ func (a *Ahead) Serve(p *Plan, r *Reply) bool {
 }
 
 // Reset forgets plan and messages, and keeps the buffers for the next use.
-func (a *Ahead) Reset() {
+func (a *ReadAhead) Reset() {
 	a.plan.Reset()
 	a.reply.reset()
 	a.whole = false

@@ -8,12 +8,12 @@ import (
 )
 
 // behind polls, and reads ahead of the answer. It returns nil if Ahead declines.
-func (r *rig) behind(req PollRequest) (a *Ahead, next uint64) {
+func (r *rig) behind(req PollRequest) (a *ReadAhead, next uint64) {
 	var p Plan
 	var reply Reply
 	r.m.Poll(req, &p)
 	r.must(p.Read(&reply))
-	if a = new(Ahead); !a.Follow(&p, &reply, 3*reply.Bytes/2) {
+	if a = new(ReadAhead); !a.Follow(&p, &reply, 3*reply.Bytes/2) {
 		return nil, 0
 	}
 	a.Read()
@@ -74,7 +74,7 @@ func TestWhatIsReadAheadIsForNoOtherPoll(t *testing.T) {
 			r.purge(1)
 			r.send(5, 100)
 			r.must(r.save())
-			r.m.Trim(0)
+			r.m.Evict(0)
 		}, false},
 	} {
 		r, _ := settledRig(t)

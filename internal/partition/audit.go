@@ -41,14 +41,14 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 	return ""
 }
 
-// Place is where a record lies.
-type Place struct {
+// Location is where a record lies.
+type Location struct {
 	File string
 	Pos  uint64 // bytes
 }
 
 // String returns the file and the position in it.
-func (p Place) String() string { return fmt.Sprintf("%s at byte %d", p.File, p.Pos) }
+func (p Location) String() string { return fmt.Sprintf("%s at byte %d", p.File, p.Pos) }
 
 // Reader reads all retained messages of a machine, as batch records, and verifies them and
 // the indexes. Nothing may be applied to the machine meanwhile.
@@ -70,17 +70,17 @@ func (m *Machine) Reader(problem func(error)) *Reader {
 }
 
 // Next returns the next record, decrypted, and its place; nil at the end. The record is valid
-// until the next call. The error is a *DamageError or one of the disk.
-func (r *Reader) Next() ([]byte, Place, error) {
+// until the next call. The error is a *CorruptionError or one of the disk.
+func (r *Reader) Next() ([]byte, Location, error) {
 	for {
 		if r.w == nil {
 			if more, err := r.openSegment(); err != nil {
-				return nil, Place{}, err
+				return nil, Location{}, err
 			} else if !more {
 				return r.nextInMemory()
 			}
 		}
-		at := Place{r.w.seg.logName, r.w.pos}
+		at := Location{r.w.seg.logName, r.w.pos}
 		b, head, err := r.w.record()
 		if err != nil {
 			r.Close()
@@ -135,7 +135,7 @@ func (r *Reader) endSegment() error {
 	err := r.compareIndex(s)
 	r.Close()
 	if err == nil && r.m.readable(s) == s.size && end != s.last+1 {
-		err = &DamageError{Kind: ErrDamaged, Group: s.group, File: s.logName, Pos: s.size,
+		err = &CorruptionError{Kind: ErrCorrupt, Group: s.group, File: s.logName, Pos: s.size,
 			Reason: fmt.Sprintf("the log ends at offset %d, the checkpoint says %d", end, s.last+1)}
 	}
 	return err
@@ -171,26 +171,26 @@ func (r *Reader) compareIndex(s *segment) error {
 
 // nextInMemory returns the next of the records that the machine has in memory. After a start
 // these are the ones that only the write-ahead log has.
-func (r *Reader) nextInMemory() ([]byte, Place, error) {
+func (r *Reader) nextInMemory() ([]byte, Location, error) {
 	if len(r.memory) == 0 {
-		return nil, Place{}, nil
+		return nil, Location{}, nil
 	}
 	item := &r.memory[0]
 	r.memory = r.memory[1:]
-	at := Place{item.seg.logName, item.pos}
+	at := Location{item.seg.logName, item.pos}
 	if err := batch.Batch(item.body).Validate(); err != nil {
-		return nil, at, &DamageError{Kind: ErrDamaged, Group: item.seg.group, File: item.seg.logName, Pos: item.pos, Reason: "in the write-ahead log: " + err.Error()}
+		return nil, at, &CorruptionError{Kind: ErrCorrupt, Group: item.seg.group, File: item.seg.logName, Pos: item.pos, Reason: "in the write-ahead log: " + err.Error()}
 	}
 	return item.body, at, nil
 }
 
-// Sequences checks that a partition has stored no numbered send twice. It keeps the same table
+// DuplicateChecker checks that a partition has stored no numbered send twice. It keeps the same table
 // of producers as the machine.
-type Sequences struct{ table producers }
+type DuplicateChecker struct{ table producers }
 
-// Sequences starts with the producers of a checkpoint, or with none if c is nil.
-func (m *Machine) Sequences(c *Checkpoint) *Sequences {
-	s := &Sequences{newProducers(m.cfg.Producers, m.cfg.ProducerRing)}
+// DuplicateChecker starts with the producers of a checkpoint, or with none if c is nil.
+func (m *Machine) DuplicateChecker(c *Checkpoint) *DuplicateChecker {
+	s := &DuplicateChecker{newProducers(m.cfg.Producers, m.cfg.ProducerRing)}
 	if c != nil {
 		s.table.load(c.producers)
 	}
@@ -199,11 +199,11 @@ func (m *Machine) Sequences(c *Checkpoint) *Sequences {
 
 // Sent adds the next numbered send. It returns an error if the machine should have recognised
 // it as stored before.
-func (s *Sequences) Sent(op uint64, client galgo.ClientID, number, base uint64) error {
+func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base uint64) error {
 	verdict, first := s.table.check(client, number)
 	s.table.record(op, client, number, base)
 	switch verdict {
-	case Stored:
+	case Duplicate:
 		return fmt.Errorf("op %d stores number %d of client %v at offset %d, which is at offset %d already", op, number, client, base, first)
 	case TooOld:
 		return fmt.Errorf("op %d stores number %d of client %v at offset %d, which is too old to be told from one that is stored", op, number, client, base)
@@ -212,4 +212,4 @@ func (s *Sequences) Sent(op uint64, client galgo.ClientID, number, base uint64) 
 }
 
 // Purged forgets all numbered sends, as a purge does.
-func (s *Sequences) Purged() { s.table.clear() }
+func (s *DuplicateChecker) Purged() { s.table.clear() }

@@ -16,7 +16,7 @@ func TestSequences(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, b := galgo.ClientID{1}, galgo.ClientID{2}
-	s := m.Sequences(nil)
+	s := m.DuplicateChecker(nil)
 	for _, step := range []struct {
 		op     uint64
 		client galgo.ClientID
@@ -36,7 +36,7 @@ func TestSequences(t *testing.T) {
 		t.Errorf("after a purge: %v", err)
 	}
 	m.producers.record(1, a, 7, 70)
-	if err := m.Sequences(m.State()).Sent(2, a, 7, 90); err == nil {
+	if err := m.DuplicateChecker(m.State()).Sent(2, a, 7, 90); err == nil {
 		t.Error("a number of the checkpoint is forgotten")
 	}
 }

@@ -54,7 +54,7 @@ type Config struct {
 	Partition   uint32
 	Dir         string // of the group's files; "" is groups/<group, 20 digits>
 	Disk        disk.Disk
-	Files       *Files        // shared with other partitions; nil: this one has its own
+	Files       *FileCache    // shared with other partitions; nil: this one has its own
 	Vault       *cipher.Vault // encrypts the messages in segment files; nil: not encrypted
 
 	SegmentSize    uint64 // bytes; the batch that reaches it is the last of its segment; 0 is 1 GiB
@@ -63,13 +63,13 @@ type Config struct {
 	Preallocate    bool   // make a segment file in its full size, zeroed; a restart cuts it
 	IndexInterval  uint32 // bytes of log between index entries; 0 is 32 KiB
 	TailBytes      int    // written batches kept in memory for polls; 0 is 4 MiB, negative none
-	PlaceFrom      int    // bytes from which a batch is placed, see place.go; 0: none is
+	DirectWriteMin int    // bytes from which a batch is placed, see place.go; 0: none is
 
-	// Placed are the batches of the operations above the checkpoint that the log names and
+	// DirectWrites are the batches of the operations above the checkpoint that the log names and
 	// does not hold. It is for Open and Restore.
-	Placed []Placement
-	// Mending has Open go on if a segment is missing or too short. The host asks Machine.Lacks.
-	Mending bool
+	DirectWrites []Extent
+	// AllowMissing has Open go on if a segment is missing or too short. The host asks Machine.Lacks.
+	AllowMissing bool
 
 	Consumers    int // stored offsets, 1..ConsumersMax; 0 is ConsumersMax
 	Producers    int // clients remembered, 1..ProducersMax; 0 is 1024
@@ -89,7 +89,7 @@ func (c Config) withDefaults() (Config, error) {
 	c.Dir = cmp.Or(c.Dir, Dir(c.Group))
 	c.TailBytes = max(c.TailBytes, 0)
 	if c.Files == nil {
-		c.Files = NewFiles(c.Disk, FilesDefault)
+		c.Files = NewFileCache(c.Disk, FileCacheDefault)
 	}
 	return c, c.validate()
 }

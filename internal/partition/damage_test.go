@@ -27,7 +27,7 @@ func settledRig(t *testing.T) (*rig, *memdisk.Disk) {
 	}
 	r.store(galgo.ConsumerSingle, 1, 9, false)
 	r.must(r.save())
-	r.m.Trim(0)
+	r.m.Evict(0)
 	return r, d
 }
 
@@ -195,8 +195,8 @@ func TestFlippedBitsAreNeverServed(t *testing.T) {
 			r.m.cfg.Files.Close()
 			req := PollRequest{Strategy: galgo.FromOffset(seg.base), Count: uint32(seg.messages())}
 			_, err := pollMachine(r.m, req)
-			damage, ok := errors.AsType[*DamageError](err)
-			if !ok || !errors.Is(err, ErrDamaged) || damage.File != name {
+			damage, ok := errors.AsType[*CorruptionError](err)
+			if !ok || !errors.Is(err, ErrCorrupt) || damage.File != name {
 				t.Fatalf("bit flipped at byte %d of %s: poll says %v", at, name, err)
 			}
 			found++
@@ -226,14 +226,14 @@ func TestSoundRecordsInTheWrongPlace(t *testing.T) {
 			r.send(1, 100)
 		}
 		r.must(r.save())
-		r.m.Trim(0)
+		r.m.Evict(0)
 		seg := r.m.segments[0]
 		content := d.Bytes(seg.logName)
 		size := len(r.log[0].Body)
 		spoil(content[5*size : 6*size]) // was offset 5 of partition 3 at start + 60
 		d.Put(seg.logName, content)
 		r.m.cfg.Files.Close()
-		if _, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromOffset(3), Count: 8}); !errors.Is(err, ErrDamaged) {
+		if _, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromOffset(3), Count: 8}); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("record of %s: %v, want ErrDamaged", what, err)
 		}
 	}
@@ -428,7 +428,7 @@ func TestOpenWithoutLog(t *testing.T) {
 	if d.Bytes(dir+"notes.txt") == nil {
 		t.Fatal("a file that is not ours was removed")
 	}
-	if got := m.Stats().Figures().FirstOffset; got != low {
+	if got := m.Stats().Snapshot().FirstOffset; got != low {
 		t.Fatalf("first offset %d, want %d", got, low)
 	}
 }

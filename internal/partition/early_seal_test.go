@@ -32,14 +32,14 @@ func TestSealActsOnce(t *testing.T) {
 func TestSealCutsTheFile(t *testing.T) {
 	d := newDisk()
 	cfg := smallConfig(d)
-	cfg.PlaceFrom = 1
+	cfg.DirectWriteMin = 1
 	r := newRig(t, cfg)
 	r.send(1, 10)
 	r.must(r.save())
-	j := r.m.Place(makeBatch(t, 9, 1, 100), 0)
+	j := r.m.BeginDirectWrite(makeBatch(t, 9, 1, 100), 0)
 	r.must(j.Run(false))
-	r.m.PlaceDone(j)
-	r.must(SyncPlaced([]*PlaceJob{j}))
+	r.m.DirectWriteDone(j)
+	r.must(SyncDirectWrites([]*DirectWriteJob{j}))
 	r.sealEarly(0)
 	r.send(1, 10)
 	r.must(r.write(false))

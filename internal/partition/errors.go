@@ -7,11 +7,11 @@ import (
 	"galgo/internal/storage/cipher"
 )
 
-// Sentinel errors. ErrDamaged, ErrMissing and ErrUnexplained come wrapped in a
-// DamageError that names the file.
+// Sentinel errors. ErrCorrupt, ErrMissing and ErrUnexplained come wrapped in a
+// CorruptionError that names the file.
 var (
-	// ErrDamaged: bytes below the recovery point are not what was written.
-	ErrDamaged = errors.New("damaged")
+	// ErrCorrupt: bytes below the recovery point are not what was written.
+	ErrCorrupt = errors.New("damaged")
 	// ErrMissing: a file that the checkpoint names is absent or too short.
 	ErrMissing = errors.New("missing")
 	// ErrUnexplained: there is a segment file, or a record in one, that neither
@@ -27,10 +27,10 @@ var (
 	ErrStale = errors.New("partition: plan is stale, poll again")
 )
 
-// DamageError says which file of a group is damaged, where, and what to do. It
-// wraps ErrDamaged, ErrMissing or ErrUnexplained, or an error of the cipher if a
+// CorruptionError says which file of a group is damaged, where, and what to do. It
+// wraps ErrCorrupt, ErrMissing or ErrUnexplained, or an error of the cipher if a
 // batch has a right checksum and cannot be decrypted.
-type DamageError struct {
+type CorruptionError struct {
 	Kind   error // one of the sentinels
 	Group  uint64
 	File   string
@@ -39,15 +39,15 @@ type DamageError struct {
 }
 
 // Error names the group, the file, the position, the finding and the next step.
-func (e *DamageError) Error() string {
+func (e *CorruptionError) Error() string {
 	return fmt.Sprintf("partition: group %d: %s at byte %d: %v: %s; %s",
 		e.Group, e.File, e.Pos, e.Kind, e.Reason, e.nextStep())
 }
 
 // Unwrap returns the sentinel.
-func (e *DamageError) Unwrap() error { return e.Kind }
+func (e *CorruptionError) Unwrap() error { return e.Kind }
 
-func (e *DamageError) nextStep() string {
+func (e *CorruptionError) nextStep() string {
 	switch {
 	case errors.Is(e.Kind, ErrUnexplained):
 		return "nothing was changed: restore the shard's checkpoint and log, or move the file away if it is not of this group"

@@ -15,33 +15,37 @@ import (
 // CopyBytes is how much one replica asks another for at a time. The batch that passes it is the last.
 const CopyBytes = 1 << 20
 
-// Spot is a position in a segment. It means the same on every replica.
-type Spot struct {
+// Position is a position in a segment. It means the same on every replica.
+type Position struct {
 	Generation, Base uint64 // of the segment
 	Pos              uint64 // bytes
 	Offset           uint64 // of the batch that begins there; not set in a mere suspicion
 }
 
 // SameSegment reports whether both are in one file.
-func (s Spot) SameSegment(o Spot) bool { return s.Generation == o.Generation && s.Base == o.Base }
+func (s Position) SameSegment(o Position) bool {
+	return s.Generation == o.Generation && s.Base == o.Base
+}
 
-func (s *segment) spot(pos, offset uint64) Spot { return Spot{s.generation, s.base, pos, offset} }
+func (s *segment) spot(pos, offset uint64) Position {
+	return Position{s.generation, s.base, pos, offset}
+}
 
-// Examination reads the committed batches of one segment, as of the moment when it was made. Its methods
+// Scanner reads the committed batches of one segment, as of the moment when it was made. Its methods
 // change no file, and may run on any goroutine. They fail with ErrStale if the segment is gone.
-type Examination struct {
+type Scanner struct {
 	span
 	cfg       *Config
 	unwritten []tailBatch // behind the end of the span
 }
 
-// Examine returns the examination of the segment of a spot; nil if there is no such segment.
-func (m *Machine) Examine(at Spot) *Examination {
+// Scan returns the examination of the segment of a spot; nil if there is no such segment.
+func (m *Machine) Scan(at Position) *Scanner {
 	s := m.segmentFrom(at)
 	if s == nil || s.base != at.Base {
 		return nil
 	}
-	x := &Examination{span: s.span(s.size), cfg: &m.cfg}
+	x := &Scanner{span: s.span(s.size), cfg: &m.cfg}
 	for _, b := range m.tail.unwritten() {
 		if b.seg == s {
 			x.end, x.unwritten = min(x.end, b.pos), append(x.unwritten, b)
@@ -50,8 +54,8 @@ func (m *Machine) Examine(at Spot) *Examination {
 	return x
 }
 
-// Onward returns at if its segment is retained, or else the beginning of the next one; false if there is none.
-func (m *Machine) Onward(at Spot) (Spot, bool) {
+// Seek returns at if its segment is retained, or else the beginning of the next one; false if there is none.
+func (m *Machine) Seek(at Position) (Position, bool) {
 	s := m.segmentFrom(at)
 	if s != nil && (s.base != at.Base || at.Pos == 0) {
 		at = s.spot(0, s.base)
@@ -59,7 +63,7 @@ func (m *Machine) Onward(at Spot) (Spot, bool) {
 	return at, s != nil
 }
 
-func (m *Machine) segmentFrom(at Spot) *segment {
+func (m *Machine) segmentFrom(at Position) *segment {
 	i := m.segmentOf(target{value: at.Base})
 	if i < len(m.segments) && m.segments[i].base < at.Base {
 		i++
@@ -70,21 +74,21 @@ func (m *Machine) segmentFrom(at Spot) *segment {
 	return m.segments[i]
 }
 
-// Stored returns how many segments and bytes the partition has.
-func (m *Machine) Stored() (segments int, size uint64) { return len(m.segments), m.bytes }
+// Size returns how many segments and bytes the partition has.
+func (m *Machine) Size() (segments int, size uint64) { return len(m.segments), m.bytes }
 
-// On returns the examination of the files on another disk: see MendJob.RunOn.
-func (x *Examination) On(d disk.Disk) *Examination {
+// On returns the examination of the files on another disk: see RepairJob.RunOn.
+func (x *Scanner) On(d disk.Disk) *Scanner {
 	cfg := *x.cfg
 	cfg.Disk = d
-	return &Examination{x.span, &cfg, x.unwritten}
+	return &Scanner{x.span, &cfg, x.unwritten}
 }
 
 // File is the name of the segment's log.
-func (x *Examination) File() string { return x.seg.logName }
+func (x *Scanner) File() string { return x.seg.logName }
 
 // End is the position up to which the file must have batches.
-func (x *Examination) End() uint64 { return x.end }
+func (x *Scanner) End() uint64 { return x.end }
 
 // RangeSum is the hash of the decrypted batches from some spot up to End.
 type RangeSum struct {
@@ -92,22 +96,22 @@ type RangeSum struct {
 	Sum [16]byte
 }
 
-// Stretch is a run of sound batches.
-type Stretch struct {
+// ScanResult is a run of sound batches.
+type ScanResult struct {
 	Sums    []RangeSum // up to the end of each
-	Damaged *Spot      // the damage that has ended it, if any
-	Next    Spot       // behind the batches, and behind that damage
+	Corrupt *Position  // the damage that has ended it, if any
+	Next    Position   // behind the batches, and behind that damage
 }
 
 // Check reads from the device the batches that begin at from or behind it, and before until.
-func (x *Examination) Check(from Spot, until uint64) (s Stretch, err error) {
+func (x *Scanner) Check(from Position, until uint64) (s ScanResult, err error) {
 	err = x.with(disk.Device(x.cfg.Disk), from, func(r *rover) error {
 		h := xxh3.New()
-		s.Damaged = x.each(r, until, func(b []byte) {
+		s.Corrupt = x.each(r, until, func(b []byte) {
 			h.Write(b)
 			s.Sums = append(s.Sums, RangeSum{r.pos, h.Sum128().Bytes()})
 		})
-		if s.Damaged != nil {
+		if s.Corrupt != nil {
 			r.skipDamage()
 		}
 		s.Next = r.spot()
@@ -119,14 +123,14 @@ func (x *Examination) Check(from Spot, until uint64) (s Stretch, err error) {
 // Copy is a run of decrypted batches that a replica has.
 type Copy struct {
 	Replica uint8
-	From    Spot
+	From    Position
 	Batches []byte
 }
 
 // Copy reads sound batches for another replica, up to the first damage. If that is at from, they begin behind it.
-func (x *Examination) Copy(from Spot) (c Copy, damaged *Spot, err error) {
+func (x *Scanner) Copy(from Position) (c Copy, damaged *Position, err error) {
 	err = x.with(x.cfg.Disk, from, func(r *rover) error {
-		take := func() *Spot {
+		take := func() *Position {
 			c.From = r.spot()
 			return x.each(r, r.pos+CopyBytes, func(b []byte) {
 				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last can be so large
@@ -144,7 +148,7 @@ func (x *Examination) Copy(from Spot) (c Copy, damaged *Spot, err error) {
 }
 
 // each visits the batches that begin before until, in the file and then in memory, and returns where damage stops it.
-func (x *Examination) each(r *rover, until uint64, visit func([]byte)) *Spot {
+func (x *Scanner) each(r *rover, until uint64, visit func([]byte)) *Position {
 	for r.pos < min(until, x.end) {
 		b, err := r.batch()
 		if err != nil {
@@ -161,10 +165,10 @@ func (x *Examination) each(r *rover, until uint64, visit func([]byte)) *Spot {
 	return nil
 }
 
-// Border returns where to begin with a suspicion about a position: at the batch or the damage that has the byte
+// BatchStart returns where to begin with a suspicion about a position: at the batch or the damage that has the byte
 // before it. That batch may be the wrong one, and have led the reader astray by its length.
-func (x *Examination) Border(pos uint64) (at Spot, err error) {
-	err = x.with(x.cfg.Disk, Spot{}, func(r *rover) error {
+func (x *Scanner) BatchStart(pos uint64) (at Position, err error) {
+	err = x.with(x.cfg.Disk, Position{}, func(r *rover) error {
 		r.seek(target{byPosition: true, value: max(pos, 1) - 1})
 		for at = r.spot(); r.pos < min(pos, x.end); {
 			at = r.spot()
@@ -179,7 +183,7 @@ func (x *Examination) Border(pos uint64) (at Spot, err error) {
 
 // CheckIndex reads the synced part of the index from the device. If that is damaged it returns a new one, for which
 // it reads the whole log. It fails if the log is damaged too.
-func (x *Examination) CheckIndex() (patches []Patch, err error) {
+func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 	device := disk.Device(x.cfg.Disk)
 	if x.onDisk == 0 {
 		return nil, nil
@@ -189,7 +193,7 @@ func (x *Examination) CheckIndex() (patches []Patch, err error) {
 			return nil, nil
 		}
 	}
-	err = x.with(device, Spot{}, func(r *rover) error {
+	err = x.with(device, Position{}, func(r *rover) error {
 		entries, err := buildIndex(&x.span, r.file, x.cfg)
 		if err != nil {
 			return err
@@ -203,7 +207,7 @@ func (x *Examination) CheckIndex() (patches []Patch, err error) {
 }
 
 // storedEntries returns the entries of the index file that verify, and whether its header does.
-func (x *Examination) storedEntries(d disk.Disk) (entries []indexEntry, header bool) {
+func (x *Scanner) storedEntries(d disk.Disk) (entries []indexEntry, header bool) {
 	f, err := d.Open(x.seg.indexName)
 	if err != nil {
 		return nil, false
@@ -222,14 +226,14 @@ func (x *Examination) storedEntries(d disk.Disk) (entries []indexEntry, header b
 }
 
 // anchors returns the borders of batches that are known without the log.
-func (x *Examination) anchors() []indexEntry {
+func (x *Scanner) anchors() []indexEntry {
 	stored, _ := x.storedEntries(x.cfg.Disk)
 	return slices.DeleteFunc(append(stored, x.fresh...), func(e indexEntry) bool { return e.pos >= x.end })
 }
 
 // with gives read a rover at a spot. It opens the file by its name, as one that is kept open may have lost that.
 // A missing file reads as an empty one.
-func (x *Examination) with(d disk.Disk, at Spot, read func(*rover) error) error {
+func (x *Scanner) with(d disk.Disk, at Position, read func(*rover) error) error {
 	var file io.ReaderAt = bytes.NewReader(nil)
 	f, err := d.Open(x.seg.logName)
 	if err == nil {

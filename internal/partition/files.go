@@ -9,13 +9,13 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// FilesDefault is how many unused files a Files keeps open.
-const FilesDefault = 256
+// FileCacheDefault is how many unused files a Files keeps open.
+const FileCacheDefault = 256
 
-// Files is a cache of open files that partitions and their readers share. Only files
+// FileCache is a cache of open files that partitions and their readers share. Only files
 // that nobody uses count against its limit, so with segments that await their sync
 // more files may be open. It is safe for use by many goroutines.
-type Files struct {
+type FileCache struct {
 	disk  disk.Disk
 	limit int
 
@@ -27,7 +27,7 @@ type Files struct {
 // openFile is an open file that counts its users. A nil *openFile may be released.
 type openFile struct {
 	disk.File
-	files *Files
+	files *FileCache
 
 	syncing sync.Mutex
 	failure error // of a sync; guarded by syncing
@@ -49,13 +49,13 @@ func (o *openFile) Sync() error {
 	return o.failure
 }
 
-// NewFiles returns a cache that keeps up to limit unused files of d open.
-func NewFiles(d disk.Disk, limit int) *Files {
-	return &Files{disk: d, limit: limit, open: make(map[string]*openFile)}
+// NewFileCache returns a cache that keeps up to limit unused files of d open.
+func NewFileCache(d disk.Disk, limit int) *FileCache {
+	return &FileCache{disk: d, limit: limit, open: make(map[string]*openFile)}
 }
 
 // acquire returns the file of a name, opening it if it is not open.
-func (f *Files) acquire(name string) (*openFile, error) {
+func (f *FileCache) acquire(name string) (*openFile, error) {
 	if o := f.find(name); o != nil {
 		return o, nil
 	}
@@ -69,7 +69,7 @@ func (f *Files) acquire(name string) (*openFile, error) {
 // create makes a file of size bytes, zeroed. An existing file is an error, unless
 // again says that it is left from an earlier try of the same machine: then it is
 // replaced.
-func (f *Files) create(name string, size int64, again bool) (*openFile, error) {
+func (f *FileCache) create(name string, size int64, again bool) (*openFile, error) {
 	file, err := f.disk.Create(name, size)
 	if again && errors.Is(err, disk.ErrExist) {
 		f.drop(name)
@@ -83,7 +83,7 @@ func (f *Files) create(name string, size int64, again bool) (*openFile, error) {
 	return f.add(name, file), nil
 }
 
-func (f *Files) find(name string) *openFile {
+func (f *FileCache) find(name string) *openFile {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	o := f.open[name]
@@ -93,7 +93,7 @@ func (f *Files) find(name string) *openFile {
 	return o
 }
 
-func (f *Files) use(o *openFile) {
+func (f *FileCache) use(o *openFile) {
 	o.users++
 	if o.place != nil {
 		f.idle.Remove(o.place)
@@ -103,7 +103,7 @@ func (f *Files) use(o *openFile) {
 
 // add puts an opened file into the cache. If another goroutine has opened the same
 // file meanwhile, that one is returned and this one is closed.
-func (f *Files) add(name string, file disk.File) *openFile {
+func (f *FileCache) add(name string, file disk.File) *openFile {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if o := f.open[name]; o != nil {
@@ -139,7 +139,7 @@ func (o *openFile) release() {
 }
 
 // forget closes an unused file.
-func (f *Files) forget(o *openFile) {
+func (f *FileCache) forget(o *openFile) {
 	f.idle.Remove(o.place)
 	o.place = nil
 	delete(f.open, o.Name())
@@ -148,7 +148,7 @@ func (f *Files) forget(o *openFile) {
 
 // drop takes a file that is to be removed out of the cache. Its users can go on
 // reading; the last one closes it.
-func (f *Files) drop(name string) {
+func (f *FileCache) drop(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	o := f.open[name]
@@ -164,13 +164,13 @@ func (f *Files) drop(name string) {
 }
 
 // dropSegment drops the log and the index of a segment.
-func (f *Files) dropSegment(s *segment) {
+func (f *FileCache) dropSegment(s *segment) {
 	f.drop(s.logName)
 	f.drop(s.indexName)
 }
 
 // Close closes the unused files. The others are closed by their last user.
-func (f *Files) Close() {
+func (f *FileCache) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.idle.Len() > 0 {
@@ -183,7 +183,7 @@ func (f *Files) Close() {
 }
 
 // Open returns how many files are open, for figures and tests.
-func (f *Files) Open() (inUse, idle int) {
+func (f *FileCache) Open() (inUse, idle int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.open) - f.idle.Len(), f.idle.Len()

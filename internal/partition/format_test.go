@@ -39,7 +39,7 @@ func TestGoldenBytes(t *testing.T) {
 		{"index entry", indexEntry{offset: 25, time: 1700000000000050, pos: 3000}.append(nil, id.seed(), 2), goldenIndexEntry},
 		{"store offset", StoreOffset{galgo.ConsumerGroup, true, 7, 300, 5}.Append(nil), "0201070000002c010000000000000500000000000000"},
 		{"delete offset", DeleteOffset{galgo.ConsumerGroup, 258, 6}.Append(nil), "02020100000600000000000000"},
-		{"claim", Claim{258, 6}.Append(nil), "020100000600000000000000"},
+		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
 		{"purge", AppendPurge(nil, 3), "0300000000000000"},
 		{"truncate", AppendTruncate(nil, 4), "0400000000000000"},
 	}
@@ -233,10 +233,10 @@ func FuzzDecodeIndex(f *testing.F) {
 func FuzzDecodeBodies(f *testing.F) {
 	f.Add(StoreOffset{1, true, 2, 3, 0}.Append(nil))
 	f.Add(DeleteOffset{2, 2, 4}.Append(nil))
-	f.Add(Claim{2, 4}.Append(nil))
+	f.Add(Fence{2, 4}.Append(nil))
 	f.Add(AppendPurge(nil, 9))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if c, err := DecodeClaim(b); err == nil && !bytes.Equal(c.Append(nil), b) {
+		if c, err := DecodeFence(b); err == nil && !bytes.Equal(c.Append(nil), b) {
 			t.Fatalf("%x decodes to %+v", b, c)
 		}
 		if s, err := DecodeStoreOffset(b); err == nil && !bytes.Equal(s.Append(nil), b) {
@@ -281,7 +281,7 @@ func FuzzWalk(f *testing.F) {
 		for {
 			record, _, err := w.record()
 			if err != nil {
-				if !errors.Is(err, ErrDamaged) {
+				if !errors.Is(err, ErrCorrupt) {
 					t.Fatalf("walk: %v", err)
 				}
 				return

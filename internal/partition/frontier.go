@@ -56,7 +56,7 @@ func (f *frontier) reset(m *Machine) {
 // frontier to the applied state where that is ahead: on a backup and at start,
 // batches are applied that were not stamped here.
 func (f *frontier) applied(m *Machine, e *Entry) {
-	if e.Operation == OpSend && e.Numbered {
+	if e.Operation == OpSend && e.Idempotent {
 		delete(f.inFlight, sendOf(e.Client, e.Request))
 		if f.sequences[e.Client] == Sequence(e.Request) {
 			delete(f.sequences, e.Client)
@@ -138,7 +138,7 @@ func (m *Machine) Inherit(e Entry) {
 		}
 		m.frontier.next, m.frontier.time = r.base+uint64(r.count), r.time
 		m.frontier.open.add(r.base, r.length, m.cfg.SegmentSize)
-		if e.Numbered {
+		if e.Idempotent {
 			m.NoteInFlight(e.Client, e.Request)
 		}
 	case OpStoreOffset:
@@ -158,13 +158,13 @@ func (m *Machine) Inherit(e Entry) {
 	}
 }
 
-// Abandon forgets what is in flight and sets the frontier back to the applied
+// ResetFrontier forgets what is in flight and sets the frontier back to the applied
 // state. A new primary calls it first, then Inherit.
-func (m *Machine) Abandon() { m.frontier.reset(m) }
+func (m *Machine) ResetFrontier() { m.frontier.reset(m) }
 
-// CheckNumbered says whether a numbered send was stored before; base is the offset
+// CheckIdempotent says whether a numbered send was stored before; base is the offset
 // of its first message if the verdict is Stored.
-func (m *Machine) CheckNumbered(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
+func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
 	if _, ok := m.frontier.inFlight[sendOf(client, number)]; ok {
 		return InFlight, 0
 	}

@@ -26,24 +26,24 @@ func TestFrontier(t *testing.T) {
 	if base := r.m.Stamp(second, 101); base != 3 {
 		t.Fatalf("second batch at %d, want 3 behind the one in flight", base)
 	}
-	if v, _ := r.m.CheckNumbered(c, 1); v != InFlight {
+	if v, _ := r.m.CheckIdempotent(c, 1); v != InFlight {
 		t.Fatalf("verdict %v on a send in flight", v)
 	}
 	// The view ends; a new primary inherits the first alone.
-	r.m.Abandon()
-	if v, _ := r.m.CheckNumbered(c, 1); v != Fresh {
+	r.m.ResetFrontier()
+	if v, _ := r.m.CheckIdempotent(c, 1); v != Fresh {
 		t.Fatalf("verdict %v after the pipeline was abandoned", v)
 	}
-	e := Entry{Timestamp: 100, Operation: OpSend, Client: c, Request: 1, Numbered: true, Body: first}
+	e := Entry{Timestamp: 100, Operation: OpSend, Client: c, Request: 1, Idempotent: true, Body: first}
 	r.m.Inherit(e)
-	if v, _ := r.m.CheckNumbered(c, 1); v != InFlight {
+	if v, _ := r.m.CheckIdempotent(c, 1); v != InFlight {
 		t.Fatalf("verdict %v on an inherited send", v)
 	}
 	if base := r.m.Stamp(second, 102); base != 3 {
 		t.Fatalf("batch behind an inherited one at %d, want 3", base)
 	}
 	r.apply(e)
-	if v, base := r.m.CheckNumbered(c, 1); v != Stored || base != 0 {
+	if v, base := r.m.CheckIdempotent(c, 1); v != Duplicate || base != 0 {
 		t.Fatalf("verdict %v at %d on a committed send", v, base)
 	}
 	r.apply(Entry{Timestamp: 102, Operation: OpSend, Offset: 3, Body: second})
@@ -103,7 +103,7 @@ func TestFrontierKeepsItsPlace(t *testing.T) {
 	panics("batch stamped 50 after one stamped 50", func() { r.m.Stamp(batch(), 50) })
 	stamps(r.m, 60, 0)
 
-	r.m.Abandon()
+	r.m.ResetFrontier()
 	inherited := func(base, ts uint64) Entry {
 		b := batch()
 		stampRecord(b, testPartition, base, ts)

@@ -96,7 +96,7 @@ func (r *rig) sendAs(client galgo.ClientID, number uint64, count, size int) Resu
 	r.sent += uint64(count)
 	r.time += 10
 	base := r.m.Stamp(body, r.time)
-	return r.apply(Entry{Timestamp: r.time, Operation: OpSend, Client: client, Request: number, Numbered: !client.IsZero(), Offset: base, Body: body})
+	return r.apply(Entry{Timestamp: r.time, Operation: OpSend, Client: client, Request: number, Idempotent: !client.IsZero(), Offset: base, Body: body})
 }
 
 func (r *rig) store(kind galgo.ConsumerKind, key uint32, offset uint64, monotone bool) galgo.Code {
@@ -144,7 +144,7 @@ func (r *rig) save() error {
 	}
 	r.checkpoint = j.Checkpoint().Append(nil)
 	r.freed = j.Checkpoint().Op
-	r.m.Settled(r.freed)
+	r.m.CheckpointDurable(r.freed)
 	return r.remove()
 }
 

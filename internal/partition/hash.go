@@ -14,16 +14,16 @@ func (m *Machine) Hash() [16]byte { return xxh3.Hash128(m.state().Append(nil)).B
 // spoiledKey is that of a consumer group which no simulation makes.
 const spoiledKey = math.MaxUint32
 
-// Spoil changes the state as no operation has asked, for the simulator. The change outlasts
+// CorruptState changes the state as no operation has asked, for the simulator. The change outlasts
 // purges and checkpoints, and Spoiled finds it again.
-func (m *Machine) Spoil(mark uint64) { m.tenures.take(spoiledKey, mark) }
+func (m *Machine) CorruptState(mark uint64) { m.tenures.take(spoiledKey, mark) }
 
-// Spoiled returns the mark of Spoil; 0 if there is none.
-func (m *Machine) Spoiled() uint64 { return m.tenures.since(spoiledKey) }
+// CorruptionMark returns the mark of Spoil; 0 if there is none.
+func (m *Machine) CorruptionMark() uint64 { return m.tenures.since(spoiledKey) }
 
-// SpoilBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
+// CorruptBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
 // numbers wrap around.
-func (m *Machine) SpoilBatch(which, bit int) bool {
+func (m *Machine) CorruptBatch(which, bit int) bool {
 	if m.tail.len() == 0 {
 		return false
 	}

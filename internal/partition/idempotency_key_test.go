@@ -22,9 +22,9 @@ func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
 		verdict Verdict
 		base    uint64
 	}{
-		{guest(1), KeyedNumber(6), Stored, 10},
-		{guest(2), 1, Stored, 20},
-		{guest(2), KeyedNumber(7), Stored, 20},
+		{guest(1), KeyedNumber(6), Duplicate, 10},
+		{guest(2), 1, Duplicate, 20},
+		{guest(2), KeyedNumber(7), Duplicate, 20},
 		{guest(2), KeyedNumber(7) + 1, Fresh, 0},
 		{guest(9), KeyedNumber(7), Reused, 0},
 		{guest(9), KeyedNumber(8) + 1, Reused, 0},

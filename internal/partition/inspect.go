@@ -29,16 +29,16 @@ type RecordInfo struct {
 // where the log must be sound.
 type SegmentReport struct {
 	SegmentName
-	File      string
-	Size      uint64 // bytes of the log
-	Sound     uint64 // bytes of verified records from the start on
-	Zeros     bool   // only zeros follow: preallocated, not written yet
-	Partition uint64
-	Records   uint64
-	Messages  uint64
-	Last      uint64 // offset of the last message, if there are any
-	FirstTime uint64 // µs
-	LastTime  uint64
+	File       string
+	Size       uint64 // bytes of the log
+	ValidBytes uint64 // bytes of verified records from the start on
+	Zeros      bool   // only zeros follow: preallocated, not written yet
+	Partition  uint64
+	Records    uint64
+	Messages   uint64
+	Last       uint64 // offset of the last message, if there are any
+	FirstTime  uint64 // µs
+	LastTime   uint64
 	// Keys counts the records by the key with which they are encrypted. Those that are not
 	// encrypted are under the zero key.
 	Keys map[cipher.ID]uint64
@@ -79,9 +79,9 @@ func InspectSegment(d disk.Disk, name string, vault *cipher.Vault, each func(Rec
 	return r, r.compareIndex(d, entries)
 }
 
-// OpenLog decrypts the bytes of a segment's log, so that logs of different replicas can be
+// DecryptLog decrypts the bytes of a segment's log, so that logs of different replicas can be
 // compared. Without a vault it returns them as they are.
-func OpenLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]byte, error) {
+func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]byte, error) {
 	n, ok := ParseSegmentName(path.Base(name))
 	if !ok || n.Index || len(log) < batch.HeaderSize || vault == nil {
 		return log, nil
@@ -163,17 +163,17 @@ func (r *SegmentReport) count(h *recordHead, end uint64) {
 	}
 	r.Records++
 	r.Messages += uint64(h.count)
-	r.Last, r.LastTime, r.Sound = h.end()-1, h.time, end
+	r.Last, r.LastTime, r.ValidBytes = h.end()-1, h.time, end
 }
 
 // checkRest finds out whether only zeros follow the sound records. If so, the log has no
 // problem; otherwise err is the problem.
 func (r *SegmentReport) checkRest(file disk.File, err error) error {
-	if _, damaged := errors.AsType[*DamageError](err); !damaged {
+	if _, damaged := errors.AsType[*CorruptionError](err); !damaged {
 		return err
 	}
 	buf := make([]byte, 64<<10)
-	for pos := r.Sound; pos < r.Size; pos += uint64(len(buf)) {
+	for pos := r.ValidBytes; pos < r.Size; pos += uint64(len(buf)) {
 		buf = buf[:min(uint64(len(buf)), r.Size-pos)]
 		if _, err := file.ReadAt(buf, int64(pos)); err != nil {
 			return fmt.Errorf("partition: read %s at byte %d: %w", r.File, pos, err)

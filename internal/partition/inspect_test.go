@@ -17,7 +17,7 @@ func TestInspectSegment(t *testing.T) {
 	records := 0
 	report, err := InspectSegment(d, seg.logName, nil, func(i RecordInfo) { records++ })
 	want := SegmentReport{
-		SegmentName: SegmentName{Base: seg.base}, File: seg.logName, Size: seg.size, Sound: seg.size, Partition: testPartition,
+		SegmentName: SegmentName{Base: seg.base}, File: seg.logName, Size: seg.size, ValidBytes: seg.size, Partition: testPartition,
 		Records: uint64(records), Messages: seg.messages(), Last: seg.last,
 		FirstTime: report.FirstTime, LastTime: seg.time, IndexEntries: int(seg.entries()), Keys: map[cipher.ID]uint64{{}: uint64(records)},
 	}
@@ -39,15 +39,15 @@ func TestInspectSegment(t *testing.T) {
 		}
 	}
 	spoil("cut", good[:len(good)-1], func(r SegmentReport) bool {
-		return r.Problem != nil && r.Sound < r.Size && strings.Contains(r.Problem.Error(), seg.logName)
+		return r.Problem != nil && r.ValidBytes < r.Size && strings.Contains(r.Problem.Error(), seg.logName)
 	})
-	spoil("garbage behind", append(append([]byte{}, good...), 1, 2, 3), func(r SegmentReport) bool { return r.Problem != nil && r.Sound == seg.size })
+	spoil("garbage behind", append(append([]byte{}, good...), 1, 2, 3), func(r SegmentReport) bool { return r.Problem != nil && r.ValidBytes == seg.size })
 	spoil("zeros behind", append(append([]byte{}, good...), make([]byte, 9000)...), func(r SegmentReport) bool {
-		return r.Problem == nil && r.Zeros && r.Sound == seg.size
+		return r.Problem == nil && r.Zeros && r.ValidBytes == seg.size
 	})
 	flipped := append([]byte{}, good...)
 	flipped[300] ^= 1
-	spoil("flipped", flipped, func(r SegmentReport) bool { return r.Problem != nil && r.Sound == 0 && r.IndexProblem != "" })
+	spoil("flipped", flipped, func(r SegmentReport) bool { return r.Problem != nil && r.ValidBytes == 0 && r.IndexProblem != "" })
 	spoil("empty", nil, func(r SegmentReport) bool { return r.Problem == nil && r.Records == 0 })
 
 	index := d.Bytes(seg.indexName)

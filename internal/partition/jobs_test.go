@@ -113,7 +113,7 @@ func TestIndexHasOneWriter(t *testing.T) {
 	r.send(1, 100)
 	r.must(r.save())
 	appended := writes
-	r.m.Trim(0)
+	r.m.Evict(0)
 	r.m.cfg.Files.Close()
 	d.Delete(r.m.segments[0].indexName)
 	r.poll(galgo.FromFirst(), 1)
@@ -150,12 +150,12 @@ func TestRemovalIsDueUntilItIsDone(t *testing.T) {
 	r.must(sendAndWrite(r, 12, 420))
 	r.purge(1)
 	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRemove, At: 2})
-	if err := r.save(); !errors.Is(err, memdisk.ErrIO) || r.m.Trash() == 0 {
-		t.Fatalf("removal that fails: %v, %d segments are left to remove", err, r.m.Trash())
+	if err := r.save(); !errors.Is(err, memdisk.ErrIO) || r.m.Obsolete() == 0 {
+		t.Fatalf("removal that fails: %v, %d segments are left to remove", err, r.m.Obsolete())
 	}
-	r.m.Settled(1) // an older one, reported late
-	if r.must(r.remove()); len(segmentFiles(d)) != 0 || r.m.Trash() != 0 {
-		t.Errorf("files %v are left, %d segments to remove", segmentFiles(d), r.m.Trash())
+	r.m.CheckpointDurable(1) // an older one, reported late
+	if r.must(r.remove()); len(segmentFiles(d)) != 0 || r.m.Obsolete() != 0 {
+		t.Errorf("files %v are left, %d segments to remove", segmentFiles(d), r.m.Obsolete())
 	}
 }
 
@@ -175,7 +175,7 @@ func TestFilesThatGoAreNotKeptOpen(t *testing.T) {
 	} {
 		d := newDisk()
 		cfg := smallConfig(d)
-		cfg.Files = NewFiles(d, 10)
+		cfg.Files = NewFileCache(d, 10)
 		r := newRig(t, cfg)
 		r.send(1, 100)
 		r.must(r.write(true))
@@ -222,7 +222,7 @@ func TestOneJobAtATime(t *testing.T) {
 	if j == nil {
 		t.Fatal("no write is due")
 	}
-	r.m.Settled(r.m.Op()) // something is to be removed
+	r.m.CheckpointDurable(r.m.Op()) // something is to be removed
 	if r.m.NextWrite(true) != nil || r.m.BeginCheckpoint() != nil || r.m.NextRemove() != nil || r.m.Remove() != nil {
 		t.Error("another job is handed out while a write is in flight")
 	}
@@ -239,7 +239,7 @@ func TestOneJobAtATime(t *testing.T) {
 	err = s.Run()
 	r.m.SyncDone(s, err)
 	r.must(err)
-	r.m.Settled(s.Checkpoint().Op)
+	r.m.CheckpointDurable(s.Checkpoint().Op)
 	gone := r.m.NextRemove()
 	if gone == nil {
 		t.Fatal("no removal after the checkpoint")
@@ -289,7 +289,7 @@ func TestSettledAboveWhatIsAppliedPanics(t *testing.T) {
 			t.Error("a checkpoint above the last applied operation was settled")
 		}
 	}()
-	r.m.Settled(r.m.Op() + 1)
+	r.m.CheckpointDurable(r.m.Op() + 1)
 }
 
 // Files are not removed while a reader mends an index: the reader could make the file again.

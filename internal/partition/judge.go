@@ -12,9 +12,9 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Hearing is what other replicas have of a segment from a spot on.
-type Hearing struct {
-	From     Spot
+// VoteInput is what other replicas have of a segment from a spot on.
+type VoteInput struct {
+	From     Position
 	Copies   []Copy
 	Replicas int // of the group, heard or not
 	// Contested: batches before this position need a majority even if the copies agree, as a replica that is
@@ -22,17 +22,17 @@ type Hearing struct {
 	Contested uint64
 }
 
-// Judgement says what the batches from Hearing.From up to Next are.
-type Judgement struct {
-	Patches []Patch // for those that are wrong here
-	Fault   string  // what is wrong with the first of them, or with the one at Open
-	Dissent []uint8 // replicas with a sound batch that is not known to be the right one
-	// Open is a batch that is not decided: sound copies differ (Disputed), or there is none.
-	Open     *Spot
-	Disputed bool
-	Locked   bool // the own batch there is under a key that this node was not given
-	Next     Spot
-	More     bool // the batch at Next may be damaged here
+// VoteResult says what the batches from Hearing.From up to Next are.
+type VoteResult struct {
+	Patches    []Patch // for those that are wrong here
+	Fault      string  // what is wrong with the first of them, or with the one at Open
+	Dissenters []uint8 // replicas with a sound batch that is not known to be the right one
+	// Undecided is a batch that is not decided: sound copies differ (Disputed), or there is none.
+	Undecided  *Position
+	Disputed   bool
+	KeyUnknown bool // the own batch there is under a key that this node was not given
+	Next       Position
+	More       bool // the batch at Next may be damaged here
 }
 
 // vote is a sound batch of another replica.
@@ -43,15 +43,15 @@ type vote struct {
 
 // court has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
 type court struct {
-	Hearing
-	Judgement
+	VoteInput
+	VoteResult
 	device, cache *rover
 	others        []*rover // of Copies
 }
 
-// Judge decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
-func (x *Examination) Judge(h Hearing) (Judgement, error) {
-	c := court{Hearing: h, Judgement: Judgement{Next: h.From}}
+// Vote decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
+func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
+	c := court{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
 	for _, o := range h.Copies {
 		r := x.rover(patched{bytes.NewReader(nil), []Patch{{pos: o.From.Pos, bytes: o.Batches}}}, o.From)
 		r.sealer, r.end = nil, min(x.end, o.From.Pos+uint64(len(o.Batches)))
@@ -64,7 +64,7 @@ func (x *Examination) Judge(h Hearing) (Judgement, error) {
 			return nil
 		})
 	})
-	return c.Judgement, err
+	return c.VoteResult, err
 }
 
 func (c *court) sit() {
@@ -82,7 +82,7 @@ func (c *court) sit() {
 		}
 		right := c.elect(own, votes)
 		if right == nil {
-			c.Open, c.Disputed, c.Fault = new(c.Next), true, c.describe("replicas have different batches, and none has a majority")
+			c.Undecided, c.Disputed, c.Fault = new(c.Next), true, c.describe("replicas have different batches, and none has a majority")
 			return
 		}
 		if own != nil && !bytes.Equal(own, right) {
@@ -108,8 +108,8 @@ func (c *court) own() (sound []byte, fault string) {
 		b, err := r.batch()
 		if err == nil {
 			sound = b
-		} else if damage, ok := err.(*DamageError); ok {
-			fault, c.Locked = c.describe(damage.Reason), errors.Is(damage, cipher.ErrKeyUnknown)
+		} else if damage, ok := err.(*CorruptionError); ok {
+			fault, c.KeyUnknown = c.describe(damage.Reason), errors.Is(damage, cipher.ErrKeyUnknown)
 		}
 	}
 	return sound, fault
@@ -143,8 +143,8 @@ func (c *court) elect(own []byte, votes []vote) (right []byte) {
 		}
 	}
 	for _, v := range votes {
-		if !bytes.Equal(v.batch, right) && countEqual(all, v.batch) < len(all) && !slices.Contains(c.Dissent, v.replica) {
-			c.Dissent = append(c.Dissent, v.replica)
+		if !bytes.Equal(v.batch, right) && countEqual(all, v.batch) < len(all) && !slices.Contains(c.Dissenters, v.replica) {
+			c.Dissenters = append(c.Dissenters, v.replica)
 		}
 	}
 	return right
@@ -173,11 +173,11 @@ func (c *court) patch(right []byte, fault string) {
 
 // lose goes on to the first batch behind a lost one that anybody has.
 func (c *court) lose(fault string) {
-	c.Open, c.Fault = new(c.Next), fault
+	c.Undecided, c.Fault = new(c.Next), fault
 	c.cache.skipDamage()
 	c.Next = c.cache.spot()
 	for _, r := range c.others {
-		if r.pos > c.Open.Pos && r.next > c.Open.Offset && r.pos < min(r.end, c.Next.Pos) {
+		if r.pos > c.Undecided.Pos && r.next > c.Undecided.Offset && r.pos < min(r.end, c.Next.Pos) {
 			c.Next, c.More = r.spot(), true
 		}
 	}

@@ -51,23 +51,23 @@ func TestCopiesAreVerified(t *testing.T) {
 		"another offset": {all[1], 0},
 		"too long":       {stampedAt(0, make([]byte, 1000)), 0},
 	} {
-		j, err := m.Examine(Spot{}).Judge(Hearing{Replicas: 3, Copies: []Copy{{Batches: tc.batches}}})
-		if err != nil || len(j.Patches) != tc.patches || (j.Open == nil) != (tc.patches > 0) {
-			t.Errorf("%s: %d patches, open %v, %v", name, len(j.Patches), j.Open, err)
+		j, err := m.Scan(Position{}).Vote(VoteInput{Replicas: 3, Copies: []Copy{{Batches: tc.batches}}})
+		if err != nil || len(j.Patches) != tc.patches || (j.Undecided == nil) != (tc.patches > 0) {
+			t.Errorf("%s: %d patches, open %v, %v", name, len(j.Patches), j.Undecided, err)
 		}
 	}
 }
 
 func TestPatchGoesWithItsSegment(t *testing.T) {
 	m, all := shelved(t, []byte("a"))
-	x, h := m.Examine(Spot{}), Hearing{Replicas: 3, Copies: []Copy{{Batches: all[0]}}}
-	j, _ := x.Judge(h)
+	x, h := m.Scan(Position{}), VoteInput{Replicas: 3, Copies: []Copy{{Batches: all[0]}}}
+	j, _ := x.Vote(h)
 	m.Apply(Entry{Op: 2, Operation: OpPurge, Body: AppendPurge(nil, 1)})
 	m.Apply(Entry{Op: 3, Timestamp: 9, Operation: OpSend, Body: func() []byte { b := bytes.Clone(all[0]); m.Stamp(b, 9); return b }()})
-	if m.Patch(j.Patches); len(j.Patches) != 1 || m.NextMend() != nil || m.Examine(Spot{}) != nil {
+	if m.Patch(j.Patches); len(j.Patches) != 1 || m.NextRepair() != nil || m.Scan(Position{}) != nil {
 		t.Error("a purged segment is still mended")
 	}
-	if _, err := x.Judge(h); !errors.Is(err, ErrStale) {
+	if _, err := x.Vote(h); !errors.Is(err, ErrStale) {
 		t.Errorf("a purged segment is judged: %v", err)
 	}
 }

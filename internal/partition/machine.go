@@ -39,7 +39,7 @@ type Machine struct {
 	uncut    []*segment    // sealed early, see addCuts
 	unsynced []*segment    // written since the last sync, oldest first
 	patched  []*segment    // with patches that are not durable yet
-	lacks    []Spot        // see Lacks
+	lacks    []Position    // see Lacks
 	dirMade  bool          // the directory exists, and its name is durable
 	dirTried bool          // the directory may exist, but its name may not be durable
 	newNames bool          // files were made since the directory was synced
@@ -53,26 +53,26 @@ type Machine struct {
 	suspect atomic.Bool // a batch of the tail did not verify: see CheckTail
 }
 
-// job is a *WriteJob, a *SyncJob or a *MendJob.
+// job is a *WriteJob, a *SyncJob or a *RepairJob.
 type job interface{ Run() error }
 
 // Entry is a committed operation of the group's log.
 type Entry struct {
-	Op        uint64
-	Timestamp uint64 // µs, of the prepare
-	Operation uint8
-	Client    galgo.ClientID
-	Request   uint64    // the number that the client gave the request
-	Numbered  bool      // the client uses that number for this request only
-	Offset    uint64    // of the prepare: base offset of a send; else 0
-	Body      []byte    // the machine keeps it: it must never change
-	BodySum   [16]byte  // its XXH3-128, as the prepare has it; zero: it is not verified again
-	Placed    Placement // of a batch that is in its segment already; else zero
+	Op         uint64
+	Timestamp  uint64 // µs, of the prepare
+	Operation  uint8
+	Client     galgo.ClientID
+	Request    uint64   // the number that the client gave the request
+	Idempotent bool     // the client uses that number for this request only
+	Offset     uint64   // of the prepare: base offset of a send; else 0
+	Body       []byte   // the machine keeps it: it must never change
+	BodySum    [16]byte // its XXH3-128, as the prepare has it; zero: it is not verified again
+	Direct     Extent   // of a batch that is in its segment already; else zero
 }
 
-// Follow has this machine count on from one that it takes the place of: who has seen what arrived there finds all that
+// ContinueFrom has this machine count on from one that it takes the place of: who has seen what arrived there finds all that
 // came with the checkpoint counted as well.
-func (m *Machine) Follow(former *Machine) {
+func (m *Machine) ContinueFrom(former *Machine) {
 	m.arrived = former.arrived + m.bytes
 	m.publish()
 }
@@ -124,13 +124,13 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyStoreOffset(e)
 	case OpDeleteOffset:
 		return m.applyDeleteOffset(e)
-	case OpClaim:
+	case OpFence:
 		return m.applyClaim(e)
 	case OpPurge:
 		return m.applyPurge(e)
 	case OpSeal:
 		return m.applySeal(e)
-	case OpTrim:
+	case OpDeleteRecords:
 		return m.applyTrim(e)
 	case OpTruncate:
 		return m.applyTruncate(e)
@@ -150,7 +150,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	pos := seg.append(r.length, r.base, r.count, r.time, m.cfg.IndexInterval)
 	seg.sealed = seg.size >= m.cfg.SegmentSize
 	seg.age.witnessed = true
-	placed := e.Placed.Size > 0
+	placed := e.Direct.Size > 0
 	if placed {
 		m.checkPlaced(e, seg, pos)
 	}
@@ -162,7 +162,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	m.arrived += r.length
 	m.messages += uint64(r.count)
 	m.producers.retired.expire(r.time)
-	if e.Numbered {
+	if e.Idempotent {
 		m.producers.record(e.Op, e.Client, e.Request, r.base)
 	}
 	m.tail.evict(m.cfg.TailBytes)
@@ -212,7 +212,7 @@ func decoded[T any](m *Machine, e *Entry, decode func([]byte) (T, error)) T {
 
 func (m *Machine) applyStoreOffset(e *Entry) Result {
 	s := decoded(m, e, DecodeStoreOffset)
-	code := m.claim(s.Kind, s.Key, s.Tenure)
+	code := m.claim(s.Kind, s.Key, s.OwnerEpoch)
 	if code == galgo.CodeOK {
 		code = m.CheckStore(s.Kind, s.Key, s.Offset)
 	}
@@ -223,16 +223,16 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 }
 
 func (m *Machine) applyClaim(e *Entry) Result {
-	c := decoded(m, e, DecodeClaim)
-	return Result{Code: m.claim(galgo.ConsumerGroup, c.Key, c.Tenure)}
+	c := decoded(m, e, DecodeFence)
+	return Result{Code: m.claim(galgo.ConsumerGroup, c.Key, c.OwnerEpoch)}
 }
 
 func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	d := decoded(m, e, DecodeDeleteOffset)
 	claimed := false
-	if d.Tenure == Forever {
+	if d.OwnerEpoch == GroupDeleted {
 		claimed = m.tenures.forget(d.Key)
-	} else if code := m.claim(d.Kind, d.Key, d.Tenure); code != galgo.CodeOK {
+	} else if code := m.claim(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
 		return Result{Code: code}
 	}
 	if stored := m.consumers.remove(d.Kind, d.Key); !stored && !claimed {

@@ -21,7 +21,7 @@ func TestSendsGetDenseOffsets(t *testing.T) {
 	if got, ok := r.m.CurrentOffset(); got != 11 || !ok {
 		t.Fatalf("current offset %d, %v; want 11", got, ok)
 	}
-	f := r.m.Stats().Figures()
+	f := r.m.Stats().Snapshot()
 	if f.Messages != 12 || f.CurrentOffset != 11 || f.Segments != 1 || f.SizeBytes != f.Unwritten {
 		t.Fatalf("figures %+v of 12 messages that are in memory", f)
 	}
@@ -30,8 +30,8 @@ func TestSendsGetDenseOffsets(t *testing.T) {
 // An empty partition has no messages to poll and accepts no stored offset, not even 0.
 func TestEmptyPartition(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
-	f := r.m.Stats().Figures()
-	if f != (Figures{Segments: 1}) {
+	f := r.m.Stats().Snapshot()
+	if f != (Snapshot{Segments: 1}) {
 		t.Fatalf("figures of an empty partition: %+v", f)
 	}
 	for _, s := range []galgo.PollingStrategy{galgo.FromOffset(0), galgo.FromFirst(), galgo.FromLast(), galgo.FromNext(), galgo.FromTimestamp(0)} {
@@ -124,14 +124,14 @@ func TestPurgeStartsAnew(t *testing.T) {
 	r.store(galgo.ConsumerSingle, 1, 15, false)
 	r.must(r.save())
 	r.purge(4)
-	f := r.m.Stats().Figures()
-	if f.Messages != 0 || f.SizeBytes != 0 || f.CurrentOffset != 0 || f.Trash == 0 {
+	f := r.m.Stats().Snapshot()
+	if f.Messages != 0 || f.SizeBytes != 0 || f.CurrentOffset != 0 || f.Obsolete == 0 {
 		t.Fatalf("figures after a purge: %+v", f)
 	}
 	if _, ok := r.m.StoredOffset(galgo.ConsumerSingle, 1); ok {
 		t.Fatal("a stored offset outlives a purge")
 	}
-	if v, _ := r.m.CheckNumbered(a, 19); v != Fresh {
+	if v, _ := r.m.CheckIdempotent(a, 19); v != Fresh {
 		t.Fatalf("verdict on a number from before the purge: %v", v)
 	}
 	r.purge(4) // the same purge proposed twice
@@ -182,7 +182,7 @@ func TestTruncateTakesWholeSealedSegments(t *testing.T) {
 	}
 	for _, step := range []struct{ upTo, low uint64 }{{6, 0}, {7, 8}, {7, 8}, {19, 16}} {
 		r.truncate(step.upTo)
-		if f := r.m.Stats().Figures(); f.FirstOffset != step.low || f.Messages != 20-step.low || f.SizeBytes != 512*(20-step.low) {
+		if f := r.m.Stats().Snapshot(); f.FirstOffset != step.low || f.Messages != 20-step.low || f.SizeBytes != 512*(20-step.low) {
 			t.Fatalf("truncated up to %d: %+v, want first offset %d", step.upTo, f, step.low)
 		}
 		if got := r.poll(galgo.FromOffset(0), 3); len(got) != 3 || got[0].offset != step.low {
@@ -206,7 +206,7 @@ func TestTruncateToNothingKeepsTheOffset(t *testing.T) {
 	r.truncate(7)
 	r.must(r.save())
 	r.must(r.reopen(d.Kill()))
-	if f := r.m.Stats().Figures(); f.Messages != 0 || f.CurrentOffset != 7 || f.FirstOffset != 8 {
+	if f := r.m.Stats().Snapshot(); f.Messages != 0 || f.CurrentOffset != 7 || f.FirstOffset != 8 {
 		t.Fatalf("figures %+v, want none of 8 messages left", f)
 	}
 	if got := r.send(1, 8); got.Base != 8 {
@@ -257,22 +257,22 @@ func TestProducers(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk())) // 4 clients, 4 numbers each
 	verdict := func(client byte, number uint64, want Verdict, base uint64) {
 		t.Helper()
-		if v, b := r.m.CheckNumbered(galgo.ClientID{client}, number); v != want || b != base {
+		if v, b := r.m.CheckIdempotent(galgo.ClientID{client}, number); v != want || b != base {
 			t.Fatalf("client %d number %d: verdict %v at %d, want %v at %d", client, number, v, b, want, base)
 		}
 	}
 	for _, n := range []uint64{10, 30, 20, 40} {
 		r.sendAs(galgo.ClientID{1}, n, 2, 8)
 	}
-	verdict(1, 10, Stored, 0)
-	verdict(1, 20, Stored, 4)
+	verdict(1, 10, Duplicate, 0)
+	verdict(1, 20, Duplicate, 4)
 	verdict(1, 15, Fresh, 0) // a late one: all smaller ones are remembered
 	r.sendAs(galgo.ClientID{1}, 50, 1, 8)
 	verdict(1, 10, TooOld, 0)
 	verdict(1, 5, TooOld, 0)
 	verdict(1, 15, Fresh, 0)
 	r.sendAs(galgo.ClientID{1}, 60, 1, 8) // pushes 30 out, 20 stays
-	verdict(1, 20, Stored, 4)
+	verdict(1, 20, Duplicate, 4)
 	verdict(1, 30, TooOld, 0)
 	verdict(1, 29, TooOld, 0)
 	verdict(1, 31, Fresh, 0)
@@ -282,8 +282,8 @@ func TestProducers(t *testing.T) {
 	r.sendAs(galgo.ClientID{1}, 70, 1, 8) // now client 2 is silent longest
 	r.sendAs(galgo.ClientID{5}, 1, 1, 8)
 	verdict(2, 1, Fresh, 0)
-	verdict(1, 70, Stored, 13)
-	verdict(3, 1, Stored, 11)
+	verdict(1, 70, Duplicate, 13)
+	verdict(3, 1, Duplicate, 11)
 	before := r.m.state().Append(nil)
 	r.send(1, 8) // not numbered: leaves the table alone
 	after, _ := DecodeCheckpoint(r.m.state().Append(nil))
@@ -295,8 +295,8 @@ func TestProducers(t *testing.T) {
 	r.must(r.save())
 	r.must(r.reopen(d))
 	verdict(1, 20, TooOld, 0)
-	verdict(1, 40, Stored, 6)
-	verdict(5, 1, Stored, 14)
+	verdict(1, 40, Duplicate, 6)
+	verdict(5, 1, Duplicate, 14)
 	mustEqual(t, "producers", r, r.twin())
 }
 

@@ -127,10 +127,10 @@ func TestPollsEveryStart(t *testing.T) {
 	places := map[string]func(r *modelled){
 		"memory":                func(r *modelled) {},
 		"written, in memory":    func(r *modelled) { r.must(r.write(true)) },
-		"disk":                  func(r *modelled) { r.must(r.write(true)); r.m.Trim(0) },
-		"disk, then memory":     func(r *modelled) { r.must(r.write(true)); r.m.Trim(1200) },
-		"checkpoint":            func(r *modelled) { r.must(r.save()); r.m.Trim(0) },
-		"checkpoint and memory": func(r *modelled) { r.must(r.save()); r.m.Trim(0); r.send(3, 50); r.send(1, 9) },
+		"disk":                  func(r *modelled) { r.must(r.write(true)); r.m.Evict(0) },
+		"disk, then memory":     func(r *modelled) { r.must(r.write(true)); r.m.Evict(1200) },
+		"checkpoint":            func(r *modelled) { r.must(r.save()); r.m.Evict(0) },
+		"checkpoint and memory": func(r *modelled) { r.must(r.save()); r.m.Evict(0); r.send(3, 50); r.send(1, 9) },
 		"recovered":             func(r *modelled) { r.must(r.save()); r.must(r.reopen(killed(r.rig))) },
 		"recovered and redone":  func(r *modelled) { r.must(r.save()); r.send(4, 80); r.must(r.reopen(killed(r.rig))) },
 		"redone from nothing":   func(r *modelled) { r.must(r.write(true)); r.must(r.reopen(killed(r.rig))) },
@@ -138,7 +138,7 @@ func TestPollsEveryStart(t *testing.T) {
 			r.truncate(20)
 			r.model.truncate(20)
 			r.must(r.save())
-			r.m.Trim(0)
+			r.m.Evict(0)
 		},
 	}
 	for name, place := range places {
@@ -205,7 +205,7 @@ func TestRandomHistories(t *testing.T) {
 			"job":      h.startJob,
 			"done":     h.endJob,
 			"settle":   func(*rapid.T) { h.endJob(nil); r.must(r.save()) },
-			"trim":     func(*rapid.T) { r.m.Trim(0) },
+			"trim":     func(*rapid.T) { r.m.Evict(0) },
 			"restart":  h.restart,
 			"power":    h.powerLoss,
 			"poll":     h.pollSome,
@@ -272,7 +272,7 @@ func (h *history) startJob(t *rapid.T) {
 		h.m.SyncDone(j, err)
 		h.must(err)
 		h.checkpoint, h.freed = j.Checkpoint().Append(nil), j.Checkpoint().Op
-		h.m.Settled(h.freed)
+		h.m.CheckpointDurable(h.freed)
 		h.must(h.remove())
 	}
 }
@@ -324,7 +324,7 @@ func (h *history) invariants(*rapid.T) {
 	if got, want := h.m.NextOffset(), uint64(len(h.model.messages)); got != want {
 		h.t.Fatalf("next offset %d, want %d", got, want)
 	}
-	if f := h.m.Stats().Figures(); f.Messages != uint64(len(h.model.messages))-h.model.low {
+	if f := h.m.Stats().Snapshot(); f.Messages != uint64(len(h.model.messages))-h.model.low {
 		h.t.Fatalf("figures %+v, model has %d messages from %d", f, len(h.model.messages), h.model.low)
 	}
 }

@@ -22,7 +22,7 @@ import (
 // sound record behind the recovery point means that the checkpoint is not the newest one, and
 // Open refuses.
 //
-// The error is a *DamageError for files, and wraps ErrForeign for a checkpoint of another
+// The error is a *CorruptionError for files, and wraps ErrForeign for a checkpoint of another
 // group; in both cases nothing was changed. Open reads the directory, and reads a file only
 // to see whether it may be cut.
 func Open(cfg Config, c *Checkpoint, logFrom uint64) (*Machine, error) {
@@ -124,7 +124,7 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 	}
 	for _, s := range r.m.segments {
 		size, ok := r.logs[s.base]
-		if size < s.size && r.m.cfg.Mending {
+		if size < s.size && r.m.cfg.AllowMissing {
 			r.m.lacks = append(r.m.lacks, s.spot(size, 0))
 			continue
 		}
@@ -219,7 +219,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 		sealer: r.m.cfg.sealer(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
 	}
 	b, _, err := w.record()
-	if _, damaged := errors.AsType[*DamageError](err); err != nil && !damaged {
+	if _, damaged := errors.AsType[*CorruptionError](err); err != nil && !damaged {
 		return err
 	}
 	if b == nil || pos > 0 && r.mayBeUnlogged(f, len(b)) {
@@ -234,11 +234,11 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	reused := f.size >= r.m.cfg.SegmentSize && !r.m.cfg.Preallocate
-	return (reused || size >= PlaceFromMin || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
+	return (reused || size >= DirectWriteFloor || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
 }
 
 func (r *recovery) damage(kind error, file string, pos uint64, reason string) error {
-	return &DamageError{Kind: kind, Group: r.m.cfg.Group, File: file, Pos: pos, Reason: reason}
+	return &CorruptionError{Kind: kind, Group: r.m.cfg.Group, File: file, Pos: pos, Reason: reason}
 }
 
 // cut does what inspect decided, and makes it durable.

@@ -11,17 +11,17 @@ import (
 // Operations of a partition group's log. OpNone takes an op number and changes nothing:
 // its commit shows that the primary still leads.
 const (
-	OpNone         uint8 = 0
-	OpTruncate     uint8 = 68  // body: AppendTruncate
-	OpPurge        uint8 = 112 // body: AppendPurge
-	OpSend         uint8 = 160 // body: the stamped batch record, as stored and polled
-	OpStoreOffset  uint8 = 161 // body: StoreOffset
-	OpDeleteOffset uint8 = 162 // body: DeleteOffset
-	OpClaim        uint8 = 163 // body: Claim
-	OpSeal         uint8 = 164 // body: AppendSeal
-	OpTrim         uint8 = 165 // body: AppendTrim
-	OpRaise        uint8 = 166 // no body; see raise.go
-	OpForget       uint8 = 167 // body: Forget
+	OpNone          uint8 = 0
+	OpTruncate      uint8 = 68  // body: AppendTruncate
+	OpPurge         uint8 = 112 // body: AppendPurge
+	OpSend          uint8 = 160 // body: the stamped batch record, as stored and polled
+	OpStoreOffset   uint8 = 161 // body: StoreOffset
+	OpDeleteOffset  uint8 = 162 // body: DeleteOffset
+	OpFence         uint8 = 163 // body: Claim
+	OpSeal          uint8 = 164 // body: AppendSeal
+	OpDeleteRecords uint8 = 165 // body: AppendDeleteRecords
+	OpRaise         uint8 = 166 // no body; see raise.go
+	OpForget        uint8 = 167 // body: Forget
 )
 
 // Lengths in bytes of the bodies below.
@@ -31,12 +31,12 @@ const (
 	SealSize         = 8
 	StoreOffsetSize  = 22
 	DeleteOffsetSize = 13
-	ClaimSize        = 12
+	FenceSize        = 12
 )
 
-// Forever is the tenure in a DeleteOffset that is sent because the consumer group
+// GroupDeleted is the tenure in a DeleteOffset that is sent because the consumer group
 // was deleted.
-const Forever = math.MaxUint64
+const GroupDeleted = math.MaxUint64
 
 // flagMonotone marks a store that never moves an offset backwards.
 const flagMonotone = 1
@@ -50,11 +50,11 @@ const flagMonotone = 1
 //	  6     8  offset  last processed message
 //	 14     8  tenure  of a group: since when its member has the partition; else 0
 type StoreOffset struct {
-	Kind     galgo.ConsumerKind
-	Monotone bool
-	Key      uint32
-	Offset   uint64
-	Tenure   uint64
+	Kind       galgo.ConsumerKind
+	Monotone   bool
+	Key        uint32
+	Offset     uint64
+	OwnerEpoch uint64
 }
 
 // Append appends the encoded body.
@@ -66,7 +66,7 @@ func (s StoreOffset) Append(b []byte) []byte {
 	b = append(b, byte(s.Kind), flags)
 	b = binary.LittleEndian.AppendUint32(b, s.Key)
 	b = binary.LittleEndian.AppendUint64(b, s.Offset)
-	return binary.LittleEndian.AppendUint64(b, s.Tenure)
+	return binary.LittleEndian.AppendUint64(b, s.OwnerEpoch)
 }
 
 // DecodeStoreOffset reads the body of OpStoreOffset.
@@ -78,13 +78,13 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 		return StoreOffset{}, fmt.Errorf("partition: store offset body has flags %#x", b[1])
 	}
 	s := StoreOffset{
-		Kind:     galgo.ConsumerKind(b[0]),
-		Monotone: b[1] == flagMonotone,
-		Key:      binary.LittleEndian.Uint32(b[2:]),
-		Offset:   binary.LittleEndian.Uint64(b[6:]),
-		Tenure:   binary.LittleEndian.Uint64(b[14:]),
+		Kind:       galgo.ConsumerKind(b[0]),
+		Monotone:   b[1] == flagMonotone,
+		Key:        binary.LittleEndian.Uint32(b[2:]),
+		Offset:     binary.LittleEndian.Uint64(b[6:]),
+		OwnerEpoch: binary.LittleEndian.Uint64(b[14:]),
 	}
-	return s, checkTenure(s.Kind, s.Tenure)
+	return s, checkTenure(s.Kind, s.OwnerEpoch)
 }
 
 // DeleteOffset is the body of OpDeleteOffset.
@@ -94,15 +94,15 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 //	  1     4  key
 //	  5     8  tenure  as in StoreOffset; all ones, Forever: the group is deleted
 type DeleteOffset struct {
-	Kind   galgo.ConsumerKind
-	Key    uint32
-	Tenure uint64
+	Kind       galgo.ConsumerKind
+	Key        uint32
+	OwnerEpoch uint64
 }
 
 // Append appends the encoded body.
 func (d DeleteOffset) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(append(b, byte(d.Kind)), d.Key)
-	return binary.LittleEndian.AppendUint64(b, d.Tenure)
+	return binary.LittleEndian.AppendUint64(b, d.OwnerEpoch)
 }
 
 // DecodeDeleteOffset reads the body of OpDeleteOffset.
@@ -110,32 +110,32 @@ func DecodeDeleteOffset(b []byte) (DeleteOffset, error) {
 	if len(b) != DeleteOffsetSize {
 		return DeleteOffset{}, fmt.Errorf("partition: delete offset body has %d bytes, want %d", len(b), DeleteOffsetSize)
 	}
-	d := DeleteOffset{Kind: galgo.ConsumerKind(b[0]), Key: binary.LittleEndian.Uint32(b[1:]), Tenure: binary.LittleEndian.Uint64(b[5:])}
-	return d, checkTenure(d.Kind, d.Tenure)
+	d := DeleteOffset{Kind: galgo.ConsumerKind(b[0]), Key: binary.LittleEndian.Uint32(b[1:]), OwnerEpoch: binary.LittleEndian.Uint64(b[5:])}
+	return d, checkTenure(d.Kind, d.OwnerEpoch)
 }
 
-// Claim is the body of OpClaim: a member of a consumer group takes over the
+// Fence is the body of OpFence: a member of a consumer group takes over the
 // partition. Offsets that come later from an earlier owner are refused.
 //
 //	off  size  field
 //	  0     4  key     of the group
 //	  4     8  tenure  since when the member has the partition
-type Claim struct {
-	Key    uint32
-	Tenure uint64
+type Fence struct {
+	Key        uint32
+	OwnerEpoch uint64
 }
 
 // Append appends the encoded body.
-func (c Claim) Append(b []byte) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(b, c.Key), c.Tenure)
+func (c Fence) Append(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(b, c.Key), c.OwnerEpoch)
 }
 
-// DecodeClaim reads the body of OpClaim.
-func DecodeClaim(b []byte) (Claim, error) {
-	if len(b) != ClaimSize {
-		return Claim{}, fmt.Errorf("partition: claim body has %d bytes, want %d", len(b), ClaimSize)
+// DecodeFence reads the body of OpFence.
+func DecodeFence(b []byte) (Fence, error) {
+	if len(b) != FenceSize {
+		return Fence{}, fmt.Errorf("partition: claim body has %d bytes, want %d", len(b), FenceSize)
 	}
-	return Claim{Key: binary.LittleEndian.Uint32(b), Tenure: binary.LittleEndian.Uint64(b[4:])}, nil
+	return Fence{Key: binary.LittleEndian.Uint32(b), OwnerEpoch: binary.LittleEndian.Uint64(b[4:])}, nil
 }
 
 // AppendPurge appends the body of OpPurge: the generation, u64. A purge acts only

@@ -46,7 +46,7 @@ func (f patched) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// Patch takes the patches of one file, in order. Polls see them from now on, and NextMend writes them.
+// Patch takes the patches of one file, in order. Polls see them from now on, and NextRepair writes them.
 func (m *Machine) Patch(patches []Patch) {
 	if len(patches) == 0 {
 		return
@@ -65,7 +65,7 @@ func (m *Machine) Patch(patches []Patch) {
 	})
 	s.patches = append(kept, patches...)
 	slices.SortFunc(s.patches, func(a, b Patch) int { return cmp.Compare(a.pos, b.pos) })
-	m.Trim(0) // the file may have got its damage from the batch in memory
+	m.Evict(0) // the file may have got its damage from the batch in memory
 }
 
 // Patched returns the bytes of the patches that are not durable yet.
@@ -80,14 +80,14 @@ func (m *Machine) Patched() (size int) {
 }
 
 // Patched reports whether the log has patches that are not durable yet.
-func (x *Examination) Patched() bool { return len(x.patches) > 0 }
+func (x *Scanner) Patched() bool { return len(x.patches) > 0 }
 
 func (m *Machine) dropNeedlessPatches() {
 	m.patched = slices.DeleteFunc(m.patched, func(s *segment) bool { return s.gone.Load() || len(s.patches)+len(s.newIndex) == 0 })
 }
 
-// MendJob writes the patches of one file, and syncs it.
-type MendJob struct {
+// RepairJob writes the patches of one file, and syncs it.
+type RepairJob struct {
 	File    string
 	Index   bool
 	cfg     *Config
@@ -95,14 +95,14 @@ type MendJob struct {
 	patches []Patch
 }
 
-// NextMend returns the next such job; nil if there is no patch, or a job is in flight.
-func (m *Machine) NextMend() *MendJob {
+// NextRepair returns the next such job; nil if there is no patch, or a job is in flight.
+func (m *Machine) NextRepair() *RepairJob {
 	if m.dropNeedlessPatches(); m.busy() || len(m.patched) == 0 {
 		return nil
 	}
 	s := m.patched[0]
 	m.patched = append(m.patched[1:], s) // a file that cannot be written must not hold up the others
-	j := &MendJob{File: s.logName, cfg: &m.cfg, seg: s, patches: s.patches}
+	j := &RepairJob{File: s.logName, cfg: &m.cfg, seg: s, patches: s.patches}
 	if len(s.patches) == 0 {
 		j.File, j.Index, j.patches = s.indexName, true, s.newIndex
 	}
@@ -111,7 +111,7 @@ func (m *Machine) NextMend() *MendJob {
 }
 
 // Run does the job. After an error that wraps ErrSync the host must stop the process.
-func (j *MendJob) Run() error {
+func (j *RepairJob) Run() error {
 	held := &j.seg.log
 	if j.Index {
 		j.seg.indexMu.Lock()
@@ -127,8 +127,8 @@ func (j *MendJob) Run() error {
 }
 
 // RunOn does the job on another disk: that of a stopped node, of which the machine has only a picture.
-func (j *MendJob) RunOn(d disk.Disk) error {
-	cfg := Config{Disk: d, Dir: j.cfg.Dir, Files: NewFiles(d, 0)}
+func (j *RepairJob) RunOn(d disk.Disk) error {
+	cfg := Config{Disk: d, Dir: j.cfg.Dir, Files: NewFileCache(d, 0)}
 	f, err := cfg.reopen(j.File, new(*openFile))
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (j *MendJob) RunOn(d disk.Disk) error {
 }
 
 // write writes neighbours with one call: a block that cannot be read can only be written whole.
-func (j *MendJob) write(f disk.File, d disk.Disk) error {
+func (j *RepairJob) write(f disk.File, d disk.Disk) error {
 	for rest := j.patches; len(rest) > 0; {
 		pos := rest[0].pos
 		var run []byte
@@ -176,8 +176,8 @@ func (c *Config) reopen(name string, held **openFile) (*openFile, error) {
 	return f, err
 }
 
-// MendDone takes the result of a MendJob. After an error its patches are due again.
-func (m *Machine) MendDone(j *MendJob, err error) {
+// RepairDone takes the result of a RepairJob. After an error its patches are due again.
+func (m *Machine) RepairDone(j *RepairJob, err error) {
 	m.job = nil
 	m.stopOn(err)
 	switch s := j.seg; {
@@ -193,8 +193,8 @@ func (m *Machine) MendDone(j *MendJob, err error) {
 	}
 }
 
-// Lacks returns where the files end that Open has found missing or too short: see Config.Mending.
-func (m *Machine) Lacks() []Spot { return m.lacks }
+// Missing returns where the files end that Open has found missing or too short: see Config.Mending.
+func (m *Machine) Missing() []Position { return m.lacks }
 
 // remakeNewest makes an empty file for a missing segment that takes further batches.
 func (r *recovery) remakeNewest() error {
@@ -205,5 +205,5 @@ func (r *recovery) remakeNewest() error {
 	if _, there := r.logs[s.base]; there {
 		return nil
 	}
-	return (&MendJob{File: s.logName, cfg: cfg, seg: s}).Run()
+	return (&RepairJob{File: s.logName, cfg: cfg, seg: s}).Run()
 }

@@ -19,25 +19,25 @@ import (
 //     being written, and there is no other copy.
 //  4. Open and Restore keep the bytes that Config.Placed names.
 
-// PlaceFromMin is the least Config.PlaceFrom that a server may be given, in bytes. A start
+// DirectWriteFloor is the least Config.DirectWriteMin that a server may be given, in bytes. A start
 // relies on it, whatever the setting was before: see recovery.mayBeUnlogged.
-const PlaceFromMin = 64 << 10
+const DirectWriteFloor = 64 << 10
 
-// Placement is where a placed batch lies.
-type Placement struct {
+// Extent is where a placed batch lies.
+type Extent struct {
 	Generation, Base uint64 // of the segment
 	Pos, Size        uint64 // bytes
 }
 
-// Bulky reports whether a batch of so many bytes is worth placing.
-func (m *Machine) Bulky(size int) bool { return m.cfg.bulky(size) }
+// WantsDirectWrite reports whether a batch of so many bytes is worth placing.
+func (m *Machine) WantsDirectWrite(size int) bool { return m.cfg.bulky(size) }
 
-func (c *Config) bulky(size int) bool { return c.PlaceFrom > 0 && size >= c.PlaceFrom }
+func (c *Config) bulky(size int) bool { return c.DirectWriteMin > 0 && size >= c.DirectWriteMin }
 
 // placedEnd returns where the last batch of Config.Placed ends in a segment; 0 if none lies
 // there.
 func (c *Config) placedEnd(generation, base uint64) (end uint64) {
-	for _, p := range c.Placed {
+	for _, p := range c.DirectWrites {
 		if p.Generation == generation && p.Base == base {
 			end = max(end, p.Pos+p.Size)
 		}
@@ -45,20 +45,20 @@ func (c *Config) placedEnd(generation, base uint64) (end uint64) {
 	return end
 }
 
-// PlaceJob writes one batch to its position. Any number may be in flight, beside any other job.
-type PlaceJob struct {
-	Placement
+// DirectWriteJob writes one batch to its position. Any number may be in flight, beside any other job.
+type DirectWriteJob struct {
+	Extent
 	cfg  *Config
 	name string
 	body []byte
-	// file is held from the write until SyncPlaced, so that the sync sees the errors of the write.
+	// file is held from the write until SyncDirectWrites, so that the sync sees the errors of the write.
 	file *openFile
 }
 
-// Place returns the job that places the batch of a send; nil if the batch has to go through
+// BeginDirectWrite returns the job that places the batch of a send; nil if the batch has to go through
 // the log. ahead is how many bytes the sends have that are before it in the log and not
 // applied. No purge or seal may be among those operations.
-func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
+func (m *Machine) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	if !m.cfg.bulky(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
 		return nil
 	}
@@ -75,13 +75,13 @@ func (m *Machine) Place(body []byte, ahead uint64) *PlaceJob {
 	}
 	s.placedEnd = pos + uint64(len(body))
 	m.placing++
-	return &PlaceJob{Placement: Placement{s.generation, s.base, pos, uint64(len(body))}, cfg: &m.cfg, name: s.logName, body: body}
+	return &DirectWriteJob{Extent: Extent{s.generation, s.base, pos, uint64(len(body))}, cfg: &m.cfg, name: s.logName, body: body}
 }
 
 // Run writes the batch. With hurry it gets blocks and is sent on its way to the device, for a sync
 // that follows at once; both may wait for the device. After an error the batch has to go through
-// the log; otherwise the job must be given to SyncPlaced.
-func (j *PlaceJob) Run(hurry bool) error {
+// the log; otherwise the job must be given to SyncDirectWrites.
+func (j *DirectWriteJob) Run(hurry bool) error {
 	f, err := j.cfg.Files.acquire(j.name)
 	if err != nil {
 		return err
@@ -105,15 +105,15 @@ func (j *PlaceJob) Run(hurry bool) error {
 	return nil
 }
 
-// PlaceDone says that Run has ended, well or not.
-func (m *Machine) PlaceDone(j *PlaceJob) {
+// DirectWriteDone says that Run has ended, well or not.
+func (m *Machine) DirectWriteDone(j *DirectWriteJob) {
 	m.placing--
 	j.body = nil
 }
 
-// SyncPlaced makes the batches of jobs durable, with one sync for each segment. It skips jobs
+// SyncDirectWrites makes the batches of jobs durable, with one sync for each segment. It skips jobs
 // that it has synced before. An error wraps ErrSync.
-func SyncPlaced(jobs []*PlaceJob) error {
+func SyncDirectWrites(jobs []*DirectWriteJob) error {
 	var synced *openFile
 	for _, j := range jobs {
 		if j.file != nil && j.file != synced {
@@ -130,8 +130,8 @@ func SyncPlaced(jobs []*PlaceJob) error {
 
 // checkPlaced panics if a batch was placed elsewhere than its operation puts it.
 func (m *Machine) checkPlaced(e *Entry, s *segment, pos uint64) {
-	if want := (Placement{s.generation, s.base, pos, uint64(len(e.Body))}); e.Placed != want {
-		panic(fmt.Sprintf("partition: group %d: op %d was placed at %+v, and belongs at %+v", m.cfg.Group, e.Op, e.Placed, want))
+	if want := (Extent{s.generation, s.base, pos, uint64(len(e.Body))}); e.Direct != want {
+		panic(fmt.Sprintf("partition: group %d: op %d was placed at %+v, and belongs at %+v", m.cfg.Group, e.Op, e.Direct, want))
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// EnsurePlaced makes the files of cfg.Placed that are lost, empty and durably, so that MendPlaced and the
+// EnsureExtentFiles makes the files of cfg.Placed that are lost, empty and durably, so that RepairExtent and the
 // machine find them. It runs before Open.
-func EnsurePlaced(cfg Config) error {
+func EnsureExtentFiles(cfg Config) error {
 	last := ""
-	for _, p := range cfg.Placed {
+	for _, p := range cfg.DirectWrites {
 		if name := p.file(&cfg); name != last {
 			if err := ensureFile(cfg.Disk, name); err != nil {
 				return fmt.Errorf("partition: group %d: make %s anew: %w", cfg.Group, name, err)
@@ -40,12 +40,12 @@ func ensureFile(d disk.Disk, name string) error {
 	return errors.Join(f.Close(), d.SyncDir(path.Dir(name)))
 }
 
-// MendPlaced writes a placed batch over its damaged bytes, and syncs it. Its operation must be in the log and
+// RepairExtent writes a placed batch over its damaged bytes, and syncs it. Its operation must be in the log and
 // not applied: then nothing else writes there. After an error that wraps ErrSync the host must stop.
-func MendPlaced(cfg Config, p Placement, body []byte) error {
-	j := &PlaceJob{Placement: p, cfg: &cfg, name: p.file(&cfg), body: body}
+func RepairExtent(cfg Config, p Extent, body []byte) error {
+	j := &DirectWriteJob{Extent: p, cfg: &cfg, name: p.file(&cfg), body: body}
 	if err := j.Run(false); err != nil {
 		return err
 	}
-	return SyncPlaced([]*PlaceJob{j})
+	return SyncDirectWrites([]*DirectWriteJob{j})
 }

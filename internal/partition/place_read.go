@@ -15,17 +15,17 @@ import (
 // other replicas. Of a Config it needs Group, Disk and Vault.
 
 // File returns the name of the file in which the batch of a group lies.
-func (p Placement) File(group uint64) string { return p.file(&Config{Group: group}) }
+func (p Extent) File(group uint64) string { return p.file(&Config{Group: group}) }
 
 // file returns the name of the file in which the batch lies.
-func (p Placement) file(cfg *Config) string {
+func (p Extent) file(cfg *Config) string {
 	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, logSuffix))
 }
 
-// ReadPlaced returns a placed batch, decrypted. check compares it with what the log says of it:
+// ReadExtent returns a placed batch, decrypted. check compares it with what the log says of it:
 // a batch that is sound may still be that of an operation which was replaced. The error is a
-// *DamageError or one of the disk.
-func ReadPlaced(cfg Config, p Placement, check func([]byte) error) ([]byte, error) {
+// *CorruptionError or one of the disk.
+func ReadExtent(cfg Config, p Extent, check func([]byte) error) ([]byte, error) {
 	f, err := openPlaced(&cfg, p)
 	if err != nil {
 		return nil, err
@@ -38,23 +38,23 @@ func ReadPlaced(cfg Config, p Placement, check func([]byte) error) ([]byte, erro
 	return b, openStored(&cfg, b, p, check)
 }
 
-// RewritePlaced makes placed batches durable of which a start cannot know that they are. To
+// RewriteExtents makes placed batches durable of which a start cannot know that they are. To
 // sync them is not enough: after a sync that failed in the process before, they can be read and
-// will never reach the device. check(i, b) is as for ReadPlaced. RewritePlaced stops at the
+// will never reach the device. check(i, b) is as for ReadExtent. RewriteExtents stops at the
 // first batch that is torn or missing, and returns how many are before it.
-func RewritePlaced(cfg Config, all []Placement, check func(i int, b []byte) error) (whole int, err error) {
+func RewriteExtents(cfg Config, all []Extent, check func(i int, b []byte) error) (whole int, err error) {
 	for whole < len(all) && err == nil {
 		whole, err = rewriteSegment(&cfg, all, whole, check)
 	}
-	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrMissing) {
+	if errors.Is(err, ErrCorrupt) || errors.Is(err, ErrMissing) {
 		return whole, nil
 	}
 	return whole, err
 }
 
-// rewriteSegment is RewritePlaced for batch i and those behind it in its segment. It returns the
+// rewriteSegment is RewriteExtents for batch i and those behind it in its segment. It returns the
 // index of the first one that it has not made durable.
-func rewriteSegment(cfg *Config, all []Placement, i int, check func(int, []byte) error) (int, error) {
+func rewriteSegment(cfg *Config, all []Extent, i int, check func(int, []byte) error) (int, error) {
 	first := all[i]
 	f, err := openPlaced(cfg, first)
 	if err != nil {
@@ -73,7 +73,7 @@ func rewriteSegment(cfg *Config, all []Placement, i int, check func(int, []byte)
 }
 
 // rewrite writes the very bytes that it has verified.
-func rewrite(cfg *Config, f disk.File, p Placement, check func([]byte) error) error {
+func rewrite(cfg *Config, f disk.File, p Extent, check func([]byte) error) error {
 	stored, err := readStored(cfg, f, p)
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func rewrite(cfg *Config, f disk.File, p Placement, check func([]byte) error) er
 	return f.WriteAt(stored, int64(p.Pos))
 }
 
-func openPlaced(cfg *Config, p Placement) (disk.File, error) {
+func openPlaced(cfg *Config, p Extent) (disk.File, error) {
 	f, err := cfg.Disk.Open(p.file(cfg))
 	if errors.Is(err, disk.ErrNotExist) {
 		return nil, p.damage(cfg, ErrMissing, "the file is not there")
@@ -97,7 +97,7 @@ func openPlaced(cfg *Config, p Placement) (disk.File, error) {
 }
 
 // readStored reads a batch as the file has it, with the room behind it that the cipher needs.
-func readStored(cfg *Config, f disk.File, p Placement) ([]byte, error) {
+func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	b := make([]byte, p.Size, p.Size+cipher.TagSize)
 	switch n, err := f.ReadAt(b, int64(p.Pos)); {
 	case n == len(b):
@@ -110,7 +110,7 @@ func readStored(cfg *Config, f disk.File, p Placement) ([]byte, error) {
 }
 
 // openStored decrypts a batch in place, and verifies it.
-func openStored(cfg *Config, b []byte, p Placement, check func([]byte) error) (err error) {
+func openStored(cfg *Config, b []byte, p Extent, check func([]byte) error) (err error) {
 	if s := cfg.sealer(p.Generation); s != nil {
 		if err = checkSealed(b); err == nil {
 			err = s.open(b)
@@ -125,8 +125,8 @@ func openStored(cfg *Config, b []byte, p Placement, check func([]byte) error) (e
 	return nil
 }
 
-func (p Placement) damage(cfg *Config, kind error, found string) error {
-	return &DamageError{
+func (p Extent) damage(cfg *Config, kind error, found string) error {
+	return &CorruptionError{
 		Kind: kind, Group: cfg.Group, File: p.file(cfg), Pos: p.Pos,
 		Reason: fmt.Sprintf("the write-ahead log names a batch of %d bytes here: %s", p.Size, found),
 	}

@@ -27,7 +27,7 @@ func TestSealedPlacing(t *testing.T) {
 func placingRig(t *testing.T) (*rig, *memdisk.Disk) {
 	d := newDisk()
 	cfg := smallConfig(d)
-	cfg.PlaceFrom, cfg.SegmentSize = bulk, 8192
+	cfg.DirectWriteMin, cfg.SegmentSize = bulk, 8192
 	r := newRig(t, cfg)
 	r.send(1, bulk)
 	r.must(r.write(true))
@@ -40,22 +40,22 @@ func (r *rig) place(size int) Entry {
 	body := makeBatch(r.t, r.sent, 1, size)
 	r.sent, r.time = r.sent+1, r.time+10
 	base := r.m.Stamp(body, r.time)
-	j := r.m.Place(body, 0)
+	j := r.m.BeginDirectWrite(body, 0)
 	if j == nil {
 		r.t.Fatalf("the batch behind op %d is not placed", r.m.Op())
 	}
 	r.must(j.Run(true))
-	r.m.PlaceDone(j)
-	r.must(SyncPlaced([]*PlaceJob{j}))
-	return Entry{Timestamp: r.time, Operation: OpSend, Offset: base, Body: body, Placed: j.Placement}
+	r.m.DirectWriteDone(j)
+	r.must(SyncDirectWrites([]*DirectWriteJob{j}))
+	return Entry{Timestamp: r.time, Operation: OpSend, Offset: base, Body: body, Direct: j.Extent}
 }
 
 // unplaced is a twin in which all batches have gone through the log.
 func (r *rig) unplaced() *rig {
 	plain := *r
-	plain.log, plain.cfg.Placed = slices.Clone(r.log), nil
+	plain.log, plain.cfg.DirectWrites = slices.Clone(r.log), nil
 	for i := range plain.log {
-		plain.log[i].Placed = Placement{}
+		plain.log[i].Direct = Extent{}
 	}
 	return plain.twin()
 }
@@ -64,7 +64,7 @@ func (r *rig) unplaced() *rig {
 func (r *rig) readBack(d *memdisk.Disk, e Entry) error {
 	cfg := r.cfg
 	cfg.Disk = d
-	_, err := ReadPlaced(cfg, e.Placed, func(b []byte) error {
+	_, err := ReadExtent(cfg, e.Direct, func(b []byte) error {
 		if !bytes.Equal(b, e.Body) {
 			return errors.New("another batch")
 		}
@@ -89,7 +89,7 @@ func TestWhatIsNotPlaced(t *testing.T) {
 		{"where the next segment begins", body, room, false},
 		{"the last of its segment", body, room - 1, true},
 	} {
-		if placed := r.m.Place(c.body, c.ahead) != nil; placed != c.placed {
+		if placed := r.m.BeginDirectWrite(c.body, c.ahead) != nil; placed != c.placed {
 			t.Errorf("%s: placed %v", c.what, placed)
 		}
 	}
@@ -106,7 +106,7 @@ func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
 	r, d := placingRig(t)
 	r.purge(1)
 	for i, step := range []func(){func() {}, func() { r.send(1, little) }, func() { r.must(r.write(true)) }, func() { r.send(1, bulk) }} {
-		if step(); r.m.Place(make([]byte, bulk), 0) != nil {
+		if step(); r.m.BeginDirectWrite(make([]byte, bulk), 0) != nil {
 			t.Fatalf("placed after step %d", i)
 		}
 	}
@@ -118,7 +118,7 @@ func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
 // Writes go around placed batches: a bit that is flipped in one stays. The files end up as without placing.
 func TestPlacedBatchIsNotWrittenAgain(t *testing.T) {
 	r, d := placingRig(t)
-	flip := func(e Entry) { d.FlipBit(r.m.segments[0].logName, int64(e.Placed.Pos+e.Placed.Size-1), 0) }
+	flip := func(e Entry) { d.FlipBit(r.m.segments[0].logName, int64(e.Direct.Pos+e.Direct.Size-1), 0) }
 	var placed []Entry
 	for i := range 3 {
 		e := r.place(bulk)
@@ -149,10 +149,10 @@ func TestOpenKeepsPlacedBatches(t *testing.T) {
 		applied := r.place(bulk)
 		r.apply(applied)
 		open := r.place(bulk)
-		r.cfg.Placed = []Placement{applied.Placed, open.Placed}
+		r.cfg.DirectWrites = []Extent{applied.Direct, open.Direct}
 		r.must(r.reopen(d.PowerLoss(nil)))
 		r.must(r.save())
-		if r.m.Place(open.Body, 0) != nil {
+		if r.m.BeginDirectWrite(open.Body, 0) != nil {
 			t.Fatalf("%s: a batch is placed over one that the log names", name)
 		}
 		r.apply(open)
@@ -161,13 +161,13 @@ func TestOpenKeepsPlacedBatches(t *testing.T) {
 }
 
 func TestRestoreKeepsPlacedBatches(t *testing.T) {
-	for name, restore := range map[string]func(Config, *Checkpoint, io.ReaderAt) error{"in place": Restore, "anew": RestoreAnew} {
+	for name, restore := range map[string]func(Config, *Checkpoint, io.ReaderAt) error{"in place": Restore, "anew": RestoreByRename} {
 		r, d := placingRig(t)
 		r.must(r.save())
 		c, _ := r.recovered()
 		src, e := bytesOf(t, r, d), r.place(bulk)
 		r.must(r.m.Close())
-		r.cfg.Placed = []Placement{e.Placed}
+		r.cfg.DirectWrites = []Extent{e.Direct}
 		r.must(restore(r.cfg, c, bytes.NewReader(src)))
 		if err := r.readBack(d.PowerLoss(nil), e); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -179,7 +179,7 @@ func TestRestoreKeepsPlacedBatches(t *testing.T) {
 func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
 	r, _ := placingRig(t)
 	r.place(9000)
-	r.m.Abandon()
+	r.m.ResetFrontier()
 	r.send(1, 8000)
 	mustEqual(t, "replaced", r, r.unplaced())
 }
@@ -188,7 +188,7 @@ func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
 func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
 	r, _ := placingRig(t)
 	replaced := r.place(bulk)
-	r.m.Abandon()
+	r.m.ResetFrontier()
 	before := r.m.WrittenBelow()
 	r.send(1, bulk) // committed, and not written yet
 	peer := r.unplaced()
@@ -196,9 +196,9 @@ func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
 	c, _ := peer.recovered()
 	for _, below := range []uint64{before, r.m.WrittenBelow()} {
 		present := 0
-		r.must(c.Present(r.cfg, 0, below, func(b []byte) error { present += len(b); return nil }))
-		if uint64(present) != replaced.Placed.Pos {
-			t.Errorf("%d bytes are present below offset %d, want %d", present, below, replaced.Placed.Pos)
+		r.must(c.ReadLocal(r.cfg, 0, below, func(b []byte) error { present += len(b); return nil }))
+		if uint64(present) != replaced.Direct.Pos {
+			t.Errorf("%d bytes are present below offset %d, want %d", present, below, replaced.Direct.Pos)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 		want   error
 	}{
 		"placed":                       {func(r *rig) { r.place(bulk) }, nil},
-		"placed under another setting": {func(r *rig) { r.place(PlaceFromMin); r.cfg.PlaceFrom = 0 }, nil},
+		"placed under another setting": {func(r *rig) { r.place(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
 		"too small to be placed":       {func(r *rig) { r.send(1, little) }, ErrUnexplained},
 		"in the index":                 {func(r *rig) { r.apply(r.place(bulk)); r.apply(r.place(bulk)) }, ErrUnexplained},
 		"the first of a segment":       {func(r *rig) { r.purge(1); r.send(1, bulk) }, ErrUnexplained},
@@ -233,11 +233,11 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 func TestFailedSyncIsSharedWithPlacedBatches(t *testing.T) {
 	for first := range 2 {
 		r, d := placingRig(t)
-		j := r.m.Place(make([]byte, bulk), 0)
+		j := r.m.BeginDirectWrite(make([]byte, bulk), 0)
 		r.must(j.Run(false))
-		r.m.PlaceDone(j)
+		r.m.DirectWriteDone(j)
 		d.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: memdisk.Named(j.name)})
-		syncs := []func() error{r.save, func() error { return SyncPlaced([]*PlaceJob{j}) }}
+		syncs := []func() error{r.save, func() error { return SyncDirectWrites([]*DirectWriteJob{j}) }}
 		if a, b := syncs[first](), syncs[1-first](); !errors.Is(a, ErrSync) || !errors.Is(b, ErrSync) {
 			t.Errorf("%v, and then %v; want %v twice", a, b, ErrSync)
 		}

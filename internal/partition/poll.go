@@ -38,7 +38,7 @@ type Plan struct {
 
 	lenient bool
 	careful bool // damage is expected: see readAround
-	suspect Spot
+	suspect Position
 
 	tailSuspect *atomic.Bool // of the machine
 }

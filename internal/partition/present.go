@@ -9,13 +9,13 @@ func (c *Checkpoint) SegmentBytes(i int) int64 {
 	return int64(c.segments[i].size) + indexPos(c.segments[i].entries)
 }
 
-// Present reads what this replica has of segment i of a checkpoint that another replica made,
+// ReadLocal reads what this replica has of segment i of a checkpoint that another replica made,
 // so that it need not be sent over the network. It passes the bytes of the log and then those
 // of the index to write, in order. Each record of the log is verified, and the index is derived
 // from them. Present stops without an error where the log ends or does not verify, and at
 // the offset below (see Machine.WrittenBelow): the rest has to come from others. The bytes are
 // valid during the call of write. The only errors are those of write.
-func (c *Checkpoint) Present(cfg Config, i int, below uint64, write func(b []byte) error) error {
+func (c *Checkpoint) ReadLocal(cfg Config, i int, below uint64, write func(b []byte) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil // the caller installs the checkpoint next, which refuses this Config

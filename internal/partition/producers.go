@@ -55,12 +55,12 @@ func IsGuest(id galgo.ClientID) bool { return string(id[:len(GuestMark)]) == Gue
 // Verdict says what is known about a numbered send.
 type Verdict uint8
 
-// The verdicts of CheckNumbered.
+// The verdicts of CheckIdempotent.
 const (
 	// Fresh: it is not known to be stored. Admit it.
 	Fresh Verdict = iota
-	// Stored: it was stored, and its first message is at the offset returned.
-	Stored
+	// Duplicate: it was stored, and its first message is at the offset returned.
+	Duplicate
 	// InFlight: it is in the log but not committed yet. Answer when it is.
 	InFlight
 	// TooOld: the table only has newer numbers of this client, so it is unknown
@@ -97,7 +97,7 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 	_, part := splitNumber(client, number)
 	for i := range p.ring {
 		if _, stored := splitNumber(client, p.ring[i].number); stored == part {
-			return Stored, p.ring[i].base
+			return Duplicate, p.ring[i].base
 		}
 	}
 	if p.anyForgotten && number <= p.floor && !IsSequenced(client) { // sequences wrap around

@@ -34,12 +34,12 @@ func TestGuestsHaveAQuarterOfTheTable(t *testing.T) {
 			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, len(got.byClient), got.guests)
 		}
 		for n := range byte(6) {
-			if v, _ := got.check(galgo.ClientID{1, n}, 1); v != Stored {
+			if v, _ := got.check(galgo.ClientID{1, n}, 1); v != Duplicate {
 				t.Errorf("%s: client %d is forgotten", name, n)
 			}
 		}
 	}
-	if v, _ := table.check(guest(119), 1); v != Stored {
+	if v, _ := table.check(guest(119), 1); v != Duplicate {
 		t.Error("the newest guest is forgotten")
 	}
 }

@@ -31,7 +31,7 @@ type Reply struct {
 
 // Read fills the reply. It may run on any goroutine while the machine goes on, but only
 // one Read of a plan at a time. All records are verified. The error is ErrStale if a batch has changed in memory or
-// the files were removed since the plan was made (poll again), a *DamageError if they are
+// the files were removed since the plan was made (poll again), a *CorruptionError if they are
 // damaged, or an error of the disk. After an error the reply is empty, so that a fault
 // never looks like the end of the partition.
 func (p *Plan) Read(r *Reply) error {
@@ -227,7 +227,7 @@ func (p *Plan) open(s *segment, name string) (*openFile, error) {
 	case s.gone.Load():
 		return nil, ErrStale
 	case errors.Is(err, disk.ErrNotExist):
-		return nil, &DamageError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file is not there"}
+		return nil, &CorruptionError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file is not there"}
 	}
 	return nil, err
 }

@@ -50,7 +50,7 @@ func TestReplyKeepsToItsBytes(t *testing.T) {
 		}
 		if where == "disk" {
 			r.must(r.save())
-			r.m.Trim(0)
+			r.m.Evict(0)
 		}
 		all := r.poll(galgo.FromFirst(), 1000)
 		for limit := 1; limit < 6000; limit += 37 {
@@ -84,7 +84,7 @@ func TestPlansOutliveWhatHappens(t *testing.T) {
 		do    func(r *rig)
 		stale bool
 	}{
-		{"more sends, rolls and writes", func(r *rig) { r.must(sendAndWrite(r, 30, 300)); r.must(r.save()); r.m.Trim(0) }, false},
+		{"more sends, rolls and writes", func(r *rig) { r.must(sendAndWrite(r, 30, 300)); r.must(r.save()); r.m.Evict(0) }, false},
 		{"purged, files still there", func(r *rig) { r.purge(1) }, false},
 		{"purged and removed", func(r *rig) { r.purge(1); r.must(r.save()) }, true},
 		{"truncated and removed", func(r *rig) { r.truncate(r.m.segments[1].last); r.must(r.save()) }, true},
@@ -181,7 +181,7 @@ func TestManyTinyBatchesInOneWrite(t *testing.T) {
 func TestReadersBesideTheLoop(t *testing.T) {
 	d := newDisk()
 	cfg := smallConfig(d)
-	cfg.Files = NewFiles(d, 2)
+	cfg.Files = NewFileCache(d, 2)
 	r := newRig(t, cfg)
 	type ask struct {
 		plan *Plan
@@ -246,7 +246,7 @@ func (r *rig) startJobBeside(i int) (finish func()) {
 	var done func(error)
 	if i%11 == 10 {
 		j := r.m.BeginCheckpoint()
-		run, done = j.Run, func(err error) { r.m.SyncDone(j, err); r.m.Settled(j.Checkpoint().Op) }
+		run, done = j.Run, func(err error) { r.m.SyncDone(j, err); r.m.CheckpointDurable(j.Checkpoint().Op) }
 	} else if j := r.m.NextRemove(); j != nil {
 		run, done = j.Run, func(err error) { r.m.RemoveDone(j, err) }
 	} else if j := r.m.NextWrite(i%3 == 0); j != nil {
@@ -291,7 +291,7 @@ func TestFilesAreSharedAndBounded(t *testing.T) {
 	for i := range 5 {
 		d.Put(fmt.Sprint("f", i), []byte{byte(i)})
 	}
-	f := NewFiles(d, 2)
+	f := NewFileCache(d, 2)
 	a, _ := f.acquire("f0")
 	b, _ := f.acquire("f0")
 	if a != b {
@@ -349,7 +349,7 @@ func TestCloseMakesPlansStaleAndWaitsForJobs(t *testing.T) {
 func TestLengthOfARecordIsBounded(t *testing.T) {
 	w := walker{seg: &segment{}, end: 1 << 40, partition: 3}
 	for length, ok := range map[uint64]bool{batch.HeaderSize - 1: false, batch.HeaderSize: true, RecordMax: true, RecordMax + 1: false} {
-		if err := w.checkHead(&recordHead{length: length, partition: 3, time: 1}); ok != (err == nil) || err != nil && !errors.Is(err, ErrDamaged) {
+		if err := w.checkHead(&recordHead{length: length, partition: 3, time: 1}); ok != (err == nil) || err != nil && !errors.Is(err, ErrCorrupt) {
 			t.Errorf("record of %d bytes: %v", length, err)
 		}
 	}
@@ -362,7 +362,7 @@ func TestWhatIsGoneIsNoDamage(t *testing.T) {
 	if err := w.fault(io.EOF); !errors.Is(err, ErrMissing) {
 		t.Errorf("end of file: %v, want ErrMissing", err)
 	}
-	if err := w.damage("x"); !errors.Is(err, ErrDamaged) {
+	if err := w.damage("x"); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("damage: %v, want ErrDamaged", err)
 	}
 	w.seg.gone.Store(true)
@@ -384,7 +384,7 @@ func TestNoIndexOfASegmentThatIsGone(t *testing.T) {
 	r := newRig(t, smallConfig(d))
 	r.send(1, 100)
 	r.must(r.save())
-	r.m.Trim(0)
+	r.m.Evict(0)
 	r.m.cfg.Files.Close()
 	d.Delete(r.m.segments[0].indexName)
 	seg = r.m.segments[0]

@@ -22,9 +22,9 @@ type RemoveJob struct {
 	whole    bool       // the group was deleted: remove its directory too
 }
 
-// Settled records that the checkpoint at op is durable and that no older one will be
+// CheckpointDurable records that the checkpoint at op is durable and that no older one will be
 // opened again.
-func (m *Machine) Settled(op uint64) {
+func (m *Machine) CheckpointDurable(op uint64) {
 	if op > m.op {
 		panic(fmt.Sprintf("partition: group %d: checkpoint at op %d settled, applied is %d", m.cfg.Group, op, m.op))
 	}
@@ -53,9 +53,9 @@ func (m *Machine) NextRemove() *RemoveJob {
 	return m.removing
 }
 
-// Trash returns how many segments were purged or truncated and still have their files.
+// Obsolete returns how many segments were purged or truncated and still have their files.
 // A checkpoint frees their space.
-func (m *Machine) Trash() int { return len(m.trash) }
+func (m *Machine) Obsolete() int { return len(m.trash) }
 
 // AwaitsCheckpoint reports whether segments are dropped whose files stay until the next checkpoint.
 func (m *Machine) AwaitsCheckpoint() bool {

@@ -35,7 +35,7 @@ func (c *Checkpoint) Files(dir string) []CheckpointFile {
 
 // Verify reads and verifies the messages of a checkpoint that came from another replica. It
 // is called before Restore changes anything here, so that damage on the other replica's disk
-// does not spread. src is as for Restore. The error is a *DamageError or one of src.
+// does not spread. src is as for Restore. The error is a *CorruptionError or one of src.
 func Verify(cfg Config, c *Checkpoint, src io.ReaderAt) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -73,10 +73,10 @@ func Restore(cfg Config, c *Checkpoint, src io.ReaderAt) error {
 	return restore(cfg, c, src, (*Checkpoint).restoreFile)
 }
 
-// RestoreAnew is Restore for the start of a process. Syncs may have failed in the process
+// RestoreByRename is Restore for the start of a process. Syncs may have failed in the process
 // before, so it does not rely on any file that is there: it makes each one anew under another
 // name, syncs it, and renames it. No file of the group may be open.
-func RestoreAnew(cfg Config, c *Checkpoint, src io.ReaderAt) error {
+func RestoreByRename(cfg Config, c *Checkpoint, src io.ReaderAt) error {
 	return restore(cfg, c, src, (*Checkpoint).restoreAnew)
 }
 
@@ -127,7 +127,7 @@ func (c *Checkpoint) removeStrays(cfg *Config) error {
 // restoreChunk is how much is copied at a time, in bytes.
 const restoreChunk = 1 << 20
 
-// restoreName is the name under which RestoreAnew makes a file, in the directory of the
+// restoreName is the name under which RestoreByRename makes a file, in the directory of the
 // group.
 const restoreName = "restore.tmp"
 
@@ -274,7 +274,7 @@ func (c *Checkpoint) sameBatches(cfg *Config, sealer *sealer, i int, file disk.F
 		if err == nil && got != nil {
 			got, err = have.open(got)
 		}
-		if _, damaged := errors.AsType[*DamageError](err); err != nil && !damaged {
+		if _, damaged := errors.AsType[*CorruptionError](err); err != nil && !damaged {
 			return same, err
 		}
 		if err != nil || !bytes.Equal(got, b) {
@@ -294,10 +294,10 @@ func (c *Checkpoint) walker(cfg *Config, i int, file io.ReaderAt, sealer *sealer
 	}
 }
 
-// Opened returns a reader that decrypts a file of a checkpoint, as Restore needs it; nil if
+// Decrypted returns a reader that decrypts a file of a checkpoint, as Restore needs it; nil if
 // the file is not encrypted. Each ReadAt opens the file, and decrypts from the batch on that
 // the index names. The reader may be used by one goroutine at a time.
-func (c *Checkpoint) Opened(cfg Config, f CheckpointFile) (io.ReaderAt, error) {
+func (c *Checkpoint) Decrypted(cfg Config, f CheckpointFile) (io.ReaderAt, error) {
 	cfg, err := cfg.withDefaults()
 	sealer := cfg.sealer(c.Generation)
 	if err != nil || sealer == nil || f.log == 0 {
@@ -327,7 +327,7 @@ func (o *openedLog) ReadAt(b []byte, off int64) (int, error) {
 		near := *w
 		near.pos, near.next, near.time = e.pos, e.offset, e.time-1
 		n, err := near.copyFrom(b, off)
-		if _, damaged := errors.AsType[*DamageError](err); !damaged {
+		if _, damaged := errors.AsType[*CorruptionError](err); !damaged {
 			return n, err
 		}
 	}

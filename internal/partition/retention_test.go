@@ -94,7 +94,7 @@ func TestDroppable(t *testing.T) {
 		t.Errorf("below %d when it is applied, want 30", got)
 	}
 	m.NoteStore(0)
-	m.Abandon()
+	m.ResetFrontier()
 	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d when it is abandoned, want 30", got)
 	}

@@ -15,7 +15,7 @@ func TestRetiredProducers(t *testing.T) {
 	r.apply(Entry{Operation: OpRaise})
 	verdict := func(number uint64, want Verdict) {
 		t.Helper()
-		if got, _ := r.m.CheckNumbered(galgo.ClientID{1}, number); got != want {
+		if got, _ := r.m.CheckIdempotent(galgo.ClientID{1}, number); got != want {
 			t.Fatalf("number %d: verdict %v, want %v", number, got, want)
 		}
 	}
@@ -29,7 +29,7 @@ func TestRetiredProducers(t *testing.T) {
 	r.must(r.reopen(cfg.Disk))
 	for range 2 { // retired, and back in the table
 		verdict(1, TooOld)
-		verdict(3, Stored)
+		verdict(3, Duplicate)
 		verdict(99, Fresh)
 		r.sendAs(galgo.ClientID{1}, 20, 1, 8)
 	}

@@ -30,10 +30,10 @@ func (m *Machine) DropSpares() {
 	r.on, r.spares, r.dropped = false, nil, append(r.dropped, r.spares...)
 }
 
-// Rest is DropSpares, and makes it due to cut what the newest segment has behind its last message:
+// Quiesce is DropSpares, and makes it due to cut what the newest segment has behind its last message:
 // old records, or batches of replaced operations. Each batch that was placed must be applied, or
 // durably dropped from the log.
-func (m *Machine) Rest() {
+func (m *Machine) Quiesce() {
 	m.DropSpares()
 	m.reuse.begun = 0
 	if s := m.newest(); s != nil && !s.sealed && s.hasExcess() {

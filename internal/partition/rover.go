@@ -19,14 +19,14 @@ type rover struct {
 	anchors func() []indexEntry
 }
 
-func (x *Examination) rover(file io.ReaderAt, at Spot) *rover {
+func (x *Scanner) rover(file io.ReaderAt, at Position) *rover {
 	return &rover{anchors: sync.OnceValue(x.anchors), walker: walker{
 		seg: x.seg, file: file, partition: uint64(x.cfg.Partition), sealer: x.cfg.sealer(x.seg.generation),
 		pos: at.Pos, next: at.Offset, end: x.end, readSize: CopyBytes / 4, buffer: reusedBuffer(),
 	}}
 }
 
-func (r *rover) spot() Spot { return r.seg.spot(r.pos, r.next) }
+func (r *rover) spot() Position { return r.seg.spot(r.pos, r.next) }
 
 func (r *rover) moveTo(pos, offset uint64) {
 	if pos != r.pos || offset != r.next {
@@ -49,7 +49,7 @@ func (r *rover) batch() ([]byte, error) {
 		r.readSize = 0
 		b, err = r.try()
 	}
-	if _, damaged := errors.AsType[*DamageError](err); err != nil && !damaged {
+	if _, damaged := errors.AsType[*CorruptionError](err); err != nil && !damaged {
 		err = r.damage(err.Error())
 	}
 	return b, err
@@ -145,7 +145,7 @@ func (r *rover) plausible(h *recordHead) bool {
 
 // ReadOrSuspect is Read for a caller that can have damage mended. With an error it returns the batch that is to blame,
 // unless the plan is stale or lenient.
-func (p *Plan) ReadOrSuspect(r *Reply) (*Spot, error) {
+func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 	final := func(err error) bool { return err == nil || p.lenient || errors.Is(err, ErrStale) }
 	err := p.Read(r)
 	if !final(err) { // Read takes large pieces and may rebuild an index: it also fails on what the poll does not need
@@ -163,8 +163,8 @@ func (p *Plan) Lenient() bool { return p.lenient }
 
 // readAround is readSpan for a segment that has patches or damage.
 func (p *Plan) readAround(s *span, into *Reply) (full bool, err error) {
-	x := Examination{span: *s, cfg: p.cfg}
-	err = x.with(p.cfg.Disk, Spot{}, func(r *rover) error {
+	x := Scanner{span: *s, cfg: p.cfg}
+	err = x.with(p.cfg.Disk, Position{}, func(r *rover) error {
 		for r.seek(p.want); r.pos < r.end && !full; {
 			p.suspect = r.spot()
 			b, err := r.batch()

@@ -151,12 +151,12 @@ func (s *sealer) write(f disk.File, batches [][]byte, pos int64) error {
 	return nil
 }
 
-// sealKind returns the error of the cipher that err wraps, or ErrDamaged if it wraps none.
+// sealKind returns the error of the cipher that err wraps, or ErrCorrupt if it wraps none.
 func sealKind(err error) error {
 	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrDecrypt} {
 		if errors.Is(err, kind) {
 			return kind
 		}
 	}
-	return ErrDamaged
+	return ErrCorrupt
 }

@@ -166,7 +166,7 @@ func TestSealedSegmentsTellNothing(t *testing.T) {
 	}
 }
 
-// A batch with a right checksum that does not open is a DamageError that names the file and
+// A batch with a right checksum that does not open is a CorruptionError that names the file and
 // says what to do. A batch that was sealed with an older key opens if that key is known.
 func TestSealedBatchThatDoesNotOpen(t *testing.T) {
 	sealed(t)
@@ -189,10 +189,10 @@ func TestSealedBatchThatDoesNotOpen(t *testing.T) {
 	}{
 		{"another key", ciphertest.Ring(2).Vault([16]byte{9}), cipher.ErrKeyUnknown, "system.encryption.older_keys"},
 		{"another node", ciphertest.Ring(1).Vault([16]byte{8}), cipher.ErrDecrypt, "restore"},
-		{"no key", nil, ErrDamaged, "reserved"},
+		{"no key", nil, ErrCorrupt, "reserved"},
 	} {
 		_, err := poll(c.with)
-		e, ok := errors.AsType[*DamageError](err)
+		e, ok := errors.AsType[*CorruptionError](err)
 		if !ok || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) || !strings.HasSuffix(e.File, logSuffix) {
 			t.Errorf("%s: %v", c.name, err)
 		}
@@ -229,7 +229,7 @@ func bytesOf(t testing.TB, r *rig, d *memdisk.Disk) []byte {
 	var all []byte
 	for _, f := range c.Files(r.m.cfg.Dir) {
 		part := d.Bytes(f.Name)[:f.Size]
-		view, err := c.Opened(r.cfg, f)
+		view, err := c.Decrypted(r.cfg, f)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -258,7 +258,7 @@ func TestCheckpointsOfSealedAndClearAreEqual(t *testing.T) {
 	c, _ := r.recovered()
 	rng := seeded(7)
 	for _, f := range c.Files(r.m.cfg.Dir) {
-		view, err := c.Opened(r.cfg, f)
+		view, err := c.Decrypted(r.cfg, f)
 		r.must(err)
 		whole := clearDisk.Bytes(f.Name)
 		for i := 0; view != nil && i < 50; i++ {
@@ -347,7 +347,7 @@ func TestInspectOfASealedSegment(t *testing.T) {
 	name, key := r.m.segments[0].logName, ciphertest.Ring(1).Current()
 	for what, v := range map[string]*cipher.Vault{"none": nil, "its own": testVault, "another": ciphertest.Ring(2).Vault([16]byte{9})} {
 		report, err := InspectSegment(d, name, v, nil)
-		if err != nil || report.Sound != report.Size || report.Keys[key] != report.Records || report.IndexProblem != "" {
+		if err != nil || report.ValidBytes != report.Size || report.Keys[key] != report.Records || report.IndexProblem != "" {
 			t.Errorf("key %s: %+v, %v", what, report, err)
 		}
 		if another := what == "another"; errors.Is(report.Problem, cipher.ErrKeyUnknown) != another || report.Problem == nil == another {
@@ -355,7 +355,7 @@ func TestInspectOfASealedSegment(t *testing.T) {
 		}
 	}
 	d.FlipBit(name, 400, 3)
-	if report, err := InspectSegment(d, name, nil, nil); err != nil || !errors.Is(report.Problem, ErrDamaged) || report.Sound != 0 {
+	if report, err := InspectSegment(d, name, nil, nil); err != nil || !errors.Is(report.Problem, ErrCorrupt) || report.ValidBytes != 0 {
 		t.Errorf("rotten: %+v, %v", report, err)
 	}
 }

@@ -63,10 +63,10 @@ func (s Sequence) behind(last Sequence) Verdict {
 	return Gap
 }
 
-// CheckSequenced is CheckNumbered for a sequenced send. A producer that is not known may have been forgotten, so it may
+// CheckSequenced is CheckIdempotent for a sequenced send. A producer that is not known may have been forgotten, so it may
 // begin anywhere, unless the send is known to follow another: see SendRequest.Follows.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
-	if v, base = m.CheckNumbered(client, uint64(s)); v != Fresh {
+	if v, base = m.CheckIdempotent(client, uint64(s)); v != Fresh {
 		return v, base
 	}
 	if last, inFlight := m.frontier.sequences[client]; inFlight {

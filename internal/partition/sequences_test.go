@@ -28,7 +28,7 @@ func TestSequenceRules(t *testing.T) {
 		r.sendAs(id, uint64(NewSequence(1, math.MaxInt32-i, 2)), 2, 1)
 	}
 	for range 2 {
-		want(NewSequence(1, math.MaxInt32, 2), false, Stored)
+		want(NewSequence(1, math.MaxInt32, 2), false, Duplicate)
 		want(NewSequence(1, math.MaxInt32, 1), false, Gap)
 		want(NewSequence(1, math.MaxInt32-200, 2), false, Gap)
 		want(NewSequence(1, 1, 5), false, Fresh)
@@ -42,6 +42,6 @@ func TestSequenceRules(t *testing.T) {
 	r.m.NoteInFlight(id, uint64(NewSequence(1, 1, 5)))
 	want(NewSequence(1, 1, 5), false, InFlight)
 	want(NewSequence(1, 6, 1), true, Fresh)
-	r.m.Abandon()
+	r.m.ResetFrontier()
 	want(NewSequence(1, 6, 1), true, Gap)
 }

@@ -30,7 +30,7 @@ func TestAllocationsPerBatch(t *testing.T) {
 			op++
 			base := r.m.Stamp(body, ts)
 			r.m.NoteInFlight(galgo.ClientID{1}, op)
-			r.m.Apply(Entry{Op: op, Timestamp: ts, Operation: OpSend, Client: galgo.ClientID{1}, Request: op, Numbered: true, Offset: base, Body: body})
+			r.m.Apply(Entry{Op: op, Timestamp: ts, Operation: OpSend, Client: galgo.ClientID{1}, Request: op, Idempotent: true, Offset: base, Body: body})
 			op++
 			r.m.Apply(Entry{Op: op, Operation: OpStoreOffset, Body: store})
 		})
@@ -52,7 +52,7 @@ func TestAllocationsPerBatch(t *testing.T) {
 		if err := r.write(true); err != nil {
 			t.Fatal(err)
 		}
-		r.m.Trim(0)
+		r.m.Evict(0)
 		polls = testing.AllocsPerRun(100, func() {
 			r.m.Poll(PollRequest{Strategy: galgo.FromOffset(end / 2), Count: 100}, &p)
 			if err := p.Read(&reply); err != nil || reply.Count == 0 {
@@ -88,7 +88,7 @@ func benchmarkPoll(b *testing.B, onDisk bool) {
 	}
 	if onDisk {
 		r.must(r.save())
-		r.m.Trim(0)
+		r.m.Evict(0)
 	}
 	var p Plan
 	var reply Reply

@@ -16,15 +16,15 @@ type Stats struct {
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// the figures are behind. The engine sets it.
 	Expected atomic.Uint64
-	// Waking has the figures count as behind too: the node stood still, and may have missed ops.
-	Waking atomic.Bool
+	// Revalidating has the figures count as behind too: the node stood still, and may have missed ops.
+	Revalidating atomic.Bool
 }
 
 // PurgedLog is where the messages of a partition ended when they were purged.
 type PurgedLog struct{ Generation, End uint64 }
 
-// Figures is a copy of Stats.
-type Figures struct {
+// Snapshot is a copy of Stats.
+type Snapshot struct {
 	SizeBytes     uint64 // of retained records, written or not
 	Messages      uint64 // retained
 	Segments      uint64 // at least 1, as clients expect
@@ -32,7 +32,7 @@ type Figures struct {
 	FirstOffset   uint64 // first retained
 	Resident      uint64 // bytes of batches in memory
 	Unwritten     uint64 // bytes of them that no file has yet
-	Trash         uint64 // segments whose files wait to be removed
+	Obsolete      uint64 // segments whose files wait to be removed
 	Arrived       uint64 // bytes of all records that came since the node started; never less than before
 	Applied       uint64 // last op; the other figures are as new or newer
 	Behind        bool   // see Stats.Expected
@@ -47,14 +47,14 @@ type Figures struct {
 // Stats returns the machine's figures. The pointer stays valid when the machine ends.
 func (m *Machine) Stats() *Stats { return &m.stats }
 
-// Figures copies all figures.
-func (s *Stats) Figures() Figures {
-	waking, expected, applied := s.Waking.Load(), s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
-	arrived := s.arrived.Load()                                                       // also before the others: who waits for more has seen the messages of these bytes
-	return Figures{
+// Snapshot copies all figures.
+func (s *Stats) Snapshot() Snapshot {
+	waking, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
+	arrived := s.arrived.Load()                                                             // also before the others: who waits for more has seen the messages of these bytes
+	return Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
-		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Trash: s.trash.Load(),
+		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Obsolete: s.trash.Load(),
 		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}

@@ -13,8 +13,8 @@ import (
 // A batch may stay in memory for days. Readers and write jobs verify it, off the loop, and
 // raise Machine.suspect if it has changed. The host then calls CheckTail.
 
-// ErrTailDamaged: a job wrote nothing, as one of its batches has changed in memory.
-var ErrTailDamaged = errors.New("partition: a batch has changed in memory, and is read from the log again")
+// ErrTailCorrupt: a job wrote nothing, as one of its batches has changed in memory.
+var ErrTailCorrupt = errors.New("partition: a batch has changed in memory, and is read from the log again")
 
 // changed reports whether a batch is no longer the one in the log. One pass over all its bytes
 // is faster than the checksums of its messages.
@@ -27,7 +27,7 @@ func (j *WriteJob) verify() error {
 	for i := range j.unverified {
 		if r := &j.unverified[i]; r.changed() {
 			j.suspect.Store(true)
-			return fmt.Errorf("%w: group %d, op %d", ErrTailDamaged, j.cfg.Group, r.op)
+			return fmt.Errorf("%w: group %d, op %d", ErrTailCorrupt, j.cfg.Group, r.op)
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func (m *Machine) CheckTail() (dropped int, ops []uint64) {
 		}
 	}
 	if dropped > 0 {
-		m.Trim(0)
+		m.Evict(0)
 	}
 	return dropped, ops
 }

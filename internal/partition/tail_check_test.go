@@ -37,11 +37,11 @@ func TestNoFlippedBitIsServedFromMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		for bit := range 8 * m.tail.bytes {
-			m.SpoilBatch(0, bit)
+			m.CorruptBatch(0, bit)
 			if got, err := poll(); !errors.Is(err, ErrStale) && !bytes.Equal(got, want) {
 				t.Fatalf("a poll of %d gets bit %d flipped: %v", count, bit, err)
 			}
-			m.SpoilBatch(0, bit)
+			m.CorruptBatch(0, bit)
 		}
 	}
 }

@@ -8,15 +8,15 @@ import (
 )
 
 func (r *rig) claim(key uint32, since uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpClaim, Body: Claim{key, since}.Append(nil)}).Code
+	return r.apply(Entry{Operation: OpFence, Body: Fence{key, since}.Append(nil)}).Code
 }
 
 func (r *rig) storeAs(since, offset uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: offset, Tenure: since}.Append(nil)}).Code
+	return r.apply(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: offset, OwnerEpoch: since}.Append(nil)}).Code
 }
 
 func (r *rig) deleteAs(since uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpDeleteOffset, Body: DeleteOffset{Kind: galgo.ConsumerGroup, Key: 1, Tenure: since}.Append(nil)}).Code
+	return r.apply(Entry{Operation: OpDeleteOffset, Body: DeleteOffset{Kind: galgo.ConsumerGroup, Key: 1, OwnerEpoch: since}.Append(nil)}).Code
 }
 
 // Once a member of a consumer group has claimed the partition, requests of earlier owners are
@@ -68,11 +68,11 @@ func TestClaimsEndOlderTenures(t *testing.T) {
 	if groups := r.m.KnownGroups(); !slices.Equal(groups, []uint32{1}) || !r.m.KnowsGroup(1) {
 		t.Fatalf("known groups %v", groups)
 	}
-	want("the group is deleted", r.deleteAs(Forever), galgo.CodeOK, -1)
+	want("the group is deleted", r.deleteAs(GroupDeleted), galgo.CodeOK, -1)
 	if r.m.KnowsGroup(1) || len(r.m.KnownGroups()) > 0 {
 		t.Error("something of a deleted group is left")
 	}
-	want("and again", r.deleteAs(Forever), galgo.CodeConsumerOffsetNotFound, -1)
+	want("and again", r.deleteAs(GroupDeleted), galgo.CodeConsumerOffsetNotFound, -1)
 }
 
 // A full table takes no further group, and still records claims of the groups that it has.
@@ -89,10 +89,10 @@ func TestTenuresAreBounded(t *testing.T) {
 }
 
 func TestSingleConsumersHaveNoTenure(t *testing.T) {
-	if _, err := DecodeStoreOffset(StoreOffset{Kind: galgo.ConsumerSingle, Tenure: 1}.Append(nil)); err == nil {
+	if _, err := DecodeStoreOffset(StoreOffset{Kind: galgo.ConsumerSingle, OwnerEpoch: 1}.Append(nil)); err == nil {
 		t.Error("a store of a single consumer with a tenure")
 	}
-	if _, err := DecodeDeleteOffset(DeleteOffset{Kind: galgo.ConsumerSingle, Tenure: 1}.Append(nil)); err == nil {
+	if _, err := DecodeDeleteOffset(DeleteOffset{Kind: galgo.ConsumerSingle, OwnerEpoch: 1}.Append(nil)); err == nil {
 		t.Error("a deletion of a single consumer with a tenure")
 	}
 }

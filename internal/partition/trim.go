@@ -8,17 +8,19 @@ import (
 	"galgo"
 )
 
-// TrimAll is the offset of a trim that takes all messages.
-const TrimAll = math.MaxUint64
+// DeleteAllRecords is the offset of a trim that takes all messages.
+const DeleteAllRecords = math.MaxUint64
 
 const trimSize = 8
 
-// AppendTrim appends the body of OpTrim: an offset, u64. Messages below it are no longer served, whoever has still
+// AppendDeleteRecords appends the body of OpDeleteRecords: an offset, u64. Messages below it are no longer served, whoever has still
 // to read them. Their bytes go with their segment.
-func AppendTrim(b []byte, below uint64) []byte { return binary.LittleEndian.AppendUint64(b, below) }
+func AppendDeleteRecords(b []byte, below uint64) []byte {
+	return binary.LittleEndian.AppendUint64(b, below)
+}
 
-// DecodeTrim reads the body of OpTrim.
-func DecodeTrim(b []byte) (below uint64, err error) {
+// DecodeDeleteRecords reads the body of OpDeleteRecords.
+func DecodeDeleteRecords(b []byte) (below uint64, err error) {
 	if len(b) != trimSize {
 		return 0, fmt.Errorf("partition: trim body has %d bytes, want %d", len(b), trimSize)
 	}
@@ -26,8 +28,8 @@ func DecodeTrim(b []byte) (below uint64, err error) {
 }
 
 func (m *Machine) applyTrim(e *Entry) Result {
-	below := decoded(m, e, DecodeTrim)
-	if below == TrimAll {
+	below := decoded(m, e, DecodeDeleteRecords)
+	if below == DeleteAllRecords {
 		below = m.next
 	}
 	if below > m.next {

@@ -8,7 +8,7 @@ import (
 )
 
 func (r *rig) trim(below uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpTrim, Body: AppendTrim(nil, below)}).Code
+	return r.apply(Entry{Operation: OpDeleteRecords, Body: AppendDeleteRecords(nil, below)}).Code
 }
 
 func TestTrimIsExact(t *testing.T) {
@@ -28,7 +28,7 @@ func TestTrimIsExact(t *testing.T) {
 					t.Fatalf("trimmed below %d, poll %v of %s: %v", below, from, where, got)
 				}
 			}
-			if f := r.m.Stats().Figures(); f.FirstOffset != below || f.Messages != all-below {
+			if f := r.m.Stats().Snapshot(); f.FirstOffset != below || f.Messages != all-below {
 				t.Fatalf("trimmed below %d: %+v", below, f)
 			}
 			r.must(r.save())
@@ -47,9 +47,9 @@ func TestTrimIsExact(t *testing.T) {
 func TestTrimGolden(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(3, 1)
-	r.trim(TrimAll)
+	r.trim(DeleteAllRecords)
 	b := r.m.State().Append(nil)
-	got := hex.EncodeToString(append(append(AppendTrim([]byte{OpTrim}, 0x0102), b[:8]...), b[len(b)-16:len(b)-8]...))
+	got := hex.EncodeToString(append(append(AppendDeleteRecords([]byte{OpDeleteRecords}, 0x0102), b[:8]...), b[len(b)-16:len(b)-8]...))
 	if got != "a50201000000000000"+"4750434b02000000"+"0300000000000000" {
 		t.Error(got)
 	}

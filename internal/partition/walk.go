@@ -34,7 +34,7 @@ type walker struct {
 	buffer   func(n int) []byte // makes a window; records share its memory
 }
 
-// record returns the next record; nil at the end. The error is a *DamageError,
+// record returns the next record; nil at the end. The error is a *CorruptionError,
 // ErrStale if the segment is gone, or an error of the disk.
 func (w *walker) record() ([]byte, recordHead, error) {
 	if w.pos == w.end {
@@ -84,7 +84,7 @@ func (w *walker) open(b []byte) ([]byte, error) {
 	copy(room, saved[:])
 	if err != nil {
 		e := w.damageAt(w.pos-uint64(len(b)), err.Error())
-		if e, ok := e.(*DamageError); ok {
+		if e, ok := e.(*CorruptionError); ok {
 			e.Kind = sealKind(err)
 		}
 		return nil, e
@@ -136,7 +136,7 @@ func (w *walker) fault(err error) error {
 		return ErrStale
 	}
 	if errors.Is(err, io.EOF) {
-		return &DamageError{Kind: ErrMissing, Group: w.seg.group, File: w.seg.logName, Pos: w.pos,
+		return &CorruptionError{Kind: ErrMissing, Group: w.seg.group, File: w.seg.logName, Pos: w.pos,
 			Reason: fmt.Sprintf("file ends before byte %d, up to which it was written", w.end)}
 	}
 	return fmt.Errorf("partition: group %d: read %s at byte %d: %w", w.seg.group, w.seg.logName, w.pos, err)
@@ -148,7 +148,7 @@ func (w *walker) damageAt(pos uint64, reason string) error {
 	if w.seg.gone.Load() {
 		return ErrStale
 	}
-	return &DamageError{Kind: ErrDamaged, Group: w.seg.group, File: w.seg.logName, Pos: pos, Reason: reason}
+	return &CorruptionError{Kind: ErrCorrupt, Group: w.seg.group, File: w.seg.logName, Pos: pos, Reason: reason}
 }
 
 // reusedBuffer returns a function for walker.buffer that gives the same memory each time.

@@ -353,9 +353,9 @@ func (m *Machine) chunkWritten(c *chunk) {
 	}
 }
 
-// Trim drops written batches from memory until at most keep bytes are left. The host
+// Evict drops written batches from memory until at most keep bytes are left. The host
 // calls it to take memory back from idle partitions.
-func (m *Machine) Trim(keep int) {
+func (m *Machine) Evict(keep int) {
 	m.tail.evict(max(keep, 0))
 	m.publish()
 }

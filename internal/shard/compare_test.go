@@ -79,9 +79,9 @@ func partitionWithProducers(t testing.TB, producers uint64) *partition.Machine {
 			t.Fatal(err)
 		}
 		client := galgo.ClientID{byte(op % producers), byte(op % producers >> 8), 1}
-		m.Apply(partition.Entry{Op: op, Timestamp: op, Operation: partition.OpSend, Client: client, Request: op, Numbered: true, Offset: m.Stamp(body, op), Body: body})
+		m.Apply(partition.Entry{Op: op, Timestamp: op, Operation: partition.OpSend, Client: client, Request: op, Idempotent: true, Offset: m.Stamp(body, op), Body: body})
 	}
-	m.Apply(partition.Entry{Op: m.Op() + 1, Operation: partition.OpStoreOffset, Body: partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: 3, Tenure: 2}.Append(nil)})
+	m.Apply(partition.Entry{Op: m.Op() + 1, Operation: partition.OpStoreOffset, Body: partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: 3, OwnerEpoch: 2}.Append(nil)})
 	return m
 }
 

@@ -58,7 +58,7 @@ type DataConfig struct {
 	// how much all of the shard together.
 	TailBytes  int
 	TailsBytes int64
-	Files      *partition.Files
+	Files      *partition.FileCache
 	// UnsyncedMax is how many groups may have segments written and not synced, which
 	// keeps their files open, before a checkpoint is due; 0: any number.
 	UnsyncedMax int
@@ -224,12 +224,12 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	d.ckpt.bytes += int64(len(p.Body)) + vsr.HeaderSize
 	entry := entryOf(p)
 	if p.Op <= g.placer.highest {
-		entry.Placed = d.placementOf(p)
+		entry.Direct = d.placementOf(p)
 	}
 	result := g.machine.Apply(entry)
 	d.noteWritten(g, p)
 	switch p.Operation {
-	case partition.OpPurge, partition.OpTrim:
+	case partition.OpPurge, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.noteDropped(g)
 	case partition.OpTruncate:
@@ -242,7 +242,7 @@ func (d *Data) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 func entryOf(p *vsr.Prepare) partition.Entry {
 	return partition.Entry{
 		Op: uint64(p.Op), Operation: p.Operation, Timestamp: p.Timestamp, Offset: p.Offset,
-		Client: p.Client, Request: p.Request, Numbered: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
+		Client: p.Client, Request: p.Request, Idempotent: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
 	}
 }
 

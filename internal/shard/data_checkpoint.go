@@ -216,7 +216,7 @@ func (d *Data) releaseCovered(number uint64, rows []tableRow) {
 		d.log.KeepFloor(row.head)
 		if g := d.groups[row.id]; g != nil && g.saved.head.Op < row.head.Op {
 			g.saved = row.groupCheckpoint
-			g.machine.Settled(uint64(row.head.Op))
+			g.machine.CheckpointDurable(uint64(row.head.Op))
 			g.group.core().CheckpointDone(row.head.Op, row.head.Identity)
 			d.discardSavedStaging(g)
 			d.activate(g)

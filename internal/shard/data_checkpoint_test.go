@@ -241,7 +241,7 @@ func TestLogOfRemovedGroupsIsFreed(t *testing.T) {
 func TestUnsyncedGroupsAreBounded(t *testing.T) {
 	const most = 10
 	disk := memdisk.New(memdisk.Options{})
-	files := partition.NewFiles(disk, 1)
+	files := partition.NewFileCache(disk, 1)
 	d, exec := newData(t, disk, func(c *DataConfig) { c.Files, c.UnsyncedMax = files, most })
 	for id := vsr.GroupID(1); id <= 100; id++ {
 		s := spec(id)

@@ -138,7 +138,7 @@ func (d *Data) queueOffsetDeletion(g *dataGroup, key uint32) {
 		g.offsetDeletions = max(0, g.offsetDeletions-1)
 		g.sweeping = true // what was refused is tried again
 	}
-	body := partition.DeleteOffset{Kind: galgo.ConsumerGroup, Key: key, Tenure: partition.Forever}.Append(nil)
+	body := partition.DeleteOffset{Kind: galgo.ConsumerGroup, Key: key, OwnerEpoch: partition.GroupDeleted}.Append(nil)
 	g.queue = append(g.queue, dataCall{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			return vsr.Request{Operation: partition.OpDeleteOffset, Timestamp: ts, Body: body}, true
@@ -165,8 +165,8 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	case partition.OpDeleteOffset:
 		o, err := partition.DecodeDeleteOffset(p.Body)
 		return o.Key, err == nil && o.Kind == galgo.ConsumerGroup
-	case partition.OpClaim:
-		c, err := partition.DecodeClaim(p.Body)
+	case partition.OpFence:
+		c, err := partition.DecodeFence(p.Body)
 		return c.Key, err == nil
 	}
 	return 0, false

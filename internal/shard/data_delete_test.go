@@ -31,8 +31,8 @@ func TestWhatMayLeaveSomethingOfADeletedGroup(t *testing.T) {
 		{"a deletion", partition.OpDeleteOffset, remove(galgo.ConsumerGroup, deleted), true},
 		{"a deletion of another group", partition.OpDeleteOffset, remove(galgo.ConsumerGroup, kept), false},
 		{"a deletion of a single consumer", partition.OpDeleteOffset, remove(galgo.ConsumerSingle, deleted), false},
-		{"a claim", partition.OpClaim, partition.Claim{Key: deleted}.Append(nil), true},
-		{"a claim of another group", partition.OpClaim, partition.Claim{Key: kept}.Append(nil), false},
+		{"a claim", partition.OpFence, partition.Fence{Key: deleted}.Append(nil), true},
+		{"a claim of another group", partition.OpFence, partition.Fence{Key: kept}.Append(nil), false},
 		{"a send", partition.OpSend, nil, false},
 	} {
 		g := &dataGroup{}

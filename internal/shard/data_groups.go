@@ -76,7 +76,7 @@ func (d *Data) firstState(id vsr.GroupID) vsr.State {
 func (d *Data) machineConfig(s GroupSpec) partition.Config {
 	return partition.Config{
 		Group: uint64(s.ID), Incarnation: s.Incarnation, Stream: s.Stream, Topic: s.Topic, Partition: s.Partition,
-		Disk: d.cfg.Disk, Files: d.cfg.Files, Vault: d.cfg.Vault, TailBytes: d.cfg.TailBytes, PlaceFrom: d.cfg.PlaceFrom, Producers: d.cfg.Producers,
+		Disk: d.cfg.Disk, Files: d.cfg.Files, Vault: d.cfg.Vault, TailBytes: d.cfg.TailBytes, DirectWriteMin: d.cfg.PlaceFrom, Producers: d.cfg.Producers,
 		SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 	}
 }

@@ -104,7 +104,7 @@ func partsOf(cfg partition.Config, g *dataGroup) parts {
 	binary.LittleEndian.PutUint32(table, uint32(len(table)-4))
 	p := parts{{bytes: table, size: int64(len(table))}}
 	for _, f := range c.Files(partition.Dir(uint64(g.spec.ID))) {
-		opened, err := c.Opened(cfg, f)
+		opened, err := c.Decrypted(cfg, f)
 		if err != nil {
 			panic(fmt.Sprintf("shard: group %d: its own configuration: %v", g.spec.ID, err))
 		}
@@ -234,7 +234,7 @@ func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.Read
 func (d *Data) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	k := g.install
 	g.install = groupInstall{unsaved: k.unsaved}
-	machine.Follow(g.machine)
+	machine.ContinueFrom(g.machine)
 	g.machine, g.ledView = machine, noView
 	g.sweeping = true // noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
@@ -298,7 +298,7 @@ func (d *Data) resumeInstall(s GroupSpec, row *tableRow) (bool, error) {
 		return false, fmt.Errorf("group %d: %w", s.ID, err)
 	}
 	*row = taken
-	return true, partition.RestoreAnew(cfg, c, filesOf(r, files, o))
+	return true, partition.RestoreByRename(cfg, c, filesOf(r, files, o))
 }
 
 // filesOf is the part of the staged bytes that holds the segment files.
@@ -307,7 +307,7 @@ func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
 }
 
 func isDamage(err error) bool {
-	_, damaged := errors.AsType[*partition.DamageError](err)
+	_, damaged := errors.AsType[*partition.CorruptionError](err)
 	return damaged
 }
 

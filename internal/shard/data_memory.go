@@ -18,7 +18,7 @@ type memoryShare struct {
 
 // measure takes account of what a group holds now.
 func (u *memoryUse) measure(g *dataGroup) {
-	now := int64(g.machine.Stats().Figures().Resident)
+	now := int64(g.machine.Stats().Snapshot().Resident)
 	grown := now > g.memory.bytes
 	u.bytes += now - g.memory.bytes
 	g.memory.bytes = now
@@ -53,7 +53,7 @@ func (d *Data) limitMemory() {
 		if g.pause == 0 {
 			d.writeSegments(g, true)
 		}
-		g.machine.Trim(0)
+		g.machine.Evict(0)
 		d.memory.measure(g)
 		if g.pause == 0 {
 			leaving += g.memory.bytes

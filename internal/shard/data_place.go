@@ -42,7 +42,7 @@ type placer struct {
 type linedJob struct {
 	appendJob
 	op    vsr.Op
-	place *partition.PlaceJob
+	place *partition.DirectWriteJob
 	waits bool // for the write or the sync of its batch
 }
 
@@ -83,9 +83,9 @@ func (d *Data) freeLane() Lane {
 }
 
 // placeFor returns the job that places the batch of a prepare; nil if it goes through the log.
-func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
+func (p *placer) placeFor(prepare *vsr.Prepare) *partition.DirectWriteJob {
 	g := p.g
-	if prepare.Operation != partition.OpSend || !g.machine.Bulky(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
+	if prepare.Operation != partition.OpSend || !g.machine.WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
 		return nil
 	}
 	if !g.group.compare.sound() { // it may be wrong about where batches belong
@@ -105,14 +105,14 @@ func (p *placer) placeFor(prepare *vsr.Prepare) *partition.PlaceJob {
 	if !found || ended {
 		return nil
 	}
-	return g.machine.Place(prepare.Body, ahead)
+	return g.machine.BeginDirectWrite(prepare.Body, ahead)
 }
 
 // written takes the outcome of the write of a batch. One that was not written goes through the
 // log, which may still have room. If the fault lasts, the next write of the segment reports it.
 func (p *placer) written(j *linedJob, err error) {
 	p.writing--
-	p.g.machine.PlaceDone(j.place)
+	p.g.machine.DirectWriteDone(j.place)
 	if p.g.gone {
 		p.d.removeFiles(p.g)
 	}
@@ -165,7 +165,7 @@ func (p *placer) maybeSync() {
 	if !p.g.group.sync {
 		p.d.backlog.syncs++
 	}
-	p.d.cfg.Executor.Go(LanePlaceSync+p.lane, func() error { return partition.SyncPlaced(jobs) }, func(err error) {
+	p.d.cfg.Executor.Go(LanePlaceSync+p.lane, func() error { return partition.SyncDirectWrites(jobs) }, func(err error) {
 		if err != nil {
 			p.d.cfg.Fail(err)
 			return
@@ -174,8 +174,8 @@ func (p *placer) maybeSync() {
 	})
 }
 
-func (p *placer) unsyncedJobs() []*partition.PlaceJob {
-	jobs := make([]*partition.PlaceJob, len(p.unsynced))
+func (p *placer) unsyncedJobs() []*partition.DirectWriteJob {
+	jobs := make([]*partition.DirectWriteJob, len(p.unsynced))
 	for i, j := range p.unsynced {
 		jobs[i] = j.place
 	}
@@ -215,7 +215,7 @@ func vouchRecord(id vsr.GroupID, op vsr.Op) wal.Record {
 
 // close makes the written batches durable, off the loop, when the node stops.
 func (p *placer) close() error {
-	if err := partition.SyncPlaced(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.group.sync || p.g.gone {
+	if err := partition.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.group.sync || p.g.gone {
 		return err
 	}
 	if err := p.d.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {

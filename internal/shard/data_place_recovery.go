@@ -9,21 +9,21 @@ import (
 	"galgo/internal/vsr"
 )
 
-func placement(p wal.BodyRef, size uint32) partition.Placement {
-	return partition.Placement{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
+func placement(p wal.BodyRef, size uint32) partition.Extent {
+	return partition.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
 // placementOf asks the log where the batch of an op lies; zero if the log holds it.
-func (d *Data) placementOf(p *vsr.Prepare) partition.Placement {
+func (d *Data) placementOf(p *vsr.Prepare) partition.Extent {
 	if place, ok := d.log.BodyRefOf(p.Group, p.Op); ok {
 		return placement(place, p.Size)
 	}
-	return partition.Placement{}
+	return partition.Extent{}
 }
 
 // readPlaced is wal.Options.Bodies. It runs on any goroutine.
 func (d *Data) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
-	return partition.ReadPlaced(d.machineConfig(GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
+	return partition.ReadExtent(d.machineConfig(GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
 }
 
 // configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
@@ -31,7 +31,7 @@ func (d *Data) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
 func (d *Data) configAbove(s GroupSpec, checkpoint vsr.Op) partition.Config {
 	cfg := d.machineConfig(s)
 	for _, p := range d.log.DirectOpsAbove(s.ID, checkpoint) {
-		cfg.Placed = append(cfg.Placed, placement(p.BodyRef, p.Size))
+		cfg.DirectWrites = append(cfg.DirectWrites, placement(p.BodyRef, p.Size))
 	}
 	return cfg
 }
@@ -50,13 +50,13 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 		return nil, err
 	}
 	doubtful := placed[first:]
-	whole, err := d.rewritePlaced(cfg, doubtful, cfg.Placed[first:])
+	whole, err := d.rewritePlaced(cfg, doubtful, cfg.DirectWrites[first:])
 	if err != nil {
 		return nil, err
 	}
 	// The files are cut before the log: it explains what they have behind the checkpoint.
-	cfg.Placed = cfg.Placed[:first+whole]
-	cfg.Mending = d.mayLackSegments(s, c)
+	cfg.DirectWrites = cfg.DirectWrites[:first+whole]
+	cfg.AllowMissing = d.mayLackSegments(s, c)
 	machine, err := partition.Open(cfg, c, logFrom)
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (d *Data) openMachine(s GroupSpec, c *partition.Checkpoint, checkpoint vsr.
 // replicas can supply them, the replay finds them as holes.
 func (d *Data) checkPlaced(cfg partition.Config, durable []wal.DirectOp) error {
 	if d.cfg.MendLogs {
-		return partition.EnsurePlaced(cfg)
+		return partition.EnsureExtentFiles(cfg)
 	}
 	for _, p := range durable {
 		if _, err := d.log.Read(vsr.GroupID(cfg.Group), p.Op); err != nil {
@@ -78,14 +78,14 @@ func (d *Data) checkPlaced(cfg partition.Config, durable []wal.DirectOp) error {
 	return nil
 }
 
-func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.DirectOp, at []partition.Placement) (whole int, err error) {
+func (d *Data) rewritePlaced(cfg partition.Config, ops []wal.DirectOp, at []partition.Extent) (whole int, err error) {
 	headers := make([]vsr.Header, len(ops))
 	for i, p := range ops {
 		if headers[i], err = d.log.Header(vsr.GroupID(cfg.Group), p.Op); err != nil {
 			return 0, err
 		}
 	}
-	return partition.RewritePlaced(cfg, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
+	return partition.RewriteExtents(cfg, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
 }
 
 // dropTorn ends the log of a group before the first of these ops.

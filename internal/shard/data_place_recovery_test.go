@@ -20,7 +20,7 @@ func (p *placing) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 	flipped, cut := d.Clone(), d.Clone()
 	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
 	cut.Put(firstSegment, d.Bytes(firstSegment)[:at.Position+bulk])
-	return map[error]*memdisk.Disk{partition.ErrDamaged: flipped, partition.ErrMissing: cut}
+	return map[error]*memdisk.Disk{partition.ErrCorrupt: flipped, partition.ErrMissing: cut}
 }
 
 // wantHarmRefused checks that a start does not take damage to the placed batch of an op for a torn write.
@@ -48,7 +48,7 @@ func TestRefusalOfAPlacedBatchChangesNoSegment(t *testing.T) {
 	s.MessagesToSave = 1
 	p := newPlacing(t, s)
 	p.send(bulk, 10)
-	d := p.harmed(p.disk.Kill(), 2)[partition.ErrDamaged]
+	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
 	before := len(d.Bytes(firstSegment))
 	_, err := OpenData(dataConfig(t, d, &manual{}), p.specs, 1<<20)
 	if after := len(d.Bytes(firstSegment)); err == nil || after != before {
@@ -75,7 +75,7 @@ func TestTornPlacedBatchIsCut(t *testing.T) {
 func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
 	p := newPlacing(t, memorySpec(1))
 	p.send(bulk)
-	d := p.harmed(p.disk.Kill(), 2)[partition.ErrDamaged]
+	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
 	reopened(t, d, p.specs...)
 	p.disk.Disk = d.PowerLoss(nil)
 	p.wantLog("placed truncate")
@@ -85,7 +85,7 @@ func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
 func TestCrashWhileAPlacedBatchIsCut(t *testing.T) {
 	p := newPlacing(t, memorySpec(1))
 	p.send(1<<20, 1<<20) // the second goes through the log, into the next segment
-	files := p.harmed(p.disk.Kill(), 2)[partition.ErrDamaged].Files()
+	files := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt].Files()
 	for k := 1; ; k++ {
 		rng := rand.New(rand.NewPCG(uint64(k), 0))
 		d := memdisk.CrashAt(k, rng)
@@ -164,8 +164,8 @@ func TestInstallWaitsForPlacedBatches(t *testing.T) {
 	}
 	p.held.run(0)
 	p.drive()
-	if p.wantLog("placed placed prepare"); len(g.install.config.Placed) != 1 {
-		t.Errorf("files are restored around %v, want one batch", g.install.config.Placed)
+	if p.wantLog("placed placed prepare"); len(g.install.config.DirectWrites) != 1 {
+		t.Errorf("files are restored around %v, want one batch", g.install.config.DirectWrites)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestShardBoundsItsRetiredProducers(t *testing.T) {
 	d.Create(spec(2))
 	producers := uint64(0)
 	send := func(group, producer uint64) (code galgo.Code) {
-		req := partition.SendRequest{Group: group, Batch: record(1), Request: 1, Numbered: true}
+		req := partition.SendRequest{Group: group, Batch: record(1), Request: 1, Idempotent: true}
 		binary.LittleEndian.PutUint64(req.Client[8:], producer)
 		d.Send(req, func(r partition.SendReply) { code = r.Code })
 		drive(d, exec)

@@ -29,19 +29,19 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	if !ok {
 		return
 	}
-	if req.Numbered && partition.IsSequenced(req.Client) {
+	if req.Idempotent && partition.IsSequenced(req.Client) {
 		d.sendSequenced(g, req, done, refuse)
 		return
 	}
-	if req.Numbered && d.recognised(g, req, done) {
+	if req.Idempotent && d.recognised(g, req, done) {
 		return
 	}
 	d.enqueue(g, dataCall{
 		admit: func(ts uint64) (vsr.Request, bool) {
-			if req.Numbered && d.recognised(g, req, done) {
+			if req.Idempotent && d.recognised(g, req, done) {
 				return vsr.Request{}, false
 			}
-			if req.Numbered && !d.admitsProducer(g, req.Client, ts) {
+			if req.Idempotent && !d.admitsProducer(g, req.Client, ts) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}
@@ -62,7 +62,7 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Stamp(req.Batch, ts)
-	if req.Numbered {
+	if req.Idempotent {
 		r.RequestSum = numberedSum
 		g.machine.NoteInFlight(req.Client, req.Request)
 	}
@@ -72,8 +72,8 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 // recognised answers a numbered send that was stored before, or is under way, instead of
 // storing it again.
 func (d *Data) recognised(g *dataGroup, req partition.SendRequest, done func(partition.SendReply)) bool {
-	switch verdict, base := g.machine.CheckNumbered(req.Client, req.Request); verdict {
-	case partition.Stored:
+	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
+	case partition.Duplicate:
 		done(partition.SendReply{Base: base, Op: uint64(g.group.core().CommitMin())})
 	case partition.InFlight:
 		done(partition.SendReply{Code: galgo.CodeTransientNotCommitted})
@@ -99,7 +99,7 @@ func (d *Data) StoreOffset(req partition.OffsetRequest, allowed Allowed, done fu
 		}
 		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
 	}
-	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
+	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
 }
 
@@ -111,14 +111,14 @@ func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
 // DeleteOffset removes a consumer's offset through the group's log.
 func (d *Data) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code { return g.machine.CheckDelete(req.Kind, req.Key) }
-	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, Tenure: req.Tenure}.Append(nil), check, done)
+	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
 }
 
 // Claim records that a member of a consumer group has the partition from now on. Offsets from
 // the member that had it before are refused behind that op.
 func (d *Data) Claim(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(*dataGroup) galgo.Code { return galgo.CodeOK }
-	d.writeOffset(req, allowed, partition.OpClaim, partition.Claim{Key: req.Key, Tenure: req.Tenure}.Append(nil), check, done)
+	d.writeOffset(req, allowed, partition.OpFence, partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
 }
 
 func (d *Data) writeOffset(
@@ -183,7 +183,7 @@ func (g *dataGroup) takeOver() {
 		return
 	}
 	g.ledView, g.purged, g.truncated, g.offsetDeletions = view, 0, 0, 0
-	g.machine.Abandon()
+	g.machine.ResetFrontier()
 	g.group.uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
 }
 

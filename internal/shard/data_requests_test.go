@@ -55,7 +55,7 @@ func TestNumberedSendTwiceInFlight(t *testing.T) {
 		d.Create(spec(1))
 		var codes []galgo.Code
 		for range 2 {
-			d.Send(partition.SendRequest{Group: 1, Batch: record(10), Client: galgo.ClientID{1}, Request: 9, Numbered: true},
+			d.Send(partition.SendRequest{Group: 1, Batch: record(10), Client: galgo.ClientID{1}, Request: 9, Idempotent: true},
 				func(r partition.SendReply) { codes = append(codes, r.Code) })
 			if turn {
 				d.Turn()

@@ -38,7 +38,7 @@ func (d *Data) tickPlacing() {
 		case g.gone:
 			return true
 		case (g.run.quiet >= restTicks || g.run.age >= spareTicks) && g.placer.settled():
-			g.machine.Rest()
+			g.machine.Quiesce()
 			g.run = placingRun{}
 			d.activate(g)
 		case g.run.age%spareTicks == 0 || d.failing() || d.writer.full():

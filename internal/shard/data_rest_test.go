@@ -32,7 +32,7 @@ func passTicks(d *Data, exec *manual, n int) {
 
 // excess is how many more bytes the logs of group 1 have than its messages.
 func excess(data *Data, d *memdisk.Disk) int {
-	n := -int(data.Stats(1).Figures().SizeBytes)
+	n := -int(data.Stats(1).Snapshot().SizeBytes)
 	for _, name := range d.Names() {
 		if strings.HasSuffix(name, ".log") {
 			n += len(d.Bytes(name))
@@ -115,7 +115,7 @@ func TestReusedFilesOutliveCrashes(t *testing.T) {
 			}
 			for step := range 600 {
 				if m := data.groups[1].machine; step%20 == 0 {
-					if n, err := readableBatches(t, m); err != nil || m.NextOffset() < acknowledged || n != m.Stats().Figures().Messages {
+					if n, err := readableBatches(t, m); err != nil || m.NextOffset() < acknowledged || n != m.Stats().Snapshot().Messages {
 						t.Fatalf("seed %d: %d messages up to offset %d, %d were acknowledged: %v", seed, n, m.NextOffset(), acknowledged, err)
 					}
 				}
@@ -175,7 +175,7 @@ func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
 	for range 200 {
 		stored(t, data, exec, 1, 2000)
 	}
-	data.groups[1].machine.Trim(0)
+	data.groups[1].machine.Evict(0)
 	var plan partition.Plan
 	data.Poll(1, partition.PollRequest{Strategy: galgo.FromFirst(), Count: 1}, &plan)
 	retainOneSegment(data, exec)

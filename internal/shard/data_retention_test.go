@@ -42,7 +42,7 @@ func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
 func TestManySealsKeepTheBoundOfOpenFiles(t *testing.T) {
 	const groups, most = 200, 4
 	disk := memdisk.New(memdisk.Options{})
-	files := partition.NewFiles(disk, most)
+	files := partition.NewFileCache(disk, most)
 	exec := &holding{}
 	d, _ := newData(t, disk, func(c *DataConfig) { c.Files, c.UnsyncedMax, c.Executor = files, most, exec })
 	for id := vsr.GroupID(1); id <= groups; id++ {

@@ -17,7 +17,7 @@ func (d *Data) sendSequenced(g *dataGroup, req partition.SendRequest, done func(
 		admit: func(ts uint64) (vsr.Request, bool) {
 			verdict, _ = g.machine.CheckSequenced(req.Client, partition.Sequence(req.Request), req.Follows)
 			switch {
-			case verdict == partition.Stored:
+			case verdict == partition.Duplicate:
 				d.recognised(g, req, done)
 			case !d.admitsProducer(g, req.Client, ts):
 				refuse(galgo.CodeTransientNotAccepted)

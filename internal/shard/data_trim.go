@@ -13,7 +13,7 @@ func (d *Data) Trim(req partition.OffsetRequest, allowed Allowed, done func(part
 		}
 		return galgo.CodeOK
 	}
-	d.writeOffset(req, allowed, partition.OpTrim, partition.AppendTrim(nil, req.Offset), check, done)
+	d.writeOffset(req, allowed, partition.OpDeleteRecords, partition.AppendDeleteRecords(nil, req.Offset), check, done)
 }
 
 // Confirm commits an empty op. Who has applied it has all that any replica had shown before.

@@ -28,7 +28,7 @@ func damagedFile(err error) string {
 	if e, ok := errors.AsType[*wal.Error](err); ok && errors.Is(e, wal.ErrDamaged) {
 		return e.File
 	}
-	if e, ok := errors.AsType[*partition.DamageError](err); ok && !errors.Is(e, cipher.ErrKeyUnknown) {
+	if e, ok := errors.AsType[*partition.CorruptionError](err); ok && !errors.Is(e, cipher.ErrKeyUnknown) {
 		return e.File
 	}
 	return ""
@@ -95,7 +95,7 @@ func (g *group[R]) watchHoles(r *replay, write func(*vsr.Prepare) error, fail fu
 // writeMended puts the body of an op where the log has it, or says that it is.
 func (d *Data) writeMended(p *vsr.Prepare) error {
 	if place, ok := d.log.BodyRefOf(p.Group, p.Op); ok {
-		return partition.MendPlaced(d.machineConfig(GroupSpec{ID: p.Group}), placement(place, p.Size), p.Body)
+		return partition.RepairExtent(d.machineConfig(GroupSpec{ID: p.Group}), placement(place, p.Size), p.Body)
 	}
 	return d.log.Repair(p)
 }

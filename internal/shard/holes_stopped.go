@@ -41,7 +41,7 @@ type stoppedLog struct {
 }
 
 func (s Stopped) openLog(d disk.Disk, shard uint32) (_ *stoppedLog, err error) {
-	l := &stoppedLog{Data: Data{cfg: DataConfig{Disk: d, Vault: s.Vault, Files: partition.NewFiles(d, 1)}}}
+	l := &stoppedLog{Data: Data{cfg: DataConfig{Disk: d, Vault: s.Vault, Files: partition.NewFileCache(d, 1)}}}
 	l.log, l.found, err = wal.Open(d, logDir(shard), wal.Options{
 		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Bodies: l.readPlaced, Repairable: true,
 	})
@@ -67,7 +67,7 @@ func (l *stoppedLog) holes() []wal.Hole {
 	holes := l.found.Holes
 	for _, g := range l.found.Groups {
 		for _, p := range l.log.DirectOpsAbove(g.Group, 0) {
-			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrDamaged) {
+			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrCorrupt) {
 				id, _ := l.log.Identity(g.Group, p.Op)
 				holes = append(holes, wal.Hole{File: damagedFile(err), Group: g.Group, Op: p.Op, Identity: id})
 			}

@@ -53,7 +53,7 @@ type groupMending struct {
 // wound is a range of a segment that is, or may be, damaged.
 type wound struct {
 	g         *dataGroup
-	from      partition.Spot
+	from      partition.Position
 	until     uint64
 	contested bool // another replica has other batches there
 	disputed  bool
@@ -66,9 +66,9 @@ type wound struct {
 
 // attempt is one way through a wound.
 type attempt struct {
-	at      *partition.Spot // nil: not begun
-	open    *partition.Spot // the first batch that stays undecided
-	unheard bool            // a replica has not answered
+	at      *partition.Position // nil: not begun
+	open    *partition.Position // the first batch that stays undecided
+	unheard bool                // a replica has not answered
 }
 
 type waitingPoll struct {
@@ -79,13 +79,13 @@ type waitingPoll struct {
 // sickFile is a segment that waits in Findings.
 type sickFile struct {
 	g  *dataGroup
-	at partition.Spot
+	at partition.Position
 	Finding
 }
 
 // Mend is for a poll that has failed at a spot. done runs on the loop when a new plan can read the batch there, or
 // with false if that cannot be had now.
-func (d *Data) Mend(id vsr.GroupID, at partition.Spot, done func(mended bool)) {
+func (d *Data) Mend(id vsr.GroupID, at partition.Position, done func(mended bool)) {
 	w := d.suspect(d.groups[id], at)
 	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.unheard {
 		done(false)
@@ -95,7 +95,7 @@ func (d *Data) Mend(id vsr.GroupID, at partition.Spot, done func(mended bool)) {
 }
 
 // suspect returns the wound that has a spot, a new one if need be; nil if there can be none.
-func (d *Data) suspect(g *dataGroup, at partition.Spot) *wound {
+func (d *Data) suspect(g *dataGroup, at partition.Position) *wound {
 	m := &d.mender
 	m.due = true
 	for _, w := range m.wounds {
@@ -113,7 +113,7 @@ func (d *Data) suspect(g *dataGroup, at partition.Spot) *wound {
 }
 
 // contest is suspect for a range in which another replica has other batches.
-func (d *Data) contest(g *dataGroup, from partition.Spot, until uint64) *wound {
+func (d *Data) contest(g *dataGroup, from partition.Position, until uint64) *wound {
 	w := d.suspect(g, from)
 	if w != nil {
 		w.contested, w.until = true, max(w.until, until)
@@ -122,7 +122,7 @@ func (d *Data) contest(g *dataGroup, from partition.Spot, until uint64) *wound {
 }
 
 // wounded reports whether the segment of a spot has a wound.
-func (m *mender) wounded(g *dataGroup, at partition.Spot) bool {
+func (m *mender) wounded(g *dataGroup, at partition.Position) bool {
 	return slices.ContainsFunc(m.wounds, func(w *wound) bool { return w.g == g && w.from.SameSegment(at) })
 }
 
@@ -190,7 +190,7 @@ func (d *Data) discharge(s sickFile) bool {
 }
 
 // onWound runs a job on the segment of a wound, and goes on with then.
-func (d *Data) onWound(w *wound, job func(*partition.Examination) error, then func(*partition.Examination)) {
+func (d *Data) onWound(w *wound, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
 	x, machine := w.g.examine(w.from), w.g.machine
 	if x == nil {
 		d.postponeWound(w)
@@ -212,11 +212,11 @@ func (d *Data) onWound(w *wound, job func(*partition.Examination) error, then fu
 // treat is one round: it asks for copies, and judges.
 func (d *Data) treat(w *wound) {
 	if w.at == nil {
-		pos, at := w.from.Pos, new(partition.Spot)
-		d.onWound(w, func(x *partition.Examination) (err error) {
-			*at, err = x.Border(pos)
+		pos, at := w.from.Pos, new(partition.Position)
+		d.onWound(w, func(x *partition.Scanner) (err error) {
+			*at, err = x.BatchStart(pos)
 			return err
-		}, func(*partition.Examination) {
+		}, func(*partition.Scanner) {
 			w.attempt = attempt{at: at}
 			d.treat(w)
 		})
@@ -230,7 +230,7 @@ func (d *Data) treat(w *wound) {
 }
 
 func (d *Data) judge(w *wound, answers []vsr.Message, all bool) {
-	h := partition.Hearing{From: *w.at, Replicas: d.cfg.Replicas}
+	h := partition.VoteInput{From: *w.at, Replicas: d.cfg.Replicas}
 	for i := range answers {
 		if a := &answers[i]; len(a.Data) > 0 && spotOf(a.Range).SameSegment(h.From) {
 			h.Copies = append(h.Copies, partition.Copy{Replica: a.From, From: spotOf(a.Range), Batches: a.Data})
@@ -239,19 +239,19 @@ func (d *Data) judge(w *wound, answers []vsr.Message, all bool) {
 	if w.unheard = w.unheard || !all; w.contested && !all {
 		h.Contested = w.until
 	}
-	var j partition.Judgement
-	d.onWound(w, func(x *partition.Examination) (err error) {
-		j, err = x.Judge(h)
+	var j partition.VoteResult
+	d.onWound(w, func(x *partition.Scanner) (err error) {
+		j, err = x.Vote(h)
 		return err
-	}, func(x *partition.Examination) {
+	}, func(x *partition.Scanner) {
 		d.tellDissent(w, x, &j)
 		d.takeJudgement(w, x, &j)
 		d.advanceWound(w, x, &j)
 	})
 }
 
-func (d *Data) tellDissent(w *wound, x *partition.Examination, j *partition.Judgement) {
-	for _, replica := range j.Dissent {
+func (d *Data) tellDissent(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+	for _, replica := range j.Dissenters {
 		if rare(w.attempts) {
 			d.cfg.Note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
 		}
@@ -260,27 +260,27 @@ func (d *Data) tellDissent(w *wound, x *partition.Examination, j *partition.Judg
 }
 
 // takeJudgement gives the patches to the machine, and tells operator and polls.
-func (d *Data) takeJudgement(w *wound, x *partition.Examination, j *partition.Judgement) {
+func (d *Data) takeJudgement(w *wound, x *partition.Scanner, j *partition.VoteResult) {
 	d.patch(w.g, j.Patches)
 	switch {
 	case j.Disputed:
 		w.dispute()
 		d.reportWound(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
-	case j.Open != nil && j.Locked:
+	case j.Undecided != nil && j.KeyUnknown:
 		d.reportWound(w, x, j.Fault, "; add that key to system.encryption.older_keys")
-	case j.Open != nil && w.open == nil:
+	case j.Undecided != nil && w.open == nil:
 		d.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
 		d.reportWound(w, x, j.Fault, "")
 	}
-	if j.Open != nil {
-		w.answer(j.Open.Pos, w.open == nil)
-		w.open, w.until = cmp.Or(w.open, j.Open), max(w.until, j.Next.Pos, j.Open.Pos+1)
+	if j.Undecided != nil {
+		w.answer(j.Undecided.Pos, w.open == nil)
+		w.open, w.until = cmp.Or(w.open, j.Undecided), max(w.until, j.Next.Pos, j.Undecided.Pos+1)
 	}
 	w.answer(j.Next.Pos, w.open == nil)
 }
 
-func (d *Data) advanceWound(w *wound, x *partition.Examination, j *partition.Judgement) {
+func (d *Data) advanceWound(w *wound, x *partition.Scanner, j *partition.VoteResult) {
 	switch {
 	case !j.Disputed && j.Next.Pos > w.at.Pos && j.Next.Pos < x.End() && (j.More || j.Next.Pos < w.until):
 		w.at = new(j.Next)
@@ -298,7 +298,7 @@ func (d *Data) advanceWound(w *wound, x *partition.Examination, j *partition.Jud
 }
 
 // reportWound has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
-func (d *Data) reportWound(w *wound, x *partition.Examination, fault, advice string) {
+func (d *Data) reportWound(w *wound, x *partition.Scanner, fault, advice string) {
 	m, f := &d.mender, Finding{Kind: DamagedSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
 	known := slices.ContainsFunc(m.sick, func(s sickFile) bool { return s.same(f) })
 	if !known {
@@ -381,12 +381,12 @@ func (d *Data) writePatches(g *dataGroup) {
 	if !g.mending.patching || g.mending.paused || g.gone || g.install.active {
 		return
 	}
-	j := g.machine.NextMend()
+	j := g.machine.NextRepair()
 	if j == nil {
 		return
 	}
 	d.cfg.Executor.Go(LaneSegments, j.Run, func(err error) {
-		g.machine.MendDone(j, err)
+		g.machine.RepairDone(j, err)
 		d.patchesWritten(g, j, err)
 		if d.mender.due = true; g.gone {
 			d.removeFiles(g)
@@ -396,7 +396,7 @@ func (d *Data) writePatches(g *dataGroup) {
 	})
 }
 
-func (d *Data) patchesWritten(g *dataGroup, j *partition.MendJob, err error) {
+func (d *Data) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
 	switch k := &g.mending; {
 	case errors.Is(err, partition.ErrSync):
 		d.cfg.Fail(err)

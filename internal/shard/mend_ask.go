@@ -41,12 +41,12 @@ type questions struct {
 	}
 }
 
-func rangeOf(at partition.Spot, end uint64) vsr.Range {
+func rangeOf(at partition.Position, end uint64) vsr.Range {
 	return vsr.Range{Generation: at.Generation, Base: at.Base, Pos: at.Pos, Offset: at.Offset, End: end}
 }
 
-func spotOf(r vsr.Range) partition.Spot {
-	return partition.Spot{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
+func spotOf(r vsr.Range) partition.Position {
+	return partition.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
 }
 
 func (d *Data) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {
@@ -165,7 +165,7 @@ func (d *Data) serveRange(g *dataGroup, m *vsr.Message) {
 		return
 	}
 	s.serving++
-	var damaged *partition.Spot
+	var damaged *partition.Position
 	d.cfg.Executor.Go(LaneScrub, func() (err error) {
 		*answer.Rest, damaged, err = read(x, m.Range)
 		return err
@@ -181,7 +181,7 @@ func (d *Data) serveRange(g *dataGroup, m *vsr.Message) {
 	})
 }
 
-func readCopy(x *partition.Examination, r vsr.Range) (vsr.Rest, *partition.Spot, error) {
+func readCopy(x *partition.Scanner, r vsr.Range) (vsr.Rest, *partition.Position, error) {
 	c, damaged, err := x.Copy(spotOf(r))
 	answer := vsr.Rest{Range: rangeOf(c.From, 0), Data: c.Batches}
 	if damaged != nil {
@@ -190,18 +190,18 @@ func readCopy(x *partition.Examination, r vsr.Range) (vsr.Rest, *partition.Spot,
 	return answer, damaged, err
 }
 
-func readSum(x *partition.Examination, r vsr.Range) (answer vsr.Rest, damaged *partition.Spot, err error) {
+func readSum(x *partition.Scanner, r vsr.Range) (answer vsr.Rest, damaged *partition.Position, err error) {
 	s, err := x.Check(spotOf(r), min(r.End, r.Pos+sweepBytes))
 	if n := len(s.Sums); n > 0 {
 		answer.Range.End, answer.Range.Sum = s.Sums[n-1].End, s.Sums[n-1].Sum
 	}
-	return answer, s.Damaged, err
+	return answer, s.Corrupt, err
 }
 
 // examine returns nil if the group or the segment is not here.
-func (g *dataGroup) examine(at partition.Spot) *partition.Examination {
+func (g *dataGroup) examine(at partition.Position) *partition.Scanner {
 	if g == nil || g.gone {
 		return nil
 	}
-	return g.machine.Examine(at)
+	return g.machine.Scan(at)
 }

@@ -97,7 +97,7 @@ func (m *Metadata) endWaking() {
 func (d *Data) watchPauses(ticks int64) {
 	if d.pauses.look(ticks) > 0 {
 		for _, g := range d.sorted {
-			g.machine.Stats().Waking.Store(true)
+			g.machine.Stats().Revalidating.Store(true)
 			g.group.touch()
 		}
 		d.pauses.waking.Store(false)
@@ -108,7 +108,7 @@ func (d *Data) watchPauses(ticks int64) {
 func (g *dataGroup) runReaders() {
 	c := g.group.core()
 	if g.group.pauses.count > 0 {
-		g.machine.Stats().Waking.Store(c.Revalidating())
+		g.machine.Stats().Revalidating.Store(c.Revalidating())
 	}
 	if !c.Revalidating() {
 		g.readers.runApplied(c.CommitMin())

@@ -73,7 +73,7 @@ func (d *Data) paceScrub(step ScrubStep) {
 	}
 	total := uint64(0)
 	for _, g := range d.sorted {
-		segments, size := g.machine.Stored()
+		segments, size := g.machine.Size()
 		total += size + uint64(segments)*fileCost
 	}
 	if s.group == 0 {
@@ -118,7 +118,7 @@ func (d *Data) loadScrub() {
 		}
 	}
 	for _, g := range d.sorted {
-		for _, at := range g.machine.Lacks() {
+		for _, at := range g.machine.Missing() {
 			d.suspect(g, at)
 		}
 	}

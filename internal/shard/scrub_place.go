@@ -25,7 +25,7 @@ type scrubPlace struct {
 
 type savedWound struct {
 	group    vsr.GroupID
-	at       partition.Spot
+	at       partition.Position
 	disputed bool
 }
 
@@ -37,13 +37,13 @@ const (
 
 func (p *scrubPlace) append(b []byte) []byte {
 	le, start := binary.LittleEndian, len(b)
-	row := func(group vsr.GroupID, at partition.Spot, more uint64) {
+	row := func(group vsr.GroupID, at partition.Position, more uint64) {
 		for _, v := range [...]uint64{uint64(group), at.Generation, at.Base, at.Pos, at.Offset, more} {
 			b = le.AppendUint64(b, v)
 		}
 	}
 	b = le.AppendUint64(le.AppendUint64(append(b, scrubMagic...), p.began), p.ended)
-	row(p.group, p.cursor.Spot, p.cursor.below)
+	row(p.group, p.cursor.Position, p.cursor.below)
 	for _, w := range p.wounds {
 		if w.disputed {
 			row(w.group, w.at, 1)
@@ -60,12 +60,12 @@ func decodeScrubPlace(b []byte) (p scrubPlace) {
 	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
 		return p
 	}
-	row := func(at int) (vsr.GroupID, partition.Spot, uint64) {
+	row := func(at int) (vsr.GroupID, partition.Position, uint64) {
 		n := func(i int) uint64 { return le.Uint64(b[at+8*i:]) }
-		return vsr.GroupID(n(0)), partition.Spot{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
+		return vsr.GroupID(n(0)), partition.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
 	}
 	p.began, p.ended = le.Uint64(b[8:]), le.Uint64(b[16:])
-	p.group, p.cursor.Spot, p.cursor.below = row(scrubHead)
+	p.group, p.cursor.Position, p.cursor.below = row(scrubHead)
 	for at := scrubHead + scrubRow; at < end; at += scrubRow {
 		group, spot, disputed := row(at)
 		p.wounds = append(p.wounds, savedWound{group, spot, disputed != 0})

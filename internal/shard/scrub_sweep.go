@@ -23,23 +23,23 @@ const trustTicks = 60_000
 
 // cursor is a place on the way through the segments of a group.
 type cursor struct {
-	partition.Spot
+	partition.Position
 	below uint64 // the next offset when the way began: a busy partition must not keep it for ever
 }
 
 func (g *dataGroup) firstCursor() cursor {
-	return cursor{partition.Spot{Generation: g.machine.Generation()}, g.machine.NextOffset()}
+	return cursor{partition.Position{Generation: g.machine.Generation()}, g.machine.NextOffset()}
 }
 
 // checkNext reads and compares the next stretch, and at the end of a segment its index. Then it moves the cursor and
 // calls done with the cost in bytes. At the end of the way it does nothing, and returns false.
 func (d *Data) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost uint64)) bool {
-	at, ok := g.machine.Onward(c.Spot)
+	at, ok := g.machine.Seek(c.Position)
 	if !ok || g.gone || at.Base >= c.below {
 		return false
 	}
-	x, machine, below := g.machine.Examine(at), g.machine, c.below
-	var s partition.Stretch
+	x, machine, below := g.machine.Scan(at), g.machine, c.below
+	var s partition.ScanResult
 	var index []partition.Patch
 	ended := func() bool { return s.Next.Pos >= x.End() || s.Next.Offset >= below }
 	d.cfg.Executor.Go(LaneScrub, func() (err error) {
@@ -54,12 +54,12 @@ func (d *Data) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost ui
 			return
 		case err != nil:
 			d.suspectRest(g, at, x.End())
-		case s.Damaged != nil:
-			d.suspect(g, *s.Damaged)
+		case s.Corrupt != nil:
+			d.suspect(g, *s.Corrupt)
 		}
 		cost := max(s.Next.Pos, at.Pos) - at.Pos
-		if c.Spot = s.Next; err != nil || ended() {
-			c.Spot, cost = partition.Spot{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
+		if c.Position = s.Next; err != nil || ended() {
+			c.Position, cost = partition.Position{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
 		}
 		d.patch(g, index)
 		d.compareSums(g, at, s.Sums, func() { done(cost) })
@@ -68,14 +68,14 @@ func (d *Data) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost ui
 }
 
 // suspectRest leaves a segment that cannot be opened to the mender, which tries again.
-func (d *Data) suspectRest(g *dataGroup, from partition.Spot, end uint64) {
+func (d *Data) suspectRest(g *dataGroup, from partition.Position, end uint64) {
 	if w := d.suspect(g, from); w != nil {
 		w.until = max(w.until, end)
 	}
 }
 
 // compareSums asks the others for the hash of what was read here. They may have only a part of it.
-func (d *Data) compareSums(g *dataGroup, from partition.Spot, sums []partition.RangeSum, done func()) {
+func (d *Data) compareSums(g *dataGroup, from partition.Position, sums []partition.RangeSum, done func()) {
 	if len(sums) == 0 {
 		done()
 		return
@@ -124,7 +124,7 @@ func (d *Data) distrust(g *dataGroup) {
 // shedDropped has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
 // those, so damage in them would spoil every offer.
 func (d *Data) shedDropped(g *dataGroup) {
-	d.ckpt.wanted = d.ckpt.wanted || g.machine.Trash() > 0
+	d.ckpt.wanted = d.ckpt.wanted || g.machine.Obsolete() > 0
 }
 
 // offerUnreadable is distrust, unless a purge or retention explains why a file of a checkpoint cannot be read.
@@ -133,7 +133,7 @@ func (d *Data) offerUnreadable(g *dataGroup, p parts) {
 		return
 	}
 	oldest, _ := partition.ParseSegmentName(path.Base(p[1].name))
-	if g.examine(partition.Spot{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+	if g.examine(partition.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
 		d.shedDropped(g)
 		return
 	}

@@ -71,7 +71,7 @@ func (s *localSegments) copySegment(segment int, from, stored int64, below uint6
 	}
 	defer f.Close()
 	at := from
-	err = s.ckpt.Present(s.config, segment, below, func(b []byte) error {
+	err = s.ckpt.ReadLocal(s.config, segment, below, func(b []byte) error {
 		begin := at
 		at += int64(len(b))
 		if at <= stored {

@@ -4,7 +4,7 @@ import "galgo/internal/vsr"
 
 // watch is a poll that waits until more messages have arrived in a group.
 type watch struct {
-	arrived uint64 // see partition.Figures.Arrived
+	arrived uint64 // see partition.Snapshot.Arrived
 	wake    func()
 }
 
@@ -12,7 +12,7 @@ type watch struct {
 // when the group is gone or begins anew from a checkpoint. A watch costs nothing while nothing arrives.
 func (d *Data) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func()) {
 	g := d.groups[id]
-	if g == nil || g.machine.Stats().Figures().Arrived >= arrived {
+	if g == nil || g.machine.Stats().Snapshot().Arrived >= arrived {
 		wake()
 		return func() {}
 	}
@@ -29,7 +29,7 @@ func (g *dataGroup) endWatches(all bool) {
 	if len(g.watches) == 0 {
 		return
 	}
-	arrived := g.machine.Stats().Figures().Arrived
+	arrived := g.machine.Stats().Snapshot().Arrived
 	for w := range g.watches { // order-free: who is woken polls on its own
 		if all || w.arrived <= arrived {
 			delete(g.watches, w)

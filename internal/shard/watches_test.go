@@ -11,7 +11,7 @@ func TestWatch(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
 	stored(t, d, exec, 1, 10)
-	arrived := d.Stats(1).Figures().Arrived
+	arrived := d.Stats(1).Snapshot().Arrived
 	var one, two, far, stopped, none int
 	d.Watch(1, arrived+1, func() { one++ })
 	d.Watch(1, 2*arrived+1, func() { two++ })

@@ -170,17 +170,17 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		if d, err = partition.DecodeDeleteOffset(p.Body); err == nil {
 			g.delete(p.Op, d)
 		}
-	case partition.OpClaim:
-		var c partition.Claim
-		if c, err = partition.DecodeClaim(p.Body); err == nil {
-			g.claim(p.Op, galgo.ConsumerGroup, c.Key, c.Tenure)
+	case partition.OpFence:
+		var c partition.Fence
+		if c, err = partition.DecodeFence(p.Body); err == nil {
+			g.claim(p.Op, galgo.ConsumerGroup, c.Key, c.OwnerEpoch)
 		}
 	case partition.OpPurge:
 		var generation uint64
 		if generation, err = partition.DecodePurge(p.Body); err == nil {
 			g.purge(p.Op, generation)
 		}
-	case partition.OpTrim:
+	case partition.OpDeleteRecords:
 		err = m.learnTrim(g, p)
 	case partition.OpRaise:
 		m.learnRaise(g, p.Op)
@@ -307,7 +307,7 @@ func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffse
 // one from a member that has lost the partition.
 func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by galgo.ClientID) (stored bool) {
 	was := g.offsetAt(k, op)
-	if !g.claim(op, s.Kind, s.Key, s.Tenure) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
+	if !g.claim(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
 		return false
 	}
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op, value: s.Offset, set: true, by: by})
@@ -315,9 +315,9 @@ func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by
 }
 
 func (g *groupModel) delete(op vsr.Op, d partition.DeleteOffset) {
-	if d.Tenure == partition.Forever {
+	if d.OwnerEpoch == partition.GroupDeleted {
 		g.claims[d.Key] = append(g.claims[d.Key], claimed{op: op})
-	} else if !g.claim(op, d.Kind, d.Key, d.Tenure) {
+	} else if !g.claim(op, d.Kind, d.Key, d.OwnerEpoch) {
 		return
 	}
 	k := consumerKey{d.Kind, d.Key}

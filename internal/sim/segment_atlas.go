@@ -35,7 +35,7 @@ type segmentAtlas struct {
 type storedBatch struct {
 	group vsr.GroupID
 	file  string
-	partition.Placement
+	partition.Extent
 	first, end uint64 // offsets
 }
 
@@ -120,7 +120,7 @@ func (w *world) retains(b storedBatch, op vsr.Op) bool {
 }
 
 func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
-	got, err := partition.ReadPlaced(partition.Config{Group: uint64(b.group), Disk: d, Vault: n.vault()}, b.Placement, func([]byte) error { return nil })
+	got, err := partition.ReadExtent(partition.Config{Group: uint64(b.group), Disk: d, Vault: n.vault()}, b.Extent, func([]byte) error { return nil })
 	if err != nil {
 		return nil
 	}
@@ -220,7 +220,7 @@ func (a *segmentAtlas) waitsFor() string {
 }
 
 // pollAgain does what the broker does when a read has met damage.
-func (q *pollCheck) pollAgain(suspect *partition.Spot) {
+func (q *pollCheck) pollAgain(suspect *partition.Position) {
 	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
@@ -242,7 +242,7 @@ func (q *pollCheck) first() uint64 {
 // mayFail reports whether damage explains the error of a poll. On a single node, where scars stay, a lenient poll may
 // fail only at one of them.
 func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
-	if _, damage := errors.AsType[*partition.DamageError](err); !damage || !a.excused(q.n) {
+	if _, damage := errors.AsType[*partition.CorruptionError](err); !damage || !a.excused(q.n) {
 		return false
 	}
 	if len(a.w.nodes) > 1 || q.n.rotten || !q.plan.Lenient() {

@@ -72,7 +72,7 @@ func batchesOf(n *node, file string) (all []scar) {
 	d := n.disk.Clone() // it has no faults
 	name, _ := partition.ParseSegmentName(path.Base(file))
 	_, _ = partition.InspectSegment(d, file, nil, func(r partition.RecordInfo) {
-		at := partition.Placement{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
+		at := partition.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
 		b := storedBatch{group, file, at, r.Base, r.Base + uint64(r.Count)}
 		all = append(all, scar{b, n, n.life, b.read(n, d)})
 	})

@@ -107,7 +107,7 @@ func (s *spoiler) strike(f fault, do func(*node, vsr.GroupID) bool) {
 
 func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
 	m := n.machine(group)
-	return m != nil && m.SpoilBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
+	return m != nil && m.CorruptBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
 }
 
 func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
@@ -121,7 +121,7 @@ func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
 	case group == vsr.MetadataGroup:
 		root.CreatedAt = rootOf(s.w.model.metadata.View()).CreatedAt ^ s.marks
 	default:
-		n.machine(group).Spoil(s.marks)
+		n.machine(group).CorruptState(s.marks)
 	}
 	if s.group(group) == nil {
 		s.groups = append(s.groups, &spoiledGroup{id: group, holders: map[uint64]uint32{}})
@@ -156,7 +156,7 @@ func (n *node) spoiled(group vsr.GroupID) uint64 {
 		return 0
 	}
 	if m := n.machine(group); m != nil {
-		return m.Spoiled()
+		return m.CorruptionMark()
 	}
 	if root := rootOf(n.engine.View()); root != nil && group == vsr.MetadataGroup {
 		return root.CreatedAt ^ rootOf(n.w.model.metadata.View()).CreatedAt

@@ -49,7 +49,7 @@ func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p
 	c.begun()
 	n := c.node
 	try(c, "claim", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		c.claim(e, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Tenure: since, Member: c.id, Client: c.id}, done)
+		c.claim(e, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, OwnerEpoch: since, Member: c.id, Client: c.id}, done)
 	}, func(r partition.OffsetReply, f fate) {
 		c.done()
 		switch {
@@ -180,7 +180,7 @@ func (q *pollCheck) given(e *engine.Engine, req backend.PollRequest) (given bool
 // commitAsMember stores the offset of a consumer group.
 func (c *client) commitAsMember(group uint64, key uint32, offset, since uint64, then func()) {
 	c.begun()
-	req := partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset, Monotone: oneIn(c.rng, 2), Member: c.id, Tenure: since, Client: c.id}
+	req := partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset, Monotone: oneIn(c.rng, 2), Member: c.id, OwnerEpoch: since, Client: c.id}
 	try(c, "commit as member", func(e *engine.Engine, done func(partition.OffsetReply)) { e.Write(backend.StoreOffset, req, done) }, func(r partition.OffsetReply, f fate) {
 		c.done()
 		if f != answered {

@@ -113,7 +113,7 @@ func (p *producer) flush() {
 		before := g.head()
 		for i, s := range sent {
 			s.attempts++
-			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Numbered: true, Follows: i > 0}
+			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Idempotent: true, Follows: i > 0}
 			req.Gate = gate(p.w.calm || !oneIn(p.rng, 12))
 			e.Send(req, func(r partition.SendReply) {
 				if replies[i] = r; r.Code == partition.CodeGap && g.head() == before && !g.forgot {
@@ -201,7 +201,7 @@ func (p *producer) trim() {
 }
 
 func (m *model) learnTrim(g *groupModel, p *vsr.Prepare) error {
-	below, err := partition.DecodeTrim(p.Body)
+	below, err := partition.DecodeDeleteRecords(p.Body)
 	if below <= g.next {
 		m.w.cover.Trims++
 		g.trimmed = true

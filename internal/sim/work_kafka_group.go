@@ -105,7 +105,7 @@ func (c *client) adopt(view *metadata.View, g *metadata.ConsumerGroup, a metadat
 	}
 	c.begun()
 	try(c, fmt.Sprint("adopt ", g.Name), func(e *engine.Engine, done func(partition.OffsetReply)) {
-		c.claim(e, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Tenure: g.Generation}, func(r partition.OffsetReply) {
+		c.claim(e, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, OwnerEpoch: g.Generation}, func(r partition.OffsetReply) {
 			if r.Code != galgo.CodeOK {
 				done(r)
 				return

@@ -162,7 +162,7 @@ func (s *sendRecord) attempt() {
 	}
 	try(s.client, "send", func(e *engine.Engine, done func(partition.SendReply)) {
 		e.Send(partition.SendRequest{
-			Group: uint64(s.group), Batch: s.batch(), Client: s.client.id, Request: s.number, Numbered: s.number > 0,
+			Group: uint64(s.group), Batch: s.batch(), Client: s.client.id, Request: s.number, Idempotent: s.number > 0,
 		}, done)
 	}, s.ended)
 }

@@ -19,7 +19,7 @@ type cursor struct {
 	*groupCopy
 	reader  *partition.Reader
 	record  []byte // the next one; nil at the end
-	at      partition.Place
+	at      partition.Location
 	started bool // a record was compared before this one
 }
 

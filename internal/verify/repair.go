@@ -105,11 +105,11 @@ func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
 		return nil
 	}
 	for _, s := range a.Machine.Segments() {
-		at := partition.Spot{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
+		at := partition.Position{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
 		if err := r.mendSegment(p, a, at); err != nil {
 			return err
 		}
-		index, _ := a.Machine.Examine(at).On(p.source).CheckIndex() // Run names a log that is still damaged
+		index, _ := a.Machine.Scan(at).On(p.source).CheckIndex() // Run names a log that is still damaged
 		if err := r.write(p, a, index, "made anew from its segment"); err != nil {
 			return err
 		}
@@ -117,9 +117,9 @@ func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
 	return nil
 }
 
-func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Spot) error {
-	for x := a.Machine.Examine(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
-		j, err := x.Judge(r.hear(p, a, at))
+func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Position) error {
+	for x := a.Machine.Scan(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
+		j, err := x.Vote(r.hear(p, a, at))
 		if err == nil {
 			err = r.write(p, a, j.Patches, j.Fault)
 		}
@@ -131,14 +131,14 @@ func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Spot) error {
 	return r.ctx.Err()
 }
 
-func (r *run) hear(p *replica, a *shard.Audit, at partition.Spot) partition.Hearing {
-	h := partition.Hearing{From: at, Replicas: int(p.id.ReplicaCount)}
+func (r *run) hear(p *replica, a *shard.Audit, at partition.Position) partition.VoteInput {
+	h := partition.VoteInput{From: at, Replicas: int(p.id.ReplicaCount)}
 	for _, o := range r.replicas {
 		theirs := o.partitions[a.Group]
 		if o == p || theirs == nil || theirs.Incarnation != a.Incarnation {
 			continue
 		}
-		if x := theirs.Machine.Examine(at); x != nil {
+		if x := theirs.Machine.Scan(at); x != nil {
 			if c, _, err := x.On(o.source).Copy(at); err == nil {
 				h.Copies = append(h.Copies, c)
 			}
@@ -149,12 +149,12 @@ func (r *run) hear(p *replica, a *shard.Audit, at partition.Spot) partition.Hear
 
 func (r *run) write(p *replica, a *shard.Audit, patches []partition.Patch, what string) error {
 	a.Machine.Patch(patches)
-	j := a.Machine.NextMend()
+	j := a.Machine.NextRepair()
 	if j == nil {
 		return nil
 	}
 	err := j.RunOn(p.source)
-	a.Machine.MendDone(j, err)
+	a.Machine.RepairDone(j, err)
 	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
 		r.mended(p, shard.Finding{File: j.File, Detail: what})
 	}

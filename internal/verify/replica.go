@@ -45,7 +45,7 @@ type replica struct {
 	meta       *shard.Metadata
 	audit      *shard.Audit
 	data       []*shard.Data
-	files      *partition.Files
+	files      *partition.FileCache
 	partitions map[vsr.GroupID]*shard.Audit
 	sends      map[vsr.GroupID][]sendOrPurge
 	counted    count
@@ -57,7 +57,7 @@ type count struct{ messages, bytes uint64 }
 func newReplica(s Source) *replica {
 	d := overlay.New(s.Disk)
 	return &replica{
-		name: s.Name, source: s.Disk, disk: d, keys: s.Keys, files: partition.NewFiles(d, filesKept),
+		name: s.Name, source: s.Disk, disk: d, keys: s.Keys, files: partition.NewFileCache(d, filesKept),
 		snapshots: map[uint64]snapshot.Sum{}, partitions: map[vsr.GroupID]*shard.Audit{}, sends: map[vsr.GroupID][]sendOrPurge{},
 	}
 }

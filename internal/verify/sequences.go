@@ -30,7 +30,7 @@ func (p *replica) observe(q *vsr.Prepare) {
 // checkSequences reports a numbered send that was stored twice although the partition should
 // have recognised it.
 func (m *groupCopy) checkSequences() {
-	s := m.Machine.Sequences(m.Checkpoint)
+	s := m.Machine.DuplicateChecker(m.Checkpoint)
 	for _, e := range m.sends[m.Group] {
 		if e.purge {
 			s.Purged()

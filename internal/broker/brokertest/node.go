@@ -42,7 +42,7 @@ type Node struct {
 	OnPoll     func(backend.PollRequest, func(backend.PollReply)) bool
 	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // gets the answer, and may change it
 	OnOffset   func(func(partition.OffsetReply)) bool
-	OnStats    func(group uint64) (f partition.Figures, ok, taken bool)
+	OnStats    func(group uint64) (f partition.Snapshot, ok, taken bool)
 
 	OnPolled func(backend.PollRequest, bool) bool
 	OnFresh  func()
@@ -173,7 +173,7 @@ func (n *Node) WriteSegments(t testing.TB) {
 			}
 			p.WriteDone(j, nil)
 		}
-		p.Trim(0)
+		p.Evict(0)
 	}
 }
 
@@ -192,7 +192,7 @@ func (n *Node) CommitOp() uint64 {
 	return n.op
 }
 
-func (n *Node) Stats(group uint64) (partition.Figures, bool) {
+func (n *Node) Stats(group uint64) (partition.Snapshot, bool) {
 	if n.OnStats != nil {
 		if f, ok, taken := n.OnStats(group); taken {
 			return f, ok
@@ -202,9 +202,9 @@ func (n *Node) Stats(group uint64) (partition.Figures, bool) {
 	defer n.mu.Unlock()
 	p, ok := n.partitions[group]
 	if !ok {
-		return partition.Figures{}, false
+		return partition.Snapshot{}, false
 	}
-	return p.Stats().Figures(), true
+	return p.Stats().Snapshot(), true
 }
 
 func (n *Node) Shown(_ uint64, done func(bool)) {
@@ -269,7 +269,7 @@ func (n *Node) wake() {
 	defer n.mu.Unlock()
 	n.watches = slices.DeleteFunc(n.watches, func(w *watch) bool {
 		p, ok := n.partitions[w.group]
-		if ok && p.Stats().Figures().Arrived < w.arrived {
+		if ok && p.Stats().Snapshot().Arrived < w.arrived {
 			return false
 		}
 		w.wake()
@@ -367,8 +367,8 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 	if !ok {
 		return partition.SendReply{Code: galgo.CodeTransientNotAccepted}
 	}
-	if req.Numbered {
-		if v, base := p.CheckNumbered(req.Client, req.Request); v == partition.Stored {
+	if req.Idempotent {
+		if v, base := p.CheckIdempotent(req.Client, req.Request); v == partition.Duplicate {
 			return partition.SendReply{Base: base, Op: p.op}
 		}
 	}
@@ -376,7 +376,7 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 	base := p.Stamp(req.Batch, n.time)
 	r := p.apply(n, partition.Entry{
 		Timestamp: n.time, Operation: partition.OpSend, Client: req.Client, Request: req.Request,
-		Numbered: req.Numbered, Offset: base, Body: req.Batch,
+		Idempotent: req.Idempotent, Offset: base, Body: req.Batch,
 	})
 	return partition.SendReply{Code: r.Code, Base: r.Base, Op: p.op}
 }
@@ -402,15 +402,15 @@ func (p *fakePartition) write(n *Node, op backend.Op, req partition.OffsetReques
 	switch op {
 	case backend.StoreOffset:
 		code = p.CheckStore(req.Kind, req.Key, req.Offset)
-		body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, Tenure: req.Tenure}.Append(nil)
+		body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
 		e = partition.Entry{Operation: partition.OpStoreOffset, Body: body}
 	case backend.DeleteOffset:
 		code = p.CheckDelete(req.Kind, req.Key)
-		e = partition.Entry{Operation: partition.OpDeleteOffset, Body: partition.DeleteOffset{Kind: req.Kind, Key: req.Key, Tenure: req.Tenure}.Append(nil)}
+		e = partition.Entry{Operation: partition.OpDeleteOffset, Body: partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
 	case backend.Fence:
-		e = partition.Entry{Operation: partition.OpClaim, Body: partition.Claim{Key: req.Key, Tenure: req.Tenure}.Append(nil)}
+		e = partition.Entry{Operation: partition.OpFence, Body: partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
 	case backend.DeleteRecords:
-		e = partition.Entry{Operation: partition.OpTrim, Body: partition.AppendTrim(nil, req.Offset)}
+		e = partition.Entry{Operation: partition.OpDeleteRecords, Body: partition.AppendDeleteRecords(nil, req.Offset)}
 	}
 	if code != galgo.CodeOK {
 		return code

@@ -161,7 +161,7 @@ const (
 
 func kindOf(r *partition.SendRequest) byte {
 	switch {
-	case !r.Numbered:
+	case !r.Idempotent:
 		return sendPlain
 	case !partition.IsSequenced(r.Client):
 		return sendIdempotent
@@ -178,7 +178,7 @@ func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
 	le := binary.LittleEndian
 	r = partition.SendRequest{
 		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
-		Numbered: b[56] != sendPlain, Follows: b[56] == sendFollowing,
+		Idempotent: b[56] != sendPlain, Follows: b[56] == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
 	if b[56] != kindOf(&r) {
@@ -223,7 +223,7 @@ func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	b = le.AppendUint64(b, r.Born)
 	b = append(b, r.Member[:]...)
 	b = le.AppendUint64(b, seen)
-	b = le.AppendUint64(b, r.Tenure)
+	b = le.AppendUint64(b, r.OwnerEpoch)
 	if r.HasGeneration {
 		b = le.AppendUint64(b, r.Generation)
 	}
@@ -237,7 +237,7 @@ func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) 
 	le := binary.LittleEndian
 	r = partition.OffsetRequest{
 		Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
-		Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), Tenure: le.Uint64(b[82:]),
+		Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), OwnerEpoch: le.Uint64(b[82:]),
 	}
 	copy(r.Client[:], b[22:])
 	copy(r.Member[:], b[58:])

@@ -410,7 +410,7 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 						sent[client]++
 						id := client*1000 + sent[client]
 						c.nodes[client].router.Send(partition.SendRequest{
-							Client: galgo.ClientID{byte(client + 1)}, Group: 5, Request: id, Numbered: true, Batch: oneMessage(),
+							Client: galgo.ClientID{byte(client + 1)}, Group: 5, Request: id, Idempotent: true, Batch: oneMessage(),
 						}, func(v partition.SendReply) {
 							onResponse.Add(1)
 							if v.Code != accepted && v.Code != refused && v.Code != open {

@@ -145,7 +145,7 @@ func refusedMetadata(v *metadata.Response) bool {
 func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.SendReply]{
-		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: subjectSend, idempotent: req.Numbered,
+		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendSend(appendAttempt(nil, r.process, attempt), &req, seen), req.Batch
 		},

@@ -71,7 +71,7 @@ func (n *fakeNode) Write(op backend.Op, req partition.OffsetRequest, done func(p
 	case backend.StoreOffset:
 		done(partition.OffsetReply{Code: next(&n.codes), Op: req.Offset})
 	default:
-		done(partition.OffsetReply{Code: next(&n.codes), Op: req.Tenure})
+		done(partition.OffsetReply{Code: next(&n.codes), Op: req.OwnerEpoch})
 	}
 }
 
@@ -183,7 +183,7 @@ func TestSend(t *testing.T) {
 			here, there := &fakeNode{codes: c.here, leader: c.leader}, &fakeNode{codes: c.there, leader: []int{-1}}
 			r, p := twoNodes(here, there, c.fail...)
 			got := make(chan partition.SendReply, 2)
-			req := partition.SendRequest{Group: 5, Batch: oneMessage(), Client: galgo.ClientID{3}, Request: 9, Numbered: c.numbered, User: 4, Born: 8}
+			req := partition.SendRequest{Group: 5, Batch: oneMessage(), Client: galgo.ClientID{3}, Request: 9, Idempotent: c.numbered, User: 4, Born: 8}
 			r.Send(req, func(v partition.SendReply) { got <- v })
 			v := <-got
 			if v.Code != c.want || len(p.asked) != c.asked || (here.told[5] == 7) != c.told {
@@ -257,7 +257,7 @@ func TestOffsetOnAnotherNode(t *testing.T) {
 	if v := <-got; v.Op != 44 || v.Code != accepted || here.told[5] != 44 || !slices.Equal(here.stored, []uint64{44}) {
 		t.Errorf("answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
-	r.Write(backend.Fence, partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, Tenure: 9}, func(v partition.OffsetReply) { got <- v })
+	r.Write(backend.Fence, partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, OwnerEpoch: 9}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 9 || v.Code != accepted || here.told[6] != 9 || len(here.stored) > 1 {
 		t.Errorf("claim: answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
@@ -307,8 +307,8 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 
 func FuzzQuestions(f *testing.F) {
 	f.Add(subjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
-	f.Add(subjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Numbered: true}, 9), oneMessage()...))
-	f.Add(subjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, Tenure: 6, Born: 4}, 9))
+	f.Add(subjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Idempotent: true}, 9), oneMessage()...))
+	f.Add(subjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, OwnerEpoch: 6, Born: 4}, 9))
 	f.Fuzz(func(t *testing.T, subject uint8, b []byte) {
 		var again []byte
 		switch subject {
@@ -357,9 +357,9 @@ func TestReplyRoundTrips(t *testing.T) {
 
 func TestKindsOfSendsTravel(t *testing.T) {
 	id := partition.SequencedClient(1)
-	for kind, sent := range []partition.SendRequest{{}, {Numbered: true}, {Numbered: true, Client: id}, {Numbered: true, Client: id, Follows: true}} {
+	for kind, sent := range []partition.SendRequest{{}, {Idempotent: true}, {Idempotent: true, Client: id}, {Idempotent: true, Client: id, Follows: true}} {
 		b := appendSend(nil, &sent, 0)
-		if got, _, err := decodeSend(b); err != nil || int(b[56]) != kind || got.Numbered != sent.Numbered || got.Follows != sent.Follows {
+		if got, _, err := decodeSend(b); err != nil || int(b[56]) != kind || got.Idempotent != sent.Idempotent || got.Follows != sent.Follows {
 			t.Errorf("%+v travels as kind %d and arrives as %+v: %v", sent, b[56], got, err)
 		}
 	}

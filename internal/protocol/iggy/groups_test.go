@@ -369,7 +369,7 @@ func TestMembersClaimWhatTheyPoll(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	for i, c := range claims[1:] {
-		if c.Tenure <= claims[0].Tenure || c.Member == claims[0].Member {
+		if c.OwnerEpoch <= claims[0].OwnerEpoch || c.Member == claims[0].Member {
 			t.Errorf("claim %d is %+v, the one of the member before %+v", i+1, c, claims[0])
 		}
 	}
@@ -506,7 +506,7 @@ func TestLateRequestsOfAFormerSession(t *testing.T) {
 		t.Fatal("it is no member elsewhere")
 	}
 	stored := make(chan partition.OffsetReply, 1)
-	r.node.Write(backend.StoreOffset, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Member: a.client, Offset: 1, Tenure: since}, func(o partition.OffsetReply) { stored <- o })
+	r.node.Write(backend.StoreOffset, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Member: a.client, Offset: 1, OwnerEpoch: since}, func(o partition.OffsetReply) { stored <- o })
 	if o := <-stored; o.Code != galgo.CodeOK {
 		t.Fatal(o.Code)
 	}

@@ -399,7 +399,7 @@ func TestPollTroubles(t *testing.T) {
 		done(backend.PollReply{Code: code})
 		return true
 	}
-	r.node.OnStats = func(uint64) (partition.Figures, bool, bool) { return partition.Figures{}, false, !here }
+	r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return partition.Snapshot{}, false, !here }
 	body := pollBody(0, galgo.FromFirst(), 1, false)
 	code = galgo.CodeTransientNotAccepted
 	p.wantStatus(p.ask(p.commandHeader(wire.CommandPollMessages), body), code)

@@ -148,7 +148,7 @@ func TestOffsetTroubles(t *testing.T) {
 	p := r.signedIn()
 	p.makeTopic(1)
 	here := true
-	r.node.OnStats = func(uint64) (partition.Figures, bool, bool) { return partition.Figures{}, false, !here }
+	r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return partition.Snapshot{}, false, !here }
 	refuse := func(done func(partition.OffsetReply)) bool {
 		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		return true

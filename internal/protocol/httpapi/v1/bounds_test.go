@@ -75,7 +75,7 @@ func inRig(t *testing.T, http2 bool, test func(*rig)) {
 
 func (r *rig) serve(secure *tls.Config) (stop func()) {
 	r.node = brokertest.NewNode(r.T)
-	r.node.OnStats = func(uint64) (_ partition.Figures, _, _ bool) { r.looks.Add(1); return }
+	r.node.OnStats = func(uint64) (_ partition.Snapshot, _, _ bool) { r.looks.Add(1); return }
 	r.node.OnPoll = func(backend.PollRequest, func(backend.PollReply)) bool {
 		r.polls.Add(1)
 		time.Sleep(time.Duration(r.pollTime.Load()))
