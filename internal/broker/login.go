@@ -154,7 +154,7 @@ type SignedIn struct {
 // logged out first, and one of the client id elsewhere ends. The software that the client is made with is for the
 // log.
 func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *Identity, software, version string) (SignedIn, Refusal) {
-	if partition.IsGuest(client) || partition.IsSequenced(client) {
+	if partition.ProducerOf(client).Kind != partition.SessionProducer {
 		return SignedIn{}, Refusal{End: schema.EndOtherUser}
 	}
 	if code := c.leaveFormerSession(ctx, client, who.Actor); code != galgo.CodeOK {

@@ -39,26 +39,28 @@ func Guest(who *Identity, key string) *Session {
 
 // guestID begins with a mark. Nobody signs in under such an id: who knows the key of a guest could use up the numbers of its
 // requests.
-func guestID(actor metadata.Actor, key string) (id galgo.ClientID) {
-	rest := id[copy(id[:], partition.GuestMark):]
+func guestID(actor metadata.Actor, key string) galgo.ClientID {
 	if key == "" {
-		rand.Read(rest) // never fails: the runtime ends the process instead
-		return id
+		return randomSessionlessID(rand.Reader)
 	}
 	b := binary.LittleEndian.AppendUint32(nil, actor.User)
 	b = binary.LittleEndian.AppendUint64(b, actor.Born)
 	sum := sha256.Sum256(append(b, key...))
-	copy(rest, sum[:])
-	return id
+	return partition.NewProducer(partition.SessionlessProducer, sum[:]).ID
+}
+
+func randomSessionlessID(random io.Reader) galgo.ClientID {
+	unique := make([]byte, partition.SessionlessProducer.UniqueSize())
+	io.ReadFull(random, unique) // never fails: the runtime ends the process instead
+	return partition.NewProducer(partition.SessionlessProducer, unique).ID
 }
 
 // sessionlessID is guestID with the configured source of randomness.
 func (b *Broker) sessionlessID(actor metadata.Actor, key string) galgo.ClientID {
-	id := guestID(actor, key)
 	if key == "" {
-		io.ReadFull(b.options.Random, id[len(partition.GuestMark):])
+		return randomSessionlessID(b.options.Random)
 	}
-	return id
+	return guestID(actor, key)
 }
 
 // Recheck is what Destination checks, for a send that comes again and has to go to the same partition.

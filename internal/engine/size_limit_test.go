@@ -201,8 +201,8 @@ func TestRepeatedSendAfterManyOtherWriters(t *testing.T) {
 		number uint64
 	}{
 		{galgo.ClientID{1}, 7},
-		{partition.SequencedClient(1), uint64(partition.NewSequence(0, 0, 1))},
-		{galgo.ClientID([]byte(partition.GuestMark + "0123456789")), 1},
+		{partition.NewSequencedProducer(1).ID, uint64(partition.NewSequence(0, 0, 1))},
+		{partition.NewProducer(partition.SessionlessProducer, []byte("0123456789")).ID, 1},
 	}
 	repeat := func() {
 		t.Helper()

@@ -95,7 +95,7 @@ func (m *Machine) Stamp(batch []byte, ts uint64) (base uint64) {
 // NoteInFlight says that a numbered send was given a place in the log.
 func (m *Machine) NoteInFlight(client galgo.ClientID, number uint64) {
 	m.frontier.inFlight[sendOf(client, number)] = struct{}{}
-	if IsSequenced(client) {
+	if ProducerOf(client).Sequenced() {
 		m.frontier.noteSequence(client, Sequence(number))
 	}
 }

@@ -26,7 +26,7 @@ func KeyedNumber(hash uint64) uint64 { return keyedMark | hash<<partBits | 1 }
 
 // splitNumber returns the key of a send, 0 if it has none, and the number by which its repeat is recognised.
 func splitNumber(client galgo.ClientID, number uint64) (key, part uint64) {
-	if number&keyedMark == 0 || !IsGuest(client) {
+	if number&keyedMark == 0 || !ProducerOf(client).Sessionless() {
 		return 0, number
 	}
 	return number >> partBits, number & KeyedPartsMax

@@ -7,7 +7,6 @@ import (
 )
 
 func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
-	guest := func(n byte) (id galgo.ClientID) { id[copy(id[:], GuestMark)] = n; return id }
 	table := newProducers(4, 4) // one guest; the others are retired
 	table.retired = newRetiredProducers()
 	table.record(1, guest(1), 1, 10) // below level 3

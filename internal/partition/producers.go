@@ -46,12 +46,6 @@ type producers struct {
 	retired        *retiredProducers    // nil before OpRaise
 }
 
-// GuestMark begins the client ids of guests, which send once and have no session.
-const GuestMark = "guest\x00"
-
-// IsGuest reports whether a client id is that of a guest.
-func IsGuest(id galgo.ClientID) bool { return string(id[:len(GuestMark)]) == GuestMark }
-
 // Verdict says what is known about a numbered send.
 type Verdict uint8
 
@@ -100,7 +94,7 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 			return Duplicate, p.ring[i].base
 		}
 	}
-	if p.anyForgotten && number <= p.floor && !IsSequenced(client) { // sequences wrap around
+	if p.anyForgotten && number <= p.floor && !ProducerOf(client).Sequenced() { // sequences wrap around
 		return TooOld, 0
 	}
 	return Fresh, 0
@@ -131,7 +125,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 	p := t.byClient[client]
 	if p == nil {
 		p = t.retired.take(client)
-		t.makeRoom(IsGuest(client))
+		t.makeRoom(ProducerOf(client).Sessionless())
 		t.add(p)
 	} else {
 		t.unlink(p)
@@ -146,7 +140,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 
 func (t *producers) add(p *producer) {
 	t.byClient[p.client] = p
-	if IsGuest(p.client) {
+	if ProducerOf(p.client).Sessionless() {
 		t.guests++
 		t.indexKey(p)
 	}
@@ -157,7 +151,7 @@ func (t *producers) makeRoom(forGuest bool) {
 	gone := t.oldest
 	switch {
 	case forGuest && t.guests >= max(t.limit/4, 1):
-		for !IsGuest(gone.client) {
+		for !ProducerOf(gone.client).Sessionless() {
 			gone = gone.newer
 		}
 	case len(t.byClient) < t.limit:
@@ -170,7 +164,7 @@ func (t *producers) makeRoom(forGuest bool) {
 func (t *producers) remove(p *producer) {
 	t.unlink(p)
 	delete(t.byClient, p.client)
-	if IsGuest(p.client) {
+	if ProducerOf(p.client).Sessionless() {
 		t.guests--
 		delete(t.byKey, p.key())
 	}

@@ -6,9 +6,18 @@ import (
 	"galgo"
 )
 
-func guest(n byte) (id galgo.ClientID) {
-	id[copy(id[:], GuestMark)] = n
-	return id
+func guest(n byte) galgo.ClientID { return NewProducer(SessionlessProducer, []byte{n}).ID }
+
+func TestProducerKinds(t *testing.T) {
+	for id, kind := range map[string]ProducerKind{
+		"guest\x000123456789": SessionlessProducer, "kafka\x00\x00\x0001234567": SequencedProducer,
+		"guest 0123456789": SessionProducer, "kafka\x00\x00 01234567": SessionProducer,
+	} {
+		want := Producer{kind, galgo.ClientID([]byte(id))}
+		if made := NewProducer(kind, want.ID[len(id)-kind.UniqueSize():]); made != want || ProducerOf(want.ID) != want {
+			t.Errorf("%q: made %v, parsed %v, want %v", id, made, ProducerOf(want.ID), want)
+		}
+	}
 }
 
 // Guests have a quarter of the table at most, whoever came first; a table that was loaded goes on the same way.

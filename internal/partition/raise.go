@@ -132,7 +132,7 @@ func (c *Checkpoint) validateRetired(seen map[galgo.ClientID]struct{}) error {
 			return err
 		}
 		for _, p := range table {
-			if IsGuest(p.client) != (i == 1) || len(p.ring) > retiredRing {
+			if ProducerOf(p.client).Sessionless() != (i == 1) || len(p.ring) > retiredRing {
 				return fmt.Errorf("retired producer %v is in the wrong table, or has %d numbers", p.client, len(p.ring))
 			}
 		}

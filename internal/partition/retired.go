@@ -46,7 +46,7 @@ func newRetiredProducers() *retiredProducers {
 }
 
 func (r *retiredProducers) tableOf(client galgo.ClientID) *producers {
-	if IsGuest(client) {
+	if ProducerOf(client).Sessionless() {
 		return &r.guests
 	}
 	return &r.clients
@@ -105,7 +105,7 @@ func (r *retiredProducers) take(client galgo.ClientID) *producer {
 // when it has any surplus of clients.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
-	if r == nil || IsGuest(client) {
+	if r == nil || ProducerOf(client).Sessionless() {
 		return true
 	}
 	n := len(r.clients.byClient)

@@ -1,25 +1,9 @@
 package partition
 
-import (
-	"encoding/binary"
-
-	"galgo"
-)
+import "galgo"
 
 // A sequenced send is a numbered send that must continue the one before it, by the rules of Kafka's idempotent
 // producers. Only the primary knows the difference: log, table and checkpoint keep it as any numbered send.
-
-// sequencedMark begins the client ids of such producers. The producer's id follows, u64.
-const sequencedMark = "kafka\x00\x00\x00"
-
-// SequencedClient is the client id under which a producer sends.
-func SequencedClient(producer uint64) (id galgo.ClientID) {
-	binary.LittleEndian.PutUint64(id[copy(id[:], sequencedMark):], producer)
-	return id
-}
-
-// IsSequenced reports whether the numbers of a client are Sequences.
-func IsSequenced(id galgo.ClientID) bool { return string(id[:len(sequencedMark)]) == sequencedMark }
 
 // Sequence is the number of a sequenced send. From the highest bit down: 15 bits of the producer's epoch, 31 of the
 // sequence of the first message, 18 of the count of messages.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestSequenceGolden(t *testing.T) {
-	id := SequencedClient(0x0102)
+	id := NewSequencedProducer(0x0102).ID
 	if got := fmt.Sprintf("%x %x", id[:], NewSequence(3, 5, 7)); got != "6b61666b610000000201000000000000 6000000140007" {
 		t.Error(got)
 	}
@@ -15,7 +15,7 @@ func TestSequenceGolden(t *testing.T) {
 
 func TestSequenceRules(t *testing.T) {
 	d := newDisk()
-	r, id := newRig(t, smallConfig(d)), SequencedClient(9)
+	r, id := newRig(t, smallConfig(d)), NewSequencedProducer(9).ID
 	want := func(s Sequence, follows bool, verdict Verdict) {
 		t.Helper()
 		if got, _ := r.m.CheckSequenced(id, s, follows); got != verdict {

@@ -29,7 +29,7 @@ func (d *Data) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	if !ok {
 		return
 	}
-	if req.Idempotent && partition.IsSequenced(req.Client) {
+	if req.Idempotent && partition.ProducerOf(req.Client).Sequenced() {
 		d.sendSequenced(g, req, done, refuse)
 		return
 	}

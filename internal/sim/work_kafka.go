@@ -36,7 +36,7 @@ type sequence struct {
 func (c *crowd) beginProducers() {
 	for i := range pick(stream(c.w.seed, partProducers), 0, 0, 1, 2) {
 		p := &producer{client: &client{
-			w: c.w, crowd: c, index: len(c.clients) + i, id: partition.SequencedClient(uint64(i)),
+			w: c.w, crowd: c, index: len(c.clients) + i, id: partition.NewSequencedProducer(uint64(i)).ID,
 			rng: stream(c.w.seed, partProducers+1+part(i)), node: c.w.nodes[0],
 		}}
 		c.producers = append(c.producers, p.client)

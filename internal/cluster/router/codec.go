@@ -163,7 +163,7 @@ func kindOf(r *partition.SendRequest) byte {
 	switch {
 	case !r.Idempotent:
 		return sendPlain
-	case !partition.IsSequenced(r.Client):
+	case !partition.ProducerOf(r.Client).Sequenced():
 		return sendIdempotent
 	case r.Follows:
 		return sendFollowing

@@ -356,7 +356,7 @@ func TestReplyRoundTrips(t *testing.T) {
 }
 
 func TestKindsOfSendsTravel(t *testing.T) {
-	id := partition.SequencedClient(1)
+	id := partition.NewSequencedProducer(1).ID
 	for kind, sent := range []partition.SendRequest{{}, {Idempotent: true}, {Idempotent: true, Client: id}, {Idempotent: true, Client: id, Follows: true}} {
 		b := appendSend(nil, &sent, 0)
 		if got, _, err := decodeSend(b); err != nil || int(b[56]) != kind || got.Idempotent != sent.Idempotent || got.Follows != sent.Follows {

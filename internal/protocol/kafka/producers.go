@@ -63,7 +63,7 @@ func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Sessio
 	this := &lastBatch{sequence: partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
 	last := r.link.producers.swap(maphash.Comparable(producerSeed, producerKey{n, p.Producer}), this)
 	follows := last != nil && !last.checked.Load() && this.sequence.After(last.sequence)
-	as := &broker.Session{Client: partition.SequencedClient(uint64(p.Producer)), Actor: r.session.Actor}
+	as := &broker.Session{Client: partition.NewSequencedProducer(uint64(p.Producer)).ID, Actor: r.session.Actor}
 	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.checked
 }
 

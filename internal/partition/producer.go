@@ -1,0 +1,65 @@
+package partition
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"galgo"
+)
+
+// ProducerKind selects the rules by which a partition deduplicates the sends of a producer.
+type ProducerKind uint8
+
+const (
+	// SessionProducer is a client that has logged in. Its request numbers are unique, but may arrive in any order.
+	SessionProducer ProducerKind = iota
+	// SessionlessProducer is a single request without a session, such as an HTTP send. Its id is random, or derived
+	// from the idempotency key and the content of the request.
+	SessionlessProducer
+	// SequencedProducer follows the rules of Kafka's idempotent producers. Its request numbers are of type Sequence.
+	SequencedProducer
+)
+
+// kindPrefixes holds the bytes with which the client ids of each kind start. They are stored in logs and checkpoints.
+// An id without one of these prefixes belongs to a SessionProducer, so the broker refuses logins that have one.
+var kindPrefixes = [...]string{SessionlessProducer: "guest\x00", SequencedProducer: "kafka\x00\x00\x00"}
+
+// Producer identifies the sender of a batch. Only ID is sent and stored; its prefix encodes Kind.
+type Producer struct {
+	Kind ProducerKind
+	ID   galgo.ClientID
+}
+
+// ProducerOf returns the producer that sends under a client id.
+func ProducerOf(id galgo.ClientID) Producer {
+	for kind, prefix := range kindPrefixes {
+		if prefix != "" && strings.HasPrefix(string(id[:]), prefix) {
+			return Producer{ProducerKind(kind), id}
+		}
+	}
+	return Producer{SessionProducer, id}
+}
+
+// UniqueSize returns how many bytes of a client id remain after the prefix of the kind.
+func (k ProducerKind) UniqueSize() int { return len(galgo.ClientID{}) - len(kindPrefixes[k]) }
+
+// NewProducer returns the producer of a kind whose id ends with the first UniqueSize bytes of unique, padded with zeros.
+func NewProducer(kind ProducerKind, unique []byte) Producer {
+	p := Producer{Kind: kind}
+	n := copy(p.ID[:], kindPrefixes[kind])
+	copy(p.ID[n:], unique)
+	return p
+}
+
+// NewSequencedProducer returns the SequencedProducer with a numeric producer id.
+func NewSequencedProducer(id uint64) Producer {
+	var unique [8]byte
+	binary.LittleEndian.PutUint64(unique[:], id)
+	return NewProducer(SequencedProducer, unique[:])
+}
+
+// Sessionless reports whether the producer is a SessionlessProducer.
+func (p Producer) Sessionless() bool { return p.Kind == SessionlessProducer }
+
+// Sequenced reports whether the producer is a SequencedProducer.
+func (p Producer) Sequenced() bool { return p.Kind == SequencedProducer }
