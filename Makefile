@@ -147,7 +147,7 @@ console: build ## lint the web console and test it in Chromium; needs Node
 bench: ## all benchmarks of the packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-# Each mutation is a build of its own and up to some hundred seeds.
+# Each mutation needs its own build and up to some hundred seeds. Commit the hints that it records: they speed up later runs.
 .PHONY: mutations
-mutations: ## take one rule after the other out of galgo; the simulator must notice
-	$(GO) run ./internal/sim/mutate
+mutations: ## remove one rule at a time from galgo; the simulator must detect each
+	$(GO) run ./internal/sim/mutate -record

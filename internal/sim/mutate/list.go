@@ -10,15 +10,15 @@ import (
 	"strings"
 )
 
-// mutation takes one rule out of galgo.
+// A mutation removes one rule from galgo.
 type mutation struct {
 	name   string
-	rule   string // what holds in galgo, and not with the mutation
-	faults string // that the seeds have, as in galgo sim --faults; "": each draws its own
+	rule   string // the invariant that the mutation breaks
+	faults string // the faults to inject, as in galgo sim --faults; if empty, each seed chooses its own
 	edits  []edit
 }
 
-// edit replaces a text that stands once in a file.
+// An edit replaces a text that occurs exactly once in a file.
 type edit struct{ file, find, put string }
 
 //go:embed mutations/*.txt
@@ -49,7 +49,7 @@ func allMutations() ([]mutation, error) {
 //
 //	mutation <name>
 //	rule <text>
-//	faults <name>,<name>  (optional: those that show the difference soonest)
+//	faults <name>,<name>  (optional: the faults that expose the mutation soonest)
 //	file <path>
 //	find
 //	<lines>
@@ -111,14 +111,14 @@ func checkList(list []mutation) error {
 	seen := map[string]bool{}
 	for _, m := range list {
 		if m.name == "" || m.rule == "" || len(m.edits) == 0 || seen[m.name] {
-			return fmt.Errorf("mutation %q has no name of its own, no rule or no edit", m.name)
+			return fmt.Errorf("mutation %q needs a unique name, a rule and an edit", m.name)
 		}
 		seen[m.name] = true
 	}
 	return nil
 }
 
-// apply returns the changed files of the tree below root, by path from there.
+// apply returns the mutated files, keyed by their path relative to root.
 func (m *mutation) apply(root string) (map[string][]byte, error) {
 	changed := map[string][]byte{}
 	for _, e := range m.edits {
@@ -130,7 +130,7 @@ func (m *mutation) apply(root string) (map[string][]byte, error) {
 			}
 		}
 		if n := bytes.Count(text, []byte(e.find)); n != 1 || e.find == e.put {
-			return nil, fmt.Errorf("mutation %s: its text stands %d times in %s, want once", m.name, n, e.file)
+			return nil, fmt.Errorf("mutation %s: its text occurs %d times in %s, want once", m.name, n, e.file)
 		}
 		changed[e.file] = bytes.Replace(text, []byte(e.find), []byte(e.put), 1)
 	}

@@ -1,214 +1,166 @@
-// Command mutate checks the simulator: it takes one rule after the other out of galgo
-// and expects the simulator to fail within a bounded number of seeds. It prints a table
-// of the results and fails if a mutation was not found. The files in mutations/ list them.
-// They are applied with an overlay, so the sources stay as they are. `make mutations`
-// runs it.
+// Command mutate runs mutation tests against the simulator. Each mutation removes one rule from galgo, and the
+// simulator must then fail within a bounded number of seeds. The command prints a table of the results and fails if a
+// mutation survives. `make mutations` runs it.
+//
+// The files in mutations/ list the mutations. They are applied with a build overlay, so the sources do not change.
 package main
 
 import (
-	"encoding/json"
+	"bytes"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
-	"strings"
-	"time"
+	"sync"
 )
+
+// options are the flags of a run.
+type options struct {
+	only      string
+	sample    int
+	key       string
+	seeds     int
+	jobs      int
+	out       string
+	record    bool
+	buildOnly bool
+}
 
 func main() {
 	var o options
-	only := flag.String("only", "", "run the mutations whose name matches this regular expression")
-	flag.IntVar(&o.seeds, "seeds", 400, "seeds that may be used up for each mutation")
-	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "processes that play seeds")
-	out := flag.String("out", "", "also write the table to this file, row by row")
-	build := flag.Bool("build", false, "only see whether each builds")
-	seedsToPlay := flag.String("play", "", "A..B: play these seeds in this process, and end at the first that fails")
-	faults := flag.String("faults", "", "with -play: only these faults, with commas between them")
+	flag.StringVar(&o.only, "only", "", "run the mutations whose name matches this regular expression")
+	flag.IntVar(&o.sample, "sample", 0, "run only this many mutations, chosen by -key; 0 runs all")
+	flag.StringVar(&o.key, "key", "", "any text, such as a commit hash; the same text chooses the same sample")
+	flag.IntVar(&o.seeds, "seeds", 400, "the most seeds to run for each mutation")
+	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "how many processes run at a time")
+	flag.StringVar(&o.out, "out", "", "also write the table to this file, row by row")
+	flag.BoolVar(&o.record, "record", false, "store the seed that detects each mutation in "+hintsFile)
+	flag.BoolVar(&o.buildOnly, "build", false, "only check that each mutation compiles")
+	seedsToPlay := flag.String("play", "", "A..B: run these seeds in this process, and stop at the first failure")
+	faults := flag.String("faults", "", "with -play: inject only these faults, separated by commas")
 	flag.Parse()
+	var err error
 	if *seedsToPlay != "" {
-		if err := play(os.Stdout, *seedsToPlay, *faults); err != nil {
-			fmt.Fprintln(os.Stderr, "mutate:", err)
-			os.Exit(1)
-		}
-		return
+		err = play(os.Stdout, *seedsToPlay, *faults)
+	} else {
+		err = run(o)
 	}
-	if *build {
-		o.seeds = 0
-	}
-	if err := run(*only, o, *out); err != nil {
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutate:", err)
 		os.Exit(1)
 	}
 }
 
-// options bound how much is tried for each mutation.
-type options struct {
-	seeds int
-	jobs  int
-}
-
-// result is what the simulator made of a mutation.
-type result struct {
-	mutation
-	seed  int // that found it; -1 if none did
-	check string
-	took  time.Duration
-}
-
-func run(only string, o options, out string) error {
-	list, err := allMutations()
+// run tests the chosen mutations. It continues after one that survives or does not compile, and reports all of those at
+// the end.
+func run(o options) error {
+	all, err := allMutations()
 	if err != nil {
 		return err
 	}
-	wanted, err := regexp.Compile(only)
-	if err != nil {
-		return fmt.Errorf("-only: %w", err)
-	}
-	tmp, err := os.MkdirTemp("", "mutate")
+	list, err := choose(all, o)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(tmp)
-	survivors := 0
-	table := fmt.Sprintf("%6s %8s  %-*s  %s\n", "seeds", "seconds", nameWidth, "rule taken out", "found as")
+	known, err := readHints(hintsFile)
+	if err != nil {
+		return err
+	}
+	table := fmt.Sprintf("%6s %8s  %-*s  %s\n", "seeds", "seconds", nameWidth, "mutation", "detected by")
 	fmt.Print(table)
-	for _, m := range list {
-		if !wanted.MatchString(m.name) {
+	var failures []error
+	for r := range tryAll(list, known, o) {
+		failures = append(failures, r.err)
+		if r.err != nil || o.buildOnly {
 			continue
 		}
-		r, err := try(m, tmp, o)
-		if err != nil {
-			return err
+		fmt.Print(r.row())
+		table += r.row()
+		if o.out != "" {
+			failures = append(failures, os.WriteFile(o.out, []byte(table), 0o644))
 		}
-		row := r.row()
-		fmt.Print(row)
-		table += row
 		if r.seed < 0 {
-			survivors++
-		}
-		if out == "" {
-			continue
-		}
-		if err := os.WriteFile(out, []byte(table), 0o644); err != nil {
-			return err
+			failures = append(failures, fmt.Errorf("mutation %q was not detected", r.name))
+		} else if o.record {
+			known[r.name] = hint{r.seed, r.core}
+			failures = append(failures, known.write(hintsFile, all))
 		}
 	}
-	if survivors > 0 {
-		return fmt.Errorf("%d mutations were not found", survivors)
-	}
-	return nil
+	return errors.Join(failures...)
 }
 
-// nameWidth is the width of the column with the names of the mutations.
-const nameWidth = 72
-
-// row is the line of the table for a result. The number of seeds is that of schedules if
-// the core's schedules found it.
-func (r *result) row() string {
-	seeds, found := "-", "NOT FOUND, the rule is: "+r.rule
-	if r.seed >= 0 {
-		seeds, found = strconv.Itoa(r.seed+1), r.check
-	}
-	return fmt.Sprintf("%6s %8.1f  %-*s  %s\n", seeds, r.took.Seconds(), nameWidth, r.name, found)
-}
-
-// failedSeed finds, in the output of a process, the seed that failed and the check.
-var failedSeed = regexp.MustCompile(`(?m)^seed (\d+): (?:step \d+ at [0-9.]+: )?(.*)$`)
-
-// try builds the simulator without the rule and lets it look for the difference.
-func try(m mutation, tmp string, o options) (result, error) {
-	r := result{mutation: m, seed: -1}
-	binary, err := build(m, tmp)
+// choose returns the mutations that -only and -sample select.
+func choose(all []mutation, o options) ([]mutation, error) {
+	wanted, err := regexp.Compile(o.only)
 	if err != nil {
-		return r, err
+		return nil, fmt.Errorf("-only: %w", err)
 	}
-	start := time.Now()
-	if err = search(&r, binary, o); err == nil && r.seed < 0 {
-		err = schedules(&r, tmp, o)
+	list := slices.DeleteFunc(slices.Clone(all), func(m mutation) bool { return !wanted.MatchString(m.name) })
+	if len(list) == 0 {
+		return nil, fmt.Errorf("-only %q matches no mutation", o.only)
 	}
-	r.took = time.Since(start)
-	return r, err
+	if o.sample <= 0 {
+		return list, nil
+	}
+	rank := func(m mutation) []byte {
+		sum := sha256.Sum256([]byte(o.key + "\x00" + m.name))
+		return sum[:]
+	}
+	slices.SortFunc(list, func(a, b mutation) int { return bytes.Compare(rank(a), rank(b)) })
+	return list[:min(o.sample, len(list))], nil
 }
 
-// coreFactor is how many schedules of the core are played for each seed of the simulator,
-// as they are much shorter.
-const coreFactor = 20
+// tryAll tests several mutations at a time and sends each result when it is ready. A build mostly uses one CPU and most
+// mutations fail within a few seeds, so the jobs split the seeds of one mutation only if there are more jobs than
+// mutations. The caller may change known while the results arrive.
+func tryAll(list []mutation, known hints, o options) <-chan result {
+	workers := max(1, min(o.jobs, len(list)))
+	o.jobs = max(1, o.jobs/workers)
+	trials := make(chan trial, len(list))
+	for _, m := range list {
+		t := trial{mutation: m, options: o}
+		t.hint, t.hinted = known[m.name]
+		trials <- t
+	}
+	close(trials)
+	results := make(chan result)
+	var wg sync.WaitGroup
+	for range workers {
+		wg.Go(func() {
+			for t := range trials {
+				results <- t.run()
+			}
+		})
+	}
+	go func() {
+		wg.Wait()
+		close(results)
+	}()
+	return results
+}
 
-var (
-	failedSchedule = regexp.MustCompile(`seed (\d+): (.*)`)
-	panicked       = regexp.MustCompile(`panic: (.*)`)
+const (
+	// nameWidth is the width of the column with the names of the mutations.
+	nameWidth = 72
+	// checkMax limits the text of a failure in a row, in bytes.
+	checkMax = 120
 )
 
-// schedules plays the random schedules of the core for a mutation of internal/vsr that the
-// simulator has not found.
-func schedules(r *result, tmp string, o options) error {
-	for _, e := range r.edits {
-		if !strings.HasPrefix(e.file, "internal/vsr/") {
-			return nil
-		}
+// row formats a result as a line of the table. The first column is the number of seeds that a search from 0 needs.
+func (r *result) row() string {
+	seeds, check := strconv.Itoa(r.seed+1), r.check
+	if len(check) > checkMax {
+		check = check[:checkMax] + " …"
 	}
-	text, err := exec.Command("go", "test", "-overlay", filepath.Join(tmp, "overlay.json"), "./internal/vsr/vsrtest",
-		"-run", "^TestRandomSchedules$", "-seeds", strconv.Itoa(coreFactor*o.seeds)).CombinedOutput()
-	if _, failed := errors.AsType[*exec.ExitError](err); !failed {
-		return err
+	if r.seed < 0 {
+		seeds, check = "-", "NOT FOUND, the rule is: "+r.rule
+	} else if r.core {
+		check = "core schedules: " + check
 	}
-	if found := failedSchedule.FindSubmatch(text); found != nil {
-		r.seed, _ = strconv.Atoi(string(found[1]))
-		r.check = string(found[2])
-	} else if found := panicked.FindSubmatch(text); found != nil {
-		r.seed, r.check = 0, string(found[1])
-	} else {
-		return fmt.Errorf("mutation %s: the schedules of the core fail without a seed:\n%s", r.name, text)
-	}
-	r.check = "core schedules: " + shorten(r.check)
-	return nil
-}
-
-// shorten makes the text of a failure fit a row.
-func shorten(text string) string {
-	if len(text) > checkMax {
-		text = text[:checkMax] + " …"
-	}
-	return text
-}
-
-// checkMax bounds the text of a failure in a row, in bytes.
-const checkMax = 120
-
-// build builds this program with the mutation applied.
-func build(m mutation, tmp string) (string, error) {
-	root, err := filepath.Abs(".")
-	if err != nil {
-		return "", err
-	}
-	changed, err := m.apply(root)
-	if err != nil {
-		return "", err
-	}
-	replace := map[string]string{}
-	for file, text := range changed {
-		there := filepath.Join(tmp, strings.ReplaceAll(file, "/", "_"))
-		if err := os.WriteFile(there, text, 0o644); err != nil {
-			return "", err
-		}
-		replace[filepath.Join(root, file)] = there
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	name := filepath.Join(tmp, "overlay.json")
-	if err := os.WriteFile(name, overlay, 0o644); err != nil {
-		return "", err
-	}
-	binary := filepath.Join(tmp, "play")
-	if text, err := exec.Command("go", "build", "-overlay", name, "-o", binary, "-ldflags=-s -w", "-buildvcs=false", "-gcflags=galgo/...=-dwarf=false", "./internal/sim/mutate").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("mutation %s does not build: %w\n%s", m.name, err, text)
-	}
-	return binary, nil
+	return fmt.Sprintf("%6s %8.1f  %-*s  %s\n", seeds, r.took.Seconds(), nameWidth, r.name, check)
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"regexp"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -16,21 +18,22 @@ import (
 )
 
 const (
-	// chunk is how many seeds a process plays.
+	// chunk is how many seeds one process runs.
 	chunk = 4
-	// chunkLimit is the real time that a process may take: seeds that do not end have failed.
+	// chunkLimit limits the wall time of a process. A seed that hangs counts as failed.
 	chunkLimit = 20 * time.Minute
-	// garbagePercent makes garbage collections rare: a run allocates much and keeps little.
+	// garbagePercent makes garbage collections rare. The simulator and the compiler allocate much and keep little.
 	garbagePercent = 400
 )
 
-// play plays some seeds, one after the other.
+// play runs a range of seeds in order, and stops at the first failure.
 func play(out io.Writer, seeds, faults string) error {
 	var from, to uint64
 	if _, err := fmt.Sscanf(seeds, "%d..%d", &from, &to); err != nil {
 		return fmt.Errorf("-play %q: want A..B: %w", seeds, err)
 	}
 	debug.SetGCPercent(garbagePercent)
+	runtime.GOMAXPROCS(1) // the simulator has one goroutine, and other jobs need the other CPUs
 	for seed := from; seed <= to; seed++ {
 		fmt.Fprintf(out, "begins %d\n", seed)
 		r, err := sim.Run(sim.Options{Seed: seed, Faults: strings.FieldsFunc(faults, func(r rune) bool { return r == ',' })})
@@ -39,80 +42,55 @@ func play(out io.Writer, seeds, faults string) error {
 		}
 		if r.Failure != nil {
 			fmt.Fprintf(out, "seed %d: %v\n", seed, r.Failure)
-			return errors.New("a seed has failed")
+			return errors.New("a seed failed")
 		}
 	}
 	return nil
 }
 
-// search has processes play chunks of seeds, and keeps the lowest seed that fails.
-func search(r *result, binary string, o options) error {
-	var (
-		mu   sync.Mutex
-		next int
-		bad  error
-		wg   sync.WaitGroup
-	)
-	take := func() (from, to int, ok bool) {
-		mu.Lock()
-		defer mu.Unlock()
-		from, to = next, min(next+chunk, o.seeds)-1
-		if from > to || r.seed >= 0 || bad != nil {
-			return 0, 0, false
+// search runs the seeds from 0 in chunks, with up to jobs processes at a time, and returns the lowest seed that fails.
+func search(binary, faults string, seeds, jobs int) (detection, error) {
+	for first := 0; first < seeds; first += jobs * chunk {
+		found, errs := make([]detection, jobs), make([]error, jobs)
+		var wg sync.WaitGroup
+		for i := range jobs {
+			from := first + i*chunk
+			wg.Go(func() { found[i], errs[i] = playChunk(binary, faults, from, min(from+chunk, seeds)-1) })
 		}
-		next = to + 1
-		return from, to, true
-	}
-	found := func(seed int, check string, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		bad = errors.Join(bad, err)
-		if err == nil && (r.seed < 0 || seed < r.seed) {
-			r.seed, r.check = seed, shorten(check)
-		}
-	}
-	for range max(1, o.jobs) {
-		wg.Go(func() {
-			for {
-				from, to, ok := take()
-				if !ok {
-					return
-				}
-				if seed, check, failed, err := playChunk(binary, r.faults, from, to); failed || err != nil {
-					found(seed, check, err)
-				}
+		wg.Wait()
+		for i, d := range found {
+			if errs[i] != nil || d.seed >= 0 {
+				return d, errs[i]
 			}
-		})
+		}
 	}
-	wg.Wait()
-	return bad
+	return undetected, nil
 }
 
-// playChunk plays seeds in a process of their own, as the mutation may make it crash or hang.
-func playChunk(binary, faults string, from, to int) (seed int, check string, failed bool, err error) {
+// failedSeed matches the line in which play reports a seed and its failed check.
+var failedSeed = regexp.MustCompile(`(?m)^seed (\d+): (?:step \d+ at [0-9.]+: )?(.*)$`)
+
+// playChunk runs seeds in a child process, because the mutation may make the simulator crash or hang.
+func playChunk(binary, faults string, from, to int) (detection, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), chunkLimit)
 	defer cancel()
 	text, err := exec.CommandContext(ctx, binary, "-faults", faults, "-play", fmt.Sprintf("%d..%d", from, to)).CombinedOutput()
-	if err == nil {
-		return 0, "", false, nil
-	}
-	if _, ended := errors.AsType[*exec.ExitError](err); !ended {
-		return 0, "", false, err
+	if _, failed := errors.AsType[*exec.ExitError](err); !failed {
+		return undetected, err
 	}
 	if found := failedSeed.FindSubmatch(text); found != nil {
-		seed, err = strconv.Atoi(string(found[1]))
-		return seed, string(found[2]), true, err
+		seed, err := strconv.Atoi(string(found[1]))
+		return detection{seed: seed, check: string(found[2])}, err
 	}
-	seed = from
-	lines := strings.Split(string(text), "\n")
-	for _, line := range lines {
+	seed := from
+	for line := range strings.Lines(string(text)) {
 		_, _ = fmt.Sscanf(line, "begins %d", &seed)
 	}
 	if ctx.Err() != nil {
-		return seed, fmt.Sprintf("the run does not end within %v", chunkLimit), true, nil
+		return detection{seed: seed, check: fmt.Sprintf("the run did not end within %v", chunkLimit)}, nil
 	}
 	if found := panicked.FindSubmatch(text); found != nil {
-		return seed, string(found[1]), true, nil
+		return detection{seed: seed, check: string(found[1])}, nil
 	}
-	return 0, "", false, fmt.Errorf("seeds %d..%d end without a word: %w\n%s", from, to, err, text)
+	return undetected, fmt.Errorf("seeds %d..%d failed without naming a seed: %w\n%s", from, to, err, text)
 }
