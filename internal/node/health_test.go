@@ -72,11 +72,11 @@ func TestHealthOfALoopThatHangs(t *testing.T) {
 func TestWhatAGroupLacks(t *testing.T) {
 	sound := shard.Status{Led: true, Readable: true, CommitMin: 3, CommitMax: 5}
 	for want, change := range map[string]func(*shard.Status){
-		"":                   func(*shard.Status) {},
-		"takes a checkpoint": func(s *shard.Status) { s.Transferring = true },
-		"no primary":         func(s *shard.Status) { s.Led = false },
-		"op 3 of 9":          func(s *shard.Status) { s.Barrier = 9 },
-		"op 3 of 5":          func(s *shard.Status) { s.Readable = false },
+		"":                              func(*shard.Status) {},
+		"receiving a checkpoint":        func(s *shard.Status) { s.Transferring = true },
+		"no heartbeat from the primary": func(s *shard.Status) { s.Led = false },
+		"op 3 of the 9":                 func(s *shard.Status) { s.Barrier = 9 },
+		"op 3 of 5":                     func(s *shard.Status) { s.Readable = false },
 	} {
 		s := sound
 		s.Group = vsr.GroupID(1)
