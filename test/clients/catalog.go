@@ -25,6 +25,7 @@ type published struct {
 	run        []string
 	kafka      string // for a client of Kafka's protocol: its folder below kafka
 	dir        string // of the copy
+	sizes      []int  // the cluster sizes to test
 }
 
 // catalog is all clients, in the order of the table.

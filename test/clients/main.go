@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -30,10 +31,11 @@ func main() {
 	clients := flag.String("clients", "", "only clients whose names begin like this: python,java-0.8")
 	transports := flag.String("transports", "tcp,tls,ws,wss,quic,http,sasl,sasl-tls", "only these transports")
 	sizes := flag.String("nodes", "1,3", "on how many nodes")
+	key := flag.String("sample", "", "test one client for each protocol, chosen by this text, such as a commit hash")
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, list(*clients), list(*transports), list(*sizes), *keep)
+	err := run(ctx, list(*clients), list(*transports), list(*sizes), *key, *keep)
 	stop()
 	if err != nil {
 		say("clients: %v", err)
@@ -49,8 +51,8 @@ func list(text string) []string {
 // say tells how the run goes. Only the table goes to standard output.
 func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
-func run(ctx context.Context, clients, transports, sizes []string, keep string) error {
-	chosen, err := choose(clients, transports)
+func run(ctx context.Context, clients, transports, sizes []string, key, keep string) error {
+	chosen, err := plan(clients, transports, sizes, key)
 	if err != nil {
 		return err
 	}
@@ -74,17 +76,13 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		if err := c.install(ctx, cache); err != nil {
 			say("%v", err)
 			r.tableOf(c).remark(c.name(), "not installed", remark{text: firstLine(err)})
-			if clients[0] != "" { // it was asked for by name
+			if clients[0] != "" || key != "" { // only a run of all clients may skip one
 				r.failures = append(r.failures, fmt.Errorf("%s is not installed: %s", c.name(), firstLine(err)))
 			}
 			continue
 		}
 		for _, transport := range strings.Fields(c.transports) {
-			for _, text := range sizes {
-				size, err := strconv.Atoi(text)
-				if err != nil {
-					return fmt.Errorf("-nodes: %w", err)
-				}
+			for _, size := range c.sizes {
 				if err := r.play(ctx, c, transport, size); err != nil {
 					return err
 				}
@@ -95,6 +93,34 @@ func run(ctx context.Context, clients, transports, sizes []string, keep string) 
 		return fmt.Errorf("these failed; -clients, -transports and -nodes run one again, and -keep keeps its logs:\n%w", errors.Join(r.failures...))
 	}
 	return nil
+}
+
+// plan returns the clients that the flags select, each with the transports and cluster sizes to test.
+func plan(clients, transports, sizes []string, key string) ([]*published, error) {
+	chosen, err := choose(clients, transports)
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range sizes {
+		size, err := strconv.Atoi(text)
+		if err != nil {
+			return nil, fmt.Errorf("-nodes: %w", err)
+		}
+		for _, c := range chosen {
+			c.sizes = append(c.sizes, size)
+		}
+	}
+	if key == "" {
+		return chosen, nil
+	}
+	chosen = sample(slices.DeleteFunc(chosen, lacksToolchain), key)
+	if len(chosen) == 0 {
+		return nil, errors.New("-sample: none of the selected clients can be sampled on this machine")
+	}
+	for _, c := range chosen {
+		say("sampled: go run ./test/clients -clients %s -transports %s -nodes %d", c.folder(), c.transports, c.sizes[0])
+	}
+	return chosen, nil
 }
 
 func (r *runner) tableOf(c *published) *table {
