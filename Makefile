@@ -1,4 +1,4 @@
-# What CI runs and what a developer runs are the same targets: `make help` lists them.
+# CI and developers run the same targets. `make help` lists them.
 
 FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
@@ -9,8 +9,11 @@ PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
 MAINTAINER ?= The galgo maintainers
 TEST_PACKAGES ?= optional
+MUTATE ?= -record
+# The same KEY chooses the same sample of mutations and clients.
+KEY ?= $(or $(call git,rev-parse HEAD),none)
 
-# Prints nothing in a copy without history, even if that lies in another repository.
+# Prints nothing in a copy without history, even if the copy is inside another repository.
 git = $(if $(wildcard .git),$(shell TZ=UTC git -c log.showSignature=false $(1) 2>/dev/null))
 
 # A commit with a tag such as v1.2.3 has that version. Others have the version in the source and
@@ -27,18 +30,26 @@ STAMP = -X galgo/internal/cli.Version=$(VERSION) -X galgo/internal/cli.Commit=$(
 TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
 
-# Packages with goroutines of their own, worth the race detector's price.
-RACE := ./client/... ./internal/auth ./internal/broker ./internal/storage/disk/... ./internal/protocol/iggy ./internal/protocol/httpapi/... ./internal/protocol/kafka ./internal/observe/metrics ./internal/observe/tracing ./internal/node ./internal/cluster/peer ./internal/cluster/router ./internal/shard ./internal/observe/logging ./internal/protocol/transport
+# The race detector runs on all packages but these. They are single-threaded, or start whole clusters and would be too slow.
+NO_RACE := sim engine vsr metadata partition verify batch codec config tidy wire classic records coordinator \
+	wal segment snapshot superblock layout cipher
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+# .ci/run reads these two values.
+.PHONY: toolchain earlier
+toolchain:
+	@echo $(TOOLCHAIN)
+earlier:
+	@echo $(EARLIER)
 
 .PHONY: build
 build: ## one static binary: bin/galgo
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(STAMP)' -o bin/galgo ./cmd/galgo
 
-# The tools have the flags of the binaries, so that the standard library is compiled once for both.
+# The packaging tools are built with the same flags as the binaries, so the standard library is compiled only once.
 .PHONY: packages
 packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHES (amd64 arm64): bin/packages
 	@echo '$(VERSION)' | grep -Eqx '[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?' || \
@@ -56,7 +67,7 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 .PHONY: test-packages
 test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
 	$(RELEASE_GO) -C tools/pack vet -trimpath .
-	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) \
+	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) TEST_ARCHES='$(ARCHES)' \
 		$(RELEASE_GO) test -trimpath -count 1 -v -timeout 30m ./test/packages
 
 .PHONY: test
@@ -65,19 +76,20 @@ test: ## all tests
 
 # The race detector needs cgo; the binary does not.
 .PHONY: race
-race: ## tests of the concurrent packages under the race detector
-	CGO_ENABLED=1 $(GO) test -race $(RACE)
+race: ## tests of the concurrent packages and the commands under the race detector
+	set -e; packages=$$($(GO) list ./client/... ./internal/...); \
+		CGO_ENABLED=1 $(GO) test -race $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
 	CGO_ENABLED=1 $(GO) test -race -run BesideWrites ./internal/storage/wal
 
 .PHONY: lint
-lint: fmt vet staticcheck ## all that can be checked without running
+lint: fmt vet staticcheck staticcheck-bench ## all static checks
 
 .PHONY: fmt
-fmt: ## refuse files that gofmt would change
+fmt: ## fail if gofmt would change a file
 	@unformatted="$$(gofmt -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "run gofmt -w on:" $$unformatted >&2; exit 1; fi
 
-# bench is a module of its own, which ./... leaves out, and builds for Linux only.
+# bench is a separate module, so ./... does not include it. It builds only for Linux.
 .PHONY: vet
 vet: ## go vet
 	$(GO) vet ./...
@@ -86,13 +98,16 @@ vet: ## go vet
 .PHONY: staticcheck
 staticcheck: ## staticcheck, at the version of tools/go.mod
 	$(GO) tool -modfile=tools/go.mod staticcheck ./...
+
+.PHONY: staticcheck-bench
+staticcheck-bench: ## staticcheck of the module bench
 	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux "$$staticcheck" ./...
 
 .PHONY: api
-api: ## refuse changes of the exported API that break programs of a release
+api: ## fail if the exported API is incompatible with a release
 	GO=$(GO) tools/api/check
 
-# vet compiles a package and its tests, so nothing is left that builds on Linux only.
+# vet type-checks each package with its tests, so it finds Linux-only code that lacks a build constraint.
 .PHONY: ports
 ports: ## vet galgo for the other systems of PORTS (darwin/arm64 windows/amd64)
 	@set -e; for port in $(PORTS); do \
@@ -109,7 +124,7 @@ outdated: ## list a newer patch of Go and newer releases of direct dependencies,
 	if [ $$patch != $(TOOLCHAIN) ]; then echo "toolchain $(TOOLCHAIN), newest patch $$patch: run go get toolchain@$$patch"; exit 1; fi; \
 	[ -z "$$newer" ]
 
-# go test fuzzes one target at a time, so each is found and run by itself.
+# go test fuzzes one target at a time, so this lists the targets and runs them in turn.
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME (10s)
 	@set -e; for package in $$($(GO) list ./...); do \
@@ -120,12 +135,12 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 	done
 
 .PHONY: chaos
-chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, while much goes wrong; CHAOSSEED says what
+chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them
 	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$$' -v -timeout 2h
 
-# It needs the history of the repository. Without it `go test ./test` runs the same steps between two levels of this release.
+# This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
 .PHONY: upgrade
-upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, and the raise of the level
+upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, and raising the level
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
@@ -136,8 +151,12 @@ openapi: build ## a client that is generated from the OpenAPI document, and sche
 	test/openapi/run bin/galgo
 
 .PHONY: clients
-clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 names some
+clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 selects some
 	@$(GO) run ./test/clients -clients "$(CLIENTS)"
+
+.PHONY: sample-clients
+sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
+	@$(GO) run ./test/clients -sample '$(KEY)'
 
 .PHONY: console
 console: build ## lint the web console and test it in Chromium; needs Node
@@ -150,4 +169,8 @@ bench: ## all benchmarks of the packages
 # Each mutation needs its own build and up to some hundred seeds. Commit the hints that it records: they speed up later runs.
 .PHONY: mutations
 mutations: ## remove one rule at a time from galgo; the simulator must detect each
-	$(GO) run ./internal/sim/mutate -record
+	$(GO) run ./internal/sim/mutate $(MUTATE)
+
+.PHONY: sample-mutations
+sample-mutations: ## four mutations, chosen by KEY (the commit)
+	$(GO) run ./internal/sim/mutate -sample 4 -key '$(KEY)'

@@ -15,7 +15,7 @@ func TestFirstHour(t *testing.T) {
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
 	p := readPage(t, "docs/first-hour.md")
 	sh := pageShell{dir: "..", network: &networkOrSkip(t, 0).clients, env: []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}}
-	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOFLAGS"} { // the build has no network
+	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOFLAGS", "GOTOOLCHAIN"} { // the build has no network, and reuses what TestMain compiled
 		value, err := exec.Command("go", "env", name).Output()
 		if err != nil {
 			t.Fatal(err)

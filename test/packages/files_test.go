@@ -18,13 +18,17 @@ var machines = map[string]struct {
 	elf  elf.Machine
 }{"amd64": {"x86_64", elf.EM_X86_64}, "arm64": {"aarch64", elf.EM_AARCH64}}
 
+// forArches runs a test for each architecture that make test-packages built.
 func forArches(t *testing.T, test func(t *testing.T, arch string)) {
 	need(t)
-	for arch := range machines {
+	arches := strings.Fields(os.Getenv("TEST_ARCHES"))
+	if len(arches) == 0 {
+		t.Fatal("TEST_ARCHES names no architecture")
+	}
+	for _, arch := range arches {
 		t.Run(arch, func(t *testing.T) {
-			if _, err := os.Stat(built(t, arch, "")); err != nil {
-				unavailable(t, err)
-			}
+			_, err := os.Stat(built(t, arch, ""))
+			check(t, err)
 			test(t, arch)
 		})
 	}
