@@ -37,7 +37,7 @@ func (f filed) poll(offset uint64) (held int64) {
 	p := first(0, 1)
 	p.Strategy = galgo.FromOffset(offset)
 	f.conn.Begin()
-	m, code := f.conn.Poll(f.t.Context(), f.session.Caller(1), p)
+	m, code := f.conn.Consumer().Poll(f.t.Context(), f.session.Caller(1), p)
 	if code != galgo.CodeOK || !slices.Equal(payloads(f.t.(*testing.T), m), []string{largeMessage(offset)}) {
 		f.t.Fatalf("poll of offset %d: other messages, or %v", offset, code)
 	}
@@ -103,11 +103,11 @@ func TestReadingAheadEndsWhenMemoryIsShort(t *testing.T) {
 func TestFewConnectionsAreReadAheadAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFiled(t)
-		for n := range broker.AheadPlaces + 1 {
+		for n := range readAheadMax + 1 {
 			f.conn, _ = f.connect()
 			defer f.conn.Disconnect()
-			if before, after := f.poll(0), f.poll(1); after > before != (n < broker.AheadPlaces) {
-				t.Errorf("connection %d of %d: %d more bytes are held", n+1, broker.AheadPlaces, after-before)
+			if before, after := f.poll(0), f.poll(1); after > before != (n < readAheadMax) {
+				t.Errorf("connection %d of %d: %d more bytes are held", n+1, readAheadMax, after-before)
 			}
 		}
 	})

@@ -4,61 +4,109 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/audit"
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/await"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
+	"galgo/internal/metadata"
 )
 
-// Broker serves the clients of one node, whichever protocol they speak.
+// Broker serves the clients of one node, whichever protocol they speak. It is safe for concurrent use.
 type Broker struct {
-	options  Options
-	clock    clock.Clock
-	backend  *keptOffsets
+	options Options
+	clock   clock.Clock
+	backend backend.Backend
+
+	limits *limits.Registry
+	budget *limits.MemoryPool // is charged for requests, polled messages and long responses
+	slots  *limits.Slots
+	audit  *audit.Log
+	authn  *authn.Service
+	fetch  *fetch.Service
+	groups *groups.Service
+
 	registry *registry
-	budget   *MemoryPool         // bytes of requests, polled messages and long answers
-	aheads   *semaphore.Weighted // connections for which messages are read ahead
-	slots    *slots
 	turns    *turns
-	throttle *throttle
-	wrong    *wrongPasswords
 	detacher *detacher
-	events   *events
-	limits   *Limits
+	warnings warningLog
 	counters Counters
-	snapshot sync.Mutex // held while diagnostics are packed
 	care     care
+	snapshot sync.Mutex // held while diagnostics are packed
+
+	beforeUserDeletion atomic.Pointer[func()]
 }
 
-// New returns a broker that answers from a backend. It panics if the options do not validate: they come from
-// configuration that was checked.
-func New(options Options, backend backend.Backend) *Broker {
-	if err := options.Validate(); err != nil {
+// New returns a broker on top of a backend. It panics if the options are invalid, since the configuration has been
+// validated before.
+func New(o Options, node backend.Backend) *Broker {
+	if err := o.Validate(); err != nil {
 		panic(fmt.Sprintf("broker: new: %v", err))
 	}
-	options = options.withDefaults()
+	o = o.withDefaults()
 	b := &Broker{
-		options:  options,
-		clock:    options.Clock,
-		backend:  &keptOffsets{Backend: backend, clock: options.Clock, writes: map[keptKey][]keptWrite{}},
+		options: o, clock: o.Clock, backend: node,
+		limits:   limits.New(o.Logger, o.Clock),
+		audit:    audit.New(o.Logger, o.Clock),
 		registry: newRegistry(),
-		aheads:   semaphore.NewWeighted(aheadPlaces()),
 		turns:    newTurns(),
-		wrong:    newWrongPasswords(options.Clock),
-		events:   newEvents(options.Logger, options.Clock),
-		limits:   newLimits(options.Logger, options.Clock),
+		detacher: &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
+		warnings: warningLog{log: o.Logger, clock: o.Clock},
 	}
-	b.budget = b.limits.NewMemoryPool("memory_budget", options.ByteBudget)
-	b.slots = newSlots(options.Connections, b.limits)
-	b.throttle = newThrottle(options.LoginsUnslowed, b.clock, b.limits)
+	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
+	b.slots = b.limits.NewSlots(o.Connections)
 	b.limits.Watch(b.sampleLimits)
-	options.Hasher.Observe(hasherObserver{b.limits})
-	b.detacher = &detacher{propose: backend.Metadata, clock: b.clock, log: options.Logger, wake: await.NewSignal()}
+	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnslowed})
+	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Memory: b.budget, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
+	b.groups = groups.New(groups.Config{
+		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout,
+	})
 	return b
 }
+
+// Limits returns the limits of the node.
+func (b *Broker) Limits() *limits.Registry { return b.limits }
+
+// Memory returns the pool that system.memory_budget sets.
+func (b *Broker) Memory() *limits.MemoryPool { return b.budget }
+
+// Usage returns the usage of the connection slots and of the memory budget.
+func (b *Broker) Usage() (connections, memory limits.Usage) { return b.slots.Usage(), b.budget.Usage() }
+
+// Groups returns the consumer groups of the node.
+func (b *Broker) Groups() *groups.Service { return b.groups }
+
+// NewReaders returns the limits of the node's merged readers. Call it once.
+func (b *Broker) NewReaders() *fetch.Readers { return b.fetch.NewReaders() }
+
+// Admit is limits.Slots.Admit. After a refusal it closes the oldest connection that has sent no request within the
+// timeout, which frees a slot for the next client.
+func (b *Broker) Admit(address string, timeout time.Duration, close func()) *limits.Slot {
+	slot := b.slots.Admit(address, close)
+	if slot == nil {
+		b.registry.endSilent(b.clock.Now(), timeout)
+	}
+	return slot
+}
+
+// ActorOf returns the user that has an id now, whether or not it is active.
+func (b *Broker) ActorOf(user uint32) (metadata.Actor, bool) {
+	u, known := b.backend.View().User(galgo.NumericID(user))
+	if !known {
+		return metadata.Actor{}, false
+	}
+	return u.Actor(), true
+}
+
+// BeforeUserDeletion sets the function that is called before a client of this node deletes a user.
+func (b *Broker) BeforeUserDeletion(f func()) { b.beforeUserDeletion.Store(&f) }
 
 // Version is what clients are told of the server.
 func (b *Broker) Version() string { return b.options.Version }

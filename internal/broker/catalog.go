@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -49,9 +51,10 @@ func lookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
 		}
 	}
 	if p.Topic != "" {
-		var err error
-		if e.Topic, err = view.Topic(galgo.NamedID(p.Stream), galgo.NamedID(p.Topic)); err != nil {
-			return e, codeOf(err, galgo.CodeTopicIDNotFound)
+		var code galgo.Code
+		e.Topic, code = fetch.FindTopic(view, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
+		if code != galgo.CodeOK {
+			return e, code
 		}
 	}
 	if p.Group != "" {
@@ -171,13 +174,13 @@ func (q *Query) Size(e Entry) (bytes, messages uint64) {
 	return info.Size, info.MessagesCount
 }
 
-// Figures yields those of each partition of a topic, by id.
-func (q *Query) Figures(e Entry) iter.Seq[partition.Snapshot] {
+// PartitionStats yields those of each partition of a topic, by id.
+func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
 	return each(q.view.Partitions(e.Topic), q.figures)
 }
 
-// Whereabouts tells to which replica a member is connected, and from where if that is this node. It takes the right to see clients.
-func (q *Query) Whereabouts(m *metadata.Member) (replica uint8, address string, ok bool) {
+// LocateMember tells to which replica a member is connected, and from where if that is this node. It takes the right to see clients.
+func (q *Query) LocateMember(m *metadata.Member) (replica uint8, address string, ok bool) {
 	client, ok := q.view.Client(m.Client)
 	if !ok || !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, "", false
@@ -199,7 +202,7 @@ func (q *Query) Activity(in Path) (sum uint64) {
 	l := Listing{Of: LevelTopic, In: in}
 	l.walk(q.view, func(e Entry) bool {
 		if q.sees(e) {
-			sum += q.conn.broker.activity(q.view.Partitions(e.Topic)) + keptActivity(q.view, e.Topic)
+			sum += q.conn.broker.activity(q.view.Partitions(e.Topic)) + groups.Activity(q.view, e.Topic)
 		}
 		return true
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -22,38 +23,45 @@ func ChangeOf(op schema.Operation, fields schema.Body) Change {
 	return Change{op, fields.Append(nil), fields}
 }
 
-// Repeat tells a request that comes again from a new one. Each request of a session has a higher number than the
+// RequestID tells a request that comes again from a new one. Each request of a session has a higher number than the
 // one before; one with a number that was used gets the answer of then. The sum is of the request's bytes, and 0
 // if nobody has it: a number that was used for other bytes gets no answer.
-type Repeat struct {
+type RequestID struct {
 	Number uint64
 	Sum    [16]byte
 
 	// Entry is set by Once: the op that made the guest's entry in the client table. Under another one no repeat is recognised.
 	Entry uint64
 
-	guest bool // the change is that of a guest, see Once
+	sessionless bool // the change is that of a guest, see Once
 }
 
 // Change runs a change for a session, at most once, and waits for it.
-func (c *Conn) Change(ctx context.Context, s *Session, r Repeat, change Change) metadata.Response {
-	if notify := c.broker.events.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
+func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Change) metadata.Response {
+	if notify := c.broker.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
 		(*notify)()
 	}
 	s.token.noteChange(&change)
-	audited := c.auditChange(s, r, &change)
+	view := c.broker.backend.View()
+	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
+		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: repeated(view, s, r),
+	})
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
 		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,
-	}, audited.finish)
+	}, audited.Write)
 	if !ok {
 		reply = metadata.Response{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}
 	}
-	audited.finish(reply)
+	audited.Write(reply)
 	c.reportLimits(&reply)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
-		c.leftGroup(s, &change)
+		if change.Operation == schema.OperationLeaveConsumerGroup {
+			if left, err := schema.DecodeGroupRequest(change.Body); err == nil {
+				s.fences.Forget(c.broker.backend.View(), left, s.Client)
+			}
+		}
 		reply.Body = tellNewTopics(&reply)
 	case metadata.OutcomeEvict:
 		// The session is gone at the node too: there is nothing to detach.

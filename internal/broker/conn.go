@@ -3,12 +3,15 @@ package broker
 import (
 	"context"
 	"io"
-	"log/slog"
 	"net"
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/await"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
 )
@@ -43,24 +46,21 @@ type Conn struct {
 	ID        uint32 // a number from 1, which lists of clients show
 	Transport Transport
 	Address   string // of the peer; empty: it has none
-	Kafka     bool   // it is a request of Kafka's protocol
+	Protocol  string // see Fork
 
-	broker *Broker
-	link   Link
-	source source
-	bound  atomic.Pointer[Session]
-	guest  atomic.Pointer[Session] // see Host
-	spoke  atomic.Bool             // a request has come
-	life   life                    // when the peer gave its last sign
-	quiet  bool                    // silence says nothing of the peer
-	once   bool                    // nobody comes back to its sessions
+	broker      *Broker
+	link        Link
+	bound       atomic.Pointer[Session]
+	sessionless atomic.Pointer[Session] // see BindSessionless
+	spoke       atomic.Bool             // a request has come
+	life        life                    // when the peer gave its last sign
+	quiet       bool                    // silence says nothing of the peer
+	once        bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
-	waiter       *await.Waiter
-	ahead        readAhead
-	responses    *MemoryPool // nil unless a Reader holds the memory of the responses
-	seeks        seekDetector
-	seekExpected bool
+	waiter   *await.Waiter
+	fetcher  fetch.Fetcher
+	consumer groups.Consumer
 }
 
 // NewID gives a connection its number. Connections are numbered as they arrive, before their transport is open.
@@ -79,21 +79,34 @@ func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Lin
 }
 
 func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
-	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link, source: sourceOf(address)}
+	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
 	c.waiter, c.life.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
+	c.fetcher = b.fetch.NewFetcher(c.waiter)
+	c.consumer = b.groups.NewConsumer(c.waiter, &c.fetcher, address)
 	return c
 }
 
-// MayBeQuiet says that the peer does not ping on its own: its open connection is sign of life enough.
-func (c *Conn) MayBeQuiet() { c.quiet = true }
+// Auth returns the authenticator for the request that the connection is serving.
+func (c *Conn) Auth() authn.Authenticator {
+	return c.broker.authn.NewAuthenticator(c.waiter, c.Address, c.mark)
+}
 
-// NeverReturns says that the peer signs in under another client id each time. A session of it whose connection is
+// Fetcher returns the connection's reader of partitions.
+func (c *Conn) Fetcher() *fetch.Fetcher { return &c.fetcher }
+
+// Consumer returns the part of the connection that polls and stores offsets.
+func (c *Conn) Consumer() *groups.Consumer { return &c.consumer }
+
+// DisableIdleTimeout says that the peer does not ping on its own: its open connection is sign of life enough.
+func (c *Conn) DisableIdleTimeout() { c.quiet = true }
+
+// LogOutOnDisconnect says that the peer signs in under another client id each time. A session of it whose connection is
 // lost is logged out: the log would keep it for nobody, in the place of one that somebody comes back to.
-func (c *Conn) NeverReturns() { c.once = true }
+func (c *Conn) LogOutOnDisconnect() { c.once = true }
 
 // Disconnect forgets the connection. A session that it still has is reported to the node as lost.
 func (c *Conn) Disconnect() {
-	c.ahead.drop()
+	c.fetcher.DropReadAhead()
 	if lost := c.broker.registry.remove(c); lost != nil {
 		c.lost(lost)
 	}
@@ -101,7 +114,7 @@ func (c *Conn) Disconnect() {
 
 // lost reports a session that has no connection any more.
 func (c *Conn) lost(s *Session) {
-	c.broker.detacher.add(detachRequest{s.Client, s.Epoch, s.Actor.User, c.endOperation()})
+	c.broker.detacher.add(s.end(c.endOperation()))
 }
 
 // endOperation is what becomes of a session whose connection is lost.
@@ -128,11 +141,11 @@ func (c *Conn) Done() { c.life.served() }
 // Begun is when the request came that is being served.
 func (c *Conn) Begun() time.Time { return c.waiter.Begun() }
 
-// Spoke notes a request that is not served by the broker.
-func (c *Conn) Spoke() { c.spoke.Store(true) }
+// NoteRequest notes a request that is not served by the broker.
+func (c *Conn) NoteRequest() { c.spoke.Store(true) }
 
-// Taken notes that the peer has taken answers.
-func (c *Conn) Taken() { c.life.sign() }
+// NoteProgress notes that the peer has taken answers.
+func (c *Conn) NoteProgress() { c.life.sign() }
 
 // Reader takes what comes from the peer for signs of life.
 func (c *Conn) Reader(r io.Reader) io.Reader { return signs{r, &c.life} }
@@ -145,7 +158,7 @@ func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 		return n, true
 	}
 	c.link.Flush()
-	c.ahead.drop()
+	c.fetcher.DropReadAhead()
 	if c.broker.budget.Acquire(ctx, n) != nil {
 		return 0, false
 	}
@@ -155,29 +168,19 @@ func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 // Release gives bytes of the budget back.
 func (c *Conn) Release(charge int64) { c.broker.budget.Release(charge) }
 
+// NewResponseTransfer returns a transfer in the pool that the responses of the connection are charged to.
+func (c *Conn) NewResponseTransfer(abort func()) *limits.Transfer {
+	return c.fetcher.ResponsePool().NewTransfer(c.Address, abort)
+}
+
+// ClaimSlot records the user of the connection. See limits.Slots.SignIn.
+func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address, who.Actor) }
+
 // EndSession unbinds a session that the client is about to be told is gone, and reports it to the node.
 func (c *Conn) EndSession(s *Session) {
 	if s != nil && c.broker.registry.unbind(c, s) {
 		c.lost(s)
 	}
-}
-
-// Holds reports whether a session still holds. One whose user was deleted, made inactive or given another
-// password does not, nor one whose access token was deleted: it is unbound.
-func (c *Conn) Holds(s *Session) bool {
-	switch view := c.broker.backend.View(); {
-	case !view.Holds(s.Actor, s.Epoch):
-		c.broker.registry.unbind(c, s)
-	case s.token.isRevoked(view):
-		c.EndSession(s) // the log does not know which sessions a token has opened
-	default:
-		return true
-	}
-	return false
-}
-
-func (c *Conn) attrs() []slog.Attr {
-	return []slog.Attr{slog.Uint64("connection", uint64(c.ID)), slog.String("address", c.Address)}
 }
 
 // life records the last sign of life of a peer: that it has sent a byte, or taken an answer. A peer that waits for

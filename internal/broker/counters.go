@@ -9,7 +9,6 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/partition"
 )
 
 // Kind is what a request is about, whatever a protocol calls it.
@@ -87,9 +86,10 @@ func (c *Counters) received(b batch.Batch) {
 	c.bytesIn.Add(uint64(len(b)))
 }
 
-func (c *Counters) served(r *partition.Reply) {
-	c.messagesOut.Add(uint64(r.Count))
-	c.bytesOut.Add(uint64(r.Bytes))
+// Served counts messages that a client has received.
+func (c *Counters) Served(messages, bytes int) {
+	c.messagesOut.Add(uint64(messages))
+	c.bytesOut.Add(uint64(bytes))
 }
 
 // Totals are a copy of the counters.

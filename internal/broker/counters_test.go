@@ -12,9 +12,9 @@ func TestCounters(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)
 	who := r.root()
-	guest := broker.Guest(&who, "")
+	guest := r.conn.Sessionless(&who, "")
 	r.send(guest, galgo.ToPartition(0), 0, "a", "b")
-	m, code := r.conn.Poll(t.Context(), guest.Caller(1), first(0, 1))
+	m, code := r.conn.Consumer().Poll(t.Context(), guest.Caller(1), first(0, 1))
 	if code != galgo.CodeOK {
 		t.Fatal(code)
 	}

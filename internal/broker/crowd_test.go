@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
 )
 
 // Guests with keys do not make the partition forget the numbered sends of clients with a session.
@@ -19,7 +18,7 @@ func TestGuestsDoNotCrowdOutProducers(t *testing.T) {
 	}
 	first := r.send(in.Session, galgo.ToPartition(0), 1, "once")
 	for i := range 1024 {
-		r.send(broker.Guest(&who, fmt.Sprint("order-", i)), galgo.ToPartition(0), 1, "a")
+		r.send(r.conn.Sessionless(&who, fmt.Sprint("order-", i)), galgo.ToPartition(0), 1, "a")
 	}
 	if again := r.send(in.Session, galgo.ToPartition(0), 1, "once"); again.Base != first.Base {
 		t.Errorf("the same send again is stored at %d, was at %d", again.Base, first.Base)

@@ -13,7 +13,7 @@ func (c *Conn) Damage(ctx context.Context, s *Session) (backend.Damage, galgo.Co
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleServerInfo, 0, 0) {
 		return backend.Damage{}, galgo.CodeUnauthorized
 	}
-	damage, ok := Ask(ctx, c, func(done func(backend.Damage)) { c.broker.backend.Damage(done) }, nil)
+	damage, ok := Await(ctx, c, func(done func(backend.Damage)) { c.broker.backend.Damage(done) }, nil)
 	if !ok {
 		return backend.Damage{}, galgo.CodeTransientNotAccepted
 	}

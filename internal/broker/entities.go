@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"galgo"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -119,10 +120,10 @@ func (q *Query) sumOfTopic(t *metadata.Topic) (size, messages uint64) {
 
 // Topic tells of a topic and its partitions.
 func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galgo.Code) {
-	t, err := q.view.Topic(stream, topic)
+	t, code := fetch.FindTopic(q.view, stream, topic)
 	switch {
-	case err != nil:
-		return schema.TopicDetails{}, codeOf(err, galgo.CodeTopicIDNotFound)
+	case code != galgo.CodeOK:
+		return schema.TopicDetails{}, code
 	case !q.allows(metadata.RuleGetTopic, t.Stream, t.ID):
 		return schema.TopicDetails{}, galgo.CodeUnauthorized
 	case !q.reserve(int(t.Partitions)*partitionSize + topicSize):
@@ -162,9 +163,9 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 
 // Group tells of a consumer group and its members.
 func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGroupDetails, galgo.Code) {
-	t, err := q.view.Topic(stream, topic)
-	if err != nil {
-		return schema.ConsumerGroupDetails{}, codeOf(err, galgo.CodeTopicIDNotFound)
+	t, code := fetch.FindTopic(q.view, stream, topic)
+	if code != galgo.CodeOK {
+		return schema.ConsumerGroupDetails{}, code
 	}
 	g, ok := q.view.ConsumerGroup(t, group)
 	switch {
@@ -192,9 +193,9 @@ func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInf
 
 // shownTopic finds a topic that the session may read of.
 func (q *Query) shownTopic(stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
-	t, err := q.view.Topic(stream, topic)
-	if err != nil {
-		return nil, codeOf(err, galgo.CodeTopicIDNotFound)
+	t, code := fetch.FindTopic(q.view, stream, topic)
+	if code != galgo.CodeOK {
+		return nil, code
 	}
 	if !q.allows(metadata.RuleGetTopic, t.Stream, t.ID) {
 		return nil, galgo.CodeUnauthorized

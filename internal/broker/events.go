@@ -4,23 +4,19 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
+	"galgo"
 	"galgo/internal/clock"
+	"galgo/internal/metadata"
 )
 
-// eventsPerSecond bounds the records about what peers do wrong: a hostile one must not fill the disk. What was left
-// out is counted in the next record.
-const eventsPerSecond = 10
+// warningsPerSecond bounds the warnings that clients cause, so that a hostile client cannot fill the disk.
+const warningsPerSecond = 10
 
-// events writes what happens to clients to the log. It never writes what a client sent in a body: names typed in the
-// wrong field may be passwords.
-type events struct {
+// warningLog is a rate-limited log. Each record counts the records that were suppressed before it.
+type warningLog struct {
 	log   *slog.Logger
 	clock clock.Clock
-	audit *auditLog
-
-	beforeUserDeletion atomic.Pointer[func()]
 
 	mu         sync.Mutex
 	second     int64
@@ -28,66 +24,50 @@ type events struct {
 	suppressed int
 }
 
-func newEvents(log *slog.Logger, c clock.Clock) *events {
-	return &events{log: log, clock: c, audit: newAuditLog(log, c)}
-}
-
-// allowed reports whether another record about a peer's fault may be written, and how many were left out before it.
-func (e *events) allowed() (ok bool, suppressed int) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if now := e.clock.Now().Unix(); now != e.second {
-		e.second, e.written = now, 0
+func (w *warningLog) admit() (ok bool, suppressed int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := w.clock.Now().Unix(); now != w.second {
+		w.second, w.written = now, 0
 	}
-	if e.written >= eventsPerSecond {
-		e.suppressed++
+	if w.written >= warningsPerSecond {
+		w.suppressed++
 		return false, 0
 	}
-	e.written++
-	suppressed, e.suppressed = e.suppressed, 0
+	w.written++
+	suppressed, w.suppressed = w.suppressed, 0
 	return true, suppressed
 }
 
-// Fault writes a record about what a peer did wrong, unless there were too many in this second.
-func (b *Broker) Fault(message string, attrs ...slog.Attr) { b.events.fault(message, attrs...) }
-
-// Fault writes a record about what the peer did wrong, unless there were too many in this second.
-func (c *Conn) Fault(message string, attrs ...slog.Attr) {
-	c.broker.events.fault(message, append(c.attrs(), attrs...)...)
-}
-
-// Ended writes that the connection has ended, and why.
-func (c *Conn) Ended(err error) {
-	c.broker.events.log.LogAttrs(context.Background(), slog.LevelDebug, "connection ended", append(c.attrs(), slog.String("reason", err.Error()))...)
-}
-
-func (e *events) fault(message string, attrs ...slog.Attr) {
-	ok, suppressed := e.allowed()
+// Warn logs a problem that a client has caused or met, at a limited rate. Never pass the body of a request: a name that
+// was typed into the wrong field may be a password.
+func (b *Broker) Warn(message string, attrs ...slog.Attr) {
+	ok, suppressed := b.warnings.admit()
 	if !ok {
 		return
 	}
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int("suppressed", suppressed))
 	}
-	e.log.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
+	b.warnings.log.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
 }
 
-func (e *events) login(c *Conn, s *Session, software, version string) {
-	c.seeks.commandLine.Store(software == commandLineSoftware)
-	e.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed in", append(c.attrs(),
-		slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()),
-		slog.Uint64("session", s.Epoch), slog.String("sdk", software), slog.String("sdk_version", version))...)
+// Warn is Broker.Warn with the id and the address of the connection.
+func (c *Conn) Warn(message string, attrs ...slog.Attr) { c.broker.Warn(message, c.attrs(attrs)...) }
+
+// Ended logs why the connection has ended.
+func (c *Conn) Ended(err error) { c.debug("connection ended", slog.String("reason", err.Error())) }
+
+func (c *Conn) debug(message string, attrs ...slog.Attr) {
+	c.broker.options.Logger.LogAttrs(context.Background(), slog.LevelDebug, message, c.attrs(attrs)...)
 }
 
-func (e *events) logout(c *Conn, s *Session) {
-	e.log.LogAttrs(context.Background(), slog.LevelDebug, "client signed out", append(c.attrs(),
-		slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))...)
+func (c *Conn) attrs(more []slog.Attr) []slog.Attr {
+	return append([]slog.Attr{slog.Uint64("connection", uint64(c.ID)), slog.String("address", c.Address)}, more...)
 }
 
-func (e *events) badHash(user uint32, err error) {
-	e.fault("stored password hash cannot be checked, set a new password", slog.Uint64("user", uint64(user)), slog.String("error", err.Error()))
-}
-
-func (e *events) readFailed(group uint64, err error) {
-	e.fault("poll could not be read", slog.Uint64("group", group), slog.String("error", err.Error()))
+// Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change, Seek
+// and offset writes are recorded without it. Any goroutine may call it.
+func (c *Conn) Audit(who metadata.Actor, action string, code galgo.Code, about ...slog.Attr) {
+	c.broker.audit.Begin(c.broker.backend.View(), who, c.Address, action, about...).Write(code)
 }

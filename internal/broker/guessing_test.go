@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 )
 
 type loginTry struct{ address, name, password string }
 
-func (r *rig) tryLogin(ctx context.Context, l loginTry) broker.Refusal {
-	c := r.broker.Visit(broker.TransportTCP, l.address+":1")
-	_, no := c.Authenticate(ctx, broker.Credentials{Password: &broker.NameAndPassword{Name: l.name, Password: l.password}})
+func (r *rig) tryLogin(ctx context.Context, l loginTry) authn.Refusal {
+	c := r.broker.NewRequestConn(broker.TransportTCP, l.address+":1")
+	_, no := c.Auth().Authenticate(ctx, authn.Credentials{Password: &authn.Password{Name: l.name, Password: l.password}})
 	return no
 }
 

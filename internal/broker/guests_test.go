@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -17,7 +18,7 @@ func TestOnceWithSecrets(t *testing.T) {
 	who := r.root()
 	create := func(key string, sum byte, name string) metadata.Response {
 		c, _ := r.connect()
-		return c.Once(t.Context(), &who, key, [16]byte{sum}, func(s *broker.Session, r broker.Repeat) metadata.Response {
+		return c.ChangeOnce(t.Context(), &who, key, [16]byte{sum}, func(s *broker.Session, r broker.RequestID) metadata.Response {
 			return c.CreateUser(t.Context(), s, r, broker.NewUser{Name: name, Password: "secret", Active: true})
 		})
 	}
@@ -31,7 +32,7 @@ func TestOnceWithSecrets(t *testing.T) {
 		t.Errorf("another user under the same key: %+v", other)
 	}
 	c, _ := r.connect()
-	if other := c.Once(t.Context(), &who, "k", [16]byte{3}, createStream(c, t, "a")); other.Outcome != metadata.OutcomeDrop {
+	if other := c.ChangeOnce(t.Context(), &who, "k", [16]byte{3}, createStream(c, t, "a")); other.Outcome != metadata.OutcomeDrop {
 		t.Errorf("another change under the same key: %+v", other)
 	}
 	if n := r.node.View().Counts(); n.Users != 2 || n.Streams != 0 {
@@ -56,7 +57,7 @@ func TestOnceThatIsGivenUp(t *testing.T) {
 		}
 	})
 	c, _ := r.connect()
-	if a := c.Once(ctx, &who, "", [16]byte{}, createStream(c, t, "a")); a.Code != galgo.CodeTransientNotCommitted {
+	if a := c.ChangeOnce(ctx, &who, "", [16]byte{}, createStream(c, t, "a")); a.Code != galgo.CodeTransientNotCommitted {
 		t.Fatalf("%+v", a)
 	}
 	late := <-held
@@ -74,12 +75,12 @@ func TestNobodySignsInAsAGuest(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "eve", "secret", true, nil)
 	who := r.root()
-	eve, no := r.conn.Authenticate(t.Context(), broker.Credentials{Password: &broker.NameAndPassword{Name: "eve", Password: "secret"}})
+	eve, no := r.conn.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "eve", Password: "secret"}})
 	if no.Refused() {
 		t.Fatal(no)
 	}
 	for _, key := range []string{"order-1", ""} {
-		if _, no := r.conn.SignIn(t.Context(), broker.Guest(&who, key).Client, &eve, "", ""); no.End != schema.EndOtherUser {
+		if _, no := r.conn.SignIn(t.Context(), r.conn.Sessionless(&who, key).Client, &eve, "", ""); no.End != schema.EndOtherUser {
 			t.Errorf("key %q: %+v, want a refusal", key, no)
 		}
 	}

@@ -31,7 +31,7 @@ func TestInsist(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, _ := newRig(t).connect()
 				start, runs := time.Now(), 0
-				got := c.Insist(t.Context(), func() galgo.Code {
+				got := c.Retry(t.Context(), func() galgo.Code {
 					runs++
 					return tc.codes[min(runs, len(tc.codes))-1]
 				})
@@ -52,7 +52,7 @@ func TestInsistEndsWithTheContext(t *testing.T) {
 	c, _ := newRig(t).connect()
 	ctx, cancel := context.WithCancel(t.Context())
 	runs := 0
-	got := c.Insist(ctx, func() galgo.Code { runs++; cancel(); return galgo.CodeTransientNotAccepted })
+	got := c.Retry(ctx, func() galgo.Code { runs++; cancel(); return galgo.CodeTransientNotAccepted })
 	if got != galgo.CodeTransientNotAccepted || runs != 1 {
 		t.Errorf("%v after %d runs, want one", got, runs)
 	}
@@ -64,7 +64,7 @@ func TestAsk(t *testing.T) {
 		r := newRig(t)
 		r.makeTopic(1)
 		who := r.root()
-		guest := broker.Guest(&who, "")
+		guest := r.conn.Sessionless(&who, "")
 		to, _ := r.conn.Destination(guest, stream, topic, galgo.ToPartition(0))
 		place, _ := to.Choose(galgo.ToPartition(0))
 		var answer func(partition.SendReply)
@@ -72,7 +72,7 @@ func TestAsk(t *testing.T) {
 		r.node.OnSend = func(_ partition.SendRequest, done func(partition.SendReply)) bool { answer = done; return true } // and nothing comes
 		c, _ := r.connect()
 		start := time.Now()
-		_, ok := broker.Ask(t.Context(), c, func(done func(partition.SendReply)) {
+		_, ok := broker.Await(t.Context(), c, func(done func(partition.SendReply)) {
 			c.Send(guest, place, broker.Batch{Records: recordsOf(t, "a")}, done)
 		}, func(late partition.SendReply) { heard = late.Base })
 		if took := time.Since(start); ok || took != broker.DefaultReplyTimeout {

@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/auth"
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -20,15 +20,15 @@ func TestCausesOfRefusals(t *testing.T) {
 	r.node.AddUser(t, "bob", "secret", true, nil) // the time is that of the last operation
 	token, unknown := "token", "other"
 	for name, tc := range map[string]struct {
-		by   broker.Credentials
-		want broker.Refusal
+		by   authn.Credentials
+		want authn.Refusal
 	}{
-		"inactive":                {broker.Credentials{Password: &broker.NameAndPassword{Name: "ann", Password: "secret"}}, broker.Refusal{End: schema.EndInvalidCredentials, Cause: galgo.CodeUserInactive}},
-		"inactive, does not know": {broker.Credentials{Password: &broker.NameAndPassword{Name: "ann", Password: "guess"}}, broker.Refusal{End: schema.EndInvalidCredentials}},
-		"expired":                 {broker.Credentials{Token: &token}, broker.Refusal{End: schema.EndInvalidToken, Cause: galgo.CodePersonalAccessTokenExpired}},
-		"no token":                {broker.Credentials{Token: &unknown}, broker.Refusal{End: schema.EndInvalidToken}},
+		"inactive":                {authn.Credentials{Password: &authn.Password{Name: "ann", Password: "secret"}}, authn.Refusal{End: schema.EndInvalidCredentials, Cause: galgo.CodeUserInactive}},
+		"inactive, does not know": {authn.Credentials{Password: &authn.Password{Name: "ann", Password: "guess"}}, authn.Refusal{End: schema.EndInvalidCredentials}},
+		"expired":                 {authn.Credentials{Token: &token}, authn.Refusal{End: schema.EndInvalidToken, Cause: galgo.CodePersonalAccessTokenExpired}},
+		"no token":                {authn.Credentials{Token: &unknown}, authn.Refusal{End: schema.EndInvalidToken}},
 	} {
-		if _, got := r.conn.Authenticate(t.Context(), tc.by); got != tc.want {
+		if _, got := r.conn.Auth().Authenticate(t.Context(), tc.by); got != tc.want {
 			t.Errorf("%s: %+v, want %+v", name, got, tc.want)
 		}
 	}
@@ -40,7 +40,7 @@ func TestSessionsThatNobodyComesBackTo(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		c, _ := r.connect()
 		if !returns {
-			c.NeverReturns()
+			c.LogOutOnDisconnect()
 		}
 		client := galgo.ClientID{7}
 		r.signedIn(c, client)

@@ -4,20 +4,28 @@ import (
 	"log/slog"
 
 	"galgo"
+	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
+// sampleLimits returns the usage of the limits on connections, the metadata and the partitions.
+func (b *Broker) sampleLimits() []limits.Limit {
+	slots := b.slots.Usage()
+	all := append(b.metadataLimits(), b.partitionLimits()...)
+	return append(all, limits.Limit{Name: limits.Connections, Used: uint64(slots.Used), Max: uint64(slots.Limit)})
+}
+
 // metadataLimits returns the usage of the limits of the metadata.
-func (b *Broker) metadataLimits() (limits []Limit) {
+func (b *Broker) metadataLimits() (all []limits.Limit) {
 	view := b.backend.View()
 	for _, l := range view.Limits() {
-		limits = append(limits, Limit{Name: l.Name, Used: l.Used, Max: l.Max})
+		all = append(all, limits.Limit{Name: l.Name, Used: l.Used, Max: l.Max})
 	}
 	if most := b.options.PartitionsMax; most > 0 {
-		limits = append(limits, Limit{Name: metadata.LimitPartitions, Used: uint64(view.Counts().Partitions), Max: uint64(most)})
+		all = append(all, limits.Limit{Name: metadata.LimitPartitions, Used: uint64(view.Counts().Partitions), Max: uint64(most)})
 	}
-	return limits
+	return all
 }
 
 // reportLimits counts and logs the changes in an answer that a limit has refused.

@@ -14,8 +14,8 @@ const deleteTopic = schema.OperationDeleteTopic
 
 var topicBody = schema.TopicRequest{Stream: stream, Topic: topic}
 
-func createStream(c *broker.Conn, t *testing.T, name string) func(*broker.Session, broker.Repeat) metadata.Response {
-	return func(s *broker.Session, r broker.Repeat) metadata.Response {
+func createStream(c *broker.Conn, t *testing.T, name string) func(*broker.Session, broker.RequestID) metadata.Response {
+	return func(s *broker.Session, r broker.RequestID) metadata.Response {
 		return c.Change(t.Context(), s, r, broker.ChangeOf(schema.OperationCreateStream, schema.CreateStreamRequest{Name: name}))
 	}
 }
@@ -38,7 +38,7 @@ func TestOnce(t *testing.T) {
 	who := r.root()
 	once := func(key string, sum byte, name string) metadata.Response {
 		c, _ := r.connect()
-		return c.Once(t.Context(), &who, key, [16]byte{sum}, createStream(c, t, name))
+		return c.ChangeOnce(t.Context(), &who, key, [16]byte{sum}, createStream(c, t, name))
 	}
 	firstAnswer := once("k", 1, "a")
 	if code := codeOf(t, firstAnswer); code != galgo.CodeOK {
@@ -72,7 +72,7 @@ func TestOnceAtTheSameTime(t *testing.T) {
 	for range 20 {
 		all.Go(func() {
 			c, _ := r.connect()
-			a := c.Once(t.Context(), &who, "k", [16]byte{1}, createStream(c, t, "a"))
+			a := c.ChangeOnce(t.Context(), &who, "k", [16]byte{1}, createStream(c, t, "a"))
 			if code := codeOf(t, a); code != galgo.CodeOK && code != galgo.CodeTransientNotAccepted {
 				t.Errorf("%+v", a)
 			}
@@ -90,11 +90,11 @@ func TestGuestSendsOnce(t *testing.T) {
 	r.makeTopic(1)
 	who := r.root()
 	for range 2 {
-		if got := r.send(broker.Guest(&who, "k"), galgo.ToPartition(0), 1, "a"); got.Code != galgo.CodeOK || got.Base != 0 {
+		if got := r.send(r.conn.Sessionless(&who, "k"), galgo.ToPartition(0), 1, "a"); got.Code != galgo.CodeOK || got.Base != 0 {
 			t.Errorf("stored at %+v, want offset 0", got)
 		}
 	}
-	if got := r.send(broker.Guest(&who, "other"), galgo.ToPartition(0), 1, "a"); got.Base != 1 {
+	if got := r.send(r.conn.Sessionless(&who, "other"), galgo.ToPartition(0), 1, "a"); got.Base != 1 {
 		t.Errorf("another key: %+v, want offset 1", got)
 	}
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -10,7 +9,7 @@ import (
 	"log/slog"
 	"time"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/authn"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
@@ -24,20 +23,10 @@ const (
 	DefaultStopGrace    = 2 * time.Second
 )
 
-// Passwords hashes and checks passwords in bounded number: *auth.Hasher. A wrong password costs the same in each function. They fail
-// only if there is no room or the context ends, but for auth.ErrFormat.
-type Passwords interface {
-	Hash(ctx context.Context, password []byte) (string, error)
-	Verify(ctx context.Context, hash string, password []byte) (bool, error)
-	VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error)
-	VerifyNothing(ctx context.Context, password []byte) error
-	Observe(auth.Observer)
-}
-
 // Options bound and describe a broker. Hasher is required, all else has a default.
 type Options struct {
 	// Hasher hashes and checks passwords.
-	Hasher Passwords
+	Hasher authn.Passwords
 	// Logger gets the events of clients; nil: slog.Default.
 	Logger *slog.Logger
 	// Diagnostics answers requests for a snapshot; nil: they are refused.
@@ -60,6 +49,9 @@ type Options struct {
 	ByteBudget int64
 	// AnswerMax is about how long an answer can be in bytes: no more is taken of the budget for one. 0: 64 MiB.
 	AnswerMax int64
+
+	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
+	ReadAheadMax int
 
 	// LoginsUnslowed lets sources whose passwords keep being refused go on at full speed.
 	LoginsUnslowed bool

@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,12 +8,11 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
-	"galgo/internal/metadata"
-	"galgo/internal/partition"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 )
 
-func payloads(t *testing.T, m *broker.Messages) (texts []string) {
+func payloads(t *testing.T, m *fetch.Messages) (texts []string) {
 	t.Helper()
 	for rest := slices.Concat(m.Chunks...); len(rest) > 0; {
 		record, tail, err := batch.Split(rest)
@@ -29,33 +27,15 @@ func payloads(t *testing.T, m *broker.Messages) (texts []string) {
 	return texts
 }
 
-// What is damaged must not look like the end of the data.
-func TestUnreadablePoll(t *testing.T) {
-	r := newRig(t)
-	for name, tc := range map[string]struct {
-		err  error
-		want galgo.Code
-	}{
-		"damage":   {&partition.CorruptionError{Kind: partition.ErrCorrupt}, galgo.CodeCannotReadMessage},
-		"stale":    {partition.ErrStale, galgo.CodeOK},
-		"io error": {errors.New("input/output error"), galgo.CodeOK},
-	} {
-		m, code := r.conn.Unreadable(&metadata.Partition{ID: 4}, tc.err)
-		if code != tc.want || code == galgo.CodeOK && (m.Count != 0 || m.Partition != 4) {
-			t.Errorf("%s: %d messages, %v, want %v", name, m.Count, code, tc.want)
-		}
-	}
-}
-
 // A node that lags behind does not say that something does not exist: its client may just have made it.
 func TestPollOfWhatIsNotKnownYet(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)
 	who := r.root()
-	guest := broker.Guest(&who, "")
+	guest := r.conn.Sessionless(&who, "")
 	for stale, want := range map[bool]galgo.Code{false: galgo.CodePartitionNotFound, true: galgo.CodeTransientNotAccepted} {
 		r.node.Stale.Store(stale)
-		if _, code := r.conn.Poll(t.Context(), guest.Caller(1), first(1, 1)); code != want {
+		if _, code := r.conn.Consumer().Poll(t.Context(), guest.Caller(1), first(1, 1)); code != want {
 			t.Errorf("lags behind: %t: %v, want %v", stale, code, want)
 		}
 	}
@@ -67,20 +47,20 @@ func TestPollThatWaits(t *testing.T) {
 		r := newRig(t)
 		r.makeTopic(1)
 		who := r.root()
-		guest := broker.Guest(&who, "")
+		guest := r.conn.Sessionless(&who, "")
 		type answer struct {
 			texts []string
 			code  galgo.Code
 			took  time.Duration
 		}
-		poll := func(wait broker.Wait) chan answer {
+		poll := func(wait groups.Wait) chan answer {
 			c, _ := r.connect()
 			done := make(chan answer, 1)
 			go func() {
 				start := time.Now()
 				p := first(0, 100)
 				p.Wait = wait
-				m, code := c.Poll(t.Context(), guest.Caller(1), p)
+				m, code := c.Consumer().Poll(t.Context(), guest.Caller(1), p)
 				a := answer{code: code, took: time.Since(start)}
 				if code == galgo.CodeOK {
 					a.texts = payloads(t, m)
@@ -90,13 +70,13 @@ func TestPollThatWaits(t *testing.T) {
 			}()
 			return done
 		}
-		if a := <-poll(broker.Wait{}); a.took != 0 || len(a.texts) != 0 {
+		if a := <-poll(groups.Wait{}); a.took != 0 || len(a.texts) != 0 {
 			t.Errorf("a poll that does not wait: %+v", a)
 		}
-		if a := <-poll(broker.Wait{For: time.Minute}); a.took != time.Minute || len(a.texts) != 0 || a.code != galgo.CodeOK {
+		if a := <-poll(groups.Wait{For: time.Minute}); a.took != time.Minute || len(a.texts) != 0 || a.code != galgo.CodeOK {
 			t.Errorf("nothing arrives within a minute: %+v", a)
 		}
-		any, much := poll(broker.Wait{For: time.Hour}), poll(broker.Wait{For: time.Hour, Bytes: 3 * batch.HeaderSize})
+		any, much := poll(groups.Wait{For: time.Hour}), poll(groups.Wait{For: time.Hour, Bytes: 3 * batch.HeaderSize})
 		synctest.Wait()
 		if n := r.node.Watching(); n != 2 {
 			t.Fatalf("%d polls wait, want 2", n)
@@ -123,11 +103,11 @@ func TestPollThatWaits(t *testing.T) {
 			t.Errorf("%d polls are still waited for", n)
 		}
 		// What is there is served when the time is over, be it enough or not.
-		if a := <-poll(broker.Wait{For: time.Second, Bytes: 1 << 19}); a.took != time.Second || len(a.texts) != 3 {
+		if a := <-poll(groups.Wait{For: time.Second, Bytes: 1 << 19}); a.took != time.Second || len(a.texts) != 3 {
 			t.Errorf("less than enough: %+v", a)
 		}
 		r.node.AsRoot(t, deleteTopic, topicBody)
-		if a := <-poll(broker.Wait{For: time.Second}); a.code != galgo.CodeTopicNameNotFound && a.code != galgo.CodeTopicIDNotFound {
+		if a := <-poll(groups.Wait{For: time.Second}); a.code != galgo.CodeTopicNameNotFound && a.code != galgo.CodeTopicIDNotFound {
 			t.Errorf("a topic that is gone: %+v", a)
 		}
 	})

@@ -32,7 +32,7 @@ func TestQueryOfTwoLists(t *testing.T) {
 		r.node.AddUser(t, fmt.Sprint("user", i), "secret", true, nil)
 	}
 	who := r.root()
-	q := r.conn.QueryNode(t.Context(), broker.Guest(&who, ""))
+	q := r.conn.QueryNode(t.Context(), r.conn.Sessionless(&who, ""))
 	for range 2 {
 		if _, code := q.Users(); code != galgo.CodeOK {
 			t.Fatal(code)

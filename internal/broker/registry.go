@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/groups"
 )
 
 // registry knows the open connections, and the one that the session of each client id is bound to. A client
@@ -144,15 +145,15 @@ func (r *registry) endSilent(now time.Time, open time.Duration) {
 	}
 }
 
-// tenuresOf returns the tenures of a session whose own connection is at this node. For a session at another
+// fencesOf returns the tenures of a session whose own connection is at this node. For a session at another
 // node it returns new ones, since only that node knows what the session has claimed.
-func (r *registry) tenuresOf(client galgo.ClientID, session uint64) *Tenures {
+func (r *registry) fencesOf(client galgo.ClientID, session uint64) *groups.Fences {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c := r.owners[client]; c != nil {
 		if b := c.bound.Load(); b.Epoch == session {
-			return b.tenures
+			return b.fences
 		}
 	}
-	return new(Tenures)
+	return new(groups.Fences)
 }

@@ -3,21 +3,19 @@ package broker
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
 
 	"galgo"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
 
-// Names of the limits on the offsets that a partition stores, and on the producers that a shard remembers.
-const (
-	LimitStoredOffsets   = "stored_offsets"
-	LimitRecentProducers = "recent_producers"
-)
+// LimitRecentProducers names the limit on the producers that a shard remembers.
+const LimitRecentProducers = "recent_producers"
 
 const (
 	// holdersMax bounds the holders that are named for a topic, and offsetsListedMax the offsets.
@@ -44,8 +42,8 @@ type Holds struct {
 	Holders []Holder `json:"held_by,omitempty"` // those that hold most, in that order
 }
 
-// KafkaConfig is a config that a Kafka client has set for a topic.
-type KafkaConfig struct {
+// TopicConfig is a config that a Kafka client has set for a topic.
+type TopicConfig struct {
 	Name      string `json:"name"`
 	Value     string `json:"value"`
 	HasEffect bool   `json:"has_effect"`
@@ -54,7 +52,7 @@ type KafkaConfig struct {
 // TopicRetention explains what a topic keeps.
 type TopicRetention struct {
 	Holds
-	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
+	Configs []TopicConfig `json:"kafka_configs,omitempty"`
 	// WithoutEffect has the options that are set to something that the server does not do.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
 }
@@ -80,7 +78,7 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t)}
 	configs := t.Options.Configs
 	for name, value := range configs.All {
-		r.KafkaConfigs = append(r.KafkaConfigs, KafkaConfig{name, value, configs.HasEffect(name)})
+		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name)})
 	}
 	if t.Options.Compression != galgo.CompressionNone {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompressionAlgorithm)
@@ -132,7 +130,7 @@ type HeldTopic struct {
 
 // HeldTopics lists such topics, those with the most bytes first. It checks no right.
 func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
-	q, l := b.Visit(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
+	q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
 	l.walk(q.view, func(e Entry) bool {
 		if h := q.Holds(e.Topic); h.Bytes > 0 {
 			all = append(all, HeldTopic{e, h})
@@ -179,7 +177,7 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 		consumers []partition.Consumer
 		ok        bool
 	}
-	r, _ := Ask(q.ctx, q.conn, func(done func(response)) {
+	r, _ := Await(q.ctx, q.conn, func(done func(response)) {
 		q.conn.broker.backend.Consumers(p.Group, func(all []partition.Consumer, ok bool) { done(response{all, ok}) })
 	}, nil)
 	return r.consumers, r.ok
@@ -198,22 +196,12 @@ func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool
 }
 
 // partitionLimits reports the partition with the most offsets, and the shard with the most retired producers.
-func (b *Broker) partitionLimits() []Limit {
-	offsets := Limit{Name: LimitStoredOffsets, Max: partition.ConsumersMax}
-	producers := Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
+func (b *Broker) partitionLimits() []limits.Limit {
+	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
+	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
 	for p := range b.backend.View().AllPartitions() {
 		f, _ := b.backend.Stats(p.Group)
 		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.ShardSurplus)
 	}
-	return []Limit{offsets, producers}
-}
-
-// noteStore reports a store that the table of a partition had no room for.
-func (b *Broker) noteStore(group uint64, code galgo.Code) {
-	if code != galgo.CodeTooManyConsumerOffsets {
-		return
-	}
-	if p, ok := b.backend.View().PartitionOf(group); ok {
-		b.limits.Refused(LimitStoredOffsets, slog.Any("stream", p.Stream), slog.Any("topic", p.Topic), slog.Any("partition", p.ID))
-	}
+	return []limits.Limit{offsets, producers}
 }

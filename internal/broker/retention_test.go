@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -27,13 +27,13 @@ func TestAutoCommitNamesWhatWasRead(t *testing.T) {
 		return true
 	}
 	poll.Commit = true
-	m, _ := c.Poll(t.Context(), s.Caller(2), poll)
+	m, _ := c.Consumer().Poll(t.Context(), s.Caller(2), poll)
 	m.Release()
 	if !stored.HasGeneration || stored.Generation != 1 {
 		t.Errorf("the store is %+v, want generation 1", stored)
 	}
-	if limits := r.broker.Limits().Read(); !slices.Contains(limits, broker.Limit{Name: broker.LimitStoredOffsets, Max: partition.ConsumersMax, Refusals: 1}) {
-		t.Errorf("limits %+v, want the refusal of the offset", limits)
+	if all := r.broker.Limits().Read(); !slices.Contains(all, limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax, Refusals: 1}) {
+		t.Errorf("limits %+v, want the refusal of the offset", all)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestAbandonedGroupIsNotMeasured(t *testing.T) {
 	r.node.Advance(uint64(time.Now().UnixMicro()) - r.node.Now())
 	commit("used")
 	var measured []string
-	for e := range r.broker.NewLagMeter().All(t.Context()) {
+	for e := range r.broker.Lags(t.Context(), new(groups.LagMeter)) {
 		measured = append(measured, e.Group.Name)
 	}
 	if groups := r.node.View().Counts().ConsumerGroups; groups != 3 || !slices.Equal(measured, []string{"g", "used"}) {

@@ -10,7 +10,9 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/brokertest"
+	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -41,6 +43,8 @@ func (l *link) SessionEnded(why schema.SessionEnd) {
 	l.ended = append(l.ended, why)
 }
 
+const readAheadMax = 2
+
 func newRig(t testing.TB) *rig {
 	t.Helper()
 	hasher, err := auth.NewHasher(auth.HasherOptions{Params: brokertest.CheapParams})
@@ -48,7 +52,7 @@ func newRig(t testing.TB) *rig {
 		t.Fatal(err)
 	}
 	r := &rig{t: t, node: brokertest.NewNode(t)}
-	r.options = broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler), StopGrace: 100 * time.Millisecond}
+	r.options = broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler), ReadAheadMax: readAheadMax, StopGrace: 100 * time.Millisecond}
 	r.broker = broker.New(r.options, r.node)
 	t.Cleanup(r.broker.Serve())
 	r.conn, r.link = r.connect()
@@ -63,9 +67,9 @@ func (r *rig) connect() (*broker.Conn, *link) {
 }
 
 // root proves that it is the root user.
-func (r *rig) root() broker.Identity {
+func (r *rig) root() authn.Identity {
 	r.t.Helper()
-	who, no := r.conn.Authenticate(r.t.Context(), broker.Credentials{Password: &broker.NameAndPassword{Name: "iggy", Password: "iggy"}})
+	who, no := r.conn.Auth().Authenticate(r.t.Context(), authn.Credentials{Password: &authn.Password{Name: "iggy", Password: "iggy"}})
 	if no.Refused() {
 		r.t.Fatalf("root is refused: %+v", no)
 	}
@@ -103,8 +107,8 @@ func (r *rig) send(s *broker.Session, p galgo.Partitioning, number uint64, paylo
 	if code != galgo.CodeOK {
 		r.t.Fatal(code)
 	}
-	b := broker.Batch{Records: recordsOf(r.t, payloads...), Number: number, Once: number > 0}
-	reply, _ := broker.Ask(r.t.Context(), r.conn, func(done func(partition.SendReply)) { r.conn.Send(s, place, b, done) }, nil)
+	b := broker.Batch{Records: recordsOf(r.t, payloads...), Number: number, Idempotent: number > 0}
+	reply, _ := broker.Await(r.t.Context(), r.conn, func(done func(partition.SendReply)) { r.conn.Send(s, place, b, done) }, nil)
 	return reply
 }
 
@@ -122,8 +126,8 @@ func recordsOf(t testing.TB, payloads ...string) batch.Batch {
 }
 
 // first is a poll from the first message of a partition on.
-func first(id, count uint32) *broker.Poll {
-	return &broker.Poll{
+func first(id, count uint32) *groups.Poll {
+	return &groups.Poll{
 		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: stream, Topic: topic,
 		Partition: codec.Partition(id), Strategy: galgo.FromFirst(), Count: count, Bytes: 1 << 20,
 	}

@@ -3,7 +3,6 @@ package broker
 import (
 	"bytes"
 	"context"
-	"errors"
 
 	"galgo"
 	"galgo/internal/auth"
@@ -29,7 +28,7 @@ type NewUser struct {
 }
 
 // CreateUser makes a user. The answer to a success has schema.UserDetails.
-func (c *Conn) CreateUser(ctx context.Context, s *Session, r Repeat, u NewUser) metadata.Response {
+func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
 	user := metadata.NewUser{Username: u.Name, Active: u.Active}
 	view := c.broker.backend.View()
@@ -49,10 +48,10 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r Repeat, u NewUser) 
 
 // sealed runs a change that had a secret. about is the user or the token that it is about. A guest's request needs a
 // sum, since its number is that of any other request with the same key.
-func (c *Conn) sealed(ctx context.Context, s *Session, r Repeat, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
-	public := Repeat{Number: r.Number}
-	if r.guest {
-		public.Sum = sumAbout(op, about)
+func (c *Conn) sealed(ctx context.Context, s *Session, r RequestID, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
+	public := RequestID{Number: r.Number}
+	if r.sessionless {
+		public.Sum = publicSum(op, about)
 	}
 	return c.Change(ctx, s, public, ChangeOf(op, fields))
 }
@@ -60,14 +59,14 @@ func (c *Conn) sealed(ctx context.Context, s *Session, r Repeat, op schema.Opera
 // repeated reports whether the request is a repetition, which the client table answers without looking at the
 // body. Preparing it again would cost hashes, and after a change of the password the current password in it would
 // count as a wrong guess.
-func repeated(view *metadata.View, s *Session, r Repeat) bool {
+func repeated(view *metadata.View, s *Session, r RequestID) bool {
 	v := view.CheckRequest(s.Client, s.Epoch, r.Number, [16]byte{}).Kind
 	return v == metadata.VerdictDuplicate || v == metadata.VerdictAlreadyApplied
 }
 
 // SetPermissions replaces what a user may do; nil takes every right away. Only the permissions of those who may
 // change them go on to the node.
-func (c *Conn) SetPermissions(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
+func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
 	view := c.broker.backend.View()
 	change := metadata.NewPermissions{User: user}
 	switch _, known := view.User(user); {
@@ -83,7 +82,7 @@ func (c *Conn) SetPermissions(ctx context.Context, s *Session, r Repeat, user ga
 
 // ChangePassword replaces a password. It compares the current one, which replicas cannot do. A refusal goes into
 // the log with the change, so that it is answered and remembered like any other.
-func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user galgo.Identifier, current, next string) metadata.Response {
+func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, current, next string) metadata.Response {
 	const op = schema.OperationChangePassword
 	view := c.broker.backend.View()
 	password := metadata.NewPassword{User: user}
@@ -97,7 +96,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user ga
 		password.Refusal = galgo.CodeInvalidCredentials
 	default:
 		var err error
-		if password.Refusal, password.PasswordHash, err = c.rehash(ctx, u, current, next); err != nil {
+		if password.Refusal, password.PasswordHash, err = c.Auth().Rehash(ctx, u, current, next); err != nil {
 			return refused(op, galgo.CodeTransientNotAccepted)
 		}
 		password.Verified = u.PasswordOp
@@ -105,34 +104,10 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r Repeat, user ga
 	return c.sealed(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), password)
 }
 
-// rehash checks the current password and hashes the next one. An error means that too many passwords are being
-// hashed.
-func (c *Conn) rehash(ctx context.Context, u *metadata.User, current, next string) (refusal galgo.Code, hash string, err error) {
-	c.link.Flush()
-	leave, ok := c.awaitPasswordTurn(ctx, u.Name)
-	if !ok {
-		return 0, "", auth.ErrBusy
-	}
-	defer func() { leave(refusal != galgo.CodeOK) }()
-	hasher := c.broker.options.Hasher
-	right, err := hasher.Verify(ctx, u.PasswordHash, []byte(current))
-	switch {
-	case errors.Is(err, auth.ErrFormat):
-		c.broker.events.badHash(u.ID, err)
-		return galgo.CodeInvalidCredentials, "", nil
-	case err != nil:
-		return 0, "", err
-	case !right:
-		return galgo.CodeInvalidCredentials, "", nil
-	}
-	hash, err = hasher.Hash(ctx, []byte(next))
-	return galgo.CodeOK, hash, err
-}
-
 // CreateToken makes an access token of the caller. It expires so many µs from now; 0 and galgo.Never mean that it
 // does not. The token is returned if it was made, this once: neither a refusal has one, nor the answer to an
 // earlier request that had the same number.
-func (c *Conn) CreateToken(ctx context.Context, s *Session, r Repeat, name string, expiry uint64) (a metadata.Response, token string) {
+func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, name string, expiry uint64) (a metadata.Response, token string) {
 	token = auth.NewToken()
 	a = c.sealed(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})
 	var ok [4]byte

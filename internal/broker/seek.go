@@ -1,89 +1,101 @@
 package broker
 
 import (
-	"cmp"
 	"context"
+	"iter"
+	"log/slog"
 
 	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
-// Move is what a seek does in a partition: the group would go on at From, and is to go on at To.
-type Move struct {
-	Partition uint32
-	From, To  uint64
-
-	group, generation uint64 // in which the offsets count, as in a Mark
+// Lag measures a group that the query has found. Partitions that are not measured when ctx ends are reported as unknown.
+func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) groups.Lag {
+	return m.Measure(ctx, q.conn.Consumer(), q.view, e.Group)
 }
 
-// PlanSeek says how to move a group that the query has found in these partitions. PollLast is the end.
-func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy) ([]Move, galgo.Code) {
+// Lags measures every group that is not abandoned, in the order of their paths. It checks no permission.
+func (b *Broker) Lags(ctx context.Context, m *groups.LagMeter) iter.Seq2[Entry, groups.Lag] {
+	return func(yield func(Entry, groups.Lag) bool) {
+		q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelGroup}
+		l.walk(q.view, func(e Entry) bool { return q.IsAbandoned(e) || yield(e, q.Lag(ctx, m, e)) })
+	}
+}
+
+// IsAbandoned reports whether a group has been unused for so long that Kafka would have expired its offsets. Its lag is
+// no reason for an alert.
+func (q *Query) IsAbandoned(e Entry) bool {
+	return e.Group.Abandoned(uint64(q.conn.broker.clock.Now().UnixMicro()))
+}
+
+// UncommittedPartitions is groups.UncommittedPartitions for a group that a client names.
+func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]uint32, galgo.Code) {
+	t, code := q.shownTopic(stream, topic)
+	if code != galgo.CodeOK {
+		return nil, code
+	}
+	g, ok := q.view.ConsumerGroup(t, group)
+	if !ok {
+		return nil, galgo.CodeConsumerGroupIDNotFound
+	}
+	return groups.UncommittedPartitions(q.view, g), galgo.CodeOK
+}
+
+// PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
+func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy) ([]groups.Move, galgo.Code) {
 	if !q.May(metadata.RulePoll, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
-	var moves []Move
-	for _, id := range partitions {
-		p, ok := q.view.Partition(e.Topic, id)
-		if !ok {
-			return nil, galgo.CodePartitionNotFound
-		}
-		from, _, code := q.conn.standing(q.ctx, p, e.Group.ID)
-		if code != galgo.CodeOK {
-			return nil, code
-		}
-		target, in, code := q.conn.peek(q.ctx, p, to, false)
-		if code != galgo.CodeOK {
-			return nil, code
-		}
-		moves = append(moves, Move{id, from.Offset, target.Offset, p.Group, in.generation})
-	}
-	return moves, galgo.CodeOK
+	return q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to)
 }
 
-// Seek makes moves, in order, and returns how many it made. Partitions take the offsets of a group from members only, so the
-// guest is one for a moment. CodeConsumerGroupPartitionNotOwned says that the group has others, who would go on from where they are.
-// CodeInvalidOffset says that a partition was purged since the plan, or that it or the group was made anew.
-func (c *Conn) Seek(ctx context.Context, who *Identity, e Entry, moves []Move) (made int, code galgo.Code) {
+// Seek makes planned moves in order, and returns how many it has made. Partitions accept a group's offsets only from
+// members, so it joins the group with a temporary session. It returns CodeConsumerGroupPartitionNotOwned if the group has
+// other members, which would continue from their own positions. See groups.Consumer.Move for other codes.
+func (c *Conn) Seek(ctx context.Context, who *authn.Identity, e Entry, moves []groups.Move) (made int, code galgo.Code) {
 	defer func() { c.auditSeek(who.Actor, e, moves, made, code) }()
 	if e.Group.MemberCount() > 0 {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	step := func(run func() galgo.Code) galgo.Code { c.Begin(); return c.Insist(ctx, run) }
+	step := func(run func() galgo.Code) galgo.Code {
+		c.Begin()
+		return c.Retry(ctx, run)
+	}
 	var s *Session
-	if code = step(func() galgo.Code {
-		in, no := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, schema.OperationLogout)
-		if s = in.Session; no.End != 0 {
+	code = step(func() galgo.Code {
+		in, refusal := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, schema.OperationLogout)
+		if refusal.End != 0 {
 			return galgo.CodeUnauthenticated
 		}
-		return no.Code
-	}); code != galgo.CodeOK {
+		s = in.Session
+		return refusal.Code
+	})
+	if code != galgo.CodeOK {
 		return 0, code
 	}
-	defer c.leave(ctx, s)
-	// By name: the ids of streams and topics are reused.
+	defer c.closeSession(ctx, s)
+	// The group is named by names, because the ids of streams and topics are reused.
 	g := schema.GroupRequest{Stream: galgo.NamedID(e.Stream.Name), Topic: galgo.NamedID(e.Topic.Name), Group: galgo.NamedID(e.Group.Name)}
-	if code = step(func() galgo.Code { return c.joinAlone(ctx, s, g) }); code != galgo.CodeOK {
-		return 0, code
-	}
-	for i, m := range moves {
-		if code = step(func() galgo.Code { return c.move(ctx, s.Caller(uint64(i)+2), g, e.Group.ID, m) }); code != galgo.CodeOK {
-			return i, code
+	code = step(func() galgo.Code { return c.joinAlone(ctx, s, g) })
+	for made < len(moves) && code == galgo.CodeOK {
+		code = step(func() galgo.Code { return c.consumer.Move(ctx, s.Caller(uint64(made)+2), g, moves[made]) })
+		if code == galgo.CodeOK {
+			made++
 		}
 	}
-	return len(moves), galgo.CodeOK
+	return made, code
 }
 
+// joinAlone joins a group, and fails if the group has another member afterwards.
 func (c *Conn) joinAlone(ctx context.Context, s *Session, g schema.GroupRequest) galgo.Code {
-	a := c.Change(ctx, s, Repeat{Number: 1}, ChangeOf(schema.OperationJoinConsumerGroup, g))
-	if a.Outcome != metadata.OutcomeReply {
-		return cmp.Or(a.Code, galgo.CodeUnauthenticated)
-	}
-	if code, _, err := schema.SplitResult(a.Body); err != nil || code != galgo.CodeOK {
-		return cmp.Or(code, galgo.CodeError)
+	response := c.Change(ctx, s, RequestID{Number: 1}, ChangeOf(schema.OperationJoinConsumerGroup, g))
+	if _, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeUnauthenticated); code != galgo.CodeOK {
+		return code
 	}
 	if !c.Refresh(ctx) {
 		return galgo.CodeTransientNotAccepted
@@ -96,34 +108,26 @@ func (c *Conn) joinAlone(ctx context.Context, s *Session, g schema.GroupRequest)
 	return galgo.CodeOK
 }
 
-func (c *Conn) move(ctx context.Context, who Caller, g schema.GroupRequest, groupID uint32, m Move) galgo.Code {
-	target, code := c.OffsetTarget(who, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: g.Group}, g.Stream, g.Topic, Chosen{ID: m.Partition, Present: true})
-	if code == galgo.CodeOK {
-		p, exists := c.broker.backend.View().PartitionOf(target.group)
-		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.request.Key != groupID {
-			return galgo.CodeInvalidOffset
-		}
-		_, code = c.askOffset(ctx, func(done func(partition.OffsetReply)) {
-			if offset, store := position.Before(m.To); store {
-				c.StoreOffset(&target, offset, done)
-			} else {
-				c.DeleteOffset(&target, done)
-			}
-		})
-	}
-	switch code {
-	case galgo.CodeConsumerOffsetNotFound:
-		return galgo.CodeOK
-	case galgo.CodeResourceNotFound:
-		return galgo.CodeConsumerGroupPartitionNotOwned
-	}
-	return code
-}
-
-// leave waits for the logout, so that the next seek finds no member. If that fails it is repeated in the background.
-func (c *Conn) leave(ctx context.Context, s *Session) {
+// closeSession waits for the logout, so that the next seek finds no member. A failed logout is retried in the background.
+func (c *Conn) closeSession(ctx context.Context, s *Session) {
 	c.Begin()
-	if a, ok := c.propose(ctx, logoutRequest(s, Repeat{}), nil); !ok || isRetriable(a) {
+	if a, ok := c.propose(ctx, logoutRequest(s, RequestID{}), nil); !ok || isRetriable(a) {
 		c.Forget(s)
 	}
+}
+
+// auditSeek records the moves that a seek has made, and the one that failed.
+func (c *Conn) auditSeek(who metadata.Actor, e Entry, moves []groups.Move, made int, code galgo.Code) {
+	for i, m := range moves[:min(made+1, len(moves))] {
+		outcome := galgo.CodeOK
+		if i == made {
+			outcome = code
+		}
+		about := append(aboutGroup(e), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
+		c.Audit(who, "seek", outcome, about...)
+	}
+}
+
+func aboutGroup(e Entry) []slog.Attr {
+	return []slog.Attr{slog.String("stream", e.Stream.Name), slog.String("topic", e.Topic.Name), slog.String("group", e.Group.Name)}
 }

@@ -31,7 +31,7 @@ func (b *Broker) Traces() bool { return b.options.Tracer != nil }
 // Served counts and traces a request of the connection. Every protocol calls it once for each. Any goroutine may.
 func (c *Conn) Served(r Served) {
 	if r.Kind == KindPoll {
-		c.seeks.polled.Store(true)
+		c.consumer.NotePoll()
 	}
 	c.broker.counters.Answered(r.Kind, r.Begun, r.Code)
 	if c.broker.Traces() {

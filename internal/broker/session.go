@@ -1,25 +1,59 @@
 package broker
 
 import (
+	"context"
+
 	"galgo"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
-// Session is what a login opens, and what a connection is bound to then. It never changes: a new login makes
-// another one.
+// Session is the result of a login. It is immutable: a new login creates another one.
 type Session struct {
 	Client galgo.ClientID
 	Epoch  uint64 // the op of the login; a later login of the client has a higher one
 	Actor  metadata.Actor
 
-	tenures *Tenures      // shared with the connections that are served as this session too
-	token   *sessionToken // nil after a login by password
+	conn   *Conn          // that logged in; nil unless SignIn created the session
+	fences *groups.Fences // shared with the connections that are attached to the session
+	token  *sessionToken  // nil after a login by password
 }
 
-// isAlive reports whether a session is one that its user has, and has not lost.
-func (s *Session) isAlive(view *metadata.View) bool {
-	c, ok := view.Client(s.Client)
-	return ok && c.Epoch == s.Epoch && c.User == s.Actor.User && !c.Detached && view.Holds(s.Actor, s.Epoch)
+// Caller identifies a request of the session.
+func (s *Session) Caller(number uint64) groups.Caller { return s.CallerAs(s, number) }
+
+// CallerAs identifies a request that the session makes on behalf of another one, which Attach has returned.
+func (s *Session) CallerAs(other *Session, number uint64) groups.Caller {
+	return groups.Caller{
+		Actor: s.Actor, Login: s, Client: other.Client, Epoch: other.Epoch, Member: other.Client, Fences: other.fences, Number: number,
+	}
+}
+
+// IsBound implements groups.Login.
+func (s *Session) IsBound() bool { return s.conn != nil && s.conn.Session() == s }
+
+// Revalidate reports whether the session is still valid, and unbinds it from its connection if not. A session ends when its
+// user is deleted, deactivated or given another password, or when its access token is deleted. A session that no connection
+// has logged in is always valid.
+func (s *Session) Revalidate() bool {
+	c := s.conn
+	if c == nil {
+		return true
+	}
+	switch view := c.broker.backend.View(); {
+	case !view.Holds(s.Actor, s.Epoch):
+		c.broker.registry.unbind(c, s)
+	case s.token.isRevoked(view, c.broker.clock):
+		c.EndSession(s) // The metadata does not record which sessions a token has opened, so it has not ended this one.
+	default:
+		return true
+	}
+	return false
+}
+
+func (s *Session) end(op schema.Operation) detachRequest {
+	return detachRequest{s.Client, s.Epoch, s.Actor.User, op}
 }
 
 // isMember reports whether the session is a member of any consumer group.
@@ -28,4 +62,29 @@ func (s *Session) isMember(view *metadata.View) bool {
 		return true
 	}
 	return false
+}
+
+// IsAlive reports whether the metadata still has the session, attached and valid.
+func (c *Conn) IsAlive(s *Session) bool {
+	view := c.broker.backend.View()
+	client, ok := view.Client(s.Client)
+	return ok && client.Epoch == s.Epoch && client.User == s.Actor.User && !client.Detached && view.Holds(s.Actor, s.Epoch)
+}
+
+// Attach finds another session of the same user, on whose behalf the connection will poll and commit. That does not keep
+// the session alive: it still ends by timeout or with its own connection. former is the session that was attached before,
+// if any, and is reused if it is the same. position is an op of the metadata that the client has seen, possibly at another node.
+func (c *Conn) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
+	b := c.broker
+	if b.AppliedOp() < position && !c.Refresh(ctx) || b.AppliedOp() < position {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	other := former
+	if other == nil || other.Client != client || other.Epoch != epoch {
+		other = &Session{Client: client, Epoch: epoch, Actor: own.Actor, fences: b.registry.fencesOf(client, epoch)}
+	}
+	if !c.IsAlive(other) {
+		return nil, galgo.CodeStaleClient
+	}
+	return other, galgo.CodeOK
 }

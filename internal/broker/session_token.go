@@ -3,6 +3,8 @@ package broker
 import (
 	"sync/atomic"
 
+	"galgo/internal/broker/authn"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -15,18 +17,18 @@ type sessionToken struct {
 }
 
 // tokenOf returns nil for an identity that has no access token.
-func tokenOf(view *metadata.View, who *Identity) *sessionToken {
-	if who.by.Kind != metadata.CredentialToken {
+func tokenOf(view *metadata.View, who *authn.Identity) *sessionToken {
+	if who.Credential().Kind != metadata.CredentialToken {
 		return nil
 	}
-	if t, ok := view.TokenAt(who.Actor.User, who.by.Op); ok {
+	if t, ok := view.TokenAt(who.Actor.User, who.Credential().Op); ok {
 		return &sessionToken{Token: t}
 	}
 	return nil
 }
 
-func (t *sessionToken) isRevoked(view *metadata.View) bool {
-	return t != nil && view.WasDeleted(t.Token) && !t.deletedBySession.Load() && !hasExpired(t.Token)
+func (t *sessionToken) isRevoked(view *metadata.View, c clock.Clock) bool {
+	return t != nil && view.WasDeleted(t.Token) && !t.deletedBySession.Load() && !authn.HasExpired(t.Token, c)
 }
 
 // noteChange is called before a change is proposed, so that no request behind it finds the token revoked.

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 )
 
@@ -16,12 +17,12 @@ func TestShare(t *testing.T) {
 	r.makeTopic(3)
 	member, other := r.signedIn(r.conn, galgo.ClientID{1}), new(broker.Session)
 	join := broker.ChangeOf(schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: stream, Topic: topic, Group: group})
-	if code := codeOf(t, r.conn.Change(t.Context(), member, broker.Repeat{Number: 1}, join)); code != galgo.CodeOK {
+	if code := codeOf(t, r.conn.Change(t.Context(), member, broker.RequestID{Number: 1}, join)); code != galgo.CodeOK {
 		t.Fatal(code)
 	}
-	got, code := r.conn.Share(member, stream, topic, group)
+	got, code := r.conn.Consumer().Assignment(member.Caller(0), stream, topic, group)
 	slices.Sort(got.Partitions)
-	if code != galgo.CodeOK || got.Of != (broker.Membership{}) || !slices.Equal(got.Partitions, []uint32{0, 1, 2}) {
+	if code != galgo.CodeOK || got.Group != (groups.ID{}) || !slices.Equal(got.Partitions, []uint32{0, 1, 2}) {
 		t.Errorf("the only member has %+v, %v", got, code)
 	}
 	*other = *member
@@ -42,7 +43,7 @@ func TestShare(t *testing.T) {
 		"no right":   {&stranger, stream, topic, group, galgo.CodeUnauthorized},
 		"by numbers": {member, galgo.NumericID(0), galgo.NumericID(0), galgo.NumericID(0), galgo.CodeOK},
 	} {
-		if _, code := r.conn.Share(tc.by, tc.stream, tc.topic, tc.group); code != tc.want {
+		if _, code := r.conn.Consumer().Assignment(tc.by.Caller(0), tc.stream, tc.topic, tc.group); code != tc.want {
 			t.Errorf("%s: %v, want %v", name, code, tc.want)
 		}
 	}
@@ -51,7 +52,7 @@ func TestShare(t *testing.T) {
 		by     *broker.Session
 		stream galgo.Identifier
 	}{"no stream": {member, no}, "no member": {other, stream}} {
-		if _, code := r.conn.Share(tc.by, tc.stream, topic, group); code != galgo.CodeTransientNotAccepted {
+		if _, code := r.conn.Consumer().Assignment(tc.by.Caller(0), tc.stream, topic, group); code != galgo.CodeTransientNotAccepted {
 			t.Errorf("%s: a node that may know too little says %v", name, code)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Silence is how long a member of a consumer group, or a node, may be silent if it is checked once per
+// SessionTimeout is how long a member of a consumer group, or a node, may be silent if it is checked once per
 // interval: 36 s with the default of 30 s.
-func Silence(interval time.Duration) time.Duration { return interval + interval/5 }
+func SessionTimeout(interval time.Duration) time.Duration { return interval + interval/5 }
 
 // watch ends the sessions of members of consumer groups that have fallen silent, until the context ends: other
 // members could have their partitions. Clients in no group may be silent for ever.
@@ -20,7 +20,7 @@ func (b *Broker) watch(ctx context.Context) {
 		return
 	}
 	for clock.Sleep(ctx, b.clock, interval) {
-		b.endSilent(Silence(interval))
+		b.endSilent(SessionTimeout(interval))
 	}
 }
 
@@ -37,7 +37,7 @@ func (b *Broker) endSilent(patience time.Duration) {
 			if b.registry.unbind(c, s) {
 				c.link.SessionEnded(schema.EndSilent)
 			}
-		case s.token.isRevoked(view): // once the token's time is over, a deletion looks like its expiry
+		case s.token.isRevoked(view, b.clock): // once the token's time is over, a deletion looks like its expiry
 			c.EndSession(s)
 		case c.isSilent(patience) && s.isMember(view) && b.registry.unbind(c, s):
 			c.lost(s)

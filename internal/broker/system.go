@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 )
 
@@ -45,11 +46,8 @@ type Client struct {
 	Address   string
 	User      uint32
 	SignedIn  bool // else there is no user
-	Groups    []Membership
+	Groups    []groups.ID
 }
-
-// Membership is that of a client in a consumer group.
-type Membership struct{ Stream, Topic, Group uint32 }
 
 // Me is the connection that asks.
 func (q *Query) Me() Client { return q.conn.client(q.view) }
@@ -84,10 +82,10 @@ func (q *Query) Clients() ([]Client, galgo.Code) {
 
 func (c *Conn) client(view *metadata.View) Client {
 	told := Client{ID: c.ID, Transport: c.Transport, Address: c.Address}
-	if s := cmp.Or(c.Session(), c.guest.Load()); s != nil {
+	if s := cmp.Or(c.Session(), c.sessionless.Load()); s != nil {
 		told.User, told.SignedIn = s.Actor.User, true
 		for g := range view.Memberships(s.Client) {
-			told.Groups = append(told.Groups, Membership{g.Stream, g.Topic, g.ID})
+			told.Groups = append(told.Groups, groups.ID{Stream: g.Stream, Topic: g.Topic, Group: g.ID})
 		}
 	}
 	return told
@@ -103,7 +101,7 @@ func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []
 		replica uint8
 		groups  []backend.GroupStatus
 	}
-	reply, ok := Ask(ctx, c, func(done func(answer)) {
+	reply, ok := Await(ctx, c, func(done func(answer)) {
 		c.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(answer{replica, groups}) })
 	}, nil)
 	if !ok {
@@ -120,7 +118,7 @@ func (c *Conn) StepDown(ctx context.Context, s *Session, which backend.StepDown)
 	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	reply, ok := Ask(ctx, c, func(done func([]backend.SteppedDown)) { c.broker.backend.StepDown(which, done) }, nil)
+	reply, ok := Await(ctx, c, func(done func([]backend.SteppedDown)) { c.broker.backend.StepDown(which, done) }, nil)
 	if !ok {
 		return nil, galgo.CodeTransientNotCommitted
 	}

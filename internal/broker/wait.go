@@ -8,13 +8,13 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Ask is await.Call for the request that the connection is serving.
-func Ask[T any](ctx context.Context, c *Conn, start func(done func(T)), late func(T)) (result T, ok bool) {
+// Await is await.Call for the request that the connection is serving.
+func Await[T any](ctx context.Context, c *Conn, start func(done func(T)), late func(T)) (result T, ok bool) {
 	return await.Call(ctx, c.waiter, start, late)
 }
 
-// Insist is await.Waiter.Retry for the request that the connection is serving.
-func (c *Conn) Insist(ctx context.Context, run func() galgo.Code) galgo.Code {
+// Retry is await.Waiter.Retry for the request that the connection is serving.
+func (c *Conn) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 	return c.waiter.Retry(ctx, run)
 }
 
@@ -25,5 +25,5 @@ func (c *Conn) Refresh(ctx context.Context) bool {
 
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.
 func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Response)) (metadata.Response, bool) {
-	return Ask(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)
+	return Await(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)
 }

@@ -8,6 +8,8 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 )
 
@@ -17,15 +19,15 @@ func TestPollThatIsFullDoesNotWait(t *testing.T) {
 		r := newRig(t)
 		r.makeTopic(1)
 		who := r.root()
-		guest := broker.Guest(&who, "")
+		guest := r.conn.Sessionless(&who, "")
 		for range 5 {
 			r.send(guest, galgo.ToPartition(0), 0, "a")
 		}
 		c, _ := r.connect()
 		p := first(0, 100)
-		p.Bytes, p.Wait = 3*batch.HeaderSize, broker.Wait{For: time.Minute, Bytes: 3 * batch.HeaderSize}
+		p.Bytes, p.Wait = 3*batch.HeaderSize, groups.Wait{For: time.Minute, Bytes: 3 * batch.HeaderSize}
 		start := time.Now()
-		m, code := c.Poll(t.Context(), guest.Caller(1), p)
+		m, code := c.Consumer().Poll(t.Context(), guest.Caller(1), p)
 		if code != galgo.CodeOK || m.Count == 0 || time.Since(start) != 0 {
 			t.Fatalf("%d messages, %v, after %v", m.Count, code, time.Since(start))
 		}
@@ -40,7 +42,7 @@ func TestPollOfASessionThatEnds(t *testing.T) {
 		r.makeTopic(1)
 		r.node.AddUser(t, "reader", "secret", true, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}})
 		c, _ := r.connect()
-		who, no := c.Authenticate(t.Context(), broker.Credentials{Password: &broker.NameAndPassword{Name: "reader", Password: "secret"}})
+		who, no := c.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "reader", Password: "secret"}})
 		in, no2 := c.SignIn(t.Context(), galgo.ClientID{3}, &who, "", "")
 		if no.Refused() || no2.Refused() {
 			t.Fatal(no, no2)
@@ -48,15 +50,15 @@ func TestPollOfASessionThatEnds(t *testing.T) {
 		code := make(chan galgo.Code, 1)
 		go func() {
 			p := first(0, 1)
-			p.Wait = broker.Wait{For: time.Hour}
-			_, got := c.Poll(t.Context(), in.Session.Caller(1), p)
+			p.Wait = groups.Wait{For: time.Hour}
+			_, got := c.Consumer().Poll(t.Context(), in.Session.Caller(1), p)
 			code <- got
 		}()
 		synctest.Wait()
 		inactive := galgo.UserInactive
 		r.node.AsRoot(t, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NamedID("reader"), Status: &inactive})
 		root := r.root()
-		r.send(broker.Guest(&root, ""), galgo.ToPartition(0), 0, "a")
+		r.send(r.conn.Sessionless(&root, ""), galgo.ToPartition(0), 0, "a")
 		if got := <-code; got != galgo.CodeUnauthenticated {
 			t.Errorf("the poll ends with %v", got)
 		}

@@ -95,14 +95,6 @@ func True(ctx context.Context, w *Waiter, start func(done func(ok bool))) bool {
 	return ok
 }
 
-// Result starts an asynchronous operation and waits for its result without a timeout.
-func Result[T any](c clock.Clock, start func(done func(T))) T {
-	op := &call[T]{ready: make(chan struct{})}
-	start(op.complete)
-	c.Wait(context.Background(), op.ready, time.Time{})
-	return op.result
-}
-
 // call hands a result either to the waiting goroutine or to late, never to both.
 type call[T any] struct {
 	ready  chan struct{} // closed when result is set

@@ -295,6 +295,9 @@ func (n *Node) Metadata(req metadata.Request, done func(metadata.Response)) {
 	})
 }
 
+// Stored implements backend.Backend. The node hands over no partitions.
+func (n *Node) Stored(partition.OffsetRequest) {}
+
 // Decide runs an operation as a node with one replica does.
 func (n *Node) Decide(req metadata.Request) metadata.Response {
 	in := metadata.Input{

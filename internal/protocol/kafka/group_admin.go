@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -35,7 +35,7 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 		if summary.Assigns {
 			g.GroupType = "consumer"
 		}
-		if states(g.GroupState) && types(g.GroupType) && broker.MaySeeKafkaGroup(s.view, r.session.Actor, name) {
+		if states(g.GroupState) && types(g.GroupType) && groups.MaySee(s.view, r.session.Actor, name) {
 			a.Groups = append(a.Groups, g)
 		}
 	}
@@ -132,7 +132,7 @@ func (s *groupSurvey) assignment(share coordinator.Share) (a kmsg.Assignment) {
 func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.surveyGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
-		err := r.tellGroup(name, func(h *groupHost) *kerr.Error { return h.delete(r.session.Actor) })
+		err := r.tellGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor)] })
 		if err == kerr.GroupIDNotFound && len(s.own()[name]) > 0 { // they share nothing but a name, and are deleted one by one
 			err = kerr.GroupAuthorizationFailed
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -70,14 +71,6 @@ func (r *request) isSeek(view *metadata.View, group string, list []commit) bool 
 	first := r.link.committedIn != group
 	r.link.committedIn = group
 	return first || slices.ContainsFunc(list, func(c commit) bool {
-		if c.topic == nil {
-			return false
-		}
-		g, ok := view.ConsumerGroup(c.topic, galgo.NamedID(group))
-		if !ok || !g.KeepsOffsets() {
-			return true
-		}
-		stored, _ := g.Subscription.Offset(c.Partition)
-		return c.Next < stored.Next || g.Subscription.Owner != metadata.Actor{} && g.Subscription.Owner != r.session.Actor
+		return c.topic != nil && groups.IsSeek(view, r.session.Actor, c.topic, group, c.Commit)
 	})
 }

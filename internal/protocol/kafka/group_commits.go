@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -17,6 +18,13 @@ type commit struct {
 	metadata.Commit
 	topic *metadata.Topic
 	code  int16
+}
+
+var commitErrors = map[metadata.CommitResult]*kerr.Error{
+	metadata.CommitPartitionGone: kerr.UnknownTopicOrPartition,
+	metadata.CommitGroupOccupied: kerr.UnknownMemberID, // as for any non-member that commits in a group with members
+	metadata.CommitNotAdopted:    kerr.CoordinatorLoadInProgress,
+	metadata.CommitTooManyGroups: kerr.PolicyViolation,
 }
 
 // offsetTopic finds a topic whose offsets a request reads or writes. The code is Kafka's.
@@ -51,18 +59,13 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
 	barred := false
 	err := r.tellGroup(group, func(h *groupHost) *kerr.Error {
-		h.commitAs(r.session.Actor)
+		h.BeginCommits(r.session.Actor)
 		err := check(h)
 		for i := range list {
-			switch c := &list[i]; {
-			case err != nil, c.code != 0:
-			case r.isBarred(h, c.topic):
-				barred = true
-				c.code = kerr.GroupAuthorizationFailed.Code
-			case isOccupied(h.view, c.topic, h.name): // the log would refuse it too, but leave a group behind
-				c.code = commitErrors[metadata.CommitGroupOccupied].Code
-			default:
-				h.commits, h.outcomes = append(h.commits, c.Commit), append(h.outcomes, &c.code)
+			c := &list[i]
+			report := func(result metadata.CommitResult) { c.code = coordinator.Code(commitErrors[result]) }
+			if err == nil && c.code == 0 && !h.Commit(c.topic, c.Commit, report) {
+				barred, c.code = true, kerr.GroupAuthorizationFailed.Code
 			}
 		}
 		return err
@@ -74,7 +77,7 @@ func (r *request) commit(group string, list []commit, check func(*groupHost) *ke
 }
 
 func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
-	view, _ := r.conn.Coordinating()
+	view := r.conn.View()
 	var list []commit
 	for _, asked := range q.Topics {
 		t, code := r.offsetTopic(view, asked.Topic, asked.TopicID)
@@ -83,7 +86,7 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 		}
 	}
 	seek := q.MemberID == "" && r.isSeek(view, q.Group, list)
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.group.MayCommit(q) })
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().MayCommit(q) })
 	if seek {
 		r.auditOffsets(q.Group, list, err, r.committed(q))
 	}
@@ -103,7 +106,7 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 }
 
 func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
-	view, _ := r.conn.Coordinating()
+	view := r.conn.View()
 	var list []commit
 	var offsets []string
 	for _, asked := range q.Topics {
@@ -114,7 +117,7 @@ func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
 			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", asked.Topic, p.Partition))
 		}
 	}
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.mayForget(list) })
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().mayForget(list) })
 	r.auditOffsets(q.Group, list, err, offsets)
 	if err != nil {
 		return &kmsg.OffsetDeleteResponse{ErrorCode: err.Code}
@@ -131,19 +134,19 @@ func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
 }
 
 // mayForget refuses to delete the offsets of topics that members read.
-func (h *groupHost) mayForget(list []commit) *kerr.Error {
+func (g *hostedGroup) mayForget(list []commit) *kerr.Error {
 	switch {
-	case h.version == 0:
+	case !g.host.Exists():
 		return kerr.GroupIDNotFound
-	case len(h.group.Members) > 0 && h.group.Type != coordinator.ConsumerType:
+	case len(g.Members) > 0 && g.Type != coordinator.ConsumerType:
 		return kerr.NonEmptyGroup
 	}
 	read := map[[16]byte]bool{}
-	for _, m := range h.group.Members {
-		h.eachRead(m, func(t *metadata.Topic, _ []int32) { read[topicID(t)] = true })
+	for _, m := range g.Members {
+		g.eachRead(m, func(t *metadata.Topic, _ []int32) { read[topicID(t)] = true })
 	}
 	for i, c := range list {
-		if c.code == 0 && (read[topicID(c.topic)] || isOccupied(h.view, c.topic, h.name)) {
+		if c.code == 0 && (read[topicID(c.topic)] || groups.HasNativeMembers(g.host.View(), c.topic, g.host.Name())) {
 			list[i].code = kerr.GroupSubscribedToTopic.Code
 		}
 	}

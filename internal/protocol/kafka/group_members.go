@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/metadata/schema"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -54,7 +53,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	const ofGroup, ofTransaction = 0, 1
 	c := r.cluster()
 	n, serves := c.node(c.primary)
-	switch why = olderNodes(r.conn); {
+	switch why = r.server.broker.Groups().UpgradeNeeded(); {
 	case kind == ofTransaction: // the only code that all clients show at once
 		return n, kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions: remove transactional.id; idempotent producers work"
 	case kind != ofGroup:
@@ -66,16 +65,8 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	case why == "":
 		why = fmt.Sprintf("replica %d leads the metadata and coordinates groups, but has no ports.kafka in cluster.nodes: give every node one", c.primary)
 	}
-	r.conn.Fault("no coordinator for Kafka clients", slog.String("reason", why))
+	r.conn.Warn("no coordinator for Kafka clients", slog.String("reason", why))
 	return n, kerr.CoordinatorNotAvailable, why
-}
-
-// olderNodes says why groups cannot be stored yet; "" if they can.
-func olderNodes(c *broker.Conn) string {
-	if names := c.Cluster().Lacking(schema.Level2); len(names) > 0 {
-		return "groups of Kafka clients need this release on every node: upgrade " + strings.Join(names, ", ")
-	}
-	return ""
 }
 
 func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
@@ -88,11 +79,11 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
 			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
-		if err := r.enter(h); err != nil {
+		if err := r.admit(h); err != nil {
 			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
-		h.group.Join(r.groupClient(), q, answer)
+		h.Group().Join(r.groupClient(), q, answer)
 	})
 	if err != nil {
 		return coordinator.RefusedJoin(q.MemberID, err.Code)
@@ -111,21 +102,16 @@ func (r *request) joins() bool {
 	return false
 }
 
-// enter checks a join again where the members are of another user, since they may have come after the first check.
-// If the group belongs to the user who joins, they are ended.
-func (r *request) enter(h *groupHost) *kerr.Error {
-	who := r.session.Actor
-	if !r.joins() || len(h.group.Members) == 0 || h.group.Members[0].Actor() == who {
+// admit is groups.Host.Admit for a request that may add a member.
+func (r *request) admit(h *groupHost) *kerr.Error {
+	if !r.joins() {
 		return nil
 	}
-	h.flush()
-	h.view, _ = h.conn.Coordinating()
-	switch {
-	case broker.MayUseKafkaGroup(h.view, who, h.name):
-	case h.view.MayReclaimGroup(who, h.name):
-		r.conn.Fault("the user who made a Kafka group has ended the members of another user: give those another group.id", slog.String("group", h.name))
-		h.group.RemoveAll()
-	default:
+	ok, evicted := h.Admit(r.session.Actor)
+	if evicted {
+		r.conn.Warn("the owner of a Kafka consumer group has evicted another user's members: give those another group.id", slog.String("group", h.Name()))
+	}
+	if !ok {
 		return kerr.GroupAuthorizationFailed
 	}
 	return nil
@@ -134,23 +120,23 @@ func (r *request) enter(h *groupHost) *kerr.Error {
 // checkTopics says, also in the log, why a member cannot read these topics in the group.
 func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, why string) {
 	for _, name := range topics {
-		switch t := r.polled(h.view, name, [16]byte{}); {
-		case t != nil && r.isBarred(h, t):
+		switch t := r.polled(h.View(), name, [16]byte{}); {
+		case t != nil && groups.IsForbidden(h.View(), r.session.Actor, t, h.Name()):
 			err, why = kerr.GroupAuthorizationFailed, "was made by another user or through another protocol: give the user read_topic"
-		case t != nil && isOccupied(h.view, t, h.name):
+		case t != nil && groups.HasNativeMembers(h.View(), t, h.Name()):
 			err, why = kerr.InconsistentGroupProtocol, "has members that are no Kafka clients: stop them first"
 		default:
 			continue
 		}
-		why = fmt.Sprintf("group %q of topic %s %s, or choose another group.id", h.name, name, why)
-		r.conn.Fault("Kafka client refused as a member", slog.String("reason", why))
+		why = fmt.Sprintf("group %q of topic %s %s, or choose another group.id", h.Name(), name, why)
+		r.conn.Warn("Kafka client refused as a member", slog.String("reason", why))
 		return err, why
 	}
 	return nil, ""
 }
 
 func syncGroup(r *request, q *kmsg.SyncGroupRequest) kmsg.Response {
-	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.SyncGroupResponse)) { h.group.Sync(q, answer) })
+	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.SyncGroupResponse)) { h.Group().Sync(q, answer) })
 	if err != nil {
 		return &kmsg.SyncGroupResponse{ErrorCode: err.Code}
 	}
@@ -158,7 +144,7 @@ func syncGroup(r *request, q *kmsg.SyncGroupRequest) kmsg.Response {
 }
 
 func heartbeat(r *request, q *kmsg.HeartbeatRequest) kmsg.Response {
-	err := r.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.group.Heartbeat(q) })
+	err := r.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().Heartbeat(q) })
 	return &kmsg.HeartbeatResponse{ErrorCode: coordinator.Code(err)}
 }
 
@@ -166,10 +152,10 @@ func leaveGroup(r *request, q *kmsg.LeaveGroupRequest) kmsg.Response {
 	a := new(kmsg.LeaveGroupResponse)
 	err := r.tellGroup(q.Group, func(h *groupHost) *kerr.Error {
 		if q.Version < 3 {
-			return h.group.Leave(q.MemberID, nil)
+			return h.Group().Leave(q.MemberID, nil)
 		}
 		for _, m := range q.Members {
-			code := coordinator.Code(h.group.Leave(m.MemberID, m.InstanceID))
+			code := coordinator.Code(h.Group().Leave(m.MemberID, m.InstanceID))
 			a.Members = append(a.Members, kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: code})
 		}
 		return nil
@@ -186,11 +172,11 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 			answer(coordinator.RefusedBeat(err, why))
 			return
 		}
-		if err := r.enter(h); err != nil {
+		if err := r.admit(h); err != nil {
 			answer(coordinator.RefusedBeat(err, refusalTexts[err]))
 			return
 		}
-		answer(h.group.Beat(r.groupClient(), q))
+		answer(h.Group().Beat(r.groupClient(), q))
 	})
 	if err != nil {
 		return coordinator.RefusedBeat(err, refusalTexts[err])
@@ -200,7 +186,7 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 
 // refusalTexts explains the errors of a host, for the one response about groups that has a text.
 var refusalTexts = map[*kerr.Error]string{
-	kerr.PolicyViolation:          kafkaGroupsFull,
+	kerr.PolicyViolation:          groups.QuotaAdvice,
 	kerr.GroupAuthorizationFailed: groupOfAnotherUser,
 }
 
@@ -214,7 +200,7 @@ func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeat
 		}
 	}
 	for _, name := range q.SubscribedTopicNames {
-		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !r.mayPoll(h.view, e.Topic) {
+		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !r.mayPoll(h.View(), e.Topic) {
 			return kerr.TopicAuthorizationFailed, "the user may not poll topic " + name
 		}
 	}

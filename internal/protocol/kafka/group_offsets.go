@@ -63,7 +63,7 @@ func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
 
 func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffsets, err *kerr.Error) {
 	if err = s.check(q.Group, mayReadOffsets); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
-		err = s.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.group.HasEpoch(*q.MemberID, q.MemberEpoch) })
+		err = s.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().HasEpoch(*q.MemberID, q.MemberEpoch) })
 	}
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (s *groupSurvey) offsetsIn(group string, asked askedOffsets) (toldOffsets, 
 		if !ok {
 			continue
 		}
-		switch o, found, code := s.conn.KafkaOffset(s.ctx, s.view, group, p); {
+		switch o, found, code := s.conn.Consumer().Committed(s.ctx, s.view, group, p); {
 		case code != galgo.CodeOK:
 			return told, kerr.CoordinatorLoadInProgress
 		case !s.spend(surveyEntry + len(o.Text)):

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -35,7 +36,7 @@ type groupSurvey struct {
 
 func (r *request) surveyGroups() *groupSurvey {
 	r.refresh()
-	view, here := r.conn.Coordinating()
+	view, here := r.server.broker.Groups().Coordinating()
 	return &groupSurvey{request: r, view: view, here: here}
 }
 
@@ -51,7 +52,7 @@ func (s *groupSurvey) check(name string, may groupRight) *kerr.Error {
 
 func (s *groupSurvey) spend(bytes int) bool {
 	if s.spent += bytes; s.spent > surveyMax {
-		s.conn.Fault("answer about Kafka groups is too long: ask for less at a time", slog.Int("limit", surveyMax))
+		s.conn.Warn("answer about Kafka groups is too long: ask for less at a time", slog.Int("limit", surveyMax))
 	}
 	return s.spent <= surveyMax
 }
@@ -84,7 +85,7 @@ func (s *groupSurvey) entryOf(g *metadata.ConsumerGroup) broker.Entry {
 
 // summary has no state if there is no such group.
 func (s *groupSurvey) summary(name string) coordinator.Summary {
-	k, parts := storedGroup(s.view, name), s.parts(name)
+	k, parts := groups.Stored(s.view, name), s.parts(name)
 	switch {
 	case k.Members == 0 && slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return len(g.Members) > 0 }):
 		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: ownProtocol}
@@ -98,10 +99,10 @@ func (s *groupSurvey) summary(name string) coordinator.Summary {
 
 // group returns a group to look at, if it has the protocol "consumer" or the classic one, as asked.
 func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
-	if err := s.check(name, broker.MaySeeKafkaGroup); err != nil {
+	if err := s.check(name, groups.MaySee); err != nil {
 		return nil, err
 	}
-	summary, k := s.summary(name), storedGroup(s.view, name)
+	summary, k := s.summary(name), groups.Stored(s.view, name)
 	if summary.State == "" || summary.Assigns != assigns {
 		return nil, kerr.GroupIDNotFound
 	}

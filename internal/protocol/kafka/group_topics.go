@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -14,8 +15,8 @@ import (
 // Which topics the members of a group read. Only those count that a member's own user may poll.
 
 // as looks topics up for a member.
-func (h *groupHost) as(m *coordinator.Member) *request {
-	return &request{server: h.server, conn: h.conn, session: &broker.Session{Actor: m.Actor()}}
+func (g *hostedGroup) as(m *coordinator.Member) *request {
+	return &request{server: g.server, conn: g.conn, session: &broker.Session{Actor: m.Actor()}}
 }
 
 func (r *request) mayPoll(view *metadata.View, t *metadata.Topic) bool {
@@ -30,23 +31,11 @@ func (r *request) polled(view *metadata.View, name string, id [16]byte) *metadat
 	return nil
 }
 
-// isOccupied reports whether clients of another protocol read a topic under the name of a group.
-func isOccupied(view *metadata.View, t *metadata.Topic, group string) bool {
-	g, ok := view.ConsumerGroup(t, galgo.NamedID(group))
-	return ok && len(g.Members) > 0
-}
-
-// isBarred reports whether a topic has a consumer group of the name that the user may not use.
-func (r *request) isBarred(h *groupHost, t *metadata.Topic) bool {
-	g, ok := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
-	return ok && !h.view.MayUseCoordinatedGroup(r.session.Actor, g)
-}
-
 // topicsOf is coordinator.Env.Topics.
-func (h *groupHost) topicsOf(m *coordinator.Member) map[coordinator.TopicID]int32 {
-	r, topics := h.as(m), map[coordinator.TopicID]int32{}
+func (g *hostedGroup) topicsOf(m *coordinator.Member) map[coordinator.TopicID]int32 {
+	r, topics := g.as(m), map[coordinator.TopicID]int32{}
 	for _, name := range slices.Concat(m.Topics, r.matching(m.Regex)) {
-		if t := r.polled(h.view, name, [16]byte{}); t != nil && !isOccupied(h.view, t, h.name) && !r.isBarred(h, t) {
+		if t := r.polled(g.host.View(), name, [16]byte{}); t != nil && !groups.HasNativeMembers(g.host.View(), t, g.host.Name()) && !groups.IsForbidden(g.host.View(), m.Actor(), t, g.host.Name()) {
 			topics[topicID(t)] = int32(t.Partitions)
 		}
 	}
@@ -60,7 +49,7 @@ func (r *request) matching(expression string) (names []string) {
 		return nil
 	}
 	re.Longest()
-	for _, e := range r.conn.Reachable(r.session) {
+	for _, e := range r.conn.AccessibleTopics(r.session) {
 		if name := topicName(e); re.FindString(name) == name {
 			names = append(names, name)
 		}
@@ -69,26 +58,26 @@ func (r *request) matching(expression string) (names []string) {
 }
 
 // eachRead calls do with each topic that a member has subscribed to, and the partitions that it has of it.
-func (h *groupHost) eachRead(m *coordinator.Member, do func(*metadata.Topic, []int32)) {
-	r, assigned := h.as(m), coordinator.PartitionsIn(m.Assignment)
-	for _, name := range h.group.Subscribed(m) {
-		if t := r.polled(h.view, name, [16]byte{}); t != nil && !r.isBarred(h, t) {
+func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, []int32)) {
+	r, assigned := g.as(m), coordinator.PartitionsIn(m.Assignment)
+	for _, name := range g.Subscribed(m) {
+		if t := r.polled(g.host.View(), name, [16]byte{}); t != nil && !groups.IsForbidden(g.host.View(), m.Actor(), t, g.host.Name()) {
 			do(t, assigned[name])
 		}
 	}
 	for _, id := range coordinator.SortedIDs(m.Reads) {
-		if t := r.polled(h.view, "", id); t != nil {
+		if t := r.polled(g.host.View(), "", id); t != nil {
 			do(t, slices.Concat(m.Assigned[id], m.Revoked[id]))
 		}
 	}
 }
 
-// readers are the members as galgo's own tools show them.
-func (h *groupHost) readers() (list []metadata.TopicSubscribers) {
+// Subscribers lists the members as galgo's own tools show them.
+func (g *hostedGroup) Subscribers() (list []metadata.TopicSubscribers) {
 	index := map[uint64]int{}
-	for _, m := range h.group.Members {
-		h.eachRead(m, func(t *metadata.Topic, partitions []int32) {
-			first, ok := partitionIn(h.view, t, 0)
+	for _, m := range g.Members {
+		g.eachRead(m, func(t *metadata.Topic, partitions []int32) {
+			first, ok := partitionIn(g.host.View(), t, 0)
 			if !ok {
 				return
 			}

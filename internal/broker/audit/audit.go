@@ -1,0 +1,103 @@
+// Package audit records who has changed what, or has tried to, and with which outcome. Records never contain a secret.
+package audit
+
+import (
+	"context"
+	"log/slog"
+	"strconv"
+	"sync"
+
+	"galgo"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+)
+
+// refusalsMax is how many refusals of one user are recorded each minute. Without a bound, a user with no permissions at
+// all could push the records of others out of the log files.
+const refusalsMax = 1000
+
+// Log is the audit log of a node. It is safe for concurrent use.
+type Log struct {
+	log   *slog.Logger
+	clock clock.Clock
+
+	mu         sync.Mutex
+	minute     int64
+	refusals   map[metadata.Actor]int // in this minute
+	suppressed map[metadata.Actor]int // since the user's last record
+}
+
+// New returns a log whose records have the attribute log=audit. The server's logger writes those at every log level.
+func New(log *slog.Logger, c clock.Clock) *Log {
+	return &Log{log: log.With("log", "audit"), clock: c, refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{}}
+}
+
+func (l *Log) enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
+
+// admit reports whether a record is written, and how many of the user's records were suppressed before it.
+func (l *Log) admit(who metadata.Actor, refusal bool) (ok bool, suppressed int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now := l.clock.Now().Unix() / 60; now != l.minute {
+		l.minute = now
+		clear(l.refusals)
+	}
+	if refusal {
+		l.refusals[who]++
+		if l.refusals[who] > refusalsMax {
+			l.suppressed[who]++
+			return false, 0
+		}
+	}
+	suppressed = l.suppressed[who]
+	delete(l.suppressed, who)
+	return true, suppressed
+}
+
+// Record is an action whose outcome is not known yet. It holds the names from before the action.
+type Record struct {
+	log   *Log
+	who   metadata.Actor
+	attrs []slog.Attr
+}
+
+// Begin starts the record of an action. about names its object, and must not contain a secret.
+func (l *Log) Begin(view *metadata.View, who metadata.Actor, address, action string, about ...slog.Attr) Record {
+	user := "#" + strconv.FormatUint(uint64(who.User), 10)
+	if u, known := view.User(galgo.NumericID(who.User)); known && u.Actor() == who {
+		user = u.Name
+	}
+	attrs := []slog.Attr{slog.String("action", action), slog.String("user", user), slog.String("address", address)}
+	return Record{l, who, append(attrs, about...)}
+}
+
+// Write writes the record. CodeTransientNotAccepted is not recorded, because nothing happened and the client retries.
+func (r Record) Write(code galgo.Code, more ...slog.Attr) {
+	outcome := []slog.Attr{slog.String("outcome", "refused"), slog.String("reason", code.String())}
+	switch code {
+	case galgo.CodeTransientNotAccepted:
+		return
+	case galgo.CodeOK:
+		outcome = []slog.Attr{slog.String("outcome", "done")}
+	case galgo.CodeTransientNotCommitted:
+		outcome = []slog.Attr{slog.String("outcome", "unknown")}
+	}
+	ok, suppressed := r.log.admit(r.who, code != galgo.CodeOK && !code.Retriable())
+	if !ok {
+		return
+	}
+	attrs := append(append(r.attrs[:len(r.attrs):len(r.attrs)], outcome...), more...)
+	if suppressed > 0 {
+		attrs = append(attrs, slog.Int("refusals_suppressed", suppressed))
+	}
+	r.log.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", attrs...)
+}
+
+// Offset returns the attributes that name a consumer's offset in a partition.
+func Offset(view *metadata.View, consumer galgo.Consumer, stream, topic galgo.Identifier, partition uint32) []slog.Attr {
+	n, owner := names{view}, slog.String("consumer", consumer.ID.String())
+	if consumer.Kind == galgo.ConsumerGroup {
+		owner = n.group(stream, topic, consumer.ID)
+	}
+	return append(n.topic(stream, topic), number("partition", partition), owner)
+}

@@ -1,0 +1,258 @@
+package audit
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// textMax bounds the lists of options and permissions in a record, in characters.
+const textMax = 2000
+
+// Change holds the record of a metadata operation, or one record for each operation of a bundle.
+type Change struct {
+	records []Record
+	bundle  bool
+}
+
+// Operation is a metadata operation that a client has requested.
+type Operation struct {
+	Operation schema.Operation
+	Body      []byte
+	Fields    schema.Body // the decoded Body; may be nil
+	Retry     bool        // the client table has seen the request before
+}
+
+// BeginChange starts the records of an operation. Joining and leaving a consumer group are routine, and are not recorded.
+func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address string, o Operation) (c Change) {
+	add := func(op schema.Operation, fields schema.Body) {
+		about := names{view}.of(fields)
+		if o.Retry {
+			about = append(about, slog.Bool("repeat", true))
+		}
+		c.records = append(c.records, l.Begin(view, who, address, op.String(), about...))
+	}
+	switch op := o.Operation; {
+	case op == schema.OperationJoinConsumerGroup, op == schema.OperationLeaveConsumerGroup, !l.enabled():
+	case op == schema.OperationBundle:
+		parts, _ := schema.DecodeBundle(o.Body) // The metadata refuses a malformed bundle.
+		c.bundle = true
+		for _, part := range parts {
+			add(part.Operation, fieldsOf(part.Operation, part.Body))
+		}
+	case o.Fields != nil:
+		add(op, o.Fields)
+	default:
+		add(op, fieldsOf(op, o.Body))
+	}
+	return c
+}
+
+// Write writes the records with the outcomes in the response.
+func (c Change) Write(response metadata.Response) {
+	if len(c.records) == 0 {
+		return
+	}
+	payload, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeInvalidCommand)
+	var more []slog.Attr
+	if response.Outcome == metadata.OutcomeReply {
+		more = []slog.Attr{slog.Uint64("op", response.Op)}
+	}
+	var parts schema.Bundle
+	if c.bundle && code == galgo.CodeOK {
+		parts, _ = schema.DecodeBundle(payload)
+	}
+	for i, record := range c.records {
+		if i < len(parts) {
+			record.Write(parts[i].Code, more...)
+		} else {
+			record.Write(code, more...)
+		}
+	}
+}
+
+// fieldsOf decodes the body of a change that a client has encoded; nil if it is malformed.
+func fieldsOf(op schema.Operation, body []byte) schema.Body {
+	switch op {
+	case schema.OperationCreateStream:
+		return orNil(schema.DecodeCreateStreamRequest(body))
+	case schema.OperationUpdateStream:
+		return orNil(schema.DecodeUpdateStreamRequest(body))
+	case schema.OperationDeleteStream, schema.OperationPurgeStream:
+		return orNil(schema.DecodeStreamRequest(body))
+	case schema.OperationCreateTopic:
+		return orNil(schema.DecodeCreateTopicRequest(body))
+	case schema.OperationUpdateTopic:
+		return orNil(schema.DecodeUpdateTopicRequest(body))
+	case schema.OperationDeleteTopic, schema.OperationPurgeTopic:
+		return orNil(schema.DecodeTopicRequest(body))
+	case schema.OperationCreatePartitions, schema.OperationDeletePartitions:
+		return orNil(schema.DecodePartitionsRequest(body))
+	case schema.OperationDeleteSegments:
+		return orNil(schema.DecodeDeleteSegmentsRequest(body))
+	case schema.OperationCreateConsumerGroup:
+		return orNil(schema.DecodeCreateGroupRequest(body))
+	case schema.OperationDeleteConsumerGroup:
+		return orNil(schema.DecodeGroupRequest(body))
+	case schema.OperationUpdateUser:
+		return orNil(schema.DecodeUpdateUserRequest(body))
+	case schema.OperationDeleteUser:
+		return orNil(schema.DecodeUserRequest(body))
+	case schema.OperationDeleteToken:
+		return orNil(schema.DecodeDeleteTokenRequest(body))
+	}
+	return nil
+}
+
+func orNil[T schema.Body](fields T, err error) schema.Body {
+	if err != nil {
+		return nil
+	}
+	return fields
+}
+
+// names finds the names of things that a request may give by number. A number that names nothing is written as #7.
+type names struct{ view *metadata.View }
+
+// of says what a change is about. It picks fields one by one, so that no hash of a secret is among them.
+func (n names) of(fields schema.Body) []slog.Attr {
+	switch f := fields.(type) {
+	case schema.CreateStreamRequest:
+		return []slog.Attr{slog.String("stream", f.Name)}
+	case schema.UpdateStreamRequest:
+		return []slog.Attr{n.stream(f.Stream), slog.String("new_name", f.Name)}
+	case schema.StreamRequest:
+		return []slog.Attr{n.stream(f.Stream)}
+	case schema.CreateTopicRequest:
+		return []slog.Attr{n.stream(f.Stream), slog.String("topic", f.Name), number("partitions", f.Partitions)}
+	case metadata.ConfiguredTopic:
+		return []slog.Attr{n.stream(f.Stream), slog.String("topic", f.Name), number("partitions", f.Partitions)}
+	case schema.UpdateTopicRequest:
+		return append(n.topic(f.Stream, f.Topic), slog.String("new_name", f.Name), listOf("options", topicOptions(f.Options)))
+	case metadata.TopicAlteration:
+		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs))))
+	case schema.TopicRequest:
+		return n.topic(f.Stream, f.Topic)
+	case schema.PartitionsRequest:
+		return append(n.topic(f.Stream, f.Topic), number("partitions", f.Count))
+	case schema.DeleteSegmentsRequest:
+		return append(n.topic(f.Stream, f.Topic), number("partition", f.PartitionID), number("segments", f.Segments))
+	case schema.CreateGroupRequest:
+		return append(n.topic(f.Stream, f.Topic), slog.String("group", f.Name))
+	case schema.GroupRequest:
+		return append(n.topic(f.Stream, f.Topic), n.group(f.Stream, f.Topic, f.Group))
+	case metadata.NewUser:
+		return []slog.Attr{slog.String("target_user", f.Username), listOf("rights", n.rights(f.Permissions))}
+	case schema.UpdateUserRequest:
+		about := []slog.Attr{n.user(f.User)}
+		if f.Username != nil {
+			about = append(about, slog.String("new_name", *f.Username))
+		}
+		if f.Status != nil {
+			about = append(about, slog.Bool("active", *f.Status != galgo.UserInactive))
+		}
+		return about
+	case schema.UserRequest:
+		return []slog.Attr{n.user(f.User)}
+	case metadata.NewPassword:
+		return []slog.Attr{n.user(f.User)}
+	case metadata.NewPermissions:
+		return []slog.Attr{n.user(f.User), listOf("rights", n.rights(f.Permissions))}
+	case metadata.NewToken:
+		return []slog.Attr{slog.String("token_name", f.Name)}
+	case schema.DeleteTokenRequest:
+		return []slog.Attr{slog.String("token_name", f.Name)}
+	}
+	return nil
+}
+
+func number(key string, n uint32) slog.Attr { return slog.Uint64(key, uint64(n)) }
+
+func listOf(key string, items []string) slog.Attr {
+	return slog.String(key, fmt.Sprintf("%.*s", textMax, strings.Join(items, " ")))
+}
+
+func asGiven(id galgo.Identifier) string {
+	if id.Kind == galgo.IdentifierNamed {
+		return id.String()
+	}
+	return "#" + id.String()
+}
+
+func (n names) stream(id galgo.Identifier) slog.Attr {
+	if s, ok := n.view.Stream(id); ok {
+		return slog.String("stream", s.Name)
+	}
+	return slog.String("stream", asGiven(id))
+}
+
+func (n names) topic(stream, topic galgo.Identifier) []slog.Attr {
+	name := asGiven(topic)
+	if t, err := n.view.Topic(stream, topic); err == nil {
+		name = t.Name
+	}
+	return []slog.Attr{n.stream(stream), slog.String("topic", name)}
+}
+
+func (n names) group(stream, topic, group galgo.Identifier) slog.Attr {
+	if t, err := n.view.Topic(stream, topic); err == nil {
+		if g, ok := n.view.ConsumerGroup(t, group); ok {
+			return slog.String("group", g.Name)
+		}
+	}
+	return slog.String("group", asGiven(group))
+}
+
+func (n names) user(id galgo.Identifier) slog.Attr {
+	if u, ok := n.view.User(id); ok {
+		return slog.String("target_user", u.Name)
+	}
+	return slog.String("target_user", asGiven(id))
+}
+
+// topicOptions lists options, with the values of those that delete messages. Others could be secrets, as a key for encryption.
+func topicOptions(options codec.Options) (list []string) {
+	entries, _ := options.Entries() // the node refuses what is malformed
+	for _, o := range entries {
+		key := o.Key.String()
+		if key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
+			key += "=" + o.Value.String()
+		}
+		list = append(list, key)
+	}
+	return list
+}
+
+// rights lists permissions as read_users, shop:poll_messages and shop/orders:send_messages.
+func (n names) rights(p *galgo.Permissions) (list []string) {
+	if p == nil {
+		return nil
+	}
+	add := func(prefix, rights string, held ...bool) {
+		for i, right := range strings.Fields(rights) {
+			if held[i] && len(list) < textMax {
+				list = append(list, prefix+right)
+			}
+		}
+	}
+	g := p.Global
+	add("", "manage_servers read_servers manage_users read_users manage_streams read_streams manage_topics read_topics poll_messages send_messages",
+		g.ManageServers, g.ReadServers, g.ManageUsers, g.ReadUsers, g.ManageStreams, g.ReadStreams, g.ManageTopics, g.ReadTopics, g.PollMessages, g.SendMessages)
+	for _, s := range p.Streams {
+		id := galgo.NumericID(s.StreamID)
+		stream := n.stream(id).Value.String()
+		add(stream+":", "manage_stream read_stream manage_topics read_topics poll_messages send_messages",
+			s.ManageStream, s.ReadStream, s.ManageTopics, s.ReadTopics, s.PollMessages, s.SendMessages)
+		for _, t := range s.Topics {
+			add(stream+"/"+n.topic(id, galgo.NumericID(t.TopicID))[1].Value.String()+":", "manage_topic read_topic poll_messages send_messages",
+				t.ManageTopic, t.ReadTopic, t.PollMessages, t.SendMessages)
+		}
+	}
+	return list
+}

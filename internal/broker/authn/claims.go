@@ -1,0 +1,146 @@
+package authn
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Claims represent the login of a sessionless client. The protocol signs them, and the client presents them with each
+// request. Verifying them costs no password hash, and usually no request to another node.
+//
+// Claims end as a session does: when the user is deleted, deactivated or given another password, or when the access token
+// of the login is deleted. A client that makes such a change itself can be exempted from it.
+type Claims struct {
+	ID      string // unique; the protocol chooses it
+	Actor   metadata.Actor
+	Op      uint64 // of the metadata at the login
+	TokenOp uint64 // that created the access token of the login; 0 for a password
+	Digest  string // of the signed token that the client presents
+}
+
+// NewClaims returns false if the credential of the identity has been replaced since it was checked.
+func (a Authenticator) NewClaims(who *Identity, id string) (Claims, bool) {
+	view := a.backend.View()
+	c := Claims{ID: id, Actor: who.Actor, Op: view.Op()}
+	if who.credential.Kind == metadata.CredentialToken {
+		c.TokenOp = who.credential.Op
+	}
+	return c, view.CheckRegister(galgo.ClientID{}, who.Actor.User, who.credential) == metadata.LoginAccepted
+}
+
+// Verify returns the identity behind the claims, or CodeUnauthenticated if they have ended.
+func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.Code) {
+	if a.backend.View().Op() < c.Op && !a.refresh(ctx) {
+		return Identity{}, galgo.CodeTransientNotAccepted
+	}
+	view := a.backend.View()
+	u, known := view.User(galgo.NumericID(c.Actor.User))
+	_, revoked := view.Client(c.revocation())
+	if !known || revoked || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
+		return Identity{}, galgo.CodeUnauthenticated
+	}
+	if c.TokenOp == 0 {
+		return passwordIdentity(u), galgo.CodeOK
+	}
+	if a.Renewable(c) {
+		return Identity{c.Actor, metadata.Credential{Kind: metadata.CredentialToken, Op: c.TokenOp}}, galgo.CodeOK
+	}
+	if _, exempt := view.Client(c.tokenExemption()); exempt {
+		return passwordIdentity(u), galgo.CodeOK
+	}
+	return Identity{}, galgo.CodeUnauthenticated
+}
+
+// Renewable reports whether the access token of the login, if there was one, still exists and has not expired.
+func (a Authenticator) Renewable(c *Claims) bool {
+	token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp)
+	return c.TokenOp == 0 || ok && !HasExpired(token, a.service.cfg.Clock)
+}
+
+// Expiry returns when the access token of the login expires. It returns false for a password, and for a token without expiry.
+func (a Authenticator) Expiry(c *Claims) (time.Time, bool) {
+	token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp)
+	if !ok || c.TokenOp == 0 || token.ExpiresAt == 0 {
+		return time.Time{}, false
+	}
+	return time.UnixMicro(int64(min(token.ExpiresAt, 1<<63-1))), true
+}
+
+// ExemptFromTokenDeletion lets the claims outlive their access token, if it has that name. Call it before the client's own
+// request deletes the token, so that every node that knows of the deletion also knows of the exemption.
+func (a Authenticator) ExemptFromTokenDeletion(ctx context.Context, who *Identity, c *Claims, name string) galgo.Code {
+	if token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp); !ok || token.Name != name {
+		return galgo.CodeOK
+	}
+	return a.mark(ctx, who, c.tokenExemption())
+}
+
+// ExemptFromPasswordChange lets the claims outlive the password change that their own client has made at op.
+func (a Authenticator) ExemptFromPasswordChange(ctx context.Context, c *Claims, op uint64) galgo.Code {
+	if !a.refresh(ctx) {
+		return galgo.CodeTransientNotAccepted
+	}
+	u, known := a.backend.View().User(galgo.NumericID(c.Actor.User))
+	if !known || u.Actor() != c.Actor || u.SessionsFrom != op {
+		return galgo.CodeOK // It was another user's password, or the user's logins have been ended again since.
+	}
+	return a.mark(ctx, new(passwordIdentity(u)), c.passwordExemption(op))
+}
+
+// IsExempt reports whether the claims are exempt from the last change that ended their user's logins.
+func (a Authenticator) IsExempt(ctx context.Context, c *Claims) bool {
+	exempt := func() bool {
+		view := a.backend.View()
+		u, known := view.User(galgo.NumericID(c.Actor.User))
+		if !known || u.SessionsFrom <= c.Op {
+			return false
+		}
+		_, marked := view.Client(c.passwordExemption(u.SessionsFrom))
+		return marked
+	}
+	return exempt() || a.refresh(ctx) && exempt()
+}
+
+// Revoke ends the claims on all nodes, for as long as the client table keeps the entry.
+func (a Authenticator) Revoke(ctx context.Context, who *Identity, c *Claims) galgo.Code {
+	return a.mark(ctx, who, c.revocation())
+}
+
+// UserSecret returns a secret that all nodes know and no client does: the salted hash of the user's password. It is empty
+// if there is no such user.
+func (a Authenticator) UserSecret(user uint32) string {
+	u, known := a.backend.View().User(galgo.NumericID(user))
+	if !known {
+		return ""
+	}
+	return u.PasswordHash
+}
+
+func (c *Claims) revocation() galgo.ClientID { return c.markID(c.ID) }
+
+func (c *Claims) tokenExemption() galgo.ClientID { return c.markID("kept without its token: " + c.ID) }
+
+func (c *Claims) passwordExemption(op uint64) galgo.ClientID {
+	return c.markID(fmt.Sprintf("kept at %d: %s", op, c.Digest))
+}
+
+// markID cannot collide with the id of a client's idempotency key, because no user is created at the inverted op.
+func (c *Claims) markID(key string) galgo.ClientID {
+	return KeyedClientID(metadata.Actor{User: c.Actor.User, Born: ^c.Actor.Born}, key)
+}
+
+// KeyedClientID derives the client id of a sessionless request from its user and a key. Logins under such ids are refused,
+// because anyone who knew the key could otherwise use up its request numbers.
+func KeyedClientID(actor metadata.Actor, key string) galgo.ClientID {
+	b := binary.LittleEndian.AppendUint32(nil, actor.User)
+	b = binary.LittleEndian.AppendUint64(b, actor.Born)
+	sum := sha256.Sum256(append(b, key...))
+	return partition.NewProducer(partition.SessionlessProducer, sum[:]).ID
+}

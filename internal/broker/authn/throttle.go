@@ -1,0 +1,327 @@
+package authn
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/limits"
+	"galgo/internal/clock"
+)
+
+// Bounds of the throttle. The first refusals have no consequence, since people mistype. After that attempts are spaced
+// by a gap that doubles with each refusal. One refusal is forgiven for every throttleForgive without a new one.
+const (
+	throttleFree     = 5 // also how many attempts of a scope are under way at a time
+	throttleGapMin   = 50 * time.Millisecond
+	throttleGapMax   = 2 * time.Second
+	throttleForgive  = 10 * time.Second
+	throttleWaitMax  = 10 * time.Second // who would wait longer is asked to come again
+	throttleRefusals = throttleFree + 8 // the most that is remembered of a scope
+	throttleScopes   = 1 << 14
+	throttleSample   = 8
+	// throttleMemory is how long a refused login counts against its address and its user name.
+	throttleMemory = throttleRefusals * throttleForgive
+	// strangersMax bounds the attempts of untrusted logins that are at the hasher, so that trusted ones find its queue short.
+	strangersMax = 16
+	trustedMax   = 1 << 14
+
+	limitLoginAttempts = "login_attempts"
+)
+
+// throttle slows down the guessing of passwords, over all connections and protocols. Responses do not show it.
+//
+// A login is a user name at an address. Each login is slowed down by its own refusals. To slow down a guesser who has
+// many names or many addresses, an address is also slowed down by the number of different names that were refused there,
+// and a name by the number of different addresses. These two do not apply to a trusted login: one that has succeeded
+// before and has no refusals now.
+type throttle struct {
+	off       bool
+	clock     clock.Clock
+	limits    *limits.Registry
+	strangers chan struct{} // holds a token for each attempt of an untrusted login that is being checked
+
+	mu      sync.Mutex
+	scopes  map[scope]*attempts
+	trusted recent[login, struct{}]
+}
+
+type login struct {
+	source netip.Addr
+	name   string
+}
+
+// scope is a set of attempts that share a queue: those of one login, or with a part left zero those of an address or of
+// a name. There the logins that have been refused queue apart, so that a guesser's retries do not delay a newcomer.
+type scope struct {
+	login
+	retries bool
+}
+
+// attempts is what is remembered of a scope.
+type attempts struct {
+	refused int                 // of one login, and not forgiven
+	failed  map[login]time.Time // of an address or a name: when each login was last refused
+	since   time.Time           // when a refusal was last counted
+	next    time.Time           // the next attempt begins then, at the earliest
+	places  chan struct{}       // holds a token for each attempt that is under way
+	present int                 // attempts that are under way or wait for that
+}
+
+func newThrottle(off bool, c clock.Clock, limits *limits.Registry) *throttle {
+	return &throttle{
+		off: off, clock: c, limits: limits, strangers: newTokens(strangersMax),
+		scopes: map[scope]*attempts{}, trusted: recent[login, struct{}]{max: trustedMax},
+	}
+}
+
+// newLogin copies the name, which may be part of a request that has the password too. It is never empty.
+func newLogin(s netip.Addr, name string) login {
+	return login{s, ":" + name[:min(len(name), galgo.NameMax)]}
+}
+
+// sharedScopes are the scopes of the address and of the name.
+func (l login) sharedScopes(retries bool) []scope {
+	return []scope{{login{source: l.source}, retries}, {login{name: l.name}, retries}}
+}
+
+// turn is an attempt's place in the queue of one scope.
+type turn struct {
+	scope    scope
+	attempts *attempts
+	at, next time.Time // when it began, and what it set attempts.next to
+}
+
+// enter blocks until it is the turn of an attempt; leave has to be called with how it ended. It reports false if that
+// takes too long, or the connection ends first.
+func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool), ok bool) {
+	if t.off || !l.source.IsValid() {
+		return func(bool) {}, true
+	}
+	deadline := t.clock.Now().Add(throttleWaitMax)
+	var turns []turn
+	take := func(s scope) bool {
+		next, ok := t.takeTurn(ctx, s, deadline)
+		if ok {
+			turns = append(turns, next)
+		}
+		return ok
+	}
+	ok, stranger := take(scope{login: l}), false
+	if ok {
+		var retries bool
+		stranger, retries = t.judge(l)
+		if stranger {
+			shared := l.sharedScopes(retries)
+			ok = take(shared[0]) && take(shared[1]) && t.takePlace(ctx, t.strangers, deadline)
+		}
+	}
+	if !ok {
+		t.end(turns, false)
+		if ctx.Err() == nil {
+			t.limits.Refused(limitLoginAttempts, slog.String("address", l.source.String()))
+		}
+		return nil, false
+	}
+	return func(refused bool) {
+		if stranger {
+			t.strangers <- struct{}{}
+		}
+		if refused {
+			t.refuse(l, t.clock.Now())
+		}
+		t.end(turns, refused)
+	}, true
+}
+
+// judge reports whether the shared scopes apply to a login that has its own turn, and whether it has refusals.
+func (t *throttle) judge(l login) (stranger, retries bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	_, trusted := t.trusted.get(l)
+	retries = t.scopes[scope{login: l}].refused > 0
+	return !trusted || retries, retries
+}
+
+// trust notes that the right password was given.
+func (t *throttle) trust(l login) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trusted.put(l, struct{}{})
+}
+
+func (t *throttle) takeTurn(ctx context.Context, s scope, deadline time.Time) (turn, bool) {
+	mine := turn{scope: s, attempts: t.arrive(s, t.clock.Now())}
+	if !t.takePlace(ctx, mine.attempts.places, deadline) {
+		t.depart(s, mine.attempts)
+		return turn{}, false
+	}
+	if !t.reserve(&mine, t.clock.Now(), deadline) || !t.pause(ctx, mine.at.Sub(t.clock.Now())) {
+		mine.attempts.places <- struct{}{}
+		t.depart(s, mine.attempts)
+		return turn{}, false
+	}
+	return mine, true
+}
+
+// newTokens returns a semaphore: receiving from it acquires a token, and sending releases one.
+func newTokens(n int) chan struct{} {
+	tokens := make(chan struct{}, n)
+	for range n {
+		tokens <- struct{}{}
+	}
+	return tokens
+}
+
+// takePlace waits for a token.
+func (t *throttle) takePlace(ctx context.Context, tokens chan struct{}, deadline time.Time) bool {
+	select {
+	case <-tokens:
+		return true
+	default:
+	}
+	defer t.limits.Wait(limitLoginAttempts)()
+	return t.clock.Wait(ctx, tokens, deadline)
+}
+
+// pause reports false if the context ended first.
+func (t *throttle) pause(ctx context.Context, d time.Duration) bool {
+	if d <= 0 || t.off {
+		return true
+	}
+	defer t.limits.Wait(limitLoginAttempts)()
+	return clock.Sleep(ctx, t.clock, d)
+}
+
+// end gives the places back. Only a refusal makes the next attempt wait, unless that has its turn already.
+func (t *throttle) end(turns []turn, refused bool) {
+	for _, mine := range turns {
+		t.mu.Lock()
+		if !refused && mine.attempts.next.Equal(mine.next) {
+			mine.attempts.next = mine.at
+		}
+		t.mu.Unlock()
+		mine.attempts.places <- struct{}{}
+		t.depart(mine.scope, mine.attempts)
+	}
+}
+
+func (t *throttle) arrive(s scope, now time.Time) *attempts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.attemptsOf(s, now)
+	a.present++
+	return a
+}
+
+// attemptsOf is called with the lock held.
+func (t *throttle) attemptsOf(s scope, now time.Time) *attempts {
+	a, known := t.scopes[s]
+	if !known {
+		if len(t.scopes) >= throttleScopes {
+			t.forgetOne()
+		}
+		a = &attempts{since: now, places: newTokens(throttleFree)}
+		t.scopes[s] = a
+	}
+	return a
+}
+
+// depart forgets a scope of which there is nothing to remember.
+func (t *throttle) depart(s scope, a *attempts) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a.present--
+	if a.present == 0 && a.refusals() == 0 && !t.clock.Now().Before(a.next) {
+		delete(t.scopes, s)
+	}
+}
+
+// reserve sets the time of a turn, and reports false if that would be behind the deadline.
+func (t *throttle) reserve(mine *turn, now, deadline time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := mine.attempts
+	a.forgive(now)
+	mine.at = now
+	if a.next.After(now) {
+		mine.at = a.next
+	}
+	if mine.at.After(deadline) {
+		return false
+	}
+	mine.next = mine.at.Add(gapAfter(a.refusals()))
+	a.next = mine.next
+	return true
+}
+
+// refuse counts an attempt that was refused.
+func (t *throttle) refuse(l login, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	own := t.attemptsOf(scope{login: l}, now)
+	own.forgive(now)
+	own.refused, own.since = min(own.refused+1, throttleRefusals), now
+	for _, s := range append(l.sharedScopes(false), l.sharedScopes(true)...) {
+		t.attemptsOf(s, now).noteFailure(l, now)
+	}
+}
+
+// forgetOne makes room: of a few scopes, which no one can choose, that which was quiet
+// for the longest time. One with an attempt under way stays. Called with the lock held.
+func (t *throttle) forgetOne() {
+	var quiet scope
+	var since time.Time
+	left := throttleSample
+	for s, a := range t.scopes {
+		if a.present == 0 && (since.IsZero() || a.since.Before(since)) {
+			quiet, since = s, a.since
+		}
+		if left--; left <= 0 && !since.IsZero() {
+			break
+		}
+	}
+	delete(t.scopes, quiet)
+}
+
+func (a *attempts) refusals() int { return a.refused + len(a.failed) }
+
+// noteFailure keeps the logins that were refused last.
+func (a *attempts) noteFailure(l login, now time.Time) {
+	if a.failed == nil {
+		a.failed = map[login]time.Time{}
+	}
+	a.failed[l], a.since = now, now
+	if len(a.failed) <= throttleRefusals {
+		return
+	}
+	oldest := l
+	for other, at := range a.failed {
+		if at.Before(a.failed[oldest]) {
+			oldest = other
+		}
+	}
+	delete(a.failed, oldest)
+}
+
+func (a *attempts) forgive(now time.Time) {
+	maps.DeleteFunc(a.failed, func(_ login, at time.Time) bool { return now.Sub(at) >= throttleMemory })
+	n := int(now.Sub(a.since) / throttleForgive)
+	if n <= 0 || a.refused == 0 {
+		return
+	}
+	a.refused = max(0, a.refused-n)
+	a.since = a.since.Add(time.Duration(n) * throttleForgive)
+}
+
+// gapAfter is the time between two attempts after so many refusals.
+func gapAfter(refusals int) time.Duration {
+	if refusals < throttleFree {
+		return 0
+	}
+	return min(throttleGapMin<<(min(refusals, throttleRefusals)-throttleFree), throttleGapMax)
+}

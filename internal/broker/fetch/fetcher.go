@@ -1,0 +1,217 @@
+// Package fetch reads messages from partitions: by offset or time, with long polling and read-ahead, and merged by
+// time across the partitions of a topic. It knows nothing of stored offsets or of group membership.
+//
+// The backend only plans a read; the bytes are read here, on the goroutine of the request, so a slow disk never blocks
+// the loop of a shard. A read that finds corruption waits for the repair and fails if there is none: corrupt messages
+// never look like the end of a partition.
+package fetch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"runtime"
+
+	"golang.org/x/sync/semaphore"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/batch"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/limits"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/position"
+)
+
+const (
+	// stalePlansMax bounds how often one read is planned because its files were deleted before they were read.
+	stalePlansMax = 3
+	// repairsMax bounds the corrupt ranges for whose repair one read waits.
+	repairsMax = 64
+)
+
+// Config holds what the fetchers of a node share.
+type Config struct {
+	Backend backend.Backend
+	Clock   clock.Clock
+	Limits  *limits.Registry
+	Memory  *limits.MemoryPool // is charged for the messages that responses hold
+	Warn    func(message string, attrs ...slog.Attr)
+	// ReadAheadMax is how many connections may read ahead at a time; 0 means half of the CPUs. Read-ahead only helps
+	// while a CPU is idle. On a busy machine it costs a tenth of the throughput, because the messages have left the CPU
+	// cache by the time they are sent.
+	ReadAheadMax int
+}
+
+// Service creates the fetchers of a node. It is safe for concurrent use.
+type Service struct {
+	cfg        Config
+	readAheads *semaphore.Weighted // never waited for
+}
+
+// New returns the service of a node.
+func New(cfg Config) *Service {
+	return &Service{cfg, semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
+}
+
+// Fetcher reads for one connection. Only the goroutine that serves its requests may use it.
+type Fetcher struct {
+	service   *Service
+	backend   backend.Backend
+	waiter    *await.Waiter
+	ahead     readAhead
+	responses *limits.MemoryPool
+}
+
+// NewFetcher returns a fetcher whose reads have the timeout of the waiter.
+func (s *Service) NewFetcher(w *await.Waiter) Fetcher {
+	return Fetcher{service: s, backend: s.cfg.Backend, waiter: w, responses: s.cfg.Memory}
+}
+
+// ResponsePool returns the pool that the responses of the connection are charged to.
+func (f *Fetcher) ResponsePool() *limits.MemoryPool { return f.responses }
+
+// Reserve takes memory for a response that can be shortened. See limits.MemoryPool.AcquireResponse.
+func (f *Fetcher) Reserve(ctx context.Context, least, expected int64) (charge, capacity int64, ok bool) {
+	return f.service.cfg.Memory.AcquireResponse(ctx, least, expected, func() {
+		f.waiter.Flush()
+		f.DropReadAhead()
+	})
+}
+
+// MeanSize returns the average size of the messages of a partition.
+func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }
+
+// Span is the offsets of a partition from First up to, but not including, End.
+type Span struct {
+	Generation uint64 // of the last purge, which restarts the offsets
+	First, End uint64
+}
+
+// Peek returns where a poll would begin; galgo.PollLast means the end of the partition. It reads a message only to
+// search for a time, or if withTime asks for the time of the first message.
+func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, withTime bool) (s position.Spot, span Span, code galgo.Code) {
+	request := backend.PollRequest{Strategy: from}
+	if withTime || from.Kind == galgo.PollFromTimestamp {
+		request.Count = 1
+	}
+	span, code = f.scan(ctx, p, request, func(m *Messages) { s.Offset, s.Time = m.First, batch.Batch(m.Chunks[0]).BaseTimestamp() })
+	s.End = span.End
+	switch {
+	case s.Time > 0:
+	case from.Kind == galgo.PollFirst:
+		s.Offset = span.First
+	case from.Kind == galgo.PollFromOffset:
+		s.Offset = min(max(from.Value, span.First), span.End)
+	default:
+		s.Offset = span.End
+	}
+	return s, span, code
+}
+
+// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages,
+// and must not keep them.
+func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, use func(*Messages)) (Span, galgo.Code) {
+	m := newMessages(f.service.cfg.Memory, 0)
+	defer m.release()
+	request.Group, request.Kind, request.Plan = p.Group, galgo.ConsumerSingle, &m.plan
+	code, err := f.read(ctx, &request, nil, m)
+	if err != nil {
+		code = cmp.Or(f.readFailed(p, m, err), galgo.CodeTransientNotAccepted)
+	}
+	if code != galgo.CodeOK {
+		return Span{}, code
+	}
+	if m.plan.Generation < p.PurgeGeneration { // These messages are purged, and new ones will reuse their offsets.
+		return Span{}, galgo.CodeTransientNotAccepted
+	}
+	if m.Count > 0 {
+		use(m)
+	}
+	return Span{m.plan.Generation, m.plan.First, m.plan.End}, galgo.CodeOK
+}
+
+// read gets a plan from the backend and reads its messages. It plans again if a file was deleted in between, or if a
+// batch is corrupt, in which case the backend repairs it first. After CodeOK the caller must call endPoll.
+func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolve Resolver, into *Messages) (code galgo.Code, err error) {
+	abandoned := *request
+	endAbandoned := func(late backend.PollReply) {
+		if late.Code == galgo.CodeOK {
+			abandoned.Ticket = late.Ticket
+			f.endPoll(&abandoned, 0, false)
+		}
+	}
+	request.Suspect = nil
+	for try, stale := 0, 0; try < repairsMax; try++ {
+		if try > 0 {
+			f.endPoll(request, 0, false)
+		}
+		reply, ok := await.Call(ctx, f.waiter, func(done func(backend.PollReply)) { f.plan(*request, resolve, done) }, endAbandoned)
+		if !ok {
+			into.abandoned = true
+			return galgo.CodeTransientNotAccepted, nil
+		}
+		if reply.Code != galgo.CodeOK {
+			return reply.Code, nil
+		}
+		request.Ticket = reply.Ticket
+		if f.ahead.serve(into) {
+			return galgo.CodeOK, nil
+		}
+		request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply)
+		if errors.Is(err, partition.ErrStale) {
+			stale++
+			if stale < stalePlansMax {
+				continue
+			}
+		}
+		if request.Suspect == nil {
+			return galgo.CodeOK, err
+		}
+	}
+	f.endPoll(request, 0, false)
+	return galgo.CodeTransientNotAccepted, nil // Each attempt has repaired a range, so a retry gets further.
+}
+
+func (f *Fetcher) plan(request backend.PollRequest, resolve Resolver, done func(backend.PollReply)) {
+	if resolve != nil {
+		var code galgo.Code
+		request.Strategy, code = resolve.Resolve(request)
+		if code != galgo.CodeOK {
+			done(backend.PollReply{Code: code})
+			return
+		}
+	}
+	f.backend.Poll(request, done)
+}
+
+// endPoll reports the last offset that a group member is about to receive. It returns false if the member has lost the
+// partition and must not get the messages.
+func (f *Fetcher) endPoll(request *backend.PollRequest, last uint64, delivered bool) bool {
+	return request.Kind != galgo.ConsumerGroup || f.backend.Polled(*request, last, delivered)
+}
+
+// readFailed logs an error of the disk. Corruption fails the poll; any other error makes it empty.
+func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galgo.Code {
+	f.service.cfg.Warn("cannot read messages for a poll", slog.Uint64("group", p.Group), slog.String("error", err.Error()))
+	if _, corrupt := errors.AsType[*partition.CorruptionError](err); corrupt {
+		return galgo.CodeCannotReadMessage
+	}
+	m.empty(p.ID)
+	return galgo.CodeOK
+}
+
+// FindTopic is metadata.View.Topic with a code in place of the error.
+func FindTopic(view *metadata.View, stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
+	t, err := view.Topic(stream, topic)
+	if err == nil {
+		return t, galgo.CodeOK
+	}
+	if code, ok := galgo.CodeOf(err); ok {
+		return nil, code
+	}
+	return nil, galgo.CodeTopicIDNotFound
+}

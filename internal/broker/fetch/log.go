@@ -1,0 +1,174 @@
+package fetch
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// Log is a partition as seen by a client that tracks its own offsets, as Kafka's clients do. Such a client would not
+// notice that a purge restarts the offsets at 0, so all offsets of a Log, including those in Stats, are shifted by Base.
+type Log struct {
+	partition *metadata.Partition
+	actor     metadata.Actor
+	// Stats are this node's statistics at the time of OpenLog. They may be out of date; a read is not.
+	Stats partition.Snapshot
+}
+
+// OpenLog finds a partition and checks that the user passes the rule for what the caller is about to do.
+func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
+	if !f.backend.Current() {
+		return Log{}, galgo.CodeTransientNotAccepted
+	}
+	view := f.backend.View()
+	p, ok := view.Partition(t, id)
+	if !ok {
+		return Log{}, galgo.CodePartitionNotFound
+	}
+	current, ok := view.TopicOf(p)
+	switch {
+	case !ok || current.CreatedAt != t.CreatedAt: // The topic was deleted, and another one has reused its id.
+		return Log{}, galgo.CodeTopicIDNotFound
+	case !view.Allows(who, rule, t.Stream, t.ID):
+		return Log{}, galgo.CodeUnauthorized
+	}
+	stats, _ := f.backend.Stats(p.Group)
+	stats.FirstOffset += p.EpochBase()
+	stats.CurrentOffset += p.EpochBase()
+	stats.Behind = stats.Behind || stats.Generation != p.PurgeGeneration
+	return Log{p, who, stats}, galgo.CodeOK
+}
+
+// Partition returns the metadata of the partition.
+func (l *Log) Partition() *metadata.Partition { return l.partition }
+
+// Group returns the consensus group of the partition. Its number is never reused.
+func (l *Log) Group() uint64 { return l.partition.Group }
+
+// Base returns the offset of the first message since the last purge.
+func (l *Log) Base() uint64 { return l.partition.EpochBase() }
+
+// Resume returns the offset from which a fetch of the given offset reads.
+//
+// An offset from before a purge, or from a partition that was deleted and created again, resumes at Base: an
+// out-of-range error would make most clients jump to the end and skip everything that was sent since. Only a client that
+// is known to have left purged messages unread stays out of range, as it would after DeleteRecords. Offset 0 always means
+// the beginning.
+func (l *Log) Resume(offset int64) int64 {
+	if offset < 0 || uint64(offset) >= l.Base() {
+		return offset
+	}
+	if purged := l.Stats.Purged; purged != nil && offset > 0 {
+		if base, ok := l.partition.EpochBaseAt(purged.Generation); ok && uint64(offset) < base+purged.End {
+			return offset
+		}
+	}
+	return int64(l.Base())
+}
+
+// ReadLog reads at most count messages, and at most so many bytes unless the first message is larger. use is called if
+// there are messages, and must not keep them. The caller reserves the memory.
+func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
+	p, base := l.partition, l.Base()
+	if from.Kind == galgo.PollFromOffset {
+		from.Value -= min(from.Value, base)
+	}
+	span, code := f.scan(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, func(m *Messages) {
+		if m.plan.Generation == p.PurgeGeneration {
+			m.First, m.Last = m.First+base, m.Last+base
+			use(m)
+		}
+	})
+	if code == galgo.CodeOK && span.Generation != p.PurgeGeneration { // A purge since OpenLog has changed the base.
+		return Span{}, galgo.CodeTransientNotAccepted
+	}
+	return Span{span.Generation, base + span.First, base + span.End}, code
+}
+
+// IsPrimary reports whether this node is the primary of the partition, as far as it knows.
+func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
+	cluster := f.backend.Cluster(netip.Addr{})
+	return await.True(ctx, f.waiter, func(done func(bool)) {
+		f.backend.Leader(l.Group(), func(replica uint8, known bool) { done(known && replica == cluster.Nodes[cluster.Self].Replica) })
+	})
+}
+
+// ReadBarrier makes the next read include every message that any node has returned from the partition.
+func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) galgo.Code {
+	return f.writeLog(ctx, backend.ReadBarrier, l, 0)
+}
+
+// DeleteRecords deletes the messages below an offset, or all of them with partition.DeleteAllRecords. It returns
+// CodeInvalidOffset for an offset beyond the end, and CodeFeatureUnavailable while a node runs a release without it.
+func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo.Code {
+	if !f.backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
+		return galgo.CodeFeatureUnavailable
+	}
+	if below != partition.DeleteAllRecords {
+		below -= min(below, l.Base())
+	}
+	return f.writeLog(ctx, backend.DeleteRecords, l, below)
+}
+
+func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset uint64) galgo.Code {
+	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: l.actor.User, Born: l.actor.Born}
+	GuardAgainstPurge(&request, f.backend.View(), l.partition.PurgeGeneration)
+	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(op, request, done) }, nil)
+	if !ok {
+		return galgo.CodeTransientNotCommitted
+	}
+	return reply.Code
+}
+
+// GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset
+// was read. Below schema.Level3 it does nothing, because older nodes cannot decode such a request.
+func GuardAgainstPurge(r *partition.OffsetRequest, view *metadata.View, generation uint64) {
+	if view.Level() >= schema.Level3 {
+		r.Generation, r.HasGeneration = generation, true
+	}
+}
+
+// AwaitLogs waits until the logs together have received so many bytes since they were opened. It returns false at the
+// deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
+func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time) bool {
+	defer f.waiter.Begin()
+	// Each log has one watch at a time, so neither send blocks.
+	woken, signal := make(chan int, len(logs)), make(chan struct{}, len(logs))
+	arrived, stops := make([]uint64, len(logs)), make([]func(), len(logs))
+	watch := func(i int, from uint64) {
+		arrived[i] = from
+		stops[i] = f.backend.Watch(logs[i].Group(), from+1, func() {
+			woken <- i
+			signal <- struct{}{}
+		})
+	}
+	for i := range logs {
+		watch(i, logs[i].Stats.Arrived)
+	}
+	defer func() {
+		for _, stop := range stops {
+			stop()
+		}
+	}()
+	var sum uint64
+	for f.service.cfg.Clock.Wait(ctx, signal, deadline) {
+		i := <-woken
+		now, _ := f.backend.Stats(logs[i].Group())
+		if now.Arrived <= arrived[i] {
+			return false
+		}
+		sum += now.Arrived - arrived[i]
+		if sum >= bytes {
+			return true
+		}
+		watch(i, now.Arrived)
+	}
+	return false
+}

@@ -1,0 +1,62 @@
+package fetch
+
+import (
+	"sync"
+
+	"galgo/internal/broker/limits"
+	"galgo/internal/partition"
+)
+
+// Messages are the result of a poll. They hold memory of the node until Release is called.
+type Messages struct {
+	partition.Reply
+	Partition uint32
+	Current   uint64 // offset of the last message of the partition; 0 if it is empty
+
+	// Release frees the messages. It is a field, bound once for each pooled value, so that passing it on does not allocate.
+	Release func()
+
+	plan      partition.Plan
+	abandoned bool // the backend may still write the plan, so this value must not be reused
+	pool      *limits.MemoryPool
+	charge    int64
+}
+
+var freeMessages sync.Pool
+
+func newMessages(pool *limits.MemoryPool, charge int64) *Messages {
+	m, ok := freeMessages.Get().(*Messages)
+	if !ok {
+		m = new(Messages)
+		m.Release = m.release
+	}
+	m.pool, m.charge = pool, charge
+	return m
+}
+
+// Generation returns the purge generation to which the offsets of the messages belong.
+func (m *Messages) Generation() uint64 { return m.plan.Generation }
+
+func (m *Messages) release() {
+	m.pool.Release(m.charge)
+	if m.abandoned {
+		return
+	}
+	clear(m.Chunks)
+	m.plan.Reset()
+	m.pool, m.charge = nil, 0
+	freeMessages.Put(m)
+}
+
+// setCharge replaces the estimate by the real size. If the estimate was too low, the poll must not wait for the
+// difference, because it holds memory that other requests may be waiting for.
+func (m *Messages) setCharge(size int64) {
+	m.pool.Adjust(size - m.charge)
+	m.charge = size
+}
+
+func (m *Messages) empty(partition uint32) {
+	clear(m.Chunks)
+	m.Chunks, m.Count, m.Bytes, m.Last = m.Chunks[:0], 0, 0, 0
+	m.Partition, m.Current = partition, 0
+}

@@ -1,0 +1,253 @@
+package fetch
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"galgo"
+	"galgo/internal/broker/await"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+)
+
+// ReaderPartitionsMax is how many partitions a Reader merges.
+const ReaderPartitionsMax = 1024
+
+// Mark is a place between two messages of a partition. It means the same on every node.
+type Mark struct {
+	Partition  uint32
+	Group      uint64 // tells the partition from one that was made anew
+	Generation uint64 // of the last purge
+	Offset     uint64 // of the message behind the mark
+}
+
+// Gap tells of messages that are gone, and that the reader may not have had.
+type Gap struct {
+	Partition uint32
+	Reason    string // retention, purged, recreated or deleted
+	Count     uint64 // known for retention
+}
+
+// Reading says what a Reader reads.
+type Reading struct {
+	Stream, Topic string
+	Partition     codec.OptionalPartition // absent: all
+	// From is where to begin; PollLast is the end. Marks, if not nil, count instead; they ascend by partition.
+	From  galgo.PollingStrategy
+	Marks []Mark
+	// Created is Reader.Created of the marks. Other clusters, and one that has started over, have the same numbers in theirs.
+	Created  uint64
+	Backward bool
+	// Search says that the client gets few of the messages. Its speed then does not bound the work, so the reader is paced.
+	Search bool
+	Bytes  int // about how many are read in a round
+}
+
+// Reader reads the partitions of a topic in the order of time, for no consumer. Between rounds it holds no messages. One
+// goroutine uses it at a time.
+type Reader struct {
+	reading Reading
+	all     *Readers
+	fetcher *Fetcher
+	actor   metadata.Actor
+
+	lanes   []*lane
+	op      uint64 // of the metadata that the lanes follow
+	created uint64
+	gaps    []Gap
+	longest int // a message that the last round had no room for
+	charge  int64
+	waited  bool
+}
+
+// lane is a partition of a Reader.
+type lane struct {
+	Mark
+	partition  *metadata.Partition
+	first, end uint64 // as of the last poll
+	arrived    uint64 // see partition.Snapshot; from before the last poll
+
+	nextTime uint64  // of the next message; 0 if it is not known
+	window   *window // during a round
+
+	watched atomic.Bool
+	unwatch func()
+}
+
+// Open returns a Reader, which must be closed. CodeTooManyPartitions: more than ReaderPartitionsMax. CodeInvalidOffset: the marks
+// are not of this topic.
+func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, reading Reading) (*Reader, galgo.Code) {
+	if !await.True(ctx, f.waiter, f.backend.Fresh) { // the client may know more than this node does
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	f.responses = rs.share
+	r, view := &Reader{reading: reading, all: rs, fetcher: f, actor: who}, f.backend.View()
+	t, code := r.topic(view)
+	if code != galgo.CodeOK {
+		return nil, code
+	}
+	for _, m := range reading.Marks {
+		if p, ok := view.PartitionOf(m.Group); ok && (p.Stream != t.Stream || p.Topic != t.ID || p.ID != m.Partition || p.PurgeGeneration < m.Generation) {
+			return nil, galgo.CodeInvalidOffset
+		}
+		if only := reading.Partition; !only.Present || only.ID == m.Partition {
+			r.lanes = append(r.lanes, r.resumedLane(t, m))
+		}
+	}
+	if reading.Marks != nil {
+		reading.From, r.reading.Marks = galgo.FromFirst(), nil
+	}
+	return r, r.follow(ctx, view, reading.From)
+}
+
+// resumedLane polls nothing. Until the first round, the figures of the partition say what remains.
+func (r *Reader) resumedLane(t *metadata.Topic, m Mark) *lane {
+	if r.reading.Created != t.CreatedAt {
+		return &lane{Mark: Mark{Partition: m.Partition}} // of no group, so follow replaces it and tells of the gap
+	}
+	f, _ := r.fetcher.backend.Stats(m.Group)
+	return &lane{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
+}
+
+func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
+	stream := galgo.NamedID(r.reading.Stream)
+	if _, ok := view.Stream(stream); !ok {
+		return nil, galgo.CodeStreamIDNotFound
+	}
+	t, code := FindTopic(view, stream, galgo.NamedID(r.reading.Topic))
+	switch only := r.reading.Partition; {
+	case code != galgo.CodeOK:
+	case !view.Allows(r.actor, metadata.RulePoll, t.Stream, t.ID):
+		code = galgo.CodeUnauthorized
+	case only.Present && only.ID >= t.Partitions:
+		code = galgo.CodePartitionNotFound
+	case !only.Present && t.Partitions > ReaderPartitionsMax:
+		code = galgo.CodeTooManyPartitions
+	}
+	return t, code
+}
+
+// follow checks the right, and gives the reader a lane for each partition that the topic has now. New ones begin at from.
+func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.PollingStrategy) galgo.Code {
+	if view.Op() == r.op {
+		return galgo.CodeOK
+	}
+	t, code := r.topic(view)
+	if code != galgo.CodeOK {
+		return code
+	}
+	r.lanes = slices.DeleteFunc(r.lanes, func(l *lane) bool { return !r.survives(view, t, l) })
+	id, count := uint32(0), t.Partitions
+	if only := r.reading.Partition; only.Present {
+		id, count = only.ID, 1
+	}
+	for i := 0; i < int(count); i, id = i+1, id+1 {
+		if i < len(r.lanes) && r.lanes[i].Partition == id {
+			continue
+		}
+		p, _ := view.Partition(t, id)
+		l, code := r.newLane(ctx, p, from)
+		if code != galgo.CodeOK {
+			return code
+		}
+		r.lanes = slices.Insert(r.lanes, i, l)
+	}
+	r.op, r.created = view.Op(), t.CreatedAt
+	return galgo.CodeOK
+}
+
+func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *lane) bool {
+	reason := "deleted"
+	if p, ok := view.Partition(t, l.Partition); ok && p.Group == l.Group {
+		l.partition = p
+		return true
+	} else if ok {
+		reason = "recreated"
+	}
+	l.stopWatch()
+	r.gaps = append(r.gaps, Gap{Partition: l.Partition, Reason: reason})
+	return false
+}
+
+func (r *Reader) newLane(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy) (*lane, galgo.Code) {
+	if r.reading.Backward && from.Value < math.MaxUint64 {
+		from.Value++ // what is at the offset or the time is read too
+	}
+	f, _ := r.fetcher.backend.Stats(p.Group)
+	spot, e, code := r.fetcher.Peek(ctx, p, from, false)
+	if from.Kind == galgo.PollFromOffset && !r.reading.Backward {
+		spot.Offset = from.Value // one that is gone makes a gap, one that is to come is waited for
+	}
+	return &lane{Mark: Mark{p.ID, p.Group, e.Generation, spot.Offset}, partition: p, first: e.First, end: e.End, arrived: f.Arrived}, code
+}
+
+// Marks yields where the reader stands, by partition. During a visit that is beyond the visited message.
+func (r *Reader) Marks(yield func(Mark) bool) {
+	for _, l := range r.lanes {
+		if !yield(l.Mark) {
+			return
+		}
+	}
+}
+
+// Created is when the topic of the marks was made.
+func (r *Reader) Created() uint64 { return r.created }
+
+// Partitions is how many are read.
+func (r *Reader) Partitions() int { return len(r.lanes) }
+
+// TakeGaps returns the gaps that the marks have passed since the last call.
+func (r *Reader) TakeGaps() (gaps []Gap) {
+	gaps, r.gaps = r.gaps, nil
+	return gaps
+}
+
+// Remaining is how many messages were left to read when the partitions were last looked at.
+func (r *Reader) Remaining() (n uint64) {
+	for _, l := range r.lanes {
+		n += r.left(l)
+	}
+	return n
+}
+
+func (r *Reader) left(l *lane) uint64 {
+	if r.reading.Backward {
+		return l.Offset - min(l.Offset, l.first)
+	}
+	return l.end - min(l.end, l.Offset)
+}
+
+// Watch has wake called when messages have arrived since the last round, once for each partition. wake runs on a goroutine of
+// the node and must not block. Each call must give the same function.
+func (r *Reader) Watch(wake func()) {
+	r.waited = true
+	for _, l := range r.lanes {
+		if l.watched.CompareAndSwap(false, true) {
+			l.unwatch = r.fetcher.backend.Watch(l.Group, l.arrived+1, func() { l.watched.Store(false); wake() })
+		}
+	}
+}
+
+func (l *lane) stopWatch() {
+	if l.watched.Load() {
+		l.unwatch()
+	}
+}
+
+// Keep gives back what the last round took of the byte budget, but for the n bytes that its answer holds.
+func (r *Reader) Keep(n int) {
+	if excess := r.charge - int64(n); excess > 0 {
+		r.all.release(excess)
+		r.charge -= excess
+	}
+}
+
+// Close frees what the reader holds.
+func (r *Reader) Close() {
+	r.Keep(0)
+	for _, l := range r.lanes {
+		l.stopWatch()
+	}
+}

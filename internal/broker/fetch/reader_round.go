@@ -1,0 +1,231 @@
+package fetch
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/batch"
+	"galgo/internal/broker/await"
+)
+
+const (
+	// roundCopies is what a byte of a round takes of the budget: windows that are read ahead, and the answer, which may be text.
+	roundCopies     = 8
+	windowMin       = 2 << 10
+	pooledWindowMax = 4 << 20
+)
+
+// window is the next messages of a lane, in the order of reading. They are a copy: a poll would pin whole batches, of each partition.
+type window struct {
+	records  []byte
+	messages []galgo.Message
+	next     int
+	// tooLong is the size of a message that the round has no room for. The window has its offset and time only.
+	tooLong int
+}
+
+var windows = sync.Pool{New: func() any { return new(window) }}
+
+func (w *window) fill(m *Messages, room int) {
+	if size := m.Bytes - batch.HeaderSize; size > room { // a poll exceeds its bytes only with its first message
+		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
+		return
+	}
+	w.records = slices.Grow(w.records, m.Bytes)
+	for _, chunk := range m.Chunks {
+		w.records = append(w.records, chunk...)
+	}
+	for rest := w.records; len(rest) > 0; {
+		length := batch.Batch(rest).Length()
+		w.messages, rest = batch.AppendMessages(w.messages, rest[:length]), rest[length:]
+	}
+}
+
+// Visit is given a message, which it must not keep, and reports whether the round is to go on.
+type Visit func(partition uint32, m *galgo.Message) bool
+
+// round is one call of Read.
+type round struct {
+	*Reader
+	ctx   context.Context
+	count uint32 // messages that are still wanted
+	room  int    // bytes that may be visited
+	used  int
+	held  int // by windows
+}
+
+// Read runs a round: it visits up to count messages, and about Reading.Bytes. The round holds a part of the byte budget until Keep
+// or the next Read. After a code the marks are beyond what was visited, and Read may be called again.
+func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code {
+	r.Keep(0)
+	if !r.fetcher.backend.Current() { // a node that is cut off must not look like a quiet topic
+		return galgo.CodeTransientNotAccepted
+	}
+	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.lanes, r.hasNews) {
+		return code
+	}
+	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)
+	defer cancel()
+	code := galgo.CodeTransientNotAccepted
+	run := func() {
+		o, ok := round{Reader: r, ctx: ctx, count: count}, false
+		o.room, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
+		if ok {
+			r.longest = 0
+			code = o.run(visit)
+		}
+	}
+	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // a reader that has waited at the end reads only what has just come
+		r.all.paced(ctx, run)
+	} else {
+		run()
+	}
+	return code
+}
+
+// hasNews reports whether a poll of the lane could find anything.
+func (r *Reader) hasNews(l *lane) bool {
+	if r.left(l) > 0 || r.reading.Backward {
+		return r.left(l) > 0
+	}
+	f, here := r.fetcher.backend.Stats(l.Group)
+	return !here || f.Behind || f.Arrived != l.arrived || l.partition.PurgeGeneration > l.Generation
+}
+
+func (o *round) run(visit Visit) (code galgo.Code) {
+	defer func() {
+		for _, l := range o.lanes {
+			o.drop(l)
+		}
+	}()
+	share := max(o.room/len(o.lanes), windowMin)
+	for _, l := range o.lanes {
+		if l.nextTime == 0 && o.hasNews(l) {
+			if code = o.load(l, share); code != galgo.CodeOK {
+				return code
+			}
+			if o.held > o.room {
+				o.drop(l) // the time of its next message is enough until its turn
+			}
+		}
+	}
+	for l := o.earliest(); l != nil && code == galgo.CodeOK; l = o.earliest() {
+		switch w := l.window; {
+		case w == nil:
+			code = o.load(l, share)
+		case !o.visitNext(l, visit):
+			return galgo.CodeOK
+		case w.next == len(w.messages) && o.left(l) > 0:
+			// Windows grow, or a partition with long batches would read each from the disk many times.
+			if code = o.load(l, min(max(share, 2*len(w.records)), o.room)); o.held > 2*o.room {
+				o.drop(l)
+			}
+		}
+	}
+	return code
+}
+
+// earliest is the lane whose message comes next, or nil.
+func (o *round) earliest() (next *lane) {
+	for _, l := range o.lanes {
+		if l.nextTime > 0 && (next == nil || l.nextTime < next.nextTime != o.reading.Backward) {
+			next = l
+		}
+	}
+	return next
+}
+
+// visitNext reports whether the round goes on.
+func (o *round) visitNext(l *lane, visit Visit) bool {
+	w := l.window
+	m := &w.messages[w.next]
+	size := max(w.tooLong, batch.FrameHeaderSize+len(m.Payload)+len(m.UserHeaders))
+	if o.used += size; o.used > o.room {
+		o.longest = size
+		return false
+	}
+	if l.Offset = m.Offset; !o.reading.Backward {
+		l.Offset++
+	}
+	l.nextTime = 0
+	if w.next++; w.next < len(w.messages) {
+		l.nextTime = w.messages[w.next].ServerTimestamp
+	}
+	o.count--
+	return visit(l.Partition, m) && o.count > 0
+}
+
+// load gives a lane a window of about so many bytes, if it has messages left.
+func (o *round) load(l *lane, bytes int) galgo.Code {
+	l.nextTime = 0
+	f, _ := o.fetcher.backend.Stats(l.Group)
+	// Polls go forwards only. To go back, guess how many messages fit, and halve that until the poll reaches the mark.
+	back := min(uint64(o.count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
+	for ; ; back /= 2 {
+		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
+		if o.reading.Backward {
+			n := min(max(back, 1), o.left(l))
+			request.Strategy, request.Count = galgo.FromOffset(l.Offset-n), uint32(n)
+		}
+		o.drop(l)
+		w := windows.Get().(*window)
+		e, code := o.fetcher.scan(o.ctx, l.partition, request, func(m *Messages) { w.fill(m, o.room) })
+		l.window, o.held = w, o.held+len(w.records)
+		if code != galgo.CodeOK {
+			return code
+		}
+		if e.Generation < l.Generation || o.reading.Backward && e.Generation == l.Generation && e.End < l.Offset {
+			return galgo.CodeTransientNotAccepted // the mark is from a node that is ahead of this one
+		}
+		l.arrived = f.Arrived
+		if o.passGap(l, e); o.left(l) == 0 || o.begins(l) {
+			return galgo.CodeOK
+		}
+		if o.ctx.Err() != nil {
+			return galgo.CodeTransientNotAccepted
+		}
+	}
+}
+
+// passGap moves the mark beyond messages that are gone.
+func (r *Reader) passGap(l *lane, e Span) {
+	l.first, l.end = e.First, e.End
+	if e.Generation > l.Generation {
+		r.gaps = append(r.gaps, Gap{Partition: l.Partition, Reason: "purged"})
+		l.Generation, l.Offset = e.Generation, 0
+	}
+	if l.Offset < e.First && !r.reading.Backward {
+		r.gaps = append(r.gaps, Gap{l.Partition, "retention", e.First - l.Offset})
+		l.Offset = e.First
+	}
+}
+
+// begins puts a new window into the order of reading, and reports whether it begins at the mark.
+func (r *Reader) begins(l *lane) bool {
+	messages, want := l.window.messages, l.Offset
+	if r.reading.Backward {
+		slices.Reverse(messages)
+		want--
+	}
+	if len(messages) == 0 || messages[0].Offset != want {
+		return false
+	}
+	l.nextTime = messages[0].ServerTimestamp
+	return true
+}
+
+func (o *round) drop(l *lane) {
+	w := l.window
+	if w == nil {
+		return
+	}
+	l.window, o.held = nil, o.held-len(w.records)
+	if cap(w.records) <= pooledWindowMax {
+		clear(w.messages)
+		*w = window{records: w.records[:0], messages: w.messages[:0]}
+		windows.Put(w)
+	}
+}

@@ -1,0 +1,74 @@
+package fetch
+
+import (
+	"context"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/broker/limits"
+	"galgo/internal/clock"
+)
+
+const (
+	// readersShare is the part of the byte budget that all Readers together may hold, so that those whose clients do not read
+	// leave room for producers.
+	readersShare = 4
+	// searchRest is how many times as long as it has worked a search rests: all together take a quarter of one core.
+	searchRest    = 3
+	searchRestMax = time.Second
+)
+
+// Readers bounds what the Readers of a node take together.
+type Readers struct {
+	cfg   *Config
+	share *limits.MemoryPool
+
+	turn   *semaphore.Weighted // one search works at a time
+	rested time.Time           // when the next one may; belongs to the holder of the turn
+}
+
+// NewReaders is called once for a node.
+func (s *Service) NewReaders() *Readers {
+	share := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersShare)
+	return &Readers{cfg: &s.cfg, share: share, turn: semaphore.NewWeighted(1)}
+}
+
+// acquire takes the memory for a round that visits wanted bytes. When memory is short the round has less room, but no
+// less than least.
+func (rs *Readers) acquire(ctx context.Context, least, wanted int) (room int, charge int64, ok bool) {
+	least = min(max(least, limits.ResponseMin/roundCopies), wanted)
+	most := min(int64(wanted)*roundCopies, rs.share.Size())
+	leastCharge := min(int64(least)*roundCopies, most)
+	shared, err := rs.share.AcquireRange(ctx, leastCharge, most)
+	if err != nil {
+		return 0, 0, false
+	}
+	charge, err = rs.cfg.Memory.AcquireRange(ctx, leastCharge, shared)
+	rs.share.Release(shared - charge)
+	return max(least, int(charge/roundCopies)), charge, err == nil
+}
+
+func (rs *Readers) release(charge int64) {
+	rs.cfg.Memory.Release(charge)
+	rs.share.Release(charge)
+}
+
+// paced runs a round of a search in its turn, unless ctx ends first.
+func (rs *Readers) paced(ctx context.Context, round func()) {
+	if !rs.turn.TryAcquire(1) {
+		done := rs.cfg.Limits.Wait("http_search")
+		err := rs.turn.Acquire(ctx, 1)
+		done()
+		if err != nil {
+			return
+		}
+	}
+	defer rs.turn.Release(1)
+	if !clock.Sleep(ctx, rs.cfg.Clock, rs.rested.Sub(rs.cfg.Clock.Now())) {
+		return
+	}
+	begun := rs.cfg.Clock.Now()
+	round()
+	rs.rested = rs.cfg.Clock.Now().Add(min(searchRest*rs.cfg.Clock.Now().Sub(begun), searchRestMax))
+}

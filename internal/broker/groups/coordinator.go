@@ -1,0 +1,232 @@
+package groups
+
+import (
+	"container/list"
+	"context"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// resumeInterval is how often the coordinator looks for stored groups that have members and no host.
+const resumeInterval = time.Second
+
+// Membership is a protocol's state machine for one coordinated group. It does no I/O, and only its Host calls it.
+type Membership interface {
+	// Tick applies the timeouts.
+	Tick()
+	// Changed reports whether the state has changed since the last Snapshot in a way that a successor must know.
+	Changed() bool
+	// Snapshot returns the generation and the state from which a successor restores the group.
+	Snapshot() (generation uint32, state []byte)
+	// Subscribers lists the members and their partitions by topic, for lag and for the tools of other protocols.
+	Subscribers() []metadata.TopicSubscribers
+	// Size returns the number of members, and the user of the first one if there is any.
+	Size() (members int, first metadata.Actor)
+	// Idle reports whether the group has no members and has handed out no member ids.
+	Idle() bool
+	// Rebalancing reports whether the group is collecting joins, which needs more frequent ticks.
+	Rebalancing() bool
+	// ForgetNewIDs drops the member ids with which no client has joined yet.
+	ForgetNewIDs()
+	// RemoveAll removes all members.
+	RemoveAll()
+}
+
+// Refusal is the reason why a request about a coordinated group failed. The zero value means success.
+type Refusal uint8
+
+// The refusals.
+const (
+	NotCoordinator Refusal = iota + 1 // another node coordinates, or the outcome of a write is unknown
+	Unavailable                       // the coordinator is not running or is full, or a node must be upgraded first
+	QuotaExceeded                     // the groups of the user take too much of the metadata
+	TooLarge                          // the state of the group does not fit into an operation
+	Unauthorized
+	NotEmpty
+	NotFound
+)
+
+// Coordinating returns the metadata, and whether this node coordinates groups, which it does while it is the metadata
+// primary. The view is taken first, so that a former primary does not mistake its successor's writes for its own.
+func (s *Service) Coordinating() (*metadata.View, bool) {
+	b := s.cfg.Backend
+	view, cluster := b.View(), b.Cluster(netip.Addr{})
+	return view, cluster.Nodes[cluster.Self].Role == backend.RoleLeader && b.Current()
+}
+
+// UpgradeNeeded explains why coordinated groups cannot be stored yet. It returns "" if they can.
+func (s *Service) UpgradeNeeded() string {
+	if names := s.cfg.Backend.Cluster(netip.Addr{}).Lacking(schema.Level2); len(names) > 0 {
+		return "groups of Kafka clients need this release on every node: upgrade " + strings.Join(names, ", ")
+	}
+	return ""
+}
+
+// Coordinator runs a Host for each coordinated group that has members or requests. It is safe for concurrent use.
+type Coordinator[M Membership] struct {
+	service *Service
+	restore func(h *Host[M], generation uint32, state []byte) M
+	tasks   await.Tasks
+	// expecting counts the hosts that have no members and wait for a client to join with its new member id.
+	expecting atomic.Int32
+
+	mu    sync.Mutex      // also guards the calls of all hosts
+	ctx   context.Context // nil unless the coordinator is running
+	hosts map[string]*Host[M]
+}
+
+// call is a request to a host. Its fields are guarded by the lock of the coordinator.
+type call struct {
+	run       func()
+	done      await.Signal
+	responded bool
+	abandoned bool
+}
+
+// NewCoordinator returns a coordinator that is not running yet. restore creates the membership of a group from its last
+// snapshot, which is empty for a new group.
+func NewCoordinator[M Membership](s *Service, restore func(h *Host[M], generation uint32, state []byte) M) *Coordinator[M] {
+	return &Coordinator[M]{service: s, restore: restore, hosts: map[string]*Host[M]{}}
+}
+
+// Start runs the coordinator until stop is called. stop waits for the hosts to end.
+func (c *Coordinator[M]) Start() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	c.mu.Lock()
+	c.ctx = ctx
+	c.mu.Unlock()
+	clk := c.service.cfg.Clock
+	c.tasks.Go(clk, func() {
+		for clock.Sleep(ctx, clk, resumeInterval) {
+			c.resume()
+		}
+	})
+	return func() {
+		c.mu.Lock()
+		c.ctx = nil
+		c.mu.Unlock()
+		cancel()
+		c.tasks.Wait(clk)
+	}
+}
+
+// resume hosts the groups that a previous coordinator has left with members. Those members may never send another
+// request, and must time out all the same.
+func (c *Coordinator[M]) resume() {
+	view, coordinating := c.service.Coordinating()
+	if !coordinating {
+		return
+	}
+	for k := range view.CoordinatedGroups() {
+		if k.Members > 0 {
+			c.mu.Lock()
+			c.hostOf(k.Name)
+			c.mu.Unlock()
+		}
+	}
+}
+
+// hostOf returns the host of a group, and starts it if necessary. It returns nil if the coordinator is stopped or full.
+// It is called with the lock held.
+func (c *Coordinator[M]) hostOf(name string) *Host[M] {
+	h := c.hosts[name]
+	if h == nil && c.ctx != nil && len(c.hosts) < metadata.CoordinatedGroupsMax {
+		h = &Host[M]{ctx: c.ctx, coordinator: c, name: name, wake: await.NewSignal()}
+		c.hosts[name] = h
+		c.tasks.Go(c.service.cfg.Clock, h.run)
+	}
+	return h
+}
+
+// Do runs a request on the host of a group and waits for the response. The caller has checked the user's permission.
+//
+// run is called on the goroutine of the host. It, or a later request or tick, calls respond once. The response is held
+// back until everything that the group has decided so far is committed, so no member ever knows more than the log.
+// If the host ends first, Do returns its refusal, and aborted is true: the request may or may not have taken effect.
+func Do[M Membership, T any](ctx context.Context, c *Coordinator[M], name string, run func(h *Host[M], respond func(T))) (_ T, _ Refusal, aborted bool) {
+	var none, response T
+	var h *Host[M]
+	request := &call{done: await.NewSignal()}
+	request.run = func() {
+		run(h, func(r T) {
+			response = r
+			h.responses = append(h.responses, request)
+		})
+	}
+	c.mu.Lock()
+	h = c.hostOf(name)
+	if h == nil {
+		c.mu.Unlock()
+		return none, Unavailable, false
+	}
+	waiting := h.submit(request)
+	c.mu.Unlock()
+
+	signalled := c.service.cfg.Clock.Wait(ctx, request.done, time.Time{})
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h.waiting.Remove(waiting)
+	request.abandoned = true
+	switch {
+	case request.responded:
+		return response, 0, false
+	case signalled:
+		return none, h.refusal, true
+	}
+	return none, NotCoordinator, false
+}
+
+// submit is called with the lock of the coordinator held.
+func (h *Host[M]) submit(request *call) *list.Element {
+	h.queue = append(h.queue, request)
+	h.wake.Notify()
+	return h.waiting.PushBack(request)
+}
+
+// next returns the oldest queued request whose caller still waits, or nil.
+func (h *Host[M]) next() func() {
+	h.coordinator.mu.Lock()
+	defer h.coordinator.mu.Unlock()
+	for len(h.queue) > 0 {
+		request := h.queue[0]
+		h.queue[0], h.queue = nil, h.queue[1:]
+		if !request.abandoned {
+			return request.run
+		}
+	}
+	return nil
+}
+
+// release wakes the callers whose responses are now committed.
+func (c *Coordinator[M]) release(responses []*call) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, request := range responses {
+		request.responded = true
+		request.done.Notify()
+	}
+}
+
+// retire removes a host that has failed or has no callers, and reports whether it did.
+func (c *Coordinator[M]) retire(h *Host[M]) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if h.refusal == 0 && h.waiting.Len() > 0 {
+		return false
+	}
+	delete(c.hosts, h.name)
+	for e := h.waiting.Front(); e != nil; e = e.Next() {
+		e.Value.(*call).done.Notify()
+	}
+	return true
+}

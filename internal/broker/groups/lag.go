@@ -1,0 +1,172 @@
+package groups
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"galgo"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/metadata"
+	"galgo/internal/position"
+)
+
+// PartitionLag is the position of a consumer group in a partition.
+type PartitionLag struct {
+	Known         bool // if false, this node could not read the partition, and the other fields are zero
+	position.Spot      // the first message that the group has not read
+	Stored        uint64
+	HasStored     bool
+	// NoCommit means that a coordinated group has no commit here. Only its clients know where they will start, so the
+	// lag is not Known.
+	NoCommit bool
+}
+
+// Lag is how far a consumer group is behind.
+type Lag struct {
+	Known      bool // in every partition without NoCommit, and in at least one
+	NoCommit   int  // number of partitions
+	Messages   uint64
+	Oldest     uint64         // server time of the oldest unread message in µs; 0 if there is none
+	Partitions []PartitionLag // by id
+}
+
+// Uncommitted reports whether the group has no commit in any partition.
+func (l *Lag) Uncommitted() bool { return l.NoCommit > 0 && l.NoCommit == len(l.Partitions) }
+
+// lagCacheMax bounds the entries of a LagMeter.
+const lagCacheMax = 1 << 17
+
+// LagMeter measures lag and caches the results. An idle partition costs no request to its shard, and a group that has not
+// moved costs no disk read. It is safe for concurrent use, and the zero value is ready.
+type LagMeter struct {
+	mu       sync.Mutex
+	cache    map[partitionKey]cachedLag
+	revision uint64 // of the metadata at the last prune
+}
+
+// partitionKey identifies a partition as one consumer group reads it. Neither number is ever reused.
+type partitionKey struct {
+	partition uint64 // its consensus group
+	group     uint32
+}
+
+type cachedLag struct {
+	PartitionLag
+	applied, generation uint64
+}
+
+// movedIn reports whether the metadata has a newer commit, which the log of the partition does not show.
+func (k *cachedLag) movedIn(g *metadata.ConsumerGroup, p *metadata.Partition) bool {
+	if !g.KeepsOffsets() {
+		return false
+	}
+	offset, stored := lastRead(g, p)
+	return offset != k.Stored || stored != k.HasStored
+}
+
+// startIsUnknown reports whether the clients of a group choose where they start in a partition. stored says whether
+// the partition's own log has an offset of the group.
+func startIsUnknown(g *metadata.ConsumerGroup, p *metadata.Partition, stored bool) bool {
+	if g.KeepsOffsets() {
+		o, committed := g.Subscription.Offset(p.ID)
+		stored = committed && o.Next >= 0
+	}
+	return g.ChoosesStart() && !stored
+}
+
+// UncommittedPartitions lists the partitions in which the clients of a group choose where they start, unless the
+// partition's own log has an offset of the group.
+func UncommittedPartitions(view *metadata.View, g *metadata.ConsumerGroup) []uint32 {
+	ids := []uint32{}
+	for p := range view.Partitions(view.TopicOfGroup(g)) {
+		if startIsUnknown(g, p, false) {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
+}
+
+// Measure measures a group of the view. It checks no permission. Partitions that are not measured when ctx ends are
+// reported as unknown.
+func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View, g *metadata.ConsumerGroup) Lag {
+	m.prune(view)
+	t := view.TopicOfGroup(g)
+	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, t.Partitions)}
+	for p := range view.Partitions(t) {
+		one := PartitionLag{Known: true}
+		if !g.KeepsOffsets() || !startIsUnknown(g, p, false) {
+			one = m.measurePartition(ctx, c, p, g)
+		}
+		if one.Known && startIsUnknown(g, p, one.HasStored) {
+			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true})
+			sum.NoCommit++
+			continue
+		}
+		sum.Partitions = append(sum.Partitions, one)
+		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Unread()
+		if one.Time > 0 && (sum.Oldest == 0 || one.Time < sum.Oldest) {
+			sum.Oldest = one.Time
+		}
+	}
+	sum.Known = sum.Known && !sum.Uncommitted()
+	return sum
+}
+
+func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadata.Partition, g *metadata.ConsumerGroup) PartitionLag {
+	key := partitionKey{p.Group, g.ID}
+	stats, _ := c.cfg.Backend.Stats(p.Group) // Read first, so that the cached lag is at least as new as stats.Applied.
+	m.mu.Lock()
+	was, cached := m.cache[key]
+	m.mu.Unlock()
+	if cached && was.applied == stats.Applied && !stats.Behind && !was.movedIn(g, p) {
+		return was.PartitionLag
+	}
+	if ctx.Err() != nil {
+		return PartitionLag{}
+	}
+	lag, span, code := c.position(ctx, p, g.ID)
+	switch {
+	case code != galgo.CodeOK, lag.Unread() == 0:
+	case was.Time > 0 && was.Offset == lag.Offset && was.generation == span.Generation:
+		lag.Time = was.Time
+	default:
+		lag.Spot, span, code = c.fetcher.Peek(ctx, p, galgo.FromOffset(lag.Offset), true)
+	}
+	if code != galgo.CodeOK {
+		return PartitionLag{}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.cache == nil {
+		m.cache = map[partitionKey]cachedLag{}
+	}
+	if cached || len(m.cache) < lagCacheMax {
+		m.cache[key] = cachedLag{lag, stats.Applied, span.Generation}
+	}
+	return lag
+}
+
+// prune drops the entries of deleted groups and partitions.
+func (m *LagMeter) prune(view *metadata.View) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if view.Revision() <= m.revision {
+		return
+	}
+	m.revision = view.Revision()
+	maps.DeleteFunc(m.cache, func(k partitionKey, _ cachedLag) bool {
+		g, _ := groupAt(view, k.partition, k.group)
+		return g == nil
+	})
+}
+
+// position returns where a group continues in a partition, without the time of that message.
+func (c *Consumer) position(ctx context.Context, p *metadata.Partition, group uint32) (PartitionLag, fetch.Span, galgo.Code) {
+	o := c.readGroupOffset(ctx, p, group)
+	if o.Code != galgo.CodeOK {
+		return PartitionLag{}, fetch.Span{}, galgo.CodeTransientNotAccepted
+	}
+	spot, span, code := c.fetcher.Peek(ctx, p, position.After(o.Stored, o.Found), false)
+	return PartitionLag{Known: true, Spot: spot, Stored: o.Stored, HasStored: o.Found}, span, code
+}

@@ -1,0 +1,143 @@
+package groups
+
+import (
+	"context"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/audit"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// LimitStoredOffsets names the limit on the offsets that one partition stores.
+const LimitStoredOffsets = "stored_offsets"
+
+// OffsetTarget is an offset that a caller is permitted to write.
+type OffsetTarget struct {
+	Partition *metadata.Partition
+
+	request    partition.OffsetRequest
+	consumer   galgo.Consumer // for the audit log
+	hasSession bool
+}
+
+// OffsetTarget looks up a consumer's offset in a partition and checks the permission to write it. The write itself
+// checks that a group's offset comes from the owner of the partition.
+func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (OffsetTarget, galgo.Code) {
+	if !c.cfg.Backend.Current() {
+		return OffsetTarget{}, galgo.CodeTransientNotAccepted
+	}
+	view := c.cfg.Backend.View()
+	t, code := fetch.FindTopic(view, stream, topic)
+	if code != galgo.CodeOK {
+		return OffsetTarget{}, code
+	}
+	p, ok := view.Partition(t, id.ID)
+	if !ok || !id.Present {
+		return OffsetTarget{}, galgo.CodePartitionNotFound
+	}
+	key, group, code := offsetKey(view, t, consumer)
+	if code != galgo.CodeOK {
+		return OffsetTarget{}, code
+	}
+	if !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) {
+		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
+		return OffsetTarget{}, galgo.CodeUnauthorized
+	}
+	request := who.offsetRequest(p.Group, consumer.Kind, key)
+	request.Member = who.Member
+	stats, _ := c.cfg.Backend.Stats(p.Group) // The partition can apply a purge before the local metadata does.
+	fetch.GuardAgainstPurge(&request, view, max(p.PurgeGeneration, stats.Generation))
+	if group != nil {
+		if who.isSuperseded(view) {
+			return OffsetTarget{}, galgo.CodeResourceNotFound
+		}
+		request.OwnerEpoch = who.Fences.Epoch(group, who.Member, p)
+	}
+	return OffsetTarget{p, request, consumer, who.Login.IsBound()}, galgo.CodeOK
+}
+
+// StoreOffset writes an offset. done is called once, on a goroutine of the node, and must not block.
+func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
+	to.request.Offset = offset
+	group := to.request.Group
+	finish := func(r partition.OffsetReply) {
+		if r.Code == galgo.CodeTooManyConsumerOffsets {
+			c.reportOffsetLimit(group)
+		}
+		done(r)
+	}
+	if c.seeks.expected || to.hasSession && c.seeks.isSeek(&to.request) {
+		finish = c.audited("store offset", to, finish, slog.Uint64("offset", offset))
+	}
+	c.offsets.write(backend.StoreOffset, to.request, finish)
+}
+
+// DeleteOffset deletes an offset. done is called as for StoreOffset.
+func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
+	c.offsets.write(backend.DeleteOffset, to.request, c.audited("delete offset", to, done))
+}
+
+func (c *Consumer) reportOffsetLimit(group uint64) {
+	if p, ok := c.cfg.Backend.View().PartitionOf(group); ok {
+		c.cfg.Limits.Refused(LimitStoredOffsets, slog.Any("stream", p.Stream), slog.Any("topic", p.Topic), slog.Any("partition", p.ID))
+	}
+}
+
+// offsetKey returns the key under which a consumer's offsets are stored, and its group if it is one.
+func offsetKey(view *metadata.View, t *metadata.Topic, consumer galgo.Consumer) (key uint32, g *metadata.ConsumerGroup, code galgo.Code) {
+	if consumer.Kind != galgo.ConsumerGroup {
+		key, _ = consumer.OffsetKey()
+		return key, nil, galgo.CodeOK
+	}
+	g, found := view.ConsumerGroup(t, consumer.ID)
+	switch {
+	case found:
+		return g.ID, g, galgo.CodeOK
+	case consumer.ID.Kind == galgo.IdentifierNamed:
+		return 0, nil, galgo.CodeConsumerGroupNameNotFound
+	}
+	return 0, nil, galgo.CodeConsumerGroupIDNotFound
+}
+
+// Offset is the stored offset of a consumer.
+type Offset struct {
+	Partition uint32
+	Current   uint64 // offset of the last message of the partition; 0 if it is empty
+	Stored    uint64
+	Found     bool // false if no offset is stored
+}
+
+// Offset reads the stored offset of a consumer or a group. Every user who may poll the topic may read it. An absent
+// partition means 0.
+func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (Offset, galgo.Code) {
+	view := c.cfg.Backend.View()
+	t, code := fetch.FindTopic(view, stream, topic)
+	if code != galgo.CodeOK {
+		return Offset{}, c.notFound(code)
+	}
+	p, ok := view.Partition(t, id.ID)
+	if !ok {
+		return Offset{}, galgo.CodePartitionNotFound
+	}
+	key, _, code := offsetKey(view, t, consumer)
+	if code != galgo.CodeOK {
+		return Offset{}, c.notFound(code)
+	}
+	if !view.Allows(who, metadata.RulePoll, t.Stream, t.ID) {
+		return Offset{}, galgo.CodeUnauthorized
+	}
+	reply, ok := await.Call(ctx, c.waiter, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, consumer.Kind, key, done) }, nil)
+	switch {
+	case !ok:
+		return Offset{}, galgo.CodeTransientNotAccepted
+	case reply.Code == galgo.CodeTransientNotAccepted && c.isStarting(p):
+		return Offset{Partition: p.ID}, galgo.CodeOK
+	}
+	return Offset{p.ID, reply.Current, reply.Stored, reply.Found}, reply.Code
+}

@@ -1,0 +1,71 @@
+package groups
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/position"
+)
+
+// Move is the effect of a seek on one partition: the group continues at To instead of From.
+type Move struct {
+	Partition uint32
+	From, To  uint64
+
+	// The offsets are valid only for this consumer group, consensus group and purge generation.
+	consumerGroup     uint32
+	group, generation uint64
+}
+
+// PlanSeek computes the moves of a group in the given partitions; galgo.PollLast means the end. It changes nothing and
+// checks no permission.
+func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadata.ConsumerGroup, partitions []uint32, to galgo.PollingStrategy) ([]Move, galgo.Code) {
+	var moves []Move
+	for _, id := range partitions {
+		p, ok := view.PartitionAt(g.Stream, g.Topic, id)
+		if !ok {
+			return nil, galgo.CodePartitionNotFound
+		}
+		from, _, code := c.position(ctx, p, g.ID)
+		if code != galgo.CodeOK {
+			return nil, code
+		}
+		target, span, code := c.fetcher.Peek(ctx, p, to, false)
+		if code != galgo.CodeOK {
+			return nil, code
+		}
+		moves = append(moves, Move{id, from.Offset, target.Offset, g.ID, p.Group, span.Generation})
+	}
+	return moves, galgo.CodeOK
+}
+
+// Move writes the offset of a planned move. The caller must be the member that owns the partition, or the code is
+// CodeConsumerGroupPartitionNotOwned. CodeInvalidOffset means that the partition was purged since the plan, or that it
+// or the group was deleted and created again.
+func (c *Consumer) Move(ctx context.Context, who Caller, g schema.GroupRequest, m Move) galgo.Code {
+	target, code := c.OffsetTarget(who, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: g.Group}, g.Stream, g.Topic, codec.Partition(m.Partition))
+	if code == galgo.CodeOK {
+		p, exists := c.cfg.Backend.View().PartitionOf(target.Partition.Group)
+		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.request.Key != m.consumerGroup {
+			return galgo.CodeInvalidOffset
+		}
+		code = c.awaitOffset(ctx, func(done func(partition.OffsetReply)) {
+			if offset, store := position.Before(m.To); store {
+				c.StoreOffset(&target, offset, done)
+			} else {
+				c.DeleteOffset(&target, done)
+			}
+		}).Code
+	}
+	switch code {
+	case galgo.CodeConsumerOffsetNotFound:
+		return galgo.CodeOK
+	case galgo.CodeResourceNotFound:
+		return galgo.CodeConsumerGroupPartitionNotOwned
+	}
+	return code
+}

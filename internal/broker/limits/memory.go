@@ -1,0 +1,239 @@
+package limits
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// headroomShare bounds the part of a pool that a reservation must leave free.
+	headroomShare = 8
+	// ResponseMin is the size to which a response may be cut when memory is short.
+	ResponseMin = 256 << 10
+	// pressureInterval is how often a pool that has waiters looks for stalled transfers.
+	pressureInterval = 50 * time.Millisecond
+	// A waiter that does not fit keeps those behind it waiting, so that it is not starved. If no memory has come free
+	// for drainTimeout, that does not help it, and the others may pass it for bypassTime.
+	drainTimeout = 250 * time.Millisecond
+	bypassTime   = time.Second
+)
+
+// MemoryPool bounds the bytes that the requests and responses of all clients hold. Four rules keep one client from
+// delaying the others:
+//
+//   - A reservation leaves as much free as it takes, up to an eighth of the pool. So large ones never shut out small ones.
+//   - Waiters are served by fair queueing, so a small one does not wait behind many large ones.
+//   - Responses get shorter as the pool fills up: see AcquireResponse.
+//   - While anybody waits, clients that hold much memory and have stopped sending or reading are disconnected: see Transfer.
+type MemoryPool struct {
+	name   string
+	size   int64
+	limits *Registry
+
+	mu        sync.Mutex
+	used      int64
+	waits     uint64
+	waiters   []*memoryWaiter // by finish
+	served    int64           // the virtual time of fair queueing: bytes that each waiter was due so far
+	transfers map[*Transfer]struct{}
+
+	// These fields have a meaning only while there are waiters.
+	watching    bool // a call of relieve is scheduled
+	lowestUsed  int64
+	lowestAt    time.Time
+	bypassUntil time.Time
+}
+
+type memoryWaiter struct {
+	least, most int64
+	finish      int64 // the virtual time at which it is due
+	granted     int64
+	ready       chan struct{} // closed when granted is set
+}
+
+// NewMemoryPool returns a pool of size bytes. Its waits and disconnections are reported under the name.
+func (l *Registry) NewMemoryPool(name string, size int64) *MemoryPool {
+	return &MemoryPool{name: name, size: size, limits: l, transfers: map[*Transfer]struct{}{}}
+}
+
+// Size returns the capacity of the pool in bytes.
+func (p *MemoryPool) Size() int64 { return p.size }
+
+// Usage returns how much of the pool is in use.
+func (p *MemoryPool) Usage() Usage {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return Usage{p.used, p.size, p.waits}
+}
+
+// TryAcquire takes n bytes if they are free and nobody waits.
+func (p *MemoryPool) TryAcquire(n int64) bool {
+	_, ok := p.tryAcquire(n, n)
+	return ok
+}
+
+func (p *MemoryPool) tryAcquire(least, most int64) (granted int64, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if most > 0 && (len(p.waiters) > 0 || !p.fits(least)) {
+		return 0, false
+	}
+	return p.take(least, most), true
+}
+
+// Acquire waits for n bytes, which must not exceed the size of the pool. It fails only when the context ends.
+func (p *MemoryPool) Acquire(ctx context.Context, n int64) error {
+	_, err := p.AcquireRange(ctx, n, n)
+	return err
+}
+
+// AcquireRange waits for least bytes, and takes up to most if the pool has plenty.
+func (p *MemoryPool) AcquireRange(ctx context.Context, least, most int64) (granted int64, err error) {
+	if ctx.Err() != nil {
+		return 0, ctx.Err()
+	}
+	granted, ok := p.tryAcquire(least, most)
+	if ok {
+		return granted, nil
+	}
+	w := &memoryWaiter{least: least, most: most, ready: make(chan struct{})}
+	if !p.enqueue(w) {
+		return w.granted, nil
+	}
+	defer p.limits.Wait(p.name)()
+	if p.limits.clock.Wait(ctx, w.ready, time.Time{}) {
+		return w.granted, nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.waiters = slices.DeleteFunc(p.waiters, func(other *memoryWaiter) bool { return other == w })
+	p.used -= w.granted // It may have been granted at the same moment.
+	p.dispatch()
+	return 0, ctx.Err()
+}
+
+// enqueue puts a waiter into the queue and reports whether it has to wait.
+func (p *MemoryPool) enqueue(w *memoryWaiter) (waits bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w.finish = p.served + w.least
+	at := len(p.waiters)
+	for at > 0 && p.waiters[at-1].finish > w.finish {
+		at--
+	}
+	p.waiters = slices.Insert(p.waiters, at, w)
+	p.dispatch()
+	select {
+	case <-w.ready:
+		return false
+	default:
+	}
+	p.waits++
+	if !p.watching {
+		p.watching, p.lowestUsed, p.lowestAt = true, p.used, p.limits.clock.Now()
+		p.limits.clock.AfterFunc(pressureInterval, p.relieve)
+	}
+	return true
+}
+
+// Release gives n bytes back.
+func (p *MemoryPool) Release(n int64) { p.Adjust(-n) }
+
+// Adjust corrects a reservation by n bytes without waiting. Memory that is allocated already is counted even if the
+// pool does not have it, so that others wait instead of allocating still more.
+func (p *MemoryPool) Adjust(n int64) {
+	if n == 0 {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.used += n
+	if p.used < 0 {
+		panic("limits: more memory was released than was acquired")
+	}
+	p.dispatch()
+}
+
+// needed is how much must be free for a reservation of n bytes.
+func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroomShare), p.size) }
+
+func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
+
+// spare is how much one response may take beyond its minimum: half of what is free of five eighths of the pool. Any
+// number of unread responses therefore leave the rest to requests and to responses of the minimum size.
+func (p *MemoryPool) spare() int64 { return (p.size/8*5 - p.used) / 2 }
+
+func (p *MemoryPool) take(least, most int64) int64 {
+	n := max(least, min(most, p.spare()))
+	p.used += n
+	return n
+}
+
+// dispatch grants what waiters can have now. It is called with the lock held.
+func (p *MemoryPool) dispatch() {
+	if len(p.waiters) == 0 {
+		return
+	}
+	bypass := p.limits.clock.Now().Before(p.bypassUntil)
+	for i := 0; i < len(p.waiters); {
+		w := p.waiters[i]
+		switch {
+		case p.fits(w.least):
+			w.granted = p.take(w.least, w.most)
+			p.served += w.least/int64(len(p.waiters)) + 1
+			p.waiters = slices.Delete(p.waiters, i, i+1)
+			close(w.ready)
+		case bypass:
+			i++
+		default:
+			return
+		}
+	}
+}
+
+// relieve runs periodically while there are waiters.
+func (p *MemoryPool) relieve() {
+	p.mu.Lock()
+	if len(p.waiters) == 0 {
+		p.watching, p.bypassUntil = false, time.Time{}
+		p.mu.Unlock()
+		return
+	}
+	now := p.limits.clock.Now()
+	switch {
+	case p.used < p.lowestUsed || now.Before(p.bypassUntil):
+		p.lowestUsed, p.lowestAt = p.used, now
+	case now.Sub(p.lowestAt) >= drainTimeout:
+		p.bypassUntil = now.Add(bypassTime)
+		p.dispatch()
+	}
+	victims := p.chooseVictims(now)
+	p.limits.clock.AfterFunc(pressureInterval, p.relieve)
+	p.mu.Unlock()
+	for _, t := range victims {
+		t.abortIfStalled(now)
+	}
+}
+
+// AcquireResponse takes memory for a response that can be shortened, such as polled messages. expected is its likely
+// size, and least the size of its shortest form. The response may use up to capacity bytes, which is less than expected
+// when memory is short; the caller adjusts the charge once it knows the size. beforeWait is called if the call has to
+// wait. It fails only when ctx ends.
+func (p *MemoryPool) AcquireResponse(ctx context.Context, least, expected int64, beforeWait func()) (charge, capacity int64, ok bool) {
+	expected = min(expected, p.size)
+	least = min(max(least, ResponseMin), expected)
+	charge, ok = p.tryAcquire(least, expected)
+	if !ok {
+		beforeWait()
+		var err error
+		charge, err = p.AcquireRange(ctx, least, expected)
+		if err != nil {
+			return 0, 0, false
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return charge, max(charge, p.spare(), ResponseMin), true
+}

@@ -1,0 +1,236 @@
+package limits
+
+import (
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+const (
+	// spareSlotsShare is the part of the connection limit by which it may be exceeded while newcomers sign in.
+	spareSlotsShare = 16
+	// signInTime is how long a connection that has not signed in keeps its slot against newcomers.
+	signInTime = time.Second
+)
+
+// Slots bounds the connections of all protocols. When all slots are taken, no client keeps the others out:
+//
+//   - If many connections have not signed in, the oldest of them makes room.
+//   - If one client has a quarter of all, newcomers may sign in on a few spare slots. One whose client has less than half
+//     as many stays, and the other client loses its newest connection. Any other newcomer is closed.
+//
+// A client is a user, and also a user at one address, since many programs share a user.
+type Slots struct {
+	max    int
+	limits *Registry
+
+	mu        sync.Mutex
+	open      int                // with those that are being closed
+	all       []*Slot            // oldest first, without those that are being closed
+	signedIn  int                // how many of all
+	anonymous map[string][]*Slot // the others, by address
+	held      map[slotHolder]int
+}
+
+// slotHolder is a user at an address, or with the zero source at all addresses.
+type slotHolder struct {
+	user   metadata.Actor
+	source netip.Addr
+}
+
+// Slot is the right of one connection to be open.
+type Slot struct {
+	slots   *Slots
+	address string
+	since   time.Time
+	close   func()
+	holders []slotHolder // nil until it has signed in; then its user, and its user at its address
+}
+
+// NewSlots returns max connection slots.
+func (l *Registry) NewSlots(max int) *Slots {
+	return &Slots{max: max, limits: l, anonymous: map[string][]*Slot{}, held: map[slotHolder]int{}}
+}
+
+// Admit takes a slot for a connection from an address, before the handshake of its transport. close ends the connection
+// and must not block. Admit returns nil if there is no slot.
+func (s *Slots) Admit(address string, close func()) *Slot {
+	slot := &Slot{slots: s, address: address, since: s.limits.clock.Now(), close: close}
+	victim, ok := s.add(slot)
+	s.evict(victim, "it had not signed in, and made room for another")
+	if ok {
+		return slot
+	}
+	s.limits.Refused(Connections, slog.String("address", address), slog.String("setting", "limits.connections"))
+	return nil
+}
+
+// Release gives the slot back when its connection is closed.
+func (slot *Slot) Release() {
+	s := slot.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open--
+	s.remove(slot)
+}
+
+// SignIn records the user of the connection from an address. If the connection has only a spare slot, it or another one
+// is closed.
+func (s *Slots) SignIn(address string, user metadata.Actor) {
+	s.evict(s.claim(address, user), "its user has the most connections")
+}
+
+func (s *Slots) evict(victim *Slot, reason string) {
+	if victim != nil {
+		victim.close()
+		s.limits.Refused(Connections, slog.String("address", victim.address), slog.String("setting", "limits.connections"),
+			slog.String("reason", "a connection was closed: "+reason))
+	}
+}
+
+// Usage returns the number of open connections.
+func (s *Slots) Usage() Usage {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return Usage{Used: int64(s.open), Limit: int64(s.max)}
+}
+
+// add reports whether the slot was granted, and returns the one that has to be closed for it.
+func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	spare := s.max / spareSlotsShare
+	switch {
+	case len(s.all) < s.max:
+	case spare == 0:
+		return nil, false
+	case len(s.all) >= s.max+spare:
+		// Refusing would let a flood of connections keep the spare slots. So each keeps its slot until many more have come.
+		victim = s.oldestAnonymous(spare, 0)
+	default:
+		victim = s.oldestAnonymous(spare, signInTime)
+		if victim == nil && !s.isDominated() {
+			return nil, false
+		}
+	}
+	s.remove(victim)
+	if s.open >= s.max+2*spare { // Connections that are being closed still have their files.
+		return victim, false
+	}
+	s.open++
+	s.all = append(s.all, slot)
+	s.anonymous[slot.address] = append(s.anonymous[slot.address], slot)
+	return victim, true
+}
+
+// oldestAnonymous returns the oldest slot that has not signed in, if it has this age and there are at least so many.
+func (s *Slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
+	count := 0
+	for _, slot := range slices.Backward(s.all) {
+		if slot.holders == nil {
+			count, oldest = count+1, slot
+		}
+	}
+	if count < least || s.limits.clock.Now().Sub(oldest.since) < age {
+		return nil
+	}
+	return oldest
+}
+
+func (s *Slots) isDominated() bool {
+	for _, count := range s.held {
+		if count >= s.max/4 {
+			return true
+		}
+	}
+	return false
+}
+
+// claim returns the slot that has to be closed, if any.
+func (s *Slots) claim(address string, user metadata.Actor) (victim *Slot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	waiting := s.anonymous[address]
+	if len(waiting) == 0 {
+		return nil
+	}
+	slot := waiting[len(waiting)-1]
+	s.forgetAnonymous(slot)
+	slot.holders = []slotHolder{{user: user}, {user, SourceOf(address)}}
+	for _, h := range slot.holders {
+		s.held[h]++
+	}
+	s.signedIn++
+	switch {
+	case s.signedIn > s.max:
+		victim = s.displacedBy(slot)
+	case len(s.all) > s.max:
+		victim = s.oldestAnonymous(1, signInTime)
+	}
+	s.remove(victim)
+	return victim
+}
+
+// displacedBy returns the newest slot of a client that has far more than the newcomer's, or else the newcomer.
+func (s *Slots) displacedBy(newcomer *Slot) *Slot {
+	user := s.held[newcomer.holders[0]]
+	for level, mine := range slices.Backward(newcomer.holders) { // The address that has the most gives way before its user's others.
+		least := max(s.max/4, 2*s.held[mine]+1)
+		for _, slot := range slices.Backward(s.all) {
+			if slot.holders != nil && s.held[slot.holders[level]] >= least && s.held[slot.holders[0]] >= user {
+				return slot
+			}
+		}
+	}
+	return newcomer
+}
+
+// remove does nothing for nil, or for a slot that was removed before.
+func (s *Slots) remove(slot *Slot) {
+	at := slices.Index(s.all, slot)
+	if at < 0 {
+		return
+	}
+	s.all = slices.Delete(s.all, at, at+1)
+	s.forgetAnonymous(slot)
+	if slot.holders != nil {
+		s.signedIn--
+	}
+	for _, h := range slot.holders {
+		s.held[h]--
+		if s.held[h] == 0 {
+			delete(s.held, h)
+		}
+	}
+}
+
+// forgetAnonymous keeps the other slots of the address. Connections to different ports can come from the same one.
+func (s *Slots) forgetAnonymous(slot *Slot) {
+	rest := slices.DeleteFunc(s.anonymous[slot.address], func(other *Slot) bool { return other == slot })
+	s.anonymous[slot.address] = rest
+	if len(rest) == 0 {
+		delete(s.anonymous, slot.address)
+	}
+}
+
+// SourceOf returns the machine behind an address: its IPv4 address, or its IPv6 /64 network, all of whose addresses one
+// machine can use. It returns the zero value for a connection from inside the process, which has no address.
+func SourceOf(address string) netip.Addr {
+	a, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return netip.Addr{}
+	}
+	ip := a.Addr().Unmap().WithZone("")
+	if ip.Is4() {
+		return ip
+	}
+	network, err := ip.Prefix(64)
+	if err != nil {
+		return netip.Addr{}
+	}
+	return network.Addr()
+}

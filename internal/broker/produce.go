@@ -1,0 +1,113 @@
+package broker
+
+import (
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// PartitionRef is a partition, by its numbers.
+type PartitionRef struct {
+	Stream, Topic, Partition uint32
+	group                    uint64
+}
+
+// RefOf returns the reference to a partition.
+func RefOf(p *metadata.Partition) PartitionRef { return PartitionRef{p.Stream, p.Topic, p.ID, p.Group} }
+
+// Destination is a topic to which a session may send.
+type Destination struct {
+	broker *Broker
+	view   *metadata.View
+	topic  *metadata.Topic
+}
+
+// Destination finds the topic of a send, and checks the right to send to it. The code is CodeStreamIDNotFound,
+// CodeTopicIDNotFound or CodePartitionNotFound for what does not exist. If the view of this node may be outdated,
+// so may the rights in it: the send is refused then.
+func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.Partitioning) (Destination, galgo.Code) {
+	b := c.broker
+	if !b.backend.Current() {
+		return Destination{}, galgo.CodeTransientNotAccepted
+	}
+	view := b.backend.View()
+	t, code := fetch.FindTopic(view, stream, topic)
+	switch {
+	case code != galgo.CodeOK:
+		return Destination{}, code
+	case t.Partitions == 0, p.Kind == galgo.PartitioningPartition && p.PartitionID >= t.Partitions:
+		return Destination{}, galgo.CodePartitionNotFound
+	case !view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID):
+		return Destination{}, galgo.CodeUnauthorized
+	}
+	return Destination{b, view, t}, galgo.CodeOK
+}
+
+// Partitions is how many the topic has.
+func (d *Destination) Partitions() uint32 { return d.topic.Partitions }
+
+// Choose picks the partition for a batch. Balanced ones take turns.
+func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
+	var id uint32
+	switch p.Kind {
+	case galgo.PartitioningPartition:
+		id = p.PartitionID
+	case galgo.PartitioningKey:
+		id = galgo.KeyPartition(p.Key, d.topic.Partitions)
+	default:
+		id = d.broker.turns.take(d.topic)
+	}
+	found, ok := d.view.Partition(d.topic, id)
+	if !ok {
+		return PartitionRef{}, galgo.CodePartitionNotFound
+	}
+	return RefOf(found), galgo.CodeOK
+}
+
+// Batch is a batch to be stored.
+type Batch struct {
+	// Records is the batch as producers make it: it was checked by batch.Batch.ValidateProduced, and belongs to
+	// the node from now on.
+	Records batch.Batch
+	// Number of the request. If Idempotent is set, a batch that comes again under the same number is not stored again.
+	Number     uint64
+	Idempotent bool
+	Follows    bool // see partition.SendRequest
+}
+
+// Send hands a batch to the node. done is called once, on a goroutine of the node, and must not block.
+func (c *Conn) Send(s *Session, to PartitionRef, b Batch, done func(partition.SendReply)) {
+	c.broker.counters.received(b.Records)
+	c.broker.backend.Send(partition.SendRequest{
+		Group: to.group, Batch: b.Records, Client: s.Client, Request: b.Number, Idempotent: b.Idempotent,
+		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
+	}, done)
+}
+
+// RequiresSync reports whether the topic asks for its sends to be synced to disk, whatever the server's default is.
+func (c *Conn) RequiresSync(p PartitionRef) bool {
+	t, err := c.broker.backend.View().Topic(galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+	return err == nil && t.Options.Durability() == schema.DurabilityFsync
+}
+
+// Recheck repeats the checks of Destination for a retry, which must go to the same partition.
+func (c *Conn) Recheck(s *Session, to PartitionRef) galgo.Code {
+	if !c.broker.backend.Current() {
+		return galgo.CodeTransientNotAccepted
+	}
+	view := c.broker.backend.View()
+	switch _, exists := view.PartitionOf(to.group); {
+	case !exists:
+		return galgo.CodePartitionNotFound
+	case !view.Allows(s.Actor, metadata.RuleSend, to.Stream, to.Topic):
+		return galgo.CodeUnauthorized
+	}
+	return galgo.CodeOK
+}
+
+// Chosen is a partition that a client names, or leaves to the server.
+type Chosen = codec.OptionalPartition

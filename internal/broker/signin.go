@@ -1,0 +1,113 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// commandLineSoftware is the name with which galgo's commands log in.
+const commandLineSoftware = "galgo-cli"
+
+// SignedIn is a login that was accepted.
+type SignedIn struct {
+	Session *Session
+	// Born is the op that made the client's entry in the client table: a client that signs in again sees from it
+	// whether its former requests are still known.
+	Born uint64
+}
+
+// SignIn opens a session of a client id and binds the connection to it. Any other session of the connection is
+// logged out first, and one of the client id elsewhere ends. The software that the client is made with is for the
+// log.
+func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, software, version string) (SignedIn, authn.Refusal) {
+	if partition.ProducerOf(client).Kind != partition.SessionProducer {
+		return SignedIn{}, authn.Refusal{End: schema.EndOtherUser}
+	}
+	if code := c.leaveFormerSession(ctx, client, who.Actor); code != galgo.CodeOK {
+		return SignedIn{}, authn.Refusal{Code: code}
+	}
+	in, no := c.openSession(ctx, client, who, c.endOperation())
+	if no.Refused() {
+		return SignedIn{}, no
+	}
+	in.Session.conn = c
+	if !c.broker.registry.bind(c, in.Session) {
+		return SignedIn{}, authn.Refusal{End: schema.EndReplaced}
+	}
+	c.ClaimSlot(who)
+	c.consumer.SetCommandLine(software == commandLineSoftware)
+	c.debug("client signed in", slog.Uint64("user", uint64(who.Actor.User)), slog.String("client", client.String()),
+		slog.Uint64("session", in.Session.Epoch), slog.String("sdk", software), slog.String("sdk_version", version))
+	return in, authn.Refusal{}
+}
+
+// leaveFormerSession logs out the session that the connection still has, unless the sign-in renews it. With a
+// code the sign-in does not go on. Without the logout the former session would stay in the client table as one
+// that is in use.
+func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, actor metadata.Actor) galgo.Code {
+	former := c.Session()
+	if former == nil || former.Client == client && former.Actor == actor {
+		return galgo.CodeOK
+	}
+	reply, ok := c.propose(ctx, logoutRequest(former, RequestID{}), nil)
+	switch {
+	case !ok:
+		return galgo.CodeTransientNotCommitted
+	case reply.Outcome == metadata.OutcomeResult || reply.Outcome == metadata.OutcomeStatus:
+		return reply.Code
+	}
+	c.broker.registry.unbind(c, former)
+	return galgo.CodeOK
+}
+
+// openSession has the metadata group make the session. If it is made too late, as its client was told that the outcome
+// is open, or has gone, end releases it.
+func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *authn.Identity, end schema.Operation) (SignedIn, authn.Refusal) {
+	by := who.Credential()
+	by.Home = c.broker.options.Home
+	token := tokenOf(c.broker.backend.View(), who) // if it is gone already, the login is refused
+	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
+	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
+		if late.Outcome == metadata.OutcomeReply {
+			c.broker.detacher.add(detachRequest{client, late.Op, request.User, end})
+		}
+	})
+	switch {
+	case !ok:
+		return SignedIn{}, authn.Refusal{Code: galgo.CodeTransientNotCommitted}
+	case reply.Outcome == metadata.OutcomeReply:
+		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, fences: new(groups.Fences), token: token}, reply.Born}, authn.Refusal{}
+	case reply.Outcome == metadata.OutcomeEvict:
+		return SignedIn{}, authn.Refusal{End: reply.Reason}
+	}
+	return SignedIn{}, authn.Refusal{Code: reply.Code}
+}
+
+// SignOut ends a session of the connection, which stays open. The op is that of the logout. A session that is
+// gone already, by eviction or by a login elsewhere, is logged out too.
+func (c *Conn) SignOut(ctx context.Context, s *Session, r RequestID) (op uint64, code galgo.Code) {
+	reply, ok := c.propose(ctx, logoutRequest(s, r), nil)
+	switch {
+	case !ok:
+		return 0, galgo.CodeTransientNotCommitted
+	case reply.Outcome == metadata.OutcomeResult || reply.Outcome == metadata.OutcomeStatus:
+		return 0, reply.Code
+	}
+	c.broker.registry.unbind(c, s)
+	c.debug("client signed out", slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))
+	return reply.Op, galgo.CodeOK
+}
+
+func logoutRequest(s *Session, r RequestID) metadata.Request {
+	return metadata.Request{
+		Operation: schema.OperationLogout, Client: s.Client, Session: s.Epoch,
+		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User,
+	}
+}

@@ -1,0 +1,135 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/metadata"
+)
+
+// Some clients have to be told of a topic, and of who leads its partitions, before they can send or poll.
+
+// reaches reports whether a session has any right on a topic. Each right to see or to manage it includes one of these.
+func reaches(view *metadata.View, s *Session, t *metadata.Topic) bool {
+	return view.Allows(s.Actor, metadata.RulePoll, t.Stream, t.ID) || view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID)
+}
+
+// FindTopic finds a topic on which the session has any right. CodeTopicIDNotFound is the code for a missing stream too.
+func (c *Conn) FindTopic(s *Session, stream, topic galgo.Identifier) (Entry, galgo.Code) {
+	view := c.broker.backend.View()
+	t, err := view.Topic(stream, topic)
+	switch {
+	case err != nil:
+		return Entry{}, galgo.CodeTopicIDNotFound
+	case !reaches(view, s, t):
+		return Entry{}, galgo.CodeUnauthorized
+	}
+	owner, _ := view.Stream(stream)
+	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
+}
+
+// Allows reports whether the user of a session passes a rule. stream and topic matter only for rules about them.
+func (c *Conn) Allows(s *Session, rule metadata.Rule, stream, topic uint32) bool {
+	return c.broker.backend.View().Allows(s.Actor, rule, stream, topic)
+}
+
+// WouldAccess reports whether the session would have any right on a topic that is created at a path.
+func (c *Conn) WouldAccess(s *Session, p Path) bool {
+	return c.WouldAllow(s, metadata.RulePoll, p) || c.WouldAllow(s, metadata.RuleSend, p)
+}
+
+// WouldAllow reports whether the session would pass a rule on a topic that is created at a path.
+func (c *Conn) WouldAllow(s *Session, rule metadata.Rule, p Path) bool {
+	view := c.broker.backend.View()
+	if stream, ok := view.Stream(galgo.NamedID(p.Stream)); ok {
+		return view.AllowsInStream(s.Actor, rule, stream.ID)
+	}
+	return view.AllowsEverywhere(s.Actor, rule)
+}
+
+// AccessibleTopics lists the topics that FindTopic finds, by path.
+func (c *Conn) AccessibleTopics(s *Session) (topics []Entry) {
+	view, all := c.broker.backend.View(), Listing{Of: LevelTopic}
+	all.walk(view, func(e Entry) bool {
+		if reaches(view, s, e.Topic) {
+			topics = append(topics, e)
+		}
+		return true
+	})
+	return topics
+}
+
+// leadersAskedOneByOne is up to how many partitions Leaders asks for each. The status of all groups costs the
+// loops time in proportion to the partitions of the node, which a client of a few topics must not cause.
+const leadersAskedOneByOne = 1000
+
+// Leaders tells which replica leads each partition of each topic; -1 where this node knows of none.
+func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
+	partitions := 0
+	of := make(map[[2]uint32][]int32, len(topics))
+	for i, e := range topics {
+		leaders = append(leaders, slices.Repeat([]int32{-1}, int(e.Topic.Partitions)))
+		of[[2]uint32{e.Stream.ID, e.Topic.ID}] = leaders[i]
+		partitions += int(e.Topic.Partitions)
+	}
+	groups, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) {
+		if partitions <= leadersAskedOneByOne {
+			c.askLeaders(topics, done)
+		} else {
+			c.broker.backend.Groups(func(_ uint8, groups []backend.GroupStatus) { done(groups) })
+		}
+	}, nil)
+	for _, g := range groups {
+		if l := of[[2]uint32{g.Stream, g.Topic}]; g.Group != 0 && g.Led && int(g.Partition) < len(l) {
+			l[g.Partition] = int32(g.Leader)
+		}
+	}
+	return leaders
+}
+
+// askLeaders calls done with the ids and the leader of each partition of the topics.
+func (c *Conn) askLeaders(topics []Entry, done func([]backend.GroupStatus)) {
+	view := c.broker.backend.View()
+	var groups []backend.GroupStatus
+	for _, e := range topics {
+		for p := range view.Partitions(e.Topic) {
+			groups = append(groups, backend.GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
+		}
+	}
+	if len(groups) == 0 {
+		done(nil)
+		return
+	}
+	var answered atomic.Int64
+	for i := range groups {
+		c.broker.backend.Leader(groups[i].Group, func(replica uint8, known bool) {
+			groups[i].Leader, groups[i].Led = replica, known
+			if answered.Add(1) == int64(len(groups)) {
+				done(groups)
+			}
+		})
+	}
+}
+
+// CanCreate tells how the creation of a topic would end, with that of its stream if there is none. It spares the log the
+// refusals of clients that ask again and again.
+func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
+	view := c.broker.backend.View()
+	e, _ := lookUp(view, p)
+	hasStream = e.Stream != nil
+	switch {
+	case !hasStream && !view.Allows(s.Actor, metadata.RuleCreateStream, 0, 0),
+		hasStream && !view.Allows(s.Actor, metadata.RuleCreateTopic, e.Stream.ID, 0):
+		return hasStream, galgo.CodeUnauthorized
+	case e.Topic != nil:
+		return true, galgo.CodeTopicNameAlreadyExists
+	case hasStream && e.Stream.Topics >= view.TopicsMax():
+		c.broker.limits.Refused(metadata.LimitTopicsPerStream, slog.String("stream", p.Stream), slog.String("topic", p.Topic), slog.String("address", c.Address))
+		return true, galgo.CodeTooManyTopics
+	}
+	return hasStream, galgo.CodeOK
+}
