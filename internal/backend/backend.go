@@ -49,6 +49,8 @@ type Backend interface {
 	// Polled tells what the poll of a member has yielded, up to the offset last if any.
 	// It reports whether the member may still be given that.
 	Polled(req PollRequest, last uint64, any bool) bool
+	// Stored reports that an offset of a consumer group was stored other than by Write.
+	Stored(req partition.OffsetRequest)
 	// Watch calls wake once, on a goroutine of the node: when Stats of the group show as many bytes that have
 	// arrived, or when it is not known any more whether they will. A watch that was stopped may still wake.
 	Watch(group, arrived uint64, wake func()) (stop func())

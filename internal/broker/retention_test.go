@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"

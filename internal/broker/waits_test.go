@@ -7,7 +7,6 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"

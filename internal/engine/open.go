@@ -172,7 +172,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 // absenceTicks is how long a node may be silent before it counts as gone: as long as a client may
 // be silent, but at least two election timeouts.
 func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
-	return uint64(max(int(broker.Silence(heartbeat)/Tick), 2*t.Election()))
+	return uint64(max(int(broker.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
 
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
@@ -71,7 +72,7 @@ func (n *Node) addRoutes(s *httpapi.Server) error {
 	s.Handle(console.Routes(s)...)
 	s.Handle(iggyapi.Routes()...)
 	s.Handle(mcp.Routes(n.version)...)
-	s.Handle(v1.Routes(n.broker, n.broker.NewLagMeter(), &n.warnings)...)
+	s.Handle(v1.Routes(n.broker, new(groups.LagMeter), &n.warnings)...)
 	return n.addMetricsRoute(s)
 }
 

@@ -10,6 +10,8 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -39,9 +41,9 @@ func (idleLink) SessionEnded(schema.SessionEnd) {}
 func TestCommitFromBeforeAPurgeSkipsNothing(t *testing.T) {
 	stream, topic := galgo.NamedID("s"), galgo.NamedID("t")
 	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
-	for name, commit := range map[string]func(*testing.T, *broker.Conn, broker.Caller){
-		"auto-commit": func(t *testing.T, c *broker.Conn, who broker.Caller) {
-			m, code := c.Poll(t.Context(), who, &broker.Poll{
+	for name, commit := range map[string]func(*testing.T, *broker.Conn, groups.Caller){
+		"auto-commit": func(t *testing.T, c *broker.Conn, who groups.Caller) {
+			m, code := c.Consumer().Poll(t.Context(), who, &groups.Poll{
 				Consumer: consumer, Stream: stream, Topic: topic, Partition: codec.Partition(0), Strategy: galgo.FromNext(), Count: 100, Bytes: 1 << 20, Commit: true,
 			})
 			if code != galgo.CodeOK {
@@ -49,12 +51,12 @@ func TestCommitFromBeforeAPurgeSkipsNothing(t *testing.T) {
 			}
 			m.Release()
 		},
-		"store": func(t *testing.T, c *broker.Conn, who broker.Caller) {
-			target, code := c.OffsetTarget(who, consumer, stream, topic, codec.Partition(0))
+		"store": func(t *testing.T, c *broker.Conn, who groups.Caller) {
+			target, code := c.Consumer().OffsetTarget(who, consumer, stream, topic, codec.Partition(0))
 			if code != galgo.CodeOK {
 				t.Fatal(code)
 			}
-			broker.Ask(t.Context(), c, func(done func(partition.OffsetReply)) { c.StoreOffset(&target, 99, done) }, nil)
+			broker.Await(t.Context(), c, func(done func(partition.OffsetReply)) { c.Consumer().StoreOffset(&target, 99, done) }, nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -104,7 +106,7 @@ func signInAt(t *testing.T, backend backend.Backend) (*broker.Conn, *broker.Sess
 	b := broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, backend)
 	c := b.Connect(b.NewID(), broker.TransportTCP, nil, idleLink{})
 	c.Begin()
-	who, refusal := c.Authenticate(t.Context(), broker.Credentials{Password: &broker.NameAndPassword{Name: "iggy", Password: "iggy"}})
+	who, refusal := c.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "iggy", Password: "iggy"}})
 	if refusal.Refused() {
 		t.Fatalf("root is refused: %+v", refusal)
 	}

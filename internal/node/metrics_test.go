@@ -57,7 +57,7 @@ func TestMetricsOfASpentBudget(t *testing.T) {
 		p.serves(w.T)
 		c := w.openShop()
 		w.must(nil, w.send(c, orders, 1, 10))
-		token, holder := w.token(c), p.node.broker.Visit(broker.TransportTCP, "")
+		token, holder := w.token(c), p.node.broker.NewRequestConn(broker.TransportTCP, "")
 		all, _ := holder.Acquire(w.Context(), 1<<60)
 		go w.send(c, orders, 1, 1<<20)
 		time.Sleep(time.Second)

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -112,7 +112,7 @@ type client struct {
 	open    int            // requests under way
 	guest   bool           // its user has no rights
 	actor   metadata.Actor // the user that it has signed in as
-	tenures broker.Tenures // at its present node
+	tenures groups.Fences  // at its present node
 }
 
 func newCrowd(w *world) *crowd {
@@ -196,7 +196,7 @@ func (c *client) do(kind work) {
 func (c *client) move() {
 	if n := len(c.w.nodes); n > 1 {
 		c.node = c.w.nodes[(int(c.node.id)+1+c.rng.IntN(n-1))%n]
-		c.tenures = broker.Tenures{}
+		c.tenures = groups.Fences{}
 	}
 }
 

@@ -41,7 +41,7 @@ func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p
 		c.commitKept(g, p)
 		return
 	}
-	since, unclaimed := c.tenures.Unclaimed(g, c.id, p)
+	since, unclaimed := c.tenures.Needed(g, c.id, p)
 	if !unclaimed {
 		c.pollClaimed(g, p)
 		return
@@ -63,7 +63,7 @@ func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p
 			c.w.fail("acknowledged", "claim of group %d at node %d is answered with op %d, which nobody has applied", p.Group, n.id, r.Op)
 		case c.node == n:
 			c.w.cover.Claims++
-			c.tenures.Claimed(view, g, c.id, p, since)
+			c.tenures.Record(view, g, c.id, p, since)
 			c.pollClaimed(g, p)
 		}
 	})
@@ -99,7 +99,7 @@ func (c *client) claim(e *engine.Engine, req partition.OffsetRequest, done func(
 // pollClaimed polls a partition that the member has claimed.
 func (c *client) pollClaimed(g *metadata.ConsumerGroup, p *metadata.Partition) {
 	c.begun()
-	n, since := c.node, c.tenures.Since(g, c.id, p)
+	n, since := c.node, c.tenures.Epoch(g, c.id, p)
 	q := pollCheck{c: c, n: n, group: vsr.GroupID(p.Group), partition: p.ID, consumer: consumerKey{galgo.ConsumerGroup, g.ID}}
 	q.strategy, q.count = galgo.FromNext(), uint32(1+c.rng.IntN(1<<c.rng.IntN(6)))
 	req := backend.PollRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Member: c.id, Strategy: q.strategy, Count: q.count, Plan: &q.plan}

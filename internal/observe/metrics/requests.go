@@ -5,6 +5,8 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 )
 
 // The buckets of all histograms end at powers of two of microseconds, as the broker counts: from 32 µs to 34 s.
@@ -17,7 +19,7 @@ func bucketEnd(i int) float64 { return float64(uint64(1)<<i) / 1e6 }
 
 // WatchBroker adds requests, topics and consumer groups. At most namesMax topics, and as many groups, get series of their own.
 func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
-	t := &topics{metrics: m, broker: b, lags: b.NewLagMeter(), namesMax: namesMax}
+	t := &topics{metrics: m, broker: b, lags: new(groups.LagMeter), namesMax: namesMax}
 	m.watch(&source{name: "requests", read: func(s *samples) { s.addTotals(b.Counters().Totals()); s.addUsage(b) }})
 	m.watch(&source{name: "limits", read: func(s *samples) { s.addLimits(b.Limits()) }})
 	m.watch(&source{name: "topics", read: t.readSizes})
@@ -72,7 +74,7 @@ func (s *samples) addUsage(b *broker.Broker) {
 	s.add(budgetWaits, float64(budget.Waits))
 }
 
-func (s *samples) addLimits(limits *broker.Limits) {
+func (s *samples) addLimits(limits *limits.Registry) {
 	for _, l := range limits.Read() {
 		s.add(limitRefusals, float64(l.Refusals), l.Name)
 		if l.Max > 0 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 )
 
 // lagPatience is how long a scrape asks the shards for lag. It leaves time to show what was found.
@@ -16,7 +17,7 @@ const lagPatience = patience * 2 / 3
 type topics struct {
 	metrics  *Metrics
 	broker   *broker.Broker
-	lags     *broker.LagMeter
+	lags     *groups.LagMeter
 	namesMax int
 }
 
@@ -109,7 +110,7 @@ func (t *topics) readLags(s *samples) {
 func (t *topics) measureLags() (all []lag, unknown int) {
 	ctx, cancel := t.askingShards() // without time the meter still has the partitions in which nothing has happened
 	defer cancel()
-	for e, found := range t.lags.All(ctx) {
+	for e, found := range t.broker.Lags(ctx, t.lags) {
 		if found.Uncommitted() {
 			continue
 		}

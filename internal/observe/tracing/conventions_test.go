@@ -24,6 +24,6 @@ func TestRetryAfter(t *testing.T) {
 func TestSpansNameKafka(t *testing.T) {
 	got := make(spans, 1)
 	trace, _, _ := start(t, httptest.NewServer(got))
-	trace((&broker.Conn{Transport: broker.TransportTCP}).Request(), send())
+	trace(&broker.Conn{Transport: broker.TransportTCP, Protocol: "kafka"}, send())
 	next(t, got, "galgo.transport=kafka")
 }

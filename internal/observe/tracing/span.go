@@ -51,8 +51,8 @@ func (t *tracer) trace(c *broker.Conn, r broker.Served) {
 // attributes have no path of a URL, as it has the names of users' things.
 func attributes(c *broker.Conn, r *broker.Served) []attribute.KeyValue {
 	transport := transports[c.Transport]
-	if c.Kafka {
-		transport = "kafka"
+	if c.Protocol != "" {
+		transport = c.Protocol
 	}
 	all := append(make([]attribute.KeyValue, 0, 8),
 		attribute.String("galgo.request.kind", r.Kind.String()), attribute.String("galgo.response.code", r.Code.String()),

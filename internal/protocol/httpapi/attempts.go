@@ -220,7 +220,7 @@ func (r *Request) retryWrite(write func() galgo.Code) galgo.Code {
 	a := r.attempt
 	for range retryRounds {
 		r.Conn.Begin()
-		code := r.Conn.Insist(r.Context(), func() galgo.Code {
+		code := r.Conn.Retry(r.Context(), func() galgo.Code {
 			code := write()
 			a.outcomeUnknown = a.outcomeUnknown || code == galgo.CodeTransientNotCommitted
 			return code

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -26,7 +27,7 @@ func (r *Request) authenticate() (err error) {
 		return err
 	}
 	if name, password, ok := r.BasicAuth(); ok {
-		r.Who, err = r.checkPassword(&broker.NameAndPassword{Name: name, Password: password})
+		r.Who, err = r.checkPassword(&authn.Password{Name: name, Password: password})
 	} else {
 		r.Who, err = r.checkBearer()
 	}
@@ -37,7 +38,7 @@ func (r *Request) authenticate() (err error) {
 		return e
 	}
 	r.Conn.ClaimSlot(&r.Who)
-	r.Session = broker.Guest(&r.Who, "")
+	r.Session = r.Conn.Sessionless(&r.Who, "")
 	return nil
 }
 
@@ -71,10 +72,10 @@ func (r *Request) stillSignedIn() (holds bool) {
 	case r.Session == nil || op == r.checkedAt:
 		return true
 	case r.token != nil:
-		_, code := r.Conn.Redeem(r.Context(), &r.token.verified)
+		_, code := r.Conn.Auth().Verify(r.Context(), &r.token.verified)
 		holds = code == galgo.CodeOK
 	default:
-		_, holds = r.Conn.Ticket(&r.Who, "") // avoids hashing the password again
+		_, holds = r.Conn.Auth().NewClaims(&r.Who, "") // avoids hashing the password again
 	}
 	if holds {
 		r.checkedAt = op
@@ -106,22 +107,22 @@ func loginEnded() *Error {
 	return Coded(galgo.CodeUnauthenticated, "the login has ended: it was signed out, its access token is gone, or its user was deleted, made inactive or given another password")
 }
 
-func (r *Request) checkBearer() (broker.Identity, error) {
+func (r *Request) checkBearer() (authn.Identity, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	token = strings.TrimSpace(token)
 	switch {
 	case token == "" || !strings.EqualFold(scheme, "Bearer"):
-		return broker.Identity{}, Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
+		return authn.Identity{}, Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
 	case strings.Count(token, ".") == 2: // an access token has no dot
 		return r.checkJWT(token)
 	}
 	return r.checkAccessToken(token)
 }
 
-func (r *Request) checkAccessToken(token string) (who broker.Identity, err error) {
-	var no broker.Refusal
+func (r *Request) checkAccessToken(token string) (who authn.Identity, err error) {
+	var no authn.Refusal
 	code := r.Try(func() galgo.Code {
-		who, no = r.Conn.Bearer(r.Context(), token)
+		who, no = r.Conn.Auth().Bearer(r.Context(), token)
 		return no.Code
 	})
 	switch {
@@ -133,16 +134,16 @@ func (r *Request) checkAccessToken(token string) (who broker.Identity, err error
 	return who, r.Refusal(code)
 }
 
-func (r *Request) checkPassword(login *broker.NameAndPassword) (who broker.Identity, err error) {
+func (r *Request) checkPassword(login *authn.Password) (who authn.Identity, err error) {
 	if login.Password == auth.WellKnown {
 		if refusal := r.asError(r.checkNoForeignPage()); refusal != nil {
 			refusal.Reason = "the well-known password is refused: " + refusal.Reason
 			return who, refusal.Advise("set a password with galgo user password, or " + refusal.Next)
 		}
 	}
-	var no broker.Refusal
+	var no authn.Refusal
 	code := r.Try(func() galgo.Code {
-		who, no = r.Conn.Authenticate(r.Context(), broker.Credentials{Password: login})
+		who, no = r.Conn.Auth().Authenticate(r.Context(), authn.Credentials{Password: login})
 		return no.Code
 	})
 	if no.End != 0 {
@@ -171,7 +172,7 @@ type Login struct {
 }
 
 // SignIn checks a password or an access token, and returns a token that every node accepts.
-func (r *Request) SignIn(by broker.Credentials, client Client) (_ Login, err error) {
+func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err error) {
 	r.Client = Client{fmt.Sprintf("%.*s", clientTextMax, client.Version), fmt.Sprintf("%.*s", clientTextMax, client.Context)}
 	if by.Password != nil {
 		r.Who, err = r.checkPassword(by.Password)
@@ -181,7 +182,7 @@ func (r *Request) SignIn(by broker.Credentials, client Client) (_ Login, err err
 	if err != nil {
 		return Login{}, err
 	}
-	ticket, ok := r.Conn.Ticket(&r.Who, rand.Text())
+	ticket, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
 	if !ok {
 		return Login{}, loginEnded()
 	}
@@ -198,7 +199,7 @@ func (r *Request) Renew(token string) (Login, error) {
 	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
-	if r.token == nil || !r.Conn.Renewable(&r.token.verified) {
+	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
 	ticket := r.token.verified
@@ -209,8 +210,10 @@ func (r *Request) Renew(token string) (Login, error) {
 // DeleteToken deletes an access token. That ends the logins made with it, except the caller's.
 func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 	if r.token != nil {
-		keep := func() galgo.Code { return r.Conn.KeepWithoutToken(r.Context(), &r.Who, &r.token.verified, req.Name) }
-		if code := r.Conn.Insist(r.Context(), keep); code != galgo.CodeOK {
+		keep := func() galgo.Code {
+			return r.Conn.Auth().ExemptFromTokenDeletion(r.Context(), &r.Who, &r.token.verified, req.Name)
+		}
+		if code := r.Conn.Retry(r.Context(), keep); code != galgo.CodeOK {
 			return r.Refusal(galgo.CodeTransientNotAccepted)
 		}
 	}
@@ -221,7 +224,7 @@ func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
 // ChangePassword replaces the password of a user. That ends the user's logins, except the caller's.
 func (r *Request) ChangePassword(user galgo.Identifier, current, next string) error {
 	var op uint64
-	_, err := r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
+	_, err := r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		result := r.Conn.ChangePassword(r.Context(), s, once, user, current, next)
 		op = result.Op
 		return result
@@ -229,7 +232,7 @@ func (r *Request) ChangePassword(user galgo.Identifier, current, next string) er
 	if err == nil && r.token != nil {
 		// The password has changed even if this fails. The client then has to sign in again.
 		r.Conn.Begin()
-		r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Keep(r.Context(), &r.token.verified, op) })
+		r.Conn.Retry(r.Context(), func() galgo.Code { return r.Conn.Auth().ExemptFromPasswordChange(r.Context(), &r.token.verified, op) })
 	}
 	return err
 }
@@ -240,7 +243,7 @@ func (r *Request) SignOut() error {
 		return nil
 	}
 	// Try would reject the retry of a try that has already ended the login.
-	code := r.Conn.Insist(r.Context(), func() galgo.Code { return r.Conn.Revoke(r.Context(), &r.Who, &r.token.verified) })
+	code := r.Conn.Retry(r.Context(), func() galgo.Code { return r.Conn.Auth().Revoke(r.Context(), &r.Who, &r.token.verified) })
 	if code == galgo.CodeOK {
 		r.Server.tokens.signedOut.add(r.token.ID)
 	}

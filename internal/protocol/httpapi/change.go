@@ -18,21 +18,21 @@ type changing struct {
 // Change runs a metadata change once, however often the request is retried, and returns the payload
 // of its result. A route makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
-	return r.ChangeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
+	return r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.Change(r.Context(), s, once, broker.ChangeOf(op, fields))
 	})
 }
 
 // ChangeBy is Change for a change that has its own broker method, such as CreateUser. run may be
 // called several times.
-func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
+func (r *Request) ChangeBy(run func(*broker.Session, broker.RequestID) metadata.Response) ([]byte, error) {
 	a, err := r.beginAttempt()
 	if err != nil {
 		return nil, err
 	}
 	var result metadata.Response
 	code := r.retryWrite(func() galgo.Code {
-		result = r.Conn.Once(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.Repeat) metadata.Response {
+		result = r.Conn.ChangeOnce(r.Context(), &r.Who, a.key(), a.sum, func(s *broker.Session, once broker.RequestID) metadata.Response {
 			a.change.session = s
 			if !r.stillSignedIn() {
 				return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeUnauthenticated}
@@ -49,7 +49,7 @@ func (r *Request) ChangeBy(run func(*broker.Session, broker.Repeat) metadata.Res
 }
 
 // try runs the change, unless the client table has evicted the entry that would detect a duplicate.
-func (c *changing) try(once broker.Repeat, run func(*broker.Session, broker.Repeat) metadata.Response) metadata.Response {
+func (c *changing) try(once broker.RequestID, run func(*broker.Session, broker.RequestID) metadata.Response) metadata.Response {
 	if c.entry != 0 && c.entry != once.Entry {
 		return metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeRequestAlreadyApplied}
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 )
 
 // ConcurrencyLimit limits the requests that a route serves at a time. A stalled client loses its
@@ -17,7 +17,7 @@ type ConcurrencyLimit struct {
 	Max   int64
 
 	once sync.Once
-	pool *broker.MemoryPool // each request takes one unit
+	pool *limits.MemoryPool // each request takes one unit
 }
 
 // Acquire waits for a slot, and reports false if ctx ends first. Otherwise the route must call

@@ -15,7 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 )
 
@@ -124,21 +124,21 @@ func fetchKeys(ctx context.Context, address string) (*keySet, error) {
 	return set, nil
 }
 
-func (i *issuer) identity(r *Request) (broker.Identity, error) {
+func (i *issuer) identity(r *Request) (authn.Identity, error) {
 	if i.Username != "" {
-		who, ok := r.Conn.VouchedByName(i.Username)
+		who, ok := r.Conn.Auth().Trust(galgo.NamedID(i.Username))
 		if !ok || who.Actor.User == rootID {
-			return broker.Identity{}, invalidToken(fmt.Sprintf("maps to user %q, who does not exist, is inactive or is root", i.Username)).
+			return authn.Identity{}, invalidToken(fmt.Sprintf("maps to user %q, who does not exist, is inactive or is root", i.Username)).
 				Advise("correct username in http.jwt.trusted_issuers")
 		}
 		return who, nil
 	}
-	who, ok := r.Conn.Vouched(uint32(i.UserID))
+	who, ok := r.Conn.Auth().Trust(galgo.NumericID(uint32(i.UserID)))
 	if !ok {
 		return who, invalidToken(fmt.Sprintf("maps to user %d, who does not exist or is inactive", i.UserID)).Advise("correct user_id in http.jwt.trusted_issuers")
 	}
 	if !r.Server.issuerUsers.isFirst(i.Issuer, who.Actor) {
-		return broker.Identity{}, invalidToken(fmt.Sprintf("maps to user %d, who was deleted; another user has that id now", i.UserID)).
+		return authn.Identity{}, invalidToken(fmt.Sprintf("maps to user %d, who was deleted; another user has that id now", i.UserID)).
 			Advise("replace user_id by username in http.jwt.trusted_issuers")
 	}
 	return who, nil

@@ -2,7 +2,8 @@ package httpapi
 
 import (
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 )
 
 // polledRange is the range of messages that a poll has auto-committed.
@@ -16,7 +17,7 @@ type polledRange struct {
 //
 // A poll with auto commit is a write: its retry gets the same messages as the first request, not
 // the following ones.
-func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
+func (r *Request) Poll(p groups.Poll) (*fetch.Messages, error) {
 	r.ReleaseMemory()
 	if p.Commit {
 		a, err := r.beginAttempt()
@@ -28,7 +29,7 @@ func (r *Request) Poll(p broker.Poll) (*broker.Messages, error) {
 		}
 	}
 	code := r.Try(func() (code galgo.Code) {
-		r.messages, code = r.Conn.Poll(r.Context(), r.Session.Caller(1), &p)
+		r.messages, code = r.Conn.Consumer().Poll(r.Context(), r.Session.Caller(1), &p)
 		return code
 	})
 	if code != galgo.CodeOK {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -215,7 +215,7 @@ func TestARepeatedPollCommitsNoFurtherMessages(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.Handle(Route{Pattern: "GET /all", Serve: func(r *Request) error {
 			consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
-			m, err := r.Poll(broker.Poll{Consumer: consumer, Stream: stream, Topic: topic, Strategy: galgo.FromNext(), Count: 10, Bytes: 1 << 20, Commit: true})
+			m, err := r.Poll(groups.Poll{Consumer: consumer, Stream: stream, Topic: topic, Strategy: galgo.FromNext(), Count: 10, Bytes: 1 << 20, Commit: true})
 			if err != nil {
 				return err
 			}
@@ -233,7 +233,7 @@ func TestARepeatedPollCommitsNoFurtherMessages(t *testing.T) {
 // The send holds a share of the budget, for which the poll with its key may be waiting.
 func TestAnotherRequestDoesNotWaitForAKey(t *testing.T) {
 	inRig(t, func(r *rig) {
-		other := r.Broker.Visit(0, "")
+		other := r.Broker.NewRequestConn(0, "")
 		charge, _ := other.Acquire(r.Context(), testBudget)
 		defer other.Release(charge)
 		go r.do(r.Context(), "GET /next", "", withKey)

@@ -6,6 +6,8 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/fetch"
 )
 
 // Request is what a route gets. It belongs to the goroutine of the route, until the route returns.
@@ -15,7 +17,7 @@ type Request struct {
 	Conn   *broker.Conn
 	// Who is the authenticated caller. Session serves its reads, polls and offset writes; it is not
 	// replicated, and is nil on an open route.
-	Who     broker.Identity
+	Who     authn.Identity
 	Session *broker.Session
 	// Client is the client software, as given at login.
 	Client Client
@@ -29,7 +31,7 @@ type Request struct {
 	body       body
 	attempt    *attempt
 	query      *broker.Query
-	messages   *broker.Messages
+	messages   *fetch.Messages
 }
 
 // Identifier parses a path wildcard: digits are an id, anything else is a name.
@@ -52,7 +54,7 @@ func (r *Request) Try(call func() galgo.Code) galgo.Code {
 		return call()
 	}
 	r.Conn.Begin()
-	return r.Conn.Insist(r.Context(), func() galgo.Code {
+	return r.Conn.Retry(r.Context(), func() galgo.Code {
 		known := r.Server.Broker.AppliedOp()
 		code := checked()
 		if status := statusOf(code); status != http.StatusNotFound && status != http.StatusForbidden {

@@ -15,7 +15,9 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/brokertest"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 )
@@ -69,7 +71,7 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 	r.end = func() { cancel(); serving.Wait() }
 	t.Cleanup(func() {
 		r.end()
-		if _, ok := b.Visit(0, "").Acquire(ctx, testBudget); !ok || r.Open() != 0 {
+		if _, ok := b.NewRequestConn(0, "").Acquire(ctx, testBudget); !ok || r.Open() != 0 {
 			t.Errorf("after the stop: %d connections, whole budget free: %v", r.Open(), ok)
 		}
 	})
@@ -78,9 +80,9 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 
 var testRoutes = []Route{
 	{Pattern: "POST /login/{name}/{password}", Open: true, Serve: func(r *Request) error {
-		by := broker.Credentials{Password: &broker.NameAndPassword{Name: r.PathValue("name"), Password: r.PathValue("password")}}
+		by := authn.Credentials{Password: &authn.Password{Name: r.PathValue("name"), Password: r.PathValue("password")}}
 		if by.Password.Name == "token" {
-			by = broker.Credentials{Token: &by.Password.Password}
+			by = authn.Credentials{Token: &by.Password.Password}
 		}
 		l, err := r.SignIn(by, Client{r.FormValue("version"), r.FormValue("context")})
 		return tell(r, l.Token, err)
@@ -99,7 +101,7 @@ var testRoutes = []Route{
 	}},
 	{Pattern: "GET /next", Serve: func(r *Request) error {
 		consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
-		m, err := r.Poll(broker.Poll{Consumer: consumer, Stream: stream, Topic: topic, Strategy: galgo.FromNext(), Count: 1, Bytes: 1 << 20, Commit: true})
+		m, err := r.Poll(groups.Poll{Consumer: consumer, Stream: stream, Topic: topic, Strategy: galgo.FromNext(), Count: 1, Bytes: 1 << 20, Commit: true})
 		if err != nil {
 			return err
 		}

@@ -96,7 +96,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
-	r := &Request{Request: req, Server: s, Conn: s.Broker.Visit(broker.TransportHTTP, req.RemoteAddr), w: w}
+	r := &Request{Request: req, Server: s, Conn: s.Broker.NewRequestConn(broker.TransportHTTP, req.RemoteAddr), w: w}
 	defer r.release()
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))

@@ -26,7 +26,7 @@ type Part struct {
 
 // Stored says where a part was stored.
 type Stored struct {
-	broker.Place
+	broker.PartitionRef
 	Base uint64 // offset of its first message
 }
 
@@ -150,7 +150,7 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32)
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
 		}
-		s.parts[i].Place, code = to.Choose(p.Partitioning)
+		s.parts[i].PartitionRef, code = to.Choose(p.Partitioning)
 		if code != galgo.CodeOK {
 			return nil, code
 		}
@@ -159,8 +159,8 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32)
 		// A partition detects duplicates by client id and number, not by content. So the id covers
 		// everything that determines the content. Otherwise a node that has not seen the key would
 		// acknowledge different messages without storing them.
-		s.client = broker.Guest(&r.Who, fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitions)).Client
-		if len(parts) <= partition.KeyedPartsMax && r.Conn.Level() >= schema.Level3 {
+		s.client = r.Conn.Sessionless(&r.Who, fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitions)).Client
+		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level() >= schema.Level3 {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
 		}
 	} else {
@@ -224,7 +224,7 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
 	s, conn, charge := &r.attempt.send, r.Conn, r.body.charge
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
-	replies, ok := broker.Ask(r.Context(), conn, func(done func([]partition.SendReply)) {
+	replies, ok := broker.Await(r.Context(), conn, func(done func([]partition.SendReply)) {
 		replies := make([]partition.SendReply, len(batches))
 		var completed atomic.Int64
 		for i, records := range batches {
@@ -238,11 +238,11 @@ func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
 				reply(partition.SendReply{})
 				continue
 			}
-			if code := conn.Recheck(session, s.parts[i].Place); code != galgo.CodeOK {
+			if code := conn.Recheck(session, s.parts[i].PartitionRef); code != galgo.CodeOK {
 				reply(partition.SendReply{Code: code})
 				continue
 			}
-			conn.Send(session, s.parts[i].Place, broker.Batch{Records: records, Number: s.number + uint64(i), Once: true}, reply)
+			conn.Send(session, s.parts[i].PartitionRef, broker.Batch{Records: records, Number: s.number + uint64(i), Idempotent: true}, reply)
 		}
 	}, func([]partition.SendReply) { conn.Release(charge) })
 	if !ok {

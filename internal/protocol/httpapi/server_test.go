@@ -95,7 +95,7 @@ func TestSlowClientsAreEnded(t *testing.T) {
 
 func TestBodiesStayWithinTheBudget(t *testing.T) {
 	inRig(t, func(r *rig) {
-		c := r.Broker.Visit(0, "")
+		c := r.Broker.NewRequestConn(0, "")
 		all, _ := c.Acquire(r.Context(), testBudget)
 		r.want(503, send, strings.Repeat("a", shortBody+1))
 		c.Release(all)

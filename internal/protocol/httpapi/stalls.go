@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 )
 
 // receive reads the body into the buffer. stalled reports that the read was aborted because other
@@ -35,9 +35,9 @@ func (r *Request) transmit(b []byte, size int) (written int, err error) {
 		return r.w.Write(b)
 	}
 	transfer := r.Conn.NewResponseTransfer(func() { r.writeUntil(time.Now()) })
-	transfer.Begin(held, broker.WritePiece)
+	transfer.Begin(held, limits.WritePiece)
 	defer transfer.End(held)
-	for piece := range slices.Chunk(b, broker.WritePiece) {
+	for piece := range slices.Chunk(b, limits.WritePiece) {
 		n, err := r.w.Write(piece)
 		written += n
 		if err != nil {

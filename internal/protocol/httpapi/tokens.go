@@ -16,7 +16,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 )
@@ -88,7 +88,7 @@ func (r *Request) keysOf(user uint32) [][]byte {
 	if keys := r.Server.tokens.keys; len(keys) > 0 {
 		return keys
 	}
-	return deriveKeys(r.Conn.UserSecret(user))
+	return deriveKeys(r.Conn.Auth().UserSecret(user))
 }
 
 // claims are the content of a token. sub is the user id, and jti the login id.
@@ -103,11 +103,11 @@ type claims struct {
 	} `json:"galgo"`
 
 	text     string
-	verified broker.Ticket
+	verified authn.Claims
 	issuer   *issuer // nil for a login token
 }
 
-func (r *Request) sign(ticket *broker.Ticket) (Login, error) {
+func (r *Request) sign(ticket *authn.Claims) (Login, error) {
 	t, now := r.Server.tokens, time.Now()
 	lifetime := time.Duration(min(t.Expiry, config.Expiry(longestExpiry.Microseconds()))) * time.Microsecond
 	c := claims{Claims: jwt.Claims{
@@ -136,7 +136,7 @@ func withTokenCache(ctx context.Context) context.Context {
 	return context.WithValue(ctx, tokenCache{}, new(atomic.Pointer[claims]))
 }
 
-func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
+func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 	c, err := r.signedClaims(text)
 	if err != nil {
 		return who, err
@@ -152,7 +152,7 @@ func (r *Request) checkJWT(text string) (who broker.Identity, err error) {
 	}
 	r.token, r.Client = c, c.Login.Client
 	code := r.Try(func() (code galgo.Code) {
-		who, code = r.Conn.Redeem(r.Context(), &c.verified)
+		who, code = r.Conn.Auth().Verify(r.Context(), &c.verified)
 		return code
 	})
 	if code == galgo.CodeUnauthenticated || r.Server.tokens.signedOut.has(c.ID) {
@@ -194,7 +194,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	t := r.Server.tokens
 	user, err := strconv.ParseUint(c.Subject, 10, 32)
 	digest := sha512.Sum512_256([]byte(c.text))
-	c.verified = broker.Ticket{
+	c.verified = authn.Claims{
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
 	}
 	switch {
@@ -206,7 +206,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	case len(t.keys) == 0 && r.Server.Broker.AppliedOp() < c.Login.Op && !r.Conn.Refresh(r.Context()):
 		return busy() // this node may not know the key yet
 	case slices.ContainsFunc(r.keysOf(uint32(user)), func(key []byte) bool { return token.Claims(key) == nil }):
-	case len(t.keys) == 0 && r.Conn.IsKept(r.Context(), &c.verified):
+	case len(t.keys) == 0 && r.Conn.Auth().IsExempt(r.Context(), &c.verified):
 		// The key has changed with the password. The digest proves that exactly this token was
 		// verified before.
 	default:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
@@ -25,7 +26,7 @@ type baseConn struct {
 	socket transport.Conn
 	in     *bufio.Reader
 	out    *outbox
-	body   *broker.Transfer // the body that is being read
+	body   *limits.Transfer // the body that is being read
 	freed  chan struct{}    // holds a token after a queue has shrunk
 	end    context.CancelFunc
 	began  time.Time
@@ -119,7 +120,7 @@ func (l *baseConn) readFrame(ctx context.Context) error {
 
 // taken is called when responses have been written to the peer.
 func (l *baseConn) taken() {
-	l.Taken()
+	l.NoteProgress()
 	l.notify()
 }
 
@@ -148,7 +149,7 @@ func (l *baseConn) waitUntil(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
-func (l *baseConn) ignored(why string) { l.Fault("frame ignored", slog.String("reason", why)) }
+func (l *baseConn) ignored(why string) { l.Warn("frame ignored", slog.String("reason", why)) }
 
 // waitForFrame waits for the next frame and reads its header. A connection may be idle
 // indefinitely, but not within a header. Responses are flushed only when no further request is

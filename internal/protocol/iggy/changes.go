@@ -40,7 +40,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 // change decodes a request and passes it to the broker. It reports false if it has already rejected
 // the request.
 func (c *conn) change(ctx context.Context, r *request) (result metadata.Response, ok bool) {
-	repeat := broker.Repeat{Number: r.Request, Sum: r.RequestChecksum}
+	repeat := broker.RequestID{Number: r.Request, Sum: r.RequestChecksum}
 	switch r.Operation {
 	case wire.OperationCreateUser:
 		m, err := wire.DecodeCreateUserRequest(r.body)

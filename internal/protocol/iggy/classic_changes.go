@@ -13,16 +13,16 @@ import (
 
 // change runs a change and waits for it.
 func (c *classicConn) change(ctx context.Context, r *classicRequest, change broker.Change) (payload []byte, code galgo.Code) {
-	return c.runChange(r, func(once broker.Repeat) metadata.Response { return c.Change(ctx, r.session, once, change) })
+	return c.runChange(r, func(once broker.RequestID) metadata.Response { return c.Change(ctx, r.session, once, change) })
 }
 
 // runChange runs a metadata change under the request's number, so that retries apply it at most
 // once, and returns its result.
-func (c *classicConn) runChange(r *classicRequest, run func(broker.Repeat) metadata.Response) (payload []byte, code galgo.Code) {
+func (c *classicConn) runChange(r *classicRequest, run func(broker.RequestID) metadata.Response) (payload []byte, code galgo.Code) {
 	if detached, _ := c.EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
 	}
-	switch a := run(broker.Repeat{Number: r.number}); a.Outcome {
+	switch a := run(broker.RequestID{Number: r.number}); a.Outcome {
 	case metadata.OutcomeReply:
 		code, payload, err := schema.SplitResult(a.Body)
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
@@ -30,12 +31,12 @@ type classicConn struct {
 
 	// Used only by the reading goroutine.
 	detector   classic.Detector
-	host       netip.Addr                   // the client's IP address; zero if it has none
-	others     hostGeneration               // the generation of other clients on that host
-	resolved   bool                         // this client's generation has been recorded for its host
-	number     uint64                       // of the last request
-	lastPolled map[broker.Membership]uint32 // the partition polled last, for each consumer group
-	rejoin     []broker.Membership          // groups that the next session will join
+	host       netip.Addr           // the client's IP address; zero if it has none
+	others     hostGeneration       // the generation of other clients on that host
+	resolved   bool                 // this client's generation has been recorded for its host
+	number     uint64               // of the last request
+	lastPolled map[groups.ID]uint32 // the partition polled last, for each consumer group
+	rejoin     []groups.ID          // groups that the next session will join
 	header     [classic.RequestHeaderSize]byte
 	body       []byte // buffer for the next request
 	response   []byte // buffer for the next response
@@ -52,8 +53,8 @@ type classicRequest struct {
 	charge     int64           // bytes reserved from the memory budget
 
 	// State of the handler, which survives retries.
-	outcomeUnknown bool          // an earlier try may have taken effect
-	target         *broker.Place // the partition chosen by the first try of a send
+	outcomeUnknown bool                 // an earlier try may have taken effect
+	target         *broker.PartitionRef // the partition chosen by the first try of a send
 	firstID        galgo.MessageID
 	response       []byte // including the header; nil for an empty body
 	release        func() // frees the data from which the response was built; may be nil
@@ -66,9 +67,9 @@ var (
 )
 
 func newClassicConn(l *baseConn) *classicConn {
-	l.MayBeQuiet()
-	l.NeverReturns()
-	c := &classicConn{baseConn: l, lastPolled: map[broker.Membership]uint32{}}
+	l.DisableIdleTimeout()
+	l.LogOutOnDisconnect()
+	c := &classicConn{baseConn: l, lastPolled: map[groups.ID]uint32{}}
 	if from, err := netip.ParseAddrPort(l.Address); err == nil {
 		c.host = from.Addr()
 	}
@@ -88,7 +89,7 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	if err != nil {
 		return c.refuseLong(err)
 	}
-	c.Spoke()
+	c.NoteRequest()
 	c.number++
 	r := &classicRequest{RequestHeader: h, command: classicCommandOf(h.Command), number: c.number, session: c.Session()}
 	kept, weight := r.kept()
@@ -246,11 +247,11 @@ func (c *classicConn) dispatch(ctx context.Context, r *classicRequest) galgo.Cod
 		return galgo.CodeUnauthenticated
 	case r.command.serve == nil, len(r.body) == 0 && r.BodySize > 0:
 		return galgo.CodeInvalidCommand
-	case r.session != nil && !c.Holds(r.session):
+	case r.session != nil && !r.session.Revalidate():
 		// The user was deleted, made inactive or given another password, which ended its sessions.
 		return galgo.CodeUnauthenticated
 	}
-	code := c.Insist(ctx, func() galgo.Code {
+	code := c.Retry(ctx, func() galgo.Code {
 		r.drop()
 		code := r.command.serve(c, ctx, r)
 		r.outcomeUnknown = r.outcomeUnknown || code == galgo.CodeTransientNotCommitted

@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
@@ -38,8 +39,8 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 		return galgo.CodeTooBigMessagePayload // clients of protocol 0.11 could not poll the batch
 	}
 	charge := r.charge
-	reply, ok := broker.Ask(ctx, c.Conn, func(done func(partition.SendReply)) {
-		c.Send(r.session, *r.target, broker.Batch{Records: records, Number: r.number, Once: true}, done)
+	reply, ok := broker.Await(ctx, c.Conn, func(done func(partition.SendReply)) {
+		c.Send(r.session, *r.target, broker.Batch{Records: records, Number: r.number, Idempotent: true}, done)
 	}, func(partition.SendReply) { c.Release(charge) })
 	if !ok {
 		r.charge = 0 // the node still holds the messages; the callback above releases the memory
@@ -64,7 +65,7 @@ func (c *classicConn) flush(_ context.Context, r *classicRequest, m *classic.Flu
 }
 
 func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.PollRequest) galgo.Code {
-	p := broker.Poll{
+	p := groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
 		Bytes: c.pollBytes(), Commit: m.AutoCommit, Copied: true,
 	}
@@ -84,8 +85,8 @@ func (c *classicConn) pollBytes() int {
 	return (c.responseMax - classic.ReplyHeaderSize - wire.PollPrefixSize) / 4 * 3
 }
 
-func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *broker.Poll) galgo.Code {
-	messages, code := c.Poll(ctx, r.session.Caller(r.number), p)
+func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *groups.Poll) galgo.Code {
+	messages, code := c.Consumer().Poll(ctx, r.session.Caller(r.number), p)
 	if code == galgo.CodeTooManyConsumerOffsets {
 		code = galgo.CodeOK // classic clients do not know this code; they will get the messages again
 	}

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"
@@ -13,24 +14,24 @@ import (
 // getOffset responds with the stored offset of a consumer. The body is empty if no offset is stored
 // or a resource does not exist.
 func (c *classicConn) getOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
-	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
+	o, code := c.Consumer().Offset(ctx, r.session.Actor, m.Consumer, m.Stream, m.Topic, m.Partition)
 	if code == galgo.CodeOK && !o.Found {
 		return galgo.CodeOK
 	}
-	return find(c, r, o, code, func(o *broker.Offset) classic.ConsumerOffset {
+	return find(c, r, o, code, func(o *groups.Offset) classic.ConsumerOffset {
 		return classic.ConsumerOffset{PartitionID: o.Partition, CurrentOffset: o.Current, StoredOffset: o.Stored}
 	})
 }
 
 func (c *classicConn) storeOffset(ctx context.Context, r *classicRequest, m *classic.StoreOffsetRequest) galgo.Code {
-	return c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		c.StoreOffset(to, m.Offset, done)
+	return c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *groups.OffsetTarget, done func(partition.OffsetReply)) {
+		c.Consumer().StoreOffset(to, m.Offset, done)
 	})
 }
 
 func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *classic.OffsetRequest) galgo.Code {
-	code := c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		c.DeleteOffset(to, done)
+	code := c.writeOffset(ctx, r, &m.ConsumerTarget, func(to *groups.OffsetTarget, done func(partition.OffsetReply)) {
+		c.Consumer().DeleteOffset(to, done)
 	})
 	if r.outcomeUnknown && code == galgo.CodeConsumerOffsetNotFound {
 		return galgo.CodeOK // an earlier try has deleted it
@@ -40,17 +41,17 @@ func (c *classicConn) deleteOffset(ctx context.Context, r *classicRequest, m *cl
 
 // writeOffset resolves the consumer and the partition, calls write, and waits for the result.
 func (c *classicConn) writeOffset(
-	ctx context.Context, r *classicRequest, m *classic.ConsumerTarget, write func(*broker.OffsetTarget, func(partition.OffsetReply)),
+	ctx context.Context, r *classicRequest, m *classic.ConsumerTarget, write func(*groups.OffsetTarget, func(partition.OffsetReply)),
 ) galgo.Code {
 	p, code := c.partitionOf(r, m)
 	if code != galgo.CodeOK {
 		return code
 	}
-	to, code := c.OffsetTarget(r.session.Caller(r.number), m.Consumer, m.Stream, m.Topic, p)
+	to, code := c.Consumer().OffsetTarget(r.session.Caller(r.number), m.Consumer, m.Stream, m.Topic, p)
 	if code != galgo.CodeOK {
 		return ownedElsewhere(code)
 	}
-	reply, ok := broker.Ask(ctx, c.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
+	reply, ok := broker.Await(ctx, c.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
 	if !ok {
 		return galgo.CodeTransientNotCommitted
 	}
@@ -67,7 +68,7 @@ func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) 
 	if code != galgo.CodeOK || m.Partition.Present {
 		return m.Partition, code
 	}
-	if last, ok := c.lastPolled[assignment.Of]; ok {
+	if last, ok := c.lastPolled[assignment.Group]; ok {
 		return codec.Partition(last), galgo.CodeOK
 	}
 	if p := c.next(&assignment); p.Present {

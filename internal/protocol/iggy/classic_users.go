@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
@@ -23,12 +24,12 @@ func (c *classicConn) login(ctx context.Context, r *classicRequest, m *classic.L
 	if code := checkSecrets(&m.Username, m.Password); code != galgo.CodeOK {
 		return code
 	}
-	by := broker.Credentials{Password: &broker.NameAndPassword{Name: m.Username, Password: m.Password}}
+	by := authn.Credentials{Password: &authn.Password{Name: m.Username, Password: m.Password}}
 	return c.signIn(ctx, r, by, m.Version)
 }
 
 func (c *classicConn) loginWithToken(ctx context.Context, r *classicRequest, m *classic.TokenLoginRequest) galgo.Code {
-	return c.signIn(ctx, r, broker.Credentials{Token: &m.Token}, "")
+	return c.signIn(ctx, r, authn.Credentials{Token: &m.Token}, "")
 }
 
 // checkSecrets returns the error code for a malformed name or password. name may be nil.
@@ -44,8 +45,8 @@ func checkSecrets(name *string, password string) galgo.Code {
 
 // signIn opens a new session for the connection. It replaces any previous session and rejoins its
 // consumer groups.
-func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.Credentials, version string) galgo.Code {
-	who, no := c.Authenticate(ctx, by)
+func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by authn.Credentials, version string) galgo.Code {
+	who, no := c.Auth().Authenticate(ctx, by)
 	if !no.Refused() {
 		// A failed login may already have ended the previous session. c.rejoin then still has its
 		// groups.
@@ -67,7 +68,7 @@ func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by broker.C
 
 // classicRefusal returns the code for a failed login. A login with an unknown outcome is safe to
 // retry, so it counts as not accepted.
-func classicRefusal(no broker.Refusal) galgo.Code {
+func classicRefusal(no authn.Refusal) galgo.Code {
 	switch {
 	case no.Code != galgo.CodeOK:
 		return galgo.CodeTransientNotAccepted
@@ -92,7 +93,7 @@ func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
 		body := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NumericID(g.Group)}
 		c.number++
 		again := &classicRequest{number: c.number, session: r.session}
-		c.Insist(ctx, func() galgo.Code {
+		c.Retry(ctx, func() galgo.Code {
 			_, code := c.change(ctx, again, broker.ChangeOf(schema.OperationJoinConsumerGroup, body))
 			return code
 		})
@@ -103,7 +104,7 @@ func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
 // logout ends the session and keeps the connection open. If the logout cannot commit now, the
 // session is ended in the background.
 func (c *classicConn) logout(ctx context.Context, r *classicRequest) galgo.Code {
-	if _, code := c.SignOut(ctx, r.session, broker.Repeat{Number: r.number}); code != galgo.CodeOK {
+	if _, code := c.SignOut(ctx, r.session, broker.RequestID{Number: r.number}); code != galgo.CodeOK {
 		c.EndSession(r.session)
 	}
 	c.rejoin = nil
@@ -115,12 +116,12 @@ func (c *classicConn) createUser(ctx context.Context, r *classicRequest, m *clas
 		return code
 	}
 	user := broker.NewUser{Name: m.Username, Password: m.Password, Active: m.Status == galgo.UserActive, Permissions: m.Permissions}
-	payload, code := c.runChange(r, func(once broker.Repeat) metadata.Response { return c.CreateUser(ctx, r.session, once, user) })
+	payload, code := c.runChange(r, func(once broker.RequestID) metadata.Response { return c.CreateUser(ctx, r.session, once, user) })
 	return replyCreated(c, r, payload, code, schema.DecodeUserDetails, classicUser)
 }
 
 func (c *classicConn) updatePermissions(ctx context.Context, r *classicRequest, m *classic.UpdatePermissionsRequest) galgo.Code {
-	_, code := c.runChange(r, func(once broker.Repeat) metadata.Response {
+	_, code := c.runChange(r, func(once broker.RequestID) metadata.Response {
 		return c.SetPermissions(ctx, r.session, once, m.User, m.Permissions)
 	})
 	return code
@@ -130,7 +131,7 @@ func (c *classicConn) changePassword(ctx context.Context, r *classicRequest, m *
 	if code := checkSecrets(nil, m.New); code != galgo.CodeOK {
 		return code
 	}
-	_, code := c.runChange(r, func(once broker.Repeat) metadata.Response {
+	_, code := c.runChange(r, func(once broker.RequestID) metadata.Response {
 		return c.ChangePassword(ctx, r.session, once, m.User, m.Current, m.New)
 	})
 	return code
@@ -141,7 +142,7 @@ func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *cla
 		return galgo.CodeInvalidPersonalAccessTokenName
 	}
 	var token string
-	_, code := c.runChange(r, func(once broker.Repeat) (a metadata.Response) {
+	_, code := c.runChange(r, func(once broker.RequestID) (a metadata.Response) {
 		a, token = c.CreateToken(ctx, r.session, once, m.Name, m.Expiry)
 		return a
 	})

@@ -77,7 +77,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 		c.drop(why)
 		return err
 	}
-	c.Spoke()
+	c.NoteRequest()
 	if size > r.bodyMax() || r.session == nil && r.Operation != wire.OperationRegister {
 		if err := c.discard(size); err != nil {
 			return err

@@ -45,7 +45,7 @@ func (l *baseConn) findDialect() error {
 	case !transport.IsHTTPOrTLS(first) && classic.IsRequest([4]byte(first), l.server.options.FrameMax-4):
 		l.dialect = newClassicConn(l)
 	default:
-		l.Fault("connection closed: the peer does not use Iggy's protocol", slog.String("sent", transport.DescribeProtocol(first)), slog.String("works", hintFor(first)))
+		l.Warn("connection closed: the peer does not use Iggy's protocol", slog.String("sent", transport.DescribeProtocol(first)), slog.String("works", hintFor(first)))
 		l.end()
 		return errStopped
 	}
@@ -68,7 +68,7 @@ const supportedClients = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Pyth
 
 // refusedRelease logs that a client's release is not supported.
 func (l *baseConn) refusedRelease(software, version string, more ...slog.Attr) {
-	l.Fault("client refused: its version is not supported", append(more,
+	l.Warn("client refused: its version is not supported", append(more,
 		slog.String("client", printable(software)), slog.String("version", printable(version)), slog.String("works", supportedClients))...)
 }
 

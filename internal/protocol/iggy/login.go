@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -32,7 +33,7 @@ func (c *conn) register(ctx context.Context, r *request) {
 		c.refuseLogin(r, wire.EvictionMalformedLogin)
 		return
 	}
-	who, no := c.Authenticate(ctx, by)
+	who, no := c.Auth().Authenticate(ctx, by)
 	var in broker.SignedIn
 	if !no.Refused() {
 		in, no = c.SignIn(ctx, r.Client, &who, version.SDKName, version.SDKVersion)
@@ -52,10 +53,10 @@ func (c *conn) register(ctx context.Context, r *request) {
 
 // credentials decodes a login. The encoding does not distinguish a password from a token, so both
 // may be set.
-func credentials(rest []byte) (by broker.Credentials, ok bool) {
+func credentials(rest []byte) (by authn.Credentials, ok bool) {
 	password, token := wire.DecodeLogin(rest)
 	if password != nil {
-		by.Password = &broker.NameAndPassword{Name: password.Username, Password: password.Password}
+		by.Password = &authn.Password{Name: password.Username, Password: password.Password}
 	}
 	if token != nil {
 		by.Token = &token.Token
@@ -83,7 +84,7 @@ func (c *conn) respondToLogin(r *request, in *broker.SignedIn) {
 
 // logout ends the session of the connection. The connection stays open.
 func (c *conn) logout(ctx context.Context, r *request) {
-	op, code := c.SignOut(ctx, r.session, broker.Repeat{Number: r.Request, Sum: r.RequestChecksum})
+	op, code := c.SignOut(ctx, r.session, broker.RequestID{Number: r.Request, Sum: r.RequestChecksum})
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return

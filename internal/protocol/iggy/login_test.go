@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/auth"
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -397,7 +397,7 @@ func TestLateRegisterIsDetached(t *testing.T) {
 
 // countingHasher counts what it is asked, and refuses when it is told to.
 type countingHasher struct {
-	broker.Passwords
+	authn.Passwords
 	hashed, verified, anew, nothing int
 	err                             error
 }

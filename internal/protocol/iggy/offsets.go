@@ -15,7 +15,7 @@ func (c *conn) getOffset(ctx context.Context, r *request) {
 		c.respond(r, nil)
 		return
 	}
-	o, code := c.Offset(ctx, r.session, m.Consumer, m.Stream, m.Topic, m.Partition)
+	o, code := c.Consumer().Offset(ctx, r.session.Actor, m.Consumer, m.Stream, m.Topic, m.Partition)
 	if isGroupMissing(code) || isTargetMissing(code) && code != galgo.CodePartitionNotFound {
 		code = c.missingAtGet(code)
 	}

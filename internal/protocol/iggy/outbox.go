@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/protocol/transport"
 )
 
@@ -22,7 +22,7 @@ type outbox struct {
 	conn     transport.Conn
 	timeout  time.Duration
 	fail     context.CancelFunc // ends the connection
-	transfer *broker.Transfer   // what is being written
+	transfer *limits.Transfer   // what is being written
 	changed  func()             // called after queued bytes are written
 
 	wake chan struct{} // holds a token when the writer has work

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/iggy/wire"
 )
 
 // poll serves messages. For a consumer group it polls as who.Member.
-func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
+func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	isMember := m.Consumer.Kind == galgo.ConsumerGroup
 	if err != nil || isMember && !m.Partition.Present {
@@ -17,7 +17,7 @@ func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
 		return
 	}
 	p := c.pollOf(&m)
-	messages, code := c.Poll(ctx, who, &p)
+	messages, code := c.Consumer().Poll(ctx, who, &p)
 	if code == galgo.CodeTooManyConsumerOffsets && !c.stable {
 		code = galgo.CodeOK // the client does not know that code, and gets the messages again
 	}
@@ -37,8 +37,8 @@ func (c *conn) poll(ctx context.Context, r *request, who broker.Caller) {
 	}
 }
 
-func (c *conn) pollOf(m *wire.PollMessagesRequest) broker.Poll {
-	return broker.Poll{
+func (c *conn) pollOf(m *wire.PollMessagesRequest) groups.Poll {
+	return groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
 		Bytes: c.responseMax - wire.HeaderSize - wire.PollPrefixSize, Commit: m.AutoCommit,
 	}

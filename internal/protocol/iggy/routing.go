@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -29,7 +30,7 @@ func (c *conn) getPollRouting(r *request) {
 		return
 	}
 	p := c.pollOf(&m)
-	code := c.CanPoll(r.session, &p)
+	code := c.Consumer().CanPoll(r.session.Actor, &p)
 	if m.Consumer.Kind == galgo.ConsumerGroup && isAssignmentStale(code) {
 		code = galgo.CodeConsumerGroupPartitionNotOwned
 	}
@@ -86,10 +87,10 @@ func (c *conn) attachedTo(own *broker.Session) *broker.Session {
 // caller returns the identity for polls with auto commit and for offset writes: the attached
 // session if there is one, otherwise the connection's own. alive is false if the attached session
 // has ended; the client then requests a new routing.
-func (c *conn) caller(r *request) (who broker.Caller, alive bool) {
+func (c *conn) caller(r *request) (who groups.Caller, alive bool) {
 	who = r.session.Caller(r.Request)
 	if other := c.attachedTo(r.session); other != nil {
-		who.As, who.Member = other, other.Client
+		who = r.session.CallerAs(other, r.Request)
 		return who, c.IsAlive(other)
 	}
 	return who, true

@@ -38,7 +38,7 @@ type write struct {
 	stable      bool // conn.stable at the time of the request
 	begun       time.Time
 	kind        broker.Kind
-	target      broker.Place
+	target      broker.PartitionRef
 	fingerprint fingerprint // identifies a retry of this send; zero if the connection does not deduplicate it
 	charge      int64       // bytes reserved from the memory budget until the node is done
 	timer       *time.Timer
@@ -97,7 +97,7 @@ func (s *sends) fits(size int64) bool {
 
 // begin registers a write before it is passed to the node, whose result must go to finish. The
 // write takes over the request's memory reservation.
-func (s *sends) begin(r *request, place broker.Place, m fingerprint) *write {
+func (s *sends) begin(r *request, place broker.PartitionRef, m fingerprint) *write {
 	w := &write{
 		conn: s.conn, stable: s.conn.stable, begun: s.conn.Begun(), kind: r.kind(),
 		target: place, fingerprint: m, charge: r.charge, head: r.RequestHeader, waiting: true,

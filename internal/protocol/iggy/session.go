@@ -39,7 +39,7 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.register(ctx, r)
 	case r.session == nil:
 		c.serveUnbound(r)
-	case !c.Holds(r.session):
+	case !r.session.Revalidate():
 		// The user was deleted, made inactive or given another password, which ended its sessions.
 		c.refuseSession(r, r.session.Client, wire.EvictionNoSession)
 	case r.Operation.IsInternal():

@@ -36,8 +36,8 @@ func (p *peer) falls(when string, interval time.Duration) {
 	p.t.Helper()
 	began := time.Now()
 	p.wantEviction(p.receive(), wire.EvictionStaleClient)
-	if took := time.Since(began); took < interval || took > broker.Silence(interval)+interval {
-		p.t.Errorf("%s: told after %v, want some %v", when, took, broker.Silence(interval))
+	if took := time.Since(began); took < interval || took > broker.SessionTimeout(interval)+interval {
+		p.t.Errorf("%s: told after %v, want some %v", when, took, broker.SessionTimeout(interval))
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"galgo"
 	"galgo/internal/auth"
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -497,7 +497,7 @@ func TestRefusedChangesOfAPasswordAreSlowed(t *testing.T) {
 
 // slowHasher takes a second for each password, and notes how many there were at a time.
 type slowHasher struct {
-	broker.Passwords
+	authn.Passwords
 	now, most, verified atomic.Int64
 }
 

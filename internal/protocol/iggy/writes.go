@@ -3,6 +3,7 @@ package iggy
 import (
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -55,7 +56,7 @@ func (c *conn) send(r *request) galgo.Code {
 		return missingTarget(code)
 	}
 	w := c.sends.begin(r, place, seen)
-	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Once: idempotent}, w.sent)
+	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Idempotent: idempotent}, w.sent)
 	return galgo.CodeOK
 }
 
@@ -75,8 +76,8 @@ func (c *conn) storeOffset(r *request) galgo.Code {
 	if code != galgo.CodeOK {
 		return missingAtStore(code)
 	}
-	w := c.sends.begin(r, target.Place, fingerprint{})
-	c.StoreOffset(&target, m.Offset, w.stored)
+	w := c.sends.begin(r, broker.RefOf(target.Partition), fingerprint{})
+	c.Consumer().StoreOffset(&target, m.Offset, w.stored)
 	return galgo.CodeOK
 }
 
@@ -89,16 +90,16 @@ func (c *conn) deleteOffset(r *request) galgo.Code {
 	if code != galgo.CodeOK {
 		return c.missingAtDelete(code)
 	}
-	w := c.sends.begin(r, target.Place, fingerprint{})
-	c.DeleteOffset(&target, w.stored)
+	w := c.sends.begin(r, broker.RefOf(target.Partition), fingerprint{})
+	c.Consumer().DeleteOffset(&target, w.stored)
 	return galgo.CodeOK
 }
 
-func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic galgo.Identifier, p broker.Chosen) (broker.OffsetTarget, galgo.Code) {
+func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic galgo.Identifier, p broker.Chosen) (groups.OffsetTarget, galgo.Code) {
 	who, alive := c.caller(r)
 	if !alive {
-		return broker.OffsetTarget{}, galgo.CodeTransientNotAccepted
+		return groups.OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
-	target, code := c.OffsetTarget(who, consumer, stream, topic, p)
+	target, code := c.Consumer().OffsetTarget(who, consumer, stream, topic, p)
 	return target, missingTarget(code)
 }

@@ -56,7 +56,7 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 		return response
 	}
 	r.refresh()
-	topics := r.conn.Reachable(r.session)
+	topics := r.conn.AccessibleTopics(r.session)
 	if !r.reserve(partitionsOf(topics)) {
 		return nil
 	}
@@ -91,7 +91,7 @@ func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partiti
 func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) bool) kmsg.DescribeLogDirsResponseDirTopic {
 	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: topicName(e)}
 	id := int32(0)
-	for f := range query.Figures(e) {
+	for f := range query.PartitionStats(e) {
 		if wanted(t.Topic, id) {
 			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id, Size: int64(f.SizeBytes)})
 		}

@@ -146,7 +146,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 		if path, _ := pathOf(name); !r.conn.WouldAllow(r.session, metadata.RuleSend, path) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
-		r.conn.Fault("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",
+		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",
 			slog.String("topic", name))
 		return broker.Entry{}, d.code
 	default:

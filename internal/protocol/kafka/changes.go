@@ -63,7 +63,7 @@ func (r *request) brokerError(code galgo.Code, name string) apiError {
 
 // change runs a change of the metadata for the client's user.
 func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
-	response := r.conn.Once(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.Repeat) metadata.Response {
+	response := r.conn.ChangeOnce(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
 	})
 	switch response.Outcome {
@@ -83,7 +83,7 @@ func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
 // Each try refreshes the metadata.
 func (r *request) retry(try func() apiError) (d apiError) {
 	before := r.outcome
-	r.conn.Insist(r.ctx, func() galgo.Code {
+	r.conn.Retry(r.ctx, func() galgo.Code {
 		r.refreshed, r.outcome = false, before
 		d = topicError(kerr.NotLeaderForPartition.Code, "")
 		if r.refresh() {

@@ -88,7 +88,7 @@ func (c *connection) readAll(ctx context.Context) error {
 }
 
 func (c *connection) admit(r *request) {
-	r.conn = c.conn.Request()
+	r.conn = c.conn.Fork("kafka")
 	serve := c.gate(r)
 	if serve == nil && r.api.start != nil {
 		r.finish = r.api.start(r)
@@ -139,7 +139,7 @@ func (c *connection) finish(r *request) kmsg.Response {
 // report logs why the connection closes.
 func (c *connection) report(err error) {
 	if _, ok := errors.AsType[fault](err); ok {
-		c.conn.Fault("connection closed at kafka.address", slog.String("reason", err.Error()))
+		c.conn.Warn("connection closed at kafka.address", slog.String("reason", err.Error()))
 		return
 	}
 	c.conn.Ended(err)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/records"
@@ -16,7 +17,7 @@ func dataAPIs() []api {
 	return []api{
 		pipeline(0, 13, broker.KindSend, produce), // from version 0, or librdkafka before 2.11.1 does not compress
 		handle(0, 5, broker.KindRead, initProducerID),
-		handle(4, 18, broker.KindPoll, fetch),
+		handle(4, 18, broker.KindPoll, serveFetch),
 		handle(1, 10, broker.KindRead, listOffsets),
 		handle(0, 4, broker.KindRead, offsetForLeaderEpoch),
 		handle(0, 2, broker.KindChange, deleteRecords),
@@ -51,7 +52,7 @@ type partitionName struct {
 
 // partitionLog is an opened partition with its topic, whose configs affect the records.
 type partitionLog struct {
-	broker.Log
+	fetch.Log
 	topic *metadata.Topic
 }
 
@@ -61,7 +62,7 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	l, code := r.conn.OpenLog(r.session, e.Topic, uint32(n.index), rule)
+	l, code := r.conn.Fetcher().OpenLog(r.session.Actor, e.Topic, uint32(n.index), rule)
 	return partitionLog{l, e.Topic}, r.code(code)
 }
 

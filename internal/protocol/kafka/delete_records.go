@@ -40,10 +40,10 @@ func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorC
 		return -1, kerr.PolicyViolation.Code
 	}
 	// As a uint64, -1 means all records, and other negative offsets lie beyond the end.
-	code := r.conn.TrimLog(r.ctx, r.session, &l.Log, uint64(below))
+	code := r.conn.Fetcher().DeleteRecords(r.ctx, &l.Log, uint64(below))
 	audit(code)
 	if code == galgo.CodeFeatureUnavailable { // the response has no error message, so the log explains it
-		r.conn.Fault("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
+		r.conn.Warn("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
 		r.outcome = code
 		return -1, kerr.PolicyViolation.Code
 	}

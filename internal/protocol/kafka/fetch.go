@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -74,7 +74,7 @@ type fetchBuffer struct {
 
 var fetchBuffers = sync.Pool{New: func() any { return new(fetchBuffer) }}
 
-func fetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
+func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	response, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
 	all, refusal := session.begin(r, q)
 	if refusal != nil {
@@ -109,10 +109,10 @@ func (f *fetching) readAll(all []*fetchPartition, last bool) {
 		p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll)
 		if p.code == 0 {
 			w.offset = p.log.Resume(w.offset)
-			stats := &p.log.Figures
+			stats := &p.log.Stats
 			p.has = offsets{int64(stats.FirstOffset), int64(stats.FirstOffset + stats.Messages)}
 			if p.hasNewRecords() {
-				expected, messageSize = expected+w.bytes, max(messageSize, broker.MeanSize(stats))
+				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
 		}
 		if f.link.starved != nil && *f.link.starved == w.partitionName {
@@ -139,7 +139,7 @@ func (f *fetching) readAll(all []*fetchPartition, last bool) {
 // reserveMemory waits for memory for the response. Under memory pressure it gets less than
 // expected, and nothing only if the connection closes.
 func (f *fetching) reserveMemory(messageSize, expected int64) {
-	charge, _, _ := f.conn.AcquireResponse(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
+	charge, _, _ := f.conn.Fetcher().Reserve(f.ctx, messageSize*fetchCopies, max(messageSize, expected)*fetchCopies)
 	f.charge, f.remaining = charge, int(min(expected, charge/fetchCopies))
 }
 
@@ -174,7 +174,7 @@ func (f *fetching) noteStarved(inSession bool) {
 	}
 }
 
-func (p *fetched) hasNewRecords() bool { return p.offset != p.has.end || p.log.Figures.Behind }
+func (p *fetched) hasNewRecords() bool { return p.offset != p.has.end || p.log.Stats.Behind }
 
 // read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
 // partition's end, because that error makes a consumer reset its offset.
@@ -184,7 +184,7 @@ func (f *fetching) read(p *fetched) int16 {
 	}
 	code := f.readHere(p)
 	if code == galgo.CodeInvalidOffset && p.offset >= 0 {
-		if code = f.conn.ConfirmLog(f.ctx, f.session, &p.log.Log); code == galgo.CodeOK {
+		if code = f.conn.Fetcher().ReadBarrier(f.ctx, &p.log.Log); code == galgo.CodeOK {
 			code = f.readHere(p)
 		}
 	}
@@ -196,7 +196,7 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	if limit <= 0 && f.messages > 0 {
 		count = 0
 	}
-	span, code := f.conn.ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *broker.Messages) {
+	span, code := f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *fetch.Messages) {
 		if m.First == uint64(p.offset) && (m.Bytes <= limit || f.messages == 0) { // the first record may have any size
 			f.take(p, m)
 			next += int64(m.Count)
@@ -210,7 +210,7 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	return code
 }
 
-func (f *fetching) take(p *fetched, m *broker.Messages) {
+func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	if f.fetchBuffer == nil {
 		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
 	}
@@ -235,11 +235,11 @@ func (r *request) readCode(code galgo.Code) int16 {
 
 func (f *fetching) await(bytes int, deadline time.Time) bool {
 	f.release()
-	logs := make([]broker.Log, len(f.parts))
+	logs := make([]fetch.Log, len(f.parts))
 	for i := range f.parts {
 		logs[i] = f.parts[i].log.Log
 	}
-	return f.conn.AwaitLogs(f.ctx, logs, uint64(bytes), deadline)
+	return f.conn.Fetcher().AwaitLogs(f.ctx, logs, uint64(bytes), deadline)
 }
 
 func (f *fetching) release() {

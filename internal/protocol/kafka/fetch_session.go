@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 )
 
 const (
@@ -20,8 +20,8 @@ const (
 	fetchIDsFrom         = 13
 )
 
-func (d *dataState) limits() []broker.Limit {
-	return []broker.Limit{{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax}}
+func (d *dataState) limits() []limits.Limit {
+	return []limits.Limit{{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax}}
 }
 
 // fetchSession is an incremental fetch session (KIP-227): requests and responses list only the

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/protocol/transport"
 )
 
@@ -207,7 +207,7 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 		return faultf("the response to %s has a string that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}
 	frame := *buffer
-	if len(frame) < cap(frame)/4 && cap(frame) > broker.WritePiece {
+	if len(frame) < cap(frame)/4 && cap(frame) > limits.WritePiece {
 		// A client that does not read must not keep a buffer that is much larger than what it is charged for.
 		frame = slices.Clone(frame)
 		recycleResponseBuffer(buffer)
@@ -230,7 +230,7 @@ func (c *connection) writeFrame(frame []byte) error {
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
 	c.stalls.begin(len(frame))
 	defer c.stalls.end(len(frame))
-	for piece := range slices.Chunk(frame, broker.WritePiece) {
+	for piece := range slices.Chunk(frame, limits.WritePiece) {
 		if _, err := c.socket.Write(piece); err != nil {
 			return err
 		}

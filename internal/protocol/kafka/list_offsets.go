@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 )
 
 // Special timestamps of ListOffsets.
@@ -49,7 +49,7 @@ func (r *request) listOffset(n partitionName, time int64) (timedOffset, int16) {
 		return notFound, errorCode
 	}
 	read := r.span
-	if !r.conn.LeadsLog(r.ctx, &l.Log) { // a client that reads up to this end offset must get all acknowledged records
+	if !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) { // a client that reads up to this end offset must get all acknowledged records
 		read = r.confirmedSpan
 	}
 	span, errorCode := read(&l)
@@ -71,22 +71,22 @@ func (r *request) describeLog(n partitionName) (partitionLog, int16) {
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	return r.openLog(n, r.conn.OffsetsRule(r.session, e.Topic))
+	return r.openLog(n, r.conn.View().OffsetsRule(r.session.Actor, e.Topic.Stream, e.Topic.ID))
 }
 
 // span returns the first and end offset of a partition. It waits for a new partition or an
 // election, because Kafka's tools do not retry.
-func (r *request) span(l *partitionLog) (span broker.Span, errorCode int16) {
-	errorCode = r.readCode(r.conn.Insist(r.ctx, func() (code galgo.Code) {
-		span, code = r.conn.ReadLog(r.ctx, &l.Log, galgo.FromFirst(), 0, 0, nil)
+func (r *request) span(l *partitionLog) (span fetch.Span, errorCode int16) {
+	errorCode = r.readCode(r.conn.Retry(r.ctx, func() (code galgo.Code) {
+		span, code = r.conn.Fetcher().ReadLog(r.ctx, &l.Log, galgo.FromFirst(), 0, 0, nil)
 		return code
 	}))
 	return span, errorCode
 }
 
-func (r *request) confirmedSpan(l *partitionLog) (broker.Span, int16) {
-	if code := r.conn.Insist(r.ctx, func() galgo.Code { return r.conn.ConfirmLog(r.ctx, r.session, &l.Log) }); code != galgo.CodeOK {
-		return broker.Span{}, r.readCode(code)
+func (r *request) confirmedSpan(l *partitionLog) (fetch.Span, int16) {
+	if code := r.conn.Retry(r.ctx, func() galgo.Code { return r.conn.Fetcher().ReadBarrier(r.ctx, &l.Log) }); code != galgo.CodeOK {
+		return fetch.Span{}, r.readCode(code)
 	}
 	return r.span(l)
 }

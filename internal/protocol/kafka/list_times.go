@@ -9,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/protocol/kafka/records"
 )
 
@@ -88,7 +88,7 @@ type timeSearch struct {
 
 // searchTime finds the first record at or after a timestamp. With listNewest it finds the first
 // record that has the maximum timestamp.
-func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (timedOffset, int16) {
+func (r *request) searchTime(l *partitionLog, span fetch.Span, time int64) (timedOffset, int16) {
 	charge, _ := r.conn.Acquire(r.ctx, searchRead) // fails only if the connection closes
 	defer r.conn.Release(charge)
 	s := timeSearch{request: r, log: l, time: time, found: notFound, newest: notFound}
@@ -106,9 +106,9 @@ func (r *request) searchTime(l *partitionLog, span broker.Span, time int64) (tim
 }
 
 // useIndex searches the segments' index of server timestamps.
-func (s *timeSearch) useIndex(broker.Span) galgo.Code {
+func (s *timeSearch) useIndex(fetch.Span) galgo.Code {
 	at := galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: uint64(min(s.time, math.MaxInt64/1000)) * 1000}
-	_, code := s.conn.ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *broker.Messages) {
+	_, code := s.conn.Fetcher().ReadLog(s.ctx, &s.log.Log, at, 1, 0, func(m *fetch.Messages) {
 		s.found = timedOffset{int64(m.First), int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)}
 	})
 	return code
@@ -117,7 +117,7 @@ func (s *timeSearch) useIndex(broker.Span) galgo.Code {
 func (s *timeSearch) wants(at timedOffset) bool { return s.time >= 0 && at.time >= s.time }
 
 // scan searches the indexed blocks, and then the rest of the log.
-func (s *timeSearch) scan(span broker.Span) (code galgo.Code) {
+func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime}
 	next := span.First
 	for _, b := range index.blocks(log, span.First) {
@@ -169,7 +169,7 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 	}
 	for b.to < end && bytes > 0 && s.found == notFound {
 		at := b.to
-		span, code := s.conn.ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(at), uint32(min(end-at, math.MaxUint32)), searchRead, func(m *broker.Messages) {
+		span, code := s.conn.Fetcher().ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(at), uint32(min(end-at, math.MaxUint32)), searchRead, func(m *fetch.Messages) {
 			s.encoder.Times(m.Chunks, s.log.style(), visit)
 			b.to, bytes = m.Last+1, bytes-m.Bytes
 		})

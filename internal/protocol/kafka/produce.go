@@ -15,6 +15,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
@@ -194,7 +195,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	}
 	replies := make(chan partition.SendReply, 1)
 	d.reply = replies
-	conn.Send(s, d.log.Place(), b, func(reply partition.SendReply) {
+	conn.Send(s, broker.RefOf(d.log.Partition()), b, func(reply partition.SendReply) {
 		checked.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
 		<-window
 		conn.Release(charge)
@@ -217,9 +218,9 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	switch reply := d.await(ctx); reply.Code {
 	case galgo.CodeOK:
 		base := d.log.Base() + reply.Base
-		d.response.BaseOffset, d.response.LogStartOffset = int64(base), int64(d.log.Figures.FirstOffset)
+		d.response.BaseOffset, d.response.LogStartOffset = int64(base), int64(d.log.Stats.FirstOffset)
 		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
-			r.conn.ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *broker.Messages) {
+			r.conn.Fetcher().ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
 				d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
 			})
 		}

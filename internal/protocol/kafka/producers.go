@@ -25,7 +25,7 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	case q.TransactionalID != nil && *q.TransactionalID != "":
 		refusal.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
 	case len(older) > 0: // those nodes would not check sequence numbers; clients retry
-		r.conn.Fault("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
+		r.conn.Warn("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
 		refusal.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 	default:
 		return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
@@ -64,7 +64,7 @@ func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Sessio
 	last := r.link.producers.swap(maphash.Comparable(producerSeed, producerKey{n, p.Producer}), this)
 	follows := last != nil && !last.checked.Load() && this.sequence.After(last.sequence)
 	as := &broker.Session{Client: partition.NewSequencedProducer(uint64(p.Producer)).ID, Actor: r.session.Actor}
-	return as, broker.Batch{Number: uint64(this.sequence), Once: true, Follows: follows}, &this.checked
+	return as, broker.Batch{Number: uint64(this.sequence), Idempotent: true, Follows: follows}, &this.checked
 }
 
 func (l *producerStates) swap(key uint64, this *lastBatch) *lastBatch {

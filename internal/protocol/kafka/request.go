@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 )
 
 // request is a request that is being served.
@@ -15,7 +16,7 @@ type request struct {
 	server   *Server
 	link     *connection
 	conn     *broker.Conn // private to this request
-	who      *broker.Identity
+	who      *authn.Identity
 	session  *broker.Session // not replicated; the same for all requests of the connection
 	clientID string
 

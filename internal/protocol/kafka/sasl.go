@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 )
 
 const (
@@ -36,7 +37,7 @@ type login struct {
 	sentRequest bool // a valid request has arrived
 	step        step
 	overdue     *time.Timer
-	claims      broker.Ticket
+	claims      authn.Claims
 	expires     bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
 	session     *broker.Session // nil until the user is known
 }
@@ -57,15 +58,15 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 			return refuseUnauthenticated
 		}
 		r.refresh()
-		if who, ok := r.conn.VouchedByName(name); !ok || !c.signIn(r, &who) {
+		if who, ok := r.conn.Auth().Trust(galgo.NamedID(name)); !ok || !c.signIn(r, &who) {
 			return closing(fmt.Errorf("kafka.anonymous_user is %q, and this node knows no active user of that name", name))
 		}
 	}
-	who, code := r.conn.Redeem(r.ctx, &c.login.claims)
+	who, code := r.conn.Auth().Verify(r.ctx, &c.login.claims)
 	if code != galgo.CodeOK {
 		return closing(errors.New("its user was deleted, made inactive or given another password"))
 	}
-	if !r.conn.Renewable(&c.login.claims) {
+	if !r.conn.Auth().Renewable(&c.login.claims) {
 		return closing(errors.New("its access token has expired or was deleted"))
 	}
 	r.who, r.session = &who, c.login.session
@@ -82,14 +83,14 @@ func closing(why error) func(*request) kmsg.Response {
 
 // signIn reports false if the credentials have changed since they were checked. A client that
 // re-authenticates keeps its session, because its producers continue.
-func (c *connection) signIn(r *request, who *broker.Identity) (ok bool) {
-	c.login.claims, ok = r.conn.Ticket(who, "")
+func (c *connection) signIn(r *request, who *authn.Identity) (ok bool) {
+	c.login.claims, ok = r.conn.Auth().NewClaims(who, "")
 	if !ok {
 		return false
 	}
 	c.login.step = stepNone
 	if c.login.session == nil {
-		c.login.session = c.conn.Host(who, r.clientID)
+		c.login.session = c.conn.BindSessionless(who, r.clientID)
 		c.conn.ClaimSlot(who)
 		c.login.overdue.Stop()
 	}
@@ -135,7 +136,7 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, `wrong user name or password; an access token goes with the user name "`+tokenName+`"`)
 	}
 	response := kmsg.NewPtrSASLAuthenticateResponse()
-	expiry, expires := r.conn.Expiry(&r.link.login.claims)
+	expiry, expires := r.conn.Auth().Expiry(&r.link.login.claims)
 	if expires {
 		response.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
 	}
@@ -143,13 +144,13 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	return response
 }
 
-func authenticate(r *request, name, secret string) (broker.Identity, broker.Refusal) {
+func authenticate(r *request, name, secret string) (authn.Identity, authn.Refusal) {
 	if name == tokenName { // a user may have this name too
-		if who, no := r.conn.Bearer(r.ctx, secret); no.End == 0 || no.Cause == galgo.CodePersonalAccessTokenExpired {
+		if who, no := r.conn.Auth().Bearer(r.ctx, secret); no.End == 0 || no.Cause == galgo.CodePersonalAccessTokenExpired {
 			return who, no
 		}
 	}
-	return r.conn.Authenticate(r.ctx, broker.Credentials{Password: &broker.NameAndPassword{Name: name, Password: secret}})
+	return r.conn.Auth().Authenticate(r.ctx, authn.Credentials{Password: &authn.Password{Name: name, Password: secret}})
 }
 
 func refuseLogin(r *request, e *kerr.Error, text string) kmsg.Response {

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/limits"
 	"galgo/internal/config"
 )
 
@@ -14,12 +16,12 @@ type Server struct {
 	log    *slog.Logger
 	apis   map[int16]*api
 	data   *dataState
-	groups groupHosts
+	groups *groups.Coordinator[*hostedGroup]
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
 	// Both are separate from the broker's memory budget, because handlers wait for that budget
 	// while they hold their request.
-	requestMemory, decodedMemory *broker.MemoryPool
+	requestMemory, decodedMemory *limits.MemoryPool
 	// reservationMax, half of a pool, is the most that one request may reserve. A JoinGroup holds
 	// memory while it waits for its group. If another request could wait for the whole pool, the
 	// joins of the other members would queue behind it forever.
@@ -37,6 +39,7 @@ func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s.data = newDataState(cfg)
 	b.Limits().Watch(s.data.limits)
 	s.add(dataAPIs())
+	s.groups = groups.NewCoordinator(b.Groups(), s.restoreGroup)
 	s.add(groupAPIs())
 	return s
 }

@@ -1,14 +1,14 @@
 package kafka
 
-import "galgo/internal/broker"
+import "galgo/internal/broker/limits"
 
 // stalls reports to the memory pools what a connection holds while it waits for its client, so that
 // they can close a stalled connection that keeps others waiting.
 type stalls struct {
-	reading *broker.Transfer // the frame that is being read
+	reading *limits.Transfer // the frame that is being read
 
 	// These belong to the goroutine that writes. All requests in flight keep their memory until their response is written.
-	requestMemory, decodedMemory, response *broker.Transfer
+	requestMemory, decodedMemory, response *limits.Transfer
 }
 
 func newStalls(c *connection) stalls {
@@ -23,7 +23,7 @@ func newStalls(c *connection) stalls {
 
 // begin starts a wait for the client. response is the size of the response in bytes.
 func (s *stalls) begin(response int) {
-	slack := min(response, broker.WritePiece)
+	slack := min(response, limits.WritePiece)
 	s.requestMemory.Begin(0, slack)
 	s.decodedMemory.Begin(0, slack)
 	if response > smallFrame {

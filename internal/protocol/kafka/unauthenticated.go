@@ -21,7 +21,7 @@ func refuseUnauthenticated(r *request) kmsg.Response {
 		return closing(errors.New("not signed in: " + signInAdvice))(r)
 	}
 	r.outcome = galgo.CodeUnauthenticated
-	r.conn.Fault("Kafka client refused: "+signInAdvice, slog.String("request", kmsg.NameForKey(r.api.key)))
+	r.conn.Warn("Kafka client refused: "+signInAdvice, slog.String("request", kmsg.NameForKey(r.api.key)))
 	return response
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
 	"galgo/internal/protocol/transport"
 )
@@ -61,7 +62,7 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 			if err == nil {
 				handle(ctx, id, conn)
 			} else if ctx.Err() == nil {
-				b.Fault("connection closed: the TLS or WebSocket handshake failed", slog.String("address", addressOf(peer)), slog.String("reason", err.Error()))
+				b.Warn("connection closed: the TLS or WebSocket handshake failed", slog.String("address", addressOf(peer)), slog.String("reason", err.Error()))
 			}
 		})
 	})
@@ -73,10 +74,10 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 }
 
 // Admit is broker.Admit, and logs a refusal. HTTP, which has its own accept loop, calls it directly.
-func Admit(b *broker.Broker, address string, handshakeTimeout time.Duration, disconnect func()) *broker.Slot {
+func Admit(b *broker.Broker, address string, handshakeTimeout time.Duration, disconnect func()) *limits.Slot {
 	slot := b.Admit(address, handshakeTimeout, disconnect)
 	if slot == nil {
-		b.Fault("connection refused: limits.connections is reached", slog.String("address", address), slog.Int("limit", b.Connections()))
+		b.Warn("connection refused: limits.connections is reached", slog.String("address", address), slog.Int("limit", b.Connections()))
 	}
 	return slot
 }
@@ -95,7 +96,7 @@ func accept(ctx context.Context, l transport.Listener, b *broker.Broker, serve f
 		case !temporary(err):
 			return fmt.Errorf("accept on %s: %w", l.Addr(), err)
 		default:
-			b.Fault("accept failed, trying again", slog.String("error", err.Error()), slog.Duration("pause", pause))
+			b.Warn("accept failed, trying again", slog.String("error", err.Error()), slog.Duration("pause", pause))
 			if !clock.Sleep(ctx, clock.System{}, pause) {
 				return nil
 			}

@@ -3,6 +3,7 @@ package iggyapi
 import (
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -40,7 +41,7 @@ func clientOf(c broker.Client) client {
 }
 
 func clientDetailsOf(c broker.Client) clientDetails {
-	return clientDetails{clientOf(c), each(c.Groups, func(m broker.Membership) membership { return membership{m.Stream, m.Topic, m.Group, m.Group} })}
+	return clientDetails{clientOf(c), each(c.Groups, func(m groups.ID) membership { return membership{m.Stream, m.Topic, m.Group, m.Group} })}
 }
 
 func listClients(r *httpapi.Request) error {

@@ -17,7 +17,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/httpapi"
 )
@@ -46,8 +46,8 @@ func (s *sink) poll(b batch.Batch, forms headerForms) error {
 	return respondInPieces(s, func(w *pieces) { w.polled(polledOf(b), forms) })
 }
 
-func polledOf(b batch.Batch) *broker.Messages {
-	return &broker.Messages{Reply: partition.Reply{Chunks: [][]byte{b}, Count: b.MessageCount()}}
+func polledOf(b batch.Batch) *fetch.Messages {
+	return &fetch.Messages{Reply: partition.Reply{Chunks: [][]byte{b}, Count: b.MessageCount()}}
 }
 
 func decoded(t testing.TB, body []byte) *sendDecoder {

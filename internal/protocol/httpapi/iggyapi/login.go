@@ -3,7 +3,7 @@ package iggyapi
 import (
 	"net/http"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -28,13 +28,13 @@ func login(r *httpapi.Request) error {
 		httpapi.Client
 	}
 	return respondToLogin(r, &in, func() (httpapi.Login, error) {
-		return r.SignIn(broker.Credentials{Password: &broker.NameAndPassword{Name: in.Username, Password: in.Password}}, in.Client)
+		return r.SignIn(authn.Credentials{Password: &authn.Password{Name: in.Username, Password: in.Password}}, in.Client)
 	})
 }
 
 func loginWithToken(r *httpapi.Request) error {
 	var in tokenBody
-	return respondToLogin(r, &in, func() (httpapi.Login, error) { return r.SignIn(broker.Credentials{Token: &in.Token}, httpapi.Client{}) })
+	return respondToLogin(r, &in, func() (httpapi.Login, error) { return r.SignIn(authn.Credentials{Token: &in.Token}, httpapi.Client{}) })
 }
 
 func refreshToken(r *httpapi.Request) error {

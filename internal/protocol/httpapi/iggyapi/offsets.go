@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/httpapi"
@@ -54,9 +55,9 @@ func getOffset(r *httpapi.Request) error {
 	if p.err != nil {
 		return p.err
 	}
-	var o broker.Offset
+	var o groups.Offset
 	code := r.Try(func() (code galgo.Code) {
-		o, code = r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition)
+		o, code = r.Conn.Consumer().Offset(r.Context(), r.Session.Actor, c.consumer, c.stream, c.topic, c.partition)
 		return code
 	})
 	if code != galgo.CodeOK || !o.Found {
@@ -77,35 +78,35 @@ func storeOffset(r *httpapi.Request) error {
 	consumer, _ := p.scalar("consumer_id", in.Consumer)
 	offset := required(p, "offset", in.Offset)
 	c := p.cursor(in.Kind, consumer, in.PartitionID)
-	return writeOffset(p, c, func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
+	return writeOffset(p, c, func(to *groups.OffsetTarget, done func(partition.OffsetReply)) {
 		// A consumer's commit follows its poll and moves forward. Any other store is recorded as a
 		// seek.
-		if before, _ := r.Conn.Offset(r.Context(), r.Session, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
-			r.Conn.ExpectSeek()
+		if before, _ := r.Conn.Consumer().Offset(r.Context(), r.Session.Actor, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
+			r.Conn.Consumer().ExpectSeek()
 		}
-		r.Conn.StoreOffset(to, offset, done)
+		r.Conn.Consumer().StoreOffset(to, offset, done)
 	})
 }
 
 func deleteOffset(r *httpapi.Request) error {
 	p := paramsOf(r)
-	return writeOffset(p, p.cursorInURL(), func(to *broker.OffsetTarget, done func(partition.OffsetReply)) {
-		r.Conn.DeleteOffset(to, done)
+	return writeOffset(p, p.cursorInURL(), func(to *groups.OffsetTarget, done func(partition.OffsetReply)) {
+		r.Conn.Consumer().DeleteOffset(to, done)
 	})
 }
 
 // writeOffset needs no deduplication, because offset writes are idempotent.
-func writeOffset(p *params, c cursor, write func(*broker.OffsetTarget, func(partition.OffsetReply))) error {
+func writeOffset(p *params, c cursor, write func(*groups.OffsetTarget, func(partition.OffsetReply))) error {
 	if p.err != nil {
 		return p.err
 	}
 	r, open := p.r, false
 	code := r.Try(func() galgo.Code {
-		to, code := r.Conn.OffsetTarget(r.Session.Caller(1), c.consumer, c.stream, c.topic, c.partition)
+		to, code := r.Conn.Consumer().OffsetTarget(r.Session.Caller(1), c.consumer, c.stream, c.topic, c.partition)
 		if code != galgo.CodeOK {
 			return code
 		}
-		reply, ok := broker.Ask(r.Context(), r.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
+		reply, ok := broker.Await(r.Context(), r.Conn, func(done func(partition.OffsetReply)) { write(&to, done) }, nil)
 		switch {
 		case !ok || reply.Code == galgo.CodeTransientNotCommitted:
 			open = true

@@ -4,14 +4,14 @@ import (
 	"net/http"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/httpapi"
 )
 
 func poll(r *httpapi.Request) error {
 	p := paramsOf(r)
 	c := p.cursorInURL()
-	request := broker.Poll{
+	request := groups.Poll{
 		Consumer: c.consumer, Stream: c.stream, Topic: c.topic, Partition: c.partition, Strategy: p.strategy(),
 		Count: p.queryNumber("count", "10"), Bytes: int(r.Server.Config.MessageBus.MaxMessageSize),
 		// The route also serves HEAD, which returns no messages and so must not commit.

@@ -6,10 +6,10 @@ import (
 	"github.com/segmentio/asm/base64"
 
 	"galgo/internal/batch"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 )
 
-func (w *pieces) polled(m *broker.Messages, forms headerForms) {
+func (w *pieces) polled(m *fetch.Messages, forms headerForms) {
 	w.number(`{"partition_id":`, uint64(m.Partition))
 	w.number(`,"current_offset":`, m.Current)
 	w.number(`,"count":`, uint64(m.Count))

@@ -23,7 +23,7 @@ func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error)
 }
 
 // changeBy is change for a change that has its own broker method.
-func (p *params) changeBy(run func(*broker.Session, broker.Repeat) metadata.Response) ([]byte, error) {
+func (p *params) changeBy(run func(*broker.Session, broker.RequestID) metadata.Response) ([]byte, error) {
 	if p.err != nil {
 		return nil, p.err
 	}

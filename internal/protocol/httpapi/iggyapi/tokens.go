@@ -47,7 +47,7 @@ func createToken(r *httpapi.Request) error {
 	p.body(&in)
 	p.name(in.Name, galgo.CodeInvalidPersonalAccessTokenName)
 	var made tokenBody
-	_, err := p.changeBy(func(s *broker.Session, once broker.Repeat) (a metadata.Response) {
+	_, err := p.changeBy(func(s *broker.Session, once broker.RequestID) (a metadata.Response) {
 		a, made.Token = r.Conn.CreateToken(r.Context(), s, once, in.Name, in.Expiry)
 		return a
 	})

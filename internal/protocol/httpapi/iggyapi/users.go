@@ -70,7 +70,7 @@ func createUser(r *httpapi.Request) error {
 	p.fail(schema.ValidatePassword(in.Password))
 	p.noOptions(in.Options)
 	u := broker.NewUser{Name: in.Username, Password: in.Password, Active: p.status(in.Status) == galgo.UserActive, Permissions: p.permissions(in.Permissions)}
-	payload, err := p.changeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
+	payload, err := p.changeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.CreateUser(r.Context(), s, once, u)
 	})
 	if err != nil {
@@ -122,7 +122,7 @@ func setPermissions(r *httpapi.Request) error {
 	p := paramsOf(r)
 	p.body(&in)
 	id, to := p.user(), p.permissions(in.Permissions)
-	if _, err := p.changeBy(func(s *broker.Session, once broker.Repeat) metadata.Response {
+	if _, err := p.changeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.SetPermissions(r.Context(), s, once, id, to)
 	}); err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/brokertest"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/memnet"
 	"galgo/internal/metadata/schema"
@@ -87,7 +88,7 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 	c.HTTP.JWT.Expiry = 120e6
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, AnswerMax: budget}, r.node)
 	r.server = httpapi.New(b, &c, log)
-	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, b.NewLagMeter(), new(logging.Recent))...)...)
+	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, new(groups.LagMeter), new(logging.Recent))...)...)
 	l, err := network.Host("localhost").Listen("tcp", ":1")
 	must(r.T, err)
 	r.transport.DialContext = network.Host("client").Dial
@@ -237,11 +238,11 @@ func TestAPageCostsItsRows(t *testing.T) {
 		}
 		r.fill(2)
 		r.do("POST "+topic+"/groups", `{"name":"g"}`)
-		var groups, behind uint64
-		for _, lag := range r.server.Broker.NewLagMeter().All(r.Context()) {
-			groups, behind = groups+1, behind+lag.Messages
+		var count, behind uint64
+		for _, lag := range r.server.Broker.Lags(r.Context(), new(groups.LagMeter)) {
+			count, behind = count+1, behind+lag.Messages
 		}
-		equal(r.T, "without a session", fmt.Sprint(groups, behind), "201 2")
+		equal(r.T, "without a session", fmt.Sprint(count, behind), "201 2")
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 )
 
@@ -53,7 +53,7 @@ func FuzzMessageComesBack(f *testing.F) {
 
 func TestCursorsOfTheFirstVersionAreRead(t *testing.T) {
 	got, created := parseCursor("AQCAxqR-jQMAAgcBrAI_ugIO")
-	if want := []broker.Mark{{Partition: 2, Group: 7, Generation: 1, Offset: 300}}; !slices.Equal(got, want) || created != 1e15 {
+	if want := []fetch.Mark{{Partition: 2, Group: 7, Generation: 1, Offset: 300}}; !slices.Equal(got, want) || created != 1e15 {
 		t.Errorf("got %v of %d, want %v of 1e15", got, created, want)
 	}
 }

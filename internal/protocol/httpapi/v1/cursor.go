@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 )
 
@@ -22,7 +22,7 @@ const (
 	cursorHead    = 9
 )
 
-func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
+func (e *encoder) appendCursor(to []byte, reader *fetch.Reader) []byte {
 	b := le.AppendUint64(append(e.scratch[:0], cursorVersion), reader.Created())
 	for m := range reader.Marks {
 		for _, n := range [...]uint64{uint64(m.Partition), m.Group, m.Generation, m.Offset} {
@@ -34,7 +34,7 @@ func (e *encoder) appendCursor(to []byte, reader *broker.Reader) []byte {
 }
 
 // parseCursor returns nil marks if text is not a valid cursor.
-func parseCursor(text string) (marks []broker.Mark, created uint64) {
+func parseCursor(text string) (marks []fetch.Mark, created uint64) {
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	end := len(b) - crc32.Size
 	if err != nil || end < cursorHead || b[0] != cursorVersion || le.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) {
@@ -43,8 +43,8 @@ func parseCursor(text string) (marks []broker.Mark, created uint64) {
 	return parseMarks(b[cursorHead:end]), le.Uint64(b[1:])
 }
 
-func parseMarks(b []byte) []broker.Mark {
-	marks, least := []broker.Mark{}, uint64(0)
+func parseMarks(b []byte) []fetch.Mark {
+	marks, least := []fetch.Mark{}, uint64(0)
 	for len(b) > 0 {
 		var n [4]uint64
 		for i := range n {
@@ -55,10 +55,10 @@ func parseMarks(b []byte) []broker.Mark {
 			}
 			b = b[size:]
 		}
-		if n[0] < least || n[0] >= metadata.PartitionsMax || len(marks) == broker.ReaderPartitionsMax {
+		if n[0] < least || n[0] >= metadata.PartitionsMax || len(marks) == fetch.ReaderPartitionsMax {
 			return nil
 		}
-		marks, least = append(marks, broker.Mark{Partition: uint32(n[0]), Group: n[1], Generation: n[2], Offset: n[3]}), n[0]+1
+		marks, least = append(marks, fetch.Mark{Partition: uint32(n[0]), Group: n[1], Generation: n[2], Offset: n[3]}), n[0]+1
 	}
 	return marks
 }

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/record"
 )
@@ -200,7 +201,7 @@ func mayBeJSON(p []byte) bool {
 	return string(p) == "true" || string(p) == "false" || len(bytes.TrimLeft(p, "0123456789+-.eE")) == 0
 }
 
-func (e *encoder) gap(g broker.Gap) {
+func (e *encoder) gap(g fetch.Gap) {
 	e.number(`{"partition":`, uint64(g.Partition))
 	e.RawStr(`,"reason":`)
 	e.Str(g.Reason)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -68,7 +68,7 @@ func event(name string, data any) []byte {
 // messageFeed follows the messages of a topic.
 type messageFeed struct {
 	eventFeed
-	reader *broker.Reader
+	reader *fetch.Reader
 	filter *filter
 	style  style
 	wake   func()
@@ -81,7 +81,7 @@ type messageFeed struct {
 func followMessages(r *request) (err error) {
 	f := &messageFeed{filter: r.filter(), style: r.style()}
 	f.wake = f.Wake
-	reading := broker.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
+	reading := fetch.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
 	f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor")))
 	if err != nil {
 		return err

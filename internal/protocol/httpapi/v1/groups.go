@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/position"
@@ -75,11 +76,11 @@ type groupPartition struct {
 	NoCommit bool `json:"no_commit,omitempty"`
 }
 
-func groupRow(q *broker.Query, e broker.Entry, l broker.Lag) group {
+func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
-		NoCommit: l.NoCommit, Abandoned: broker.Abandoned(e.Group),
+		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
 		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // a user who can see a group may delete it
 	}
 }
@@ -88,7 +89,7 @@ func listGroups(r *request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), lagTime)
 	defer cancel()
 	if r.query.Get("sort") != "lag" {
-		return list(r, "groups", broker.LevelGroup, func(q *broker.Query, e broker.Entry) group { return groupRow(q, e, r.lags.Of(ctx, q, e)) })
+		return list(r, "groups", broker.LevelGroup, func(q *broker.Query, e broker.Entry) group { return groupRow(q, e, q.Lag(ctx, r.lags, e)) })
 	}
 	p, err := r.page(broker.LevelGroup, true)
 	if err != nil {
@@ -105,7 +106,7 @@ func listGroups(r *request) error {
 func (a *api) furthestBehind(ctx context.Context, q *broker.Query, all iter.Seq[broker.Entry], after pageCursor, n int) []group {
 	rows := []group{}
 	for e := range all {
-		l := a.lags.Of(ctx, q, e)
+		l := q.Lag(ctx, a.lags, e)
 		rank := pageCursor{e.Path(), l.Messages}
 		at, _ := slices.BinarySearchFunc(rows, rank, func(g group, c pageCursor) int { return byLag(g.rank, c) })
 		if at < n && (after == pageCursor{} || byLag(rank, after) > 0) {
@@ -126,7 +127,7 @@ func getGroup(r *request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), lagTime)
 	defer cancel()
-	l, nodes := r.lags.Of(ctx, q, e), r.Conn.Cluster().Nodes
+	l, nodes := q.Lag(ctx, r.lags, e), r.Conn.Cluster().Nodes
 	g := groupRow(q, e, l)
 	g.Members, g.Partitions = []member{}, []groupPartition{}
 	for id, p := range l.Partitions {
@@ -137,7 +138,7 @@ func getGroup(r *request) error {
 	for _, m := range e.Group.Members {
 		out := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
 		slices.Sort(out.Partitions)
-		if replica, address, ok := q.Whereabouts(&m); ok {
+		if replica, address, ok := q.LocateMember(&m); ok {
 			out.Node, out.Address = nodes[r.nodeIndex(replica)].Name, address
 		}
 		g.Members = append(g.Members, out)
@@ -214,7 +215,7 @@ func (r *request) seek(in *seek) ([]byte, error) {
 	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": out})
 }
 
-func (r *request) planSeek(in *seek) (e broker.Entry, moves []broker.Move, err error) {
+func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err error) {
 	to := r.start("to", in.To, in.Offset, in.Time)
 	if to.Kind == 0 {
 		r.refuse("to", "want one of to, offset and time")
@@ -257,7 +258,7 @@ func (r *request) seekPartitions(given []*uint32) (ids []uint32) {
 	return slices.Compact(ids)
 }
 
-func (r *request) seekRefusal(code galgo.Code, made []broker.Move) error {
+func (r *request) seekRefusal(code galgo.Code, made []groups.Move) error {
 	if code.Retriable() && len(made) > 0 {
 		code = galgo.CodeTransientNotCommitted // CodeTransientNotAccepted would claim that nothing was done
 	}

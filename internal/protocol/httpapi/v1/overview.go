@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/observe/logging"
 )
 
@@ -142,7 +143,7 @@ func (o *overview) checkHost(s *backend.Stats) {
 	}
 }
 
-func (o *overview) checkLimits(limits []broker.Limit) {
+func (o *overview) checkLimits(limits []limits.Limit) {
 	for _, l := range limits {
 		if l.NearlyReached() {
 			o.report(severityWarning, "limit_nearly_reached", fmt.Sprintf("the limit %s is at %d of %d", l.Name, l.Used, l.Max), limitAdvice)

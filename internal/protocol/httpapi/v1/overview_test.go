@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo/internal/backend"
-	"galgo/internal/broker"
+	"galgo/internal/broker/limits"
 	"galgo/internal/observe/logging"
 )
 
@@ -30,7 +30,7 @@ func TestProblems(t *testing.T) {
 
 func TestLimitThatIsNearlyReachedIsAProblem(t *testing.T) {
 	var o overview
-	o.checkLimits([]broker.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
+	o.checkLimits([]limits.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
 	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice}}; !slices.Equal(o.Problems, want) {
 		t.Errorf("got %v, want %v", o.Problems, want)
 	}

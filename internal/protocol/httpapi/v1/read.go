@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -46,10 +46,10 @@ func (r *request) wait() time.Duration {
 
 // openReader opens a reader from the request's parameters. It reports any earlier parameter error,
 // so a route calls it after it has read its other parameters.
-func (r *request) openReader(reading broker.Reading, cursor string) (reader *broker.Reader, _ error) {
+func (r *request) openReader(reading fetch.Reading, cursor string) (reader *fetch.Reader, _ error) {
 	_, byOffset := r.value("offset")
 	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
-	reading.Topic, reading.Partition, reading.From = r.path, r.partition(), cmp.Or(from, reading.From)
+	reading.Stream, reading.Topic, reading.Partition, reading.From = r.path.Stream, r.path.Topic, r.partition(), cmp.Or(from, reading.From)
 	reading.Marks, reading.Created = parseCursor(cursor)
 	if reading.Marks == nil && cursor != "" {
 		r.refuse("cursor", "the cursor does not come from a read or an event, or it is truncated")
@@ -58,7 +58,7 @@ func (r *request) openReader(reading broker.Reading, cursor string) (reader *bro
 		return nil, r.paramErr
 	}
 	err := tryReading(r.Request, func() (code galgo.Code) {
-		reader, code = r.readers.Open(r.Context(), r.Conn, r.Session, reading)
+		reader, code = r.readers.Open(r.Context(), r.Conn.Fetcher(), r.Session.Actor, reading)
 		return code
 	})
 	return reader, err
@@ -70,7 +70,7 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 	case galgo.CodeInvalidOffset:
 		return httpapi.Invalid("cursor", "the cursor does not belong to topic %q", r.PathValue("topic")).Advise("begin without a cursor")
 	case galgo.CodeTooManyPartitions:
-		return httpapi.Invalid("partition", "topic %q has more than %d partitions", r.PathValue("topic"), broker.ReaderPartitionsMax).Advise("read one partition at a time")
+		return httpapi.Invalid("partition", "topic %q has more than %d partitions", r.PathValue("topic"), fetch.ReaderPartitionsMax).Advise("read one partition at a time")
 	}
 	return r.Refusal(code)
 }
@@ -78,19 +78,19 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 // messagePage is the response to a read while it is being built.
 type messagePage struct {
 	*encoder
-	reader    *broker.Reader
+	reader    *fetch.Reader
 	filter    *filter
 	style     style
 	limit     int
 	separator string
 	scanned   uint64
-	gaps      []broker.Gap
+	gaps      []fetch.Gap
 }
 
 func readMessages(r *request) (err error) {
 	p := messagePage{encoder: newEncoder(), filter: r.filter(), style: r.style(), limit: int(r.number("limit", messagesDefault, 1, messagesMax))}
 	defer p.done(r.Server.Broker)
-	reading, wait := broker.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
+	reading, wait := fetch.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
 	if r.query.Get("order") == "newest" {
 		reading.From, reading.Backward = galgo.FromLast(), true
 		if wait > 0 {
@@ -215,7 +215,7 @@ func getPayload(r *request) error {
 
 // respondWithMessage responds with the message in the path, as encoded by write.
 func (r *request) respondWithMessage(contentType string, write func(*encoder, uint32, *galgo.Message)) error {
-	reader, err := r.openReader(broker.Reading{Bytes: eventBytes}, "")
+	reader, err := r.openReader(fetch.Reading{Bytes: eventBytes}, "")
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/logging"
 	"galgo/internal/protocol/httpapi"
@@ -19,8 +21,8 @@ var document []byte
 
 // api is what the routes of a node share.
 type api struct {
-	readers  *broker.Readers
-	lags     *broker.LagMeter
+	readers  *fetch.Readers
+	lags     *groups.LagMeter
 	warnings *logging.Recent
 	// metadata wakes the message feeds, and anything wakes the change feeds.
 	metadata, anything notifier
@@ -34,10 +36,10 @@ const (
 )
 
 // Routes returns the routes of /v1.
-func Routes(b *broker.Broker, lags *broker.LagMeter, warnings *logging.Recent) []httpapi.Route {
+func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) []httpapi.Route {
 	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings}
 	a.metadata.readState = func() state { return state{metadata: b.AppliedOp()} }
-	a.anything.readState = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.Visit(0, ""))} }
+	a.anything.readState = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.NewRequestConn(0, ""))} }
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
 	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
 	open.Open = true
