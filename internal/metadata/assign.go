@@ -20,7 +20,7 @@ import (
 // copied returns a copy of the group that may be changed.
 func (g *ConsumerGroup) copied() *ConsumerGroup {
 	c := *g
-	c.owners, c.tenures = nil, nil
+	c.owners, c.ownerEpochs = nil, nil
 	c.Members = slices.Clone(g.Members)
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -43,9 +43,9 @@ func (g *ConsumerGroup) revoking() bool {
 	return slices.ContainsFunc(g.Members, func(m Member) bool { return len(m.Revoked) > 0 })
 }
 
-// deal assigns all partitions from scratch, in turn. Busy partitions may move too, and revocations are
+// assignRoundRobin assigns all partitions from scratch, in turn. Busy partitions may move too, and revocations are
 // dropped: the group does not wait for a member that has left, since it cannot commit any more.
-func (g *ConsumerGroup) deal(partitions uint32) {
+func (g *ConsumerGroup) assignRoundRobin(partitions uint32) {
 	g.Generation++
 	for i := range g.Members {
 		g.Members[i].Partitions, g.Members[i].Revoked = nil, nil
@@ -59,11 +59,11 @@ func (g *ConsumerGroup) deal(partitions uint32) {
 	}
 }
 
-// share gives members without partitions, such as a new one, what others have above their fair share.
+// rebalance gives members without partitions, such as a new one, what others have above their fair share.
 // A busy partition stays with its owner for now, as a revocation.
-func (g *ConsumerGroup) share(partitions uint32, now uint64, busy func(uint32) bool) {
+func (g *ConsumerGroup) rebalance(partitions uint32, now uint64, busy func(uint32) bool) {
 	g.Generation++
-	g.dealUnowned(partitions)
+	g.assignUnowned(partitions)
 	idle := g.idle()
 	if len(idle) == 0 {
 		return
@@ -93,8 +93,8 @@ func (g *ConsumerGroup) release(excess []holding, busy func(uint32) bool) {
 	}
 }
 
-// dealUnowned gives partitions without an owner to members without partitions.
-func (g *ConsumerGroup) dealUnowned(partitions uint32) {
+// assignUnowned gives partitions without an owner to members without partitions.
+func (g *ConsumerGroup) assignUnowned(partitions uint32) {
 	owned := make([]bool, partitions)
 	var empty []int
 	for i := range g.Members {
@@ -238,15 +238,15 @@ func (g *ConsumerGroup) evenOut(partitions uint32, now uint64) {
 		return
 	}
 	g.Generation++
-	for _, to := range g.belowShare(partitions, len(excess)) {
+	for _, to := range g.receivers(partitions, len(excess)) {
 		g.give(excess[0], to, now, true)
 		excess = excess[1:]
 	}
 }
 
-// belowShare lists who gets n partitions: the members below their fair share, each as often as it
+// receivers lists who gets n partitions: the members below their fair share, each as often as it
 // lacks partitions, then those at their share until the list has n entries.
-func (g *ConsumerGroup) belowShare(partitions uint32, n int) (list []int) {
+func (g *ConsumerGroup) receivers(partitions uint32, n int) (list []int) {
 	fair := int(partitions) / len(g.Members)
 	for i := range g.Members {
 		for range fair - len(g.Members[i].Partitions) {

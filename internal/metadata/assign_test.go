@@ -67,7 +67,7 @@ func (r *groupRun) join(t *rapid.T) {
 	next := r.g.copied()
 	next.add(clientID(r.clients))
 	busy := drawBusySet(t, r.partitions)
-	next.share(r.partitions, r.now, func(p uint32) bool { return busy[p] })
+	next.rebalance(r.partitions, r.now, func(p uint32) bool { return busy[p] })
 	r.g = next
 }
 
@@ -87,14 +87,14 @@ func (r *groupRun) leave(t *rapid.T) {
 	at := rapid.IntRange(0, len(r.g.Members)-1).Draw(t, "leaves")
 	next := r.g.copied()
 	next.Members = slices.Delete(next.Members, at, at+1)
-	next.deal(r.partitions)
+	next.assignRoundRobin(r.partitions)
 	r.g = next
 }
 
 func (r *groupRun) resize(t *rapid.T) {
 	r.partitions = rapid.Uint32Range(0, 24).Draw(t, "partitions")
 	next := r.g.copied()
-	next.deal(r.partitions)
+	next.assignRoundRobin(r.partitions)
 	r.g = next
 }
 
@@ -548,9 +548,9 @@ func TestJoinOfManyPartitions(t *testing.T) {
 	for _, busy := range []bool{false, true} {
 		g := &ConsumerGroup{}
 		g.add(clientID(1))
-		g.share(PartitionsMax, 1, func(uint32) bool { return false })
+		g.rebalance(PartitionsMax, 1, func(uint32) bool { return false })
 		g.add(clientID(2))
-		g.share(PartitionsMax, 2, func(uint32) bool { return busy })
+		g.rebalance(PartitionsMax, 2, func(uint32) bool { return busy })
 		if got := len(g.Assignment(&g.Members[0]).Partitions); got != PartitionsMax/2 {
 			t.Errorf("busy %t: the first member may poll %d partitions, want %d", busy, got, PartitionsMax/2)
 		}

@@ -50,7 +50,7 @@ func TestMembershipsOfAClientAreBounded(t *testing.T) {
 	g, _ := r.m.s.groups.get(keyOfTopic(0, 0).group(0))
 	more := g.copied()
 	more.add(clientID(1))
-	more.deal(1)
+	more.assignRoundRobin(1)
 	r.m.s.putConsumerGroup(more)
 	if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("a state with one more is read: %v", err)
@@ -66,7 +66,7 @@ func TestPartitionsOfGroupsDoNotOutgrowACheckpoint(t *testing.T) {
 		r.change(func(s *state) {
 			g := &ConsumerGroup{ID: n}
 			g.add(clientID(1))
-			g.deal(partitions)
+			g.assignRoundRobin(partitions)
 			s.putConsumerGroup(g)
 		})
 	}

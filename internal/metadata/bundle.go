@@ -8,9 +8,9 @@ import (
 // A bundle runs its changes in order, each as if it came alone, and ends early at one of these bounds. Its answer
 // tells how far it came; the client sends the rest again under a new number. Neither bound may ever change.
 const (
-	// bundleAnswerMax is more than the answer to one change takes, in bytes. A bundle goes on only while the client
+	// bundleResponseMax is more than the answer to one change takes, in bytes. A bundle goes on only while the client
 	// table has that much left for its reply: a repeated bundle must learn the outcome of each change.
-	bundleAnswerMax = 1 << 10
+	bundleResponseMax = 1 << 10
 	// bundleChangesMax is from how many entries of Output.Changes on a bundle ends. That bounds the groups that an op makes and
 	// removes, and keeps the reply with its new partitions within the smallest frame.
 	bundleChangesMax = 256
@@ -64,7 +64,7 @@ func (m *Machine) runBundle(c call, parts loggedBundle) (all result) {
 		}
 		all.payload = schema.Part{Operation: p.Operation, Code: res.code, Body: res.payload}.Append(all.payload)
 		all.changes = append(all.changes, res.changes...)
-		if len(all.payload) > ReplyMax-bundleAnswerMax || len(all.changes) >= bundleChangesMax {
+		if len(all.payload) > ReplyMax-bundleResponseMax || len(all.changes) >= bundleChangesMax {
 			break
 		}
 	}

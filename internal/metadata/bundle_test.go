@@ -150,8 +150,8 @@ func TestBundleEndsWhileItsAnswerCanBeKept(t *testing.T) {
 				t.Fatalf("%d changes have run, want %d", len(answers), c.runs)
 			}
 			r.wantKept(out)
-			if n := len(schema.AppendResultOK(answers[0].Append(nil))); name != "partitions" && n > bundleAnswerMax*3/4 {
-				t.Errorf("an answer takes %d bytes, too close to %d", n, bundleAnswerMax)
+			if n := len(schema.AppendResultOK(answers[0].Append(nil))); name != "partitions" && n > bundleResponseMax*3/4 {
+				t.Errorf("an answer takes %d bytes, too close to %d", n, bundleResponseMax)
 			}
 			if name != "refusals" {
 				r.must(parts[c.runs].Operation, parts[c.runs].Body) // so it has not run

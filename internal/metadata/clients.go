@@ -133,10 +133,10 @@ func (s *state) check(id galgo.ClientID, session, request uint64, sum [16]byte) 
 	case request > c.Watermark:
 		return Verdict{Kind: VerdictNew, User: c.User}
 	}
-	return c.checkRepeated(request, sum)
+	return c.checkDuplicate(request, sum)
 }
 
-func (c *Client) checkRepeated(request uint64, sum [16]byte) Verdict {
+func (c *Client) checkDuplicate(request uint64, sum [16]byte) Verdict {
 	reply := c.reply(request)
 	known := [16]byte{}
 	switch {

@@ -61,7 +61,7 @@ func (s *state) decodeState(b []byte) error {
 	s.decodeUsers(r)
 	s.decodeStreams(r)
 	if version != stateVersion {
-		s.decodeKafkaGroups(r)
+		s.decodeCoordinatedGroups(r)
 	}
 	return r.end()
 }

@@ -69,7 +69,7 @@ func (v *View) EncodeState() []byte {
 	b = le.AppendUint32(b, uint32(s.streams.len()))
 	s.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
 	if s.version() != stateVersion {
-		b = s.appendKafkaGroups(b)
+		b = s.appendCoordinatedGroups(b)
 	}
 	return b
 }
@@ -79,8 +79,8 @@ func (s *state) version() uint8 {
 	switch {
 	case s.level >= schema.Level3:
 		return stateVersionLevel
-	case s.kafkaGroups.len() > 0:
-		return stateVersionKafka
+	case s.coordinated.len() > 0:
+		return stateVersionCoordinated
 	}
 	return stateVersion
 }

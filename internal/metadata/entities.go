@@ -70,8 +70,8 @@ type ConsumerGroup struct {
 	Subscription *Subscription
 
 	// By partition; set by index when the group is stored, empty without members.
-	owners  []owner
-	tenures []uint64 // see Tenure
+	owners      []owner
+	ownerEpochs []uint64 // see Tenure
 }
 
 func (g *ConsumerGroup) key() groupKey { return keyOfTopic(g.Stream, g.Topic).group(g.ID) }

@@ -18,7 +18,7 @@ func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
 // MayUseCoordinatedGroup is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
 // may poll can use the groups that Kafka's clients have made.
 func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
-	if v.s.level < schema.Level3 && g.madeByKafka() {
+	if v.s.level < schema.Level3 && g.madeByCoordinator() {
 		return v.Allows(who, RulePoll, g.Stream, g.Topic)
 	}
 	return v.MayUseGroup(who, g)
@@ -28,13 +28,13 @@ func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 	if s.allows(user, RuleGetTopic, g.Stream, g.Topic) {
 		return true
 	}
-	if s.level < schema.Level3 || !g.madeByKafka() || !s.allows(user, RulePoll, g.Stream, g.Topic) {
+	if s.level < schema.Level3 || !g.madeByCoordinator() || !s.allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
 	return g.Subscription.Owner.User == user || !s.hasOwner(g)
 }
 
-func (g *ConsumerGroup) madeByKafka() bool {
+func (g *ConsumerGroup) madeByCoordinator() bool {
 	return g.Subscription != nil && g.Subscription.Origin == OriginCoordinator
 }
 
@@ -53,19 +53,19 @@ func (s *state) actorOf(user uint32) Actor {
 	return Actor{}
 }
 
-// claim makes a user the owner of a group that has none.
-func (e *shareEdit) claim(g *ConsumerGroup, by Actor) {
+// takeOwnership makes a user the owner of a group that has none.
+func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 	k := e.of(g)
 	if e.s.level >= schema.Level3 && k.Origin == OriginCoordinator && (k.Owner == Actor{} || g.Subscription != nil && !e.s.hasOwner(g)) {
 		k.Owner = by
 	}
 }
 
-// claimByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
+// takeOwnershipByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
 // become its owner, which would lock the group's own program out.
-func (e *shareEdit) claimByCommit(g *ConsumerGroup, by Actor) {
+func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
 	if g.Subscription == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
-		e.claim(g, by)
+		e.takeOwnership(g, by)
 	}
 }
 
@@ -73,7 +73,7 @@ func (e *shareEdit) claimByCommit(g *ConsumerGroup, by Actor) {
 // to users of other topics, so that nobody takes a name for good. They must not lock out the user who made the group,
 // whose program may only have been restarting.
 func (v *View) MayReclaimGroup(who Actor, name string) bool {
-	k, ok := v.s.kafkaGroups.get(name)
+	k, ok := v.s.coordinated.get(name)
 	if !ok || v.s.level < schema.Level3 {
 		return false
 	}
@@ -105,7 +105,7 @@ func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 // recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
 func (s *state) recordOwners(k *CoordinatedGroup) {
 	for _, g := range s.sharesOf(k.Name) {
-		if g.madeByKafka() && len(g.Subscription.Members) > 0 {
+		if g.madeByCoordinator() && len(g.Subscription.Members) > 0 {
 			share := *g.Subscription
 			share.Owner = k.By
 			s.putShare(g, &share)

@@ -36,7 +36,7 @@ func (s *state) limitedGroups(t *Topic) uint32 {
 	return t.ConsumerGroups - made
 }
 
-func (s *state) countMadeByKafka(topic topicKey, delta int) {
+func (s *state) countCoordinatorMade(topic topicKey, delta int) {
 	before, _ := s.madeByKafka.get(topic)
 	if after := int(before) + delta; after > 0 {
 		s.madeByKafka.set(topic, uint32(after))
@@ -63,7 +63,7 @@ func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 		return rejected(code)
 	}
 	s.dropConsumerGroup(g)
-	s.removeIfBare(g.Name)
+	s.removeIfEmpty(g.Name)
 	return result{changes: []Change{{
 		Kind: ConsumerGroupRemoved, Stream: t.Stream, Topic: t.ID, ConsumerGroup: g.ID,
 	}}}

@@ -15,7 +15,7 @@ func benchGroup(members uint64, busy bool) *ConsumerGroup {
 	for n := range members {
 		g = g.copied()
 		g.add(clientID(n + 1))
-		g.share(benchPartitions, n+1, func(uint32) bool { return busy })
+		g.rebalance(benchPartitions, n+1, func(uint32) bool { return busy })
 	}
 	return g
 }
@@ -25,7 +25,7 @@ func BenchmarkGroupJoin(b *testing.B) {
 	for b.Loop() {
 		next := g.copied()
 		next.add(clientID(benchMembers))
-		next.share(benchPartitions, 1, func(uint32) bool { return false })
+		next.rebalance(benchPartitions, 1, func(uint32) bool { return false })
 		_ = next.size()
 	}
 }

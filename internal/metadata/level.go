@@ -66,7 +66,7 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 	if first {
 		s.id = o.ID
 		s.removeDanglingPermissions()
-		s.upgradeKafkaGroups()
+		s.upgradeCoordinatedGroups()
 	}
 	return Output{Body: schema.AppendResultOK(nil)}
 }
@@ -83,5 +83,5 @@ func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0
 	}
-	return 1 + len(s.id) + s.kafkaGroups.len()*kafkaAccountSize + s.kafkaShares.len()*kafkaShareSizeLevel3
+	return 1 + len(s.id) + s.coordinated.len()*accountSize + s.kafkaShares.len()*subscriptionSizeLevel3
 }

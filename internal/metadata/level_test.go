@@ -89,7 +89,7 @@ func FuzzRaiseLevel(f *testing.F) {
 }
 
 func TestGoldenStateOfLevel3(t *testing.T) {
-	r := kafkaRig(t).raise()
+	r := coordinatedRig(t).raise()
 	r.write(galgo.CodeOK, goldenWrite)
 	r.mustWriteAs(r.poller("ann"), GroupWrite{Name: "k", Commits: commitAt(1)})
 	r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))

@@ -76,13 +76,13 @@ const (
 
 // levelLimits are the limits that depend on the level.
 type levelLimits struct {
-	topics      uint32 // of a stream
-	kafkaGroups int
+	topics            uint32 // of a stream
+	coordinatedGroups int
 }
 
 func (s *state) limits() levelLimits {
 	if s.level < schema.Level3 {
-		return levelLimits{topicsMaxLevel2, kafkaGroupsMaxLevel2}
+		return levelLimits{topicsMaxLevel2, coordinatedGroupsMaxLevel2}
 	}
 	return levelLimits{TopicsMax, CoordinatedGroupsMax}
 }

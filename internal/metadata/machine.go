@@ -129,7 +129,7 @@ func (m *Machine) Apply(in Input) Output {
 	case schema.OperationCompleteGroupRevocation:
 		return m.onCompleteRevocations(&in)
 	case schema.OperationGroupWrite:
-		return m.onKafkaWrite(&in)
+		return m.onGroupWrite(&in)
 	case schema.OperationMemberCommit:
 		return m.onMemberCommit(&in)
 	}
@@ -152,8 +152,8 @@ type result struct {
 	// partitions is how many records of new partitions follow the payload.
 	partitions uint32
 	changes    []Change
-	// once says that the answer cannot be repeated: the broker adds a secret to it that nobody keeps.
-	once bool
+	// secret says that the answer cannot be repeated: the broker adds a secret to it that nobody keeps.
+	secret bool
 	// outdated says that the broker prepared the request from an older state. It did not run and is not
 	// recorded: the client is asked to send it again.
 	outdated bool
@@ -173,11 +173,11 @@ func (r *result) body() []byte {
 	return append(schema.AppendResultOK(nil), r.payload...)
 }
 
-// kept returns what the client table keeps of a body, to answer a repeated request. If the answer
+// cached returns what the client table keeps of a body, to answer a repeated request. If the answer
 // cannot be repeated, or there is no room for it, that is a refusal that says so.
-func (r *result) kept(body []byte, room int) []byte {
+func (r *result) cached(body []byte, room int) []byte {
 	switch {
-	case r.once && r.code == galgo.CodeOK:
+	case r.secret && r.code == galgo.CodeOK:
 		return schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
 	case len(body) > ReplyMax, len(body) > room && len(body) > resultErrorSize:
 		return schema.AppendResultError(nil, galgo.CodeRequestAlreadyApplied)
@@ -209,7 +209,7 @@ func (m *Machine) onRequest(in *Input) Output {
 	}
 	out := Output{Verdict: verdict, Body: reply.Body(), Ended: res.ended, Changes: res.changes}
 	if !slices.Contains(res.ended, in.Client) { // a user who deletes itself has no session any more
-		reply.body = res.kept(reply.body, ClientTableMax-m.s.clients.bytes)
+		reply.body = res.cached(reply.body, ClientTableMax-m.s.clients.bytes)
 		m.s.commitReply(in.Client, reply)
 	}
 	return out

@@ -48,12 +48,12 @@ func (g *ConsumerGroup) index(old *ConsumerGroup) {
 			g.owners[r.Partition] |= 1
 		}
 	}
-	g.tenures = make([]uint64, partitions)
-	for p := range g.tenures {
+	g.ownerEpochs = make([]uint64, partitions)
+	for p := range g.ownerEpochs {
 		client := g.Members[g.owners[p]>>1].Client
-		if g.tenures[p] = g.Generation; old != nil {
+		if g.ownerEpochs[p] = g.Generation; old != nil {
 			if since, owned := old.OwnerEpoch(client, uint32(p)); owned {
-				g.tenures[p] = since
+				g.ownerEpochs[p] = since
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func (g *ConsumerGroup) OwnerEpoch(id galgo.ClientID, partition uint32) (since u
 	if !g.Owns(id, partition) {
 		return 0, false
 	}
-	return g.tenures[partition], true
+	return g.ownerEpochs[partition], true
 }
 
 // Owns reports whether the client has a partition, and so may store offsets for it.
@@ -135,7 +135,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 	}
 	g := old.copied()
 	g.add(c.client)
-	g.share(t.Partitions, c.timestamp, req.busyIn(g))
+	g.rebalance(t.Partitions, c.timestamp, req.busyIn(g))
 	s.putConsumerGroup(g)
 	s.memberships.set(membershipKey(c.client, g.key()), g.key())
 	return result{}
@@ -179,7 +179,7 @@ func (s *state) leave(old *ConsumerGroup, gone ...galgo.ClientID) {
 	}
 	g.Members = slices.DeleteFunc(g.Members, func(m Member) bool { return left[m.Client] })
 	t, _ := s.topics.get(keyOfTopic(g.Stream, g.Topic))
-	g.deal(t.Partitions)
+	g.assignRoundRobin(t.Partitions)
 	s.putConsumerGroup(g)
 	for _, id := range gone {
 		s.memberships.delete(membershipKey(id, g.key()))

@@ -9,7 +9,7 @@ import (
 )
 
 func TestPartitionLimitRefusesPartsOfABundle(t *testing.T) {
-	r := kafkaRig(t) // with two partitions
+	r := coordinatedRig(t) // with two partitions
 	topic := func(name string, partitions uint32) schema.Part {
 		return schema.Part{Operation: schema.OperationCreateTopic, Body: createTopicBody(id(0), name, partitions)}
 	}

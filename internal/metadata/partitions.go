@@ -97,7 +97,7 @@ func (s *state) resize(t *Topic, from uint32) {
 func (s *state) reassign(t *Topic) {
 	for _, old := range s.consumerGroupList(t) {
 		g := old.copied()
-		g.deal(t.Partitions)
+		g.assignRoundRobin(t.Partitions)
 		if s.level < schema.Level3 {
 			g.Subscription = g.Subscription.within(t.Partitions)
 		} else {

@@ -328,7 +328,7 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v1.hex"))
 	f.Add(golden(f, "state.v3.hex"))
 	f.Add(New().View().EncodeState())
-	r := kafkaRig(f)
+	r := coordinatedRig(f)
 	r.write(galgo.CodeOK, goldenWrite)
 	f.Add(r.m.View().EncodeState())
 	f.Fuzz(func(t *testing.T, state []byte) {

@@ -36,7 +36,7 @@ type state struct {
 	groups     table[groupKey, *ConsumerGroup]
 	clients    table[uint32, *Client] // by slot
 
-	kafkaGroups table[string, *CoordinatedGroup]
+	coordinated table[string, *CoordinatedGroup]
 
 	userNames   cow[string, uint32]
 	tokenHashes cow[string, tokenKey]
@@ -49,9 +49,9 @@ type state struct {
 	attached    cow[string, uint32]       // slots of sessions that have a connection, by attachedKey
 	memberships cow[string, groupKey]     // by membershipKey
 	revoking    cow[groupKey, struct{}]   // consumer groups with a revoked partition
-	kafkaShares cow[string, groupKey]     // by shareKey
+	kafkaShares cow[string, groupKey]     // by subscriptionKey
 	madeByKafka cow[topicKey, uint32]     // how many consumer groups of a topic have the origin OriginCoordinator
-	kafkaQuota  kafkaQuota
+	kafkaQuota  groupQuota
 }
 
 // Settings are the settings that must be equal on all nodes, because the results of operations depend
@@ -151,10 +151,10 @@ func newState() state {
 		attached:    newCow[string, uint32](),
 		memberships: newCow[string, groupKey](),
 		revoking:    newCow[groupKey, struct{}](),
-		kafkaGroups: newTable[string, *CoordinatedGroup](),
+		coordinated: newTable[string, *CoordinatedGroup](),
 		kafkaShares: newCow[string, groupKey](),
 		madeByKafka: newCow[topicKey, uint32](),
-		kafkaQuota:  newKafkaQuota(),
+		kafkaQuota:  newGroupQuota(),
 	}
 }
 
@@ -178,7 +178,7 @@ func (s *state) copied() state {
 	c.attached = s.attached.copied()
 	c.memberships = s.memberships.copied()
 	c.revoking = s.revoking.copied()
-	c.kafkaGroups = s.kafkaGroups.copied()
+	c.coordinated = s.coordinated.copied()
 	c.kafkaShares = s.kafkaShares.copied()
 	c.madeByKafka = s.madeByKafka.copied()
 	c.kafkaQuota = s.kafkaQuota.copied()

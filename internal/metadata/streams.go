@@ -114,7 +114,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 		s.partitions.set(p.key(), &p)
 		changes = append(changes, p.change(GroupPurged))
 	}
-	s.rewindShares(t)
+	s.rewindSubscriptions(t)
 	return changes
 }
 
@@ -123,8 +123,8 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 	for _, g := range s.consumerGroupList(t) {
 		s.removeConsumerGroup(t, g)
-		s.endMembersWithoutTopic(g)
-		s.reassessIfBare(g.Name)
+		s.removeSubscribersWithoutTopic(g)
+		s.rechargeIfEmpty(g.Name)
 	}
 	for _, p := range s.partitionList(t) {
 		s.removePartition(p)
@@ -146,9 +146,9 @@ func (s *state) removeConsumerGroup(t *Topic, g *ConsumerGroup) {
 	}
 	s.groups.delete(g.key())
 	s.revoking.delete(g.key())
-	s.kafkaShares.delete(shareKey(g))
-	if g.madeByKafka() {
-		s.countMadeByKafka(t.key(), -1)
+	s.kafkaShares.delete(subscriptionKey(g))
+	if g.madeByCoordinator() {
+		s.countCoordinatorMade(t.key(), -1)
 	}
 	s.groupNames.delete(groupName(t.key(), g.Name))
 }

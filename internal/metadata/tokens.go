@@ -29,7 +29,7 @@ func (m *Machine) createToken(c call, req NewToken) result {
 	u.Tokens++
 	s.users.set(u.ID, &u)
 	s.putToken(&Token{User: u.ID, Name: req.Name, Hash: req.Hash, Op: c.op, ExpiresAt: expiresAt})
-	return result{once: true}
+	return result{secret: true}
 }
 
 // expiryAt returns when a token expires that is made now and lives for so many µs: 0 if it never does,

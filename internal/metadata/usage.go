@@ -34,7 +34,7 @@ func (v *View) Limits() []Limit {
 	kafka := Limit{Name: LimitCoordinatedGroupBytes}
 	kafka.Used, kafka.Max = s.kafkaQuota.usage()
 	if s.level < schema.Level3 { // all users share a number of groups
-		kafka.Used, kafka.Max = uint64(s.kafkaGroups.len())*kafkaChargeMin, kafkaGroupsMaxLevel2*kafkaChargeMin
+		kafka.Used, kafka.Max = uint64(s.coordinated.len())*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	return []Limit{
 		{LimitStreams, uint64(s.streams.len()), StreamsMax},

@@ -8,8 +8,8 @@ import (
 // topicOptionsStateVersion is the format below.
 const topicOptionsStateVersion = 1
 
-// topicOptionsKafkaVersion is written only for a topic with Kafka's configs.
-const topicOptionsKafkaVersion = 2
+// topicOptionsConfigsVersion is written only for a topic with Kafka's configs.
+const topicOptionsConfigsVersion = 2
 
 // AppendState appends everything the options hold, for a snapshot of the state of
 // a server. It is no part of the client protocol: the two blocks of a reply do not
@@ -46,7 +46,7 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 	if o.Configs == "" {
 		return b
 	}
-	b[start] = topicOptionsKafkaVersion
+	b[start] = topicOptionsConfigsVersion
 	return codec.AppendBytes32(b, []byte(o.Configs))
 }
 
@@ -55,7 +55,7 @@ func (o *TopicOptions) AppendState(b []byte) []byte {
 func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) {
 	c := codec.NewReader("topic options state", b)
 	version := c.Uint8("version")
-	if version != topicOptionsStateVersion && version != topicOptionsKafkaVersion {
+	if version != topicOptionsStateVersion && version != topicOptionsConfigsVersion {
 		c.Fail("version", "unknown version")
 	}
 	o.Compression = galgo.CompressionAlgorithm(c.Uint8("compression"))
@@ -72,7 +72,7 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	o.MessageExpiry, o.MaxTopicSize = c.Uint64("message expiry"), c.Uint64("max topic size")
 	o.SegmentSize, o.SizeOfMessagesRequiredToSave = c.Uint64("segment size"), c.Uint64("size of messages required to save")
 	readExplicitBlock(&c, &o)
-	if version == topicOptionsKafkaVersion {
+	if version == topicOptionsConfigsVersion {
 		if o.Configs = TopicConfigs(c.Bytes32("Kafka's configs")); o.Configs == "" || len(o.Configs) > TopicConfigsMax {
 			c.Fail("Kafka's configs", "empty or too long")
 		}

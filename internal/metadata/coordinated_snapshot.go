@@ -7,29 +7,29 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// stateVersionKafka is that of a state with Kafka groups: version 1, then what appendKafkaGroups
+// stateVersionCoordinated is that of a state with Kafka groups: version 1, then what appendCoordinatedGroups
 // says. Any other state is written as version 1, which earlier releases read.
-const stateVersionKafka = 2
+const stateVersionCoordinated = 2
 
 // Least sizes of records in bytes, with empty names.
 const (
-	kafkaGroupSizeMin  = 1 + 8 + 8 + 24 + 4
-	kafkaShareSizeMin  = 8 + 1 + 8 + 4 + 4
-	kafkaMemberSizeMin = 1 + 1 + 4
-	kafkaOffsetSizeMin = 4 + 8 + 4 + 2
+	coordinatedSizeMin     = 1 + 8 + 8 + 24 + 4
+	subscriptionSizeMin    = 8 + 1 + 8 + 4 + 4
+	subscriberSizeMin      = 1 + 1 + 4
+	committedOffsetSizeMin = 4 + 8 + 4 + 2
 )
 
-// kafkaShareSizeLevel3 is how many bytes a share has more in version 3.
-const kafkaShareSizeLevel3 = 12 - 8 + 12
+// subscriptionSizeLevel3 is how many bytes a share has more in version 3.
+const subscriptionSizeLevel3 = 12 - 8 + 12
 
-// appendKafkaGroups appends each Kafka group, ascending by name:
+// appendCoordinatedGroups appends each Kafka group, ascending by name:
 //
 //	size  field
 //	   4  groups     count, in version 2 at least 1; each:
 //	 1+n    name
 //	   8    version  op of its last write
 //	   8    used     µs
-//	24+n    round    as appendKafkaRound says
+//	24+n    round    as appendRebalance says
 //	   8    creator  only in version 3: born of the user who made it
 //	   8    payer    only in version 3: born of the user who is charged for it
 //	   8    charge   only in version 3: bytes
@@ -40,24 +40,24 @@ const kafkaShareSizeLevel3 = 12 - 8 + 12
 //	  12      owner    only in version 3: user, born
 //	   1      origin   0 borrowed, 1 adopted, 2 made
 //	   8      used     µs
-//	 4+n      members  as appendKafkaMembers says
-//	   4      offsets  count; each, ascending, as appendKafkaOffset says
-func (s *state) appendKafkaGroups(b []byte) []byte {
-	b = le.AppendUint32(b, uint32(s.kafkaGroups.len()))
-	s.kafkaGroups.all(func(name string, k *CoordinatedGroup) bool {
+//	 4+n      members  as appendSubscribers says
+//	   4      offsets  count; each, ascending, as appendCommittedOffset says
+func (s *state) appendCoordinatedGroups(b []byte) []byte {
+	b = le.AppendUint32(b, uint32(s.coordinated.len()))
+	s.coordinated.all(func(name string, k *CoordinatedGroup) bool {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
-		b = appendKafkaRound(b, &k.Rebalance)
+		b = appendRebalance(b, &k.Rebalance)
 		if s.level >= schema.Level3 {
 			b = le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.payer)
 			b = append(le.AppendUint64(b, k.account.charge), uint8(k.account.expiry))
 		}
-		b = appendList(b, s.sharesOf(name), s.appendShare)
+		b = appendList(b, s.sharesOf(name), s.appendSubscription)
 		return true
 	})
 	return b
 }
 
-func (s *state) appendShare(b []byte, g *ConsumerGroup) []byte {
+func (s *state) appendSubscription(b []byte, g *ConsumerGroup) []byte {
 	if s.level < schema.Level3 {
 		b = le.AppendUint64(b, uint64(g.Stream)<<44|uint64(g.Topic)<<32|uint64(g.ID))
 	} else {
@@ -65,41 +65,41 @@ func (s *state) appendShare(b []byte, g *ConsumerGroup) []byte {
 		b = le.AppendUint64(le.AppendUint32(b, g.Subscription.Owner.User), g.Subscription.Owner.Born)
 	}
 	b = le.AppendUint64(append(b, uint8(g.Subscription.Origin)), g.Subscription.Used)
-	return appendList(appendKafkaMembers(b, g.Subscription.Members), g.Subscription.Offsets, appendKafkaOffset)
+	return appendList(appendSubscribers(b, g.Subscription.Members), g.Subscription.Offsets, appendCommittedOffset)
 }
 
-func (s *state) decodeKafkaGroups(r *reader) {
-	n, before := r.count(uint64(s.limits().kafkaGroups), kafkaGroupSizeMin), ""
+func (s *state) decodeCoordinatedGroups(r *reader) {
+	n, before := r.count(uint64(s.limits().coordinatedGroups), coordinatedSizeMin), ""
 	if n == 0 && s.level < schema.Level3 {
-		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionKafka)
+		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionCoordinated)
 	}
 	for range n {
-		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.kafkaRound()}
+		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.rebalance()}
 		if s.level >= schema.Level3 {
-			k.account = r.kafkaAccount()
+			k.account = r.account()
 		}
 		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
 			r.fail(ErrCorrupt, "Kafka group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
 			return
 		}
-		s.kafkaGroups.set(k.Name, k)
+		s.coordinated.set(k.Name, k)
 		s.kafkaQuota.add(k)
-		s.decodeShares(r, k.Name)
+		s.decodeSubscriptions(r, k.Name)
 		before = k.Name
 	}
 }
 
-func (r *reader) kafkaAccount() kafkaAccount {
-	a := kafkaAccount{r.u64(), r.u64(), r.u64(), kafkaExpiry(r.u8())}
-	if a.charge < kafkaChargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
+func (r *reader) account() account {
+	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8())}
+	if a.charge < chargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
 		r.fail(ErrCorrupt, "Kafka group with a charge of %d and expiry %d", a.charge, a.expiry)
 	}
 	return a
 }
 
-func (s *state) decodeShares(r *reader, name string) {
+func (s *state) decodeSubscriptions(r *reader, name string) {
 	var before groupKey
-	for range r.count(math.MaxUint32, kafkaShareSizeMin) {
+	for range r.count(math.MaxUint32, subscriptionSizeMin) {
 		var stream, topic, id uint32
 		var owner Actor
 		if s.level < schema.Level3 {
@@ -117,7 +117,7 @@ func (s *state) decodeShares(r *reader, name string) {
 		if s.level < schema.Level3 {
 			partitions = s.topicOfGroup(g).Partitions
 		}
-		k := &Subscription{Origin(r.u8()), r.u64(), r.kafkaMembers(), r.kafkaOffsets(partitions), owner}
+		k := &Subscription{Origin(r.u8()), r.u64(), r.subscribers(), r.committedOffsets(partitions), owner}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}
@@ -126,7 +126,7 @@ func (s *state) decodeShares(r *reader, name string) {
 	}
 }
 
-// appendKafkaRound appends
+// appendRebalance appends
 //
 //	size  field
 //	   4  generation
@@ -134,49 +134,49 @@ func (s *state) decodeShares(r *reader, name string) {
 //	   4  user        of the oldest member
 //	   8  born        of that user
 //	 4+n  memo
-func appendKafkaRound(b []byte, k *Rebalance) []byte {
+func appendRebalance(b []byte, k *Rebalance) []byte {
 	b = le.AppendUint32(le.AppendUint32(b, k.Generation), k.Members)
 	b = le.AppendUint64(le.AppendUint32(b, k.By.User), k.By.Born)
 	return append(le.AppendUint32(b, uint32(len(k.CoordinatorState))), k.CoordinatorState...)
 }
 
-func (r *reader) kafkaRound() Rebalance {
+func (r *reader) rebalance() Rebalance {
 	return Rebalance{r.u32(), r.u32(), Actor{r.u32(), r.u64()}, slices.Clone(r.bytes(uint64(r.count(CoordinatorStateMax, 1))))}
 }
 
-// appendKafkaMembers appends
+// appendSubscribers appends
 //
 //	size  field
 //	   4  members       count; each:
 //	 1+n    client
 //	 1+n    address
 //	   4    partitions  count; each u32
-func appendKafkaMembers(b []byte, members []Subscriber) []byte {
+func appendSubscribers(b []byte, members []Subscriber) []byte {
 	return appendList(b, members, func(b []byte, m Subscriber) []byte {
 		return appendList(appendName(appendName(b, m.Client), m.Address), m.Partitions, le.AppendUint32)
 	})
 }
 
-func (r *reader) kafkaMembers() []Subscriber {
-	return readList(r, SubscribersMax, kafkaMemberSizeMin, func() Subscriber {
+func (r *reader) subscribers() []Subscriber {
+	return readList(r, SubscribersMax, subscriberSizeMin, func() Subscriber {
 		return Subscriber{r.name(0, NameMax), r.name(0, NameMax), r.numbers(PartitionsMax)}
 	})
 }
 
-// appendKafkaOffset appends
+// appendCommittedOffset appends
 //
 //	size  field
 //	   4  partition
 //	   8  next       signed
 //	   4  epoch      signed
 //	 2+n  text
-func appendKafkaOffset(b []byte, o CommittedOffset) []byte {
+func appendCommittedOffset(b []byte, o CommittedOffset) []byte {
 	b = le.AppendUint64(le.AppendUint32(b, o.Partition), uint64(o.Next))
 	b = le.AppendUint16(le.AppendUint32(b, uint32(o.Epoch)), uint16(len(o.Text)))
 	return append(b, o.Text...)
 }
 
-func (r *reader) kafkaOffset() CommittedOffset {
+func (r *reader) committedOffset() CommittedOffset {
 	o := CommittedOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
 	if len(o.Text) > CommitTextMax {
 		r.fail(ErrCorrupt, "text of %d bytes, limit %d", len(o.Text), CommitTextMax)
@@ -184,8 +184,8 @@ func (r *reader) kafkaOffset() CommittedOffset {
 	return o
 }
 
-func (r *reader) kafkaOffsets(partitions uint32) []CommittedOffset {
-	list := readList(r, uint64(partitions), kafkaOffsetSizeMin, r.kafkaOffset)
+func (r *reader) committedOffsets(partitions uint32) []CommittedOffset {
+	list := readList(r, uint64(partitions), committedOffsetSizeMin, r.committedOffset)
 	for i, o := range list {
 		if o.Partition >= partitions || i > 0 && o.Partition <= list[i-1].Partition {
 			r.fail(ErrCorrupt, "offset of partition %d of %d is out of place", o.Partition, partitions)
@@ -209,28 +209,28 @@ func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []
 	return list
 }
 
-// kafkaSize is how many bytes appendKafkaGroups adds, without the shares: their consumer groups count those.
-func (s *state) kafkaSize() int {
+// coordinatedSize is how many bytes appendCoordinatedGroups adds, without the shares: their consumer groups count those.
+func (s *state) coordinatedSize() int {
 	if s.version() == stateVersion {
 		return 0
 	}
-	return 4 + s.kafkaGroups.bytes
+	return 4 + s.coordinated.bytes
 }
 
 func (k *CoordinatedGroup) size() int {
-	return kafkaGroupSizeMin + len(k.Name) + len(k.CoordinatorState)
+	return coordinatedSizeMin + len(k.Name) + len(k.CoordinatorState)
 }
 
 func (k *Subscription) size() int {
 	if k == nil {
 		return 0
 	}
-	n := kafkaShareSizeMin
+	n := subscriptionSizeMin
 	for _, m := range k.Members {
-		n += kafkaMemberSizeMin + len(m.Client) + len(m.Address) + 4*len(m.Partitions)
+		n += subscriberSizeMin + len(m.Client) + len(m.Address) + 4*len(m.Partitions)
 	}
 	for _, o := range k.Offsets {
-		n += kafkaOffsetSizeMin + len(o.Text)
+		n += committedOffsetSizeMin + len(o.Text)
 	}
 	return n
 }

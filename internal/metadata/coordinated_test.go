@@ -9,8 +9,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// kafkaRig has a topic with the partitions of the groups 1 and 2, and the consumer group "g".
-func kafkaRig(t testing.TB) *rig {
+// coordinatedRig has a topic with the partitions of the groups 1 and 2, and the consumer group "g".
+func coordinatedRig(t testing.TB) *rig {
 	r := newRig(t)
 	r.createStream("s")
 	r.createTopic(0, "t", 2)
@@ -55,14 +55,14 @@ var goldenWrite = GroupWrite{
 	Commits:     []Commit{{Group: 2, CommittedOffset: CommittedOffset{1, 7, 6, "x"}}},
 }
 
-func TestGoldenKafkaGroups(t *testing.T) {
-	r := kafkaRig(t)
+func TestGoldenCoordinatedGroups(t *testing.T) {
+	r := coordinatedRig(t)
 	r.op = 15
 	n := len(r.m.View().EncodeState())
 	r.write(galgo.CodeOK, goldenWrite)
 	state := restored(t, r.m).View().EncodeState()
 	commit := MemberCommit{1, 2, 3, 4, clientID(5), 6, true}
-	for file, got := range map[string][]byte{"kafka_groups.v2.hex": state[n:], "kafka_write.v1.hex": goldenWrite.Encode(), "member_commit.v1.hex": commit.Encode()} {
+	for file, got := range map[string][]byte{"coordinated_groups.v2.hex": state[n:], "group_write.v1.hex": goldenWrite.Encode(), "member_commit.v1.hex": commit.Encode()} {
 		if !bytes.Equal(got, golden(t, file)) {
 			t.Errorf("%s: got %x", file, got)
 		}
@@ -77,8 +77,8 @@ func TestGoldenKafkaGroups(t *testing.T) {
 	}
 }
 
-func TestKafkaWritesAreFenced(t *testing.T) {
-	r := kafkaRig(t)
+func TestGroupWritesAreFenced(t *testing.T) {
+	r := coordinatedRig(t)
 	r.write(galgo.CodeOK, GroupWrite{Name: "k", Rebalance: &Rebalance{Generation: 5, Members: 1}})
 	seen := r.op
 	r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commitAt(9)})
@@ -88,7 +88,7 @@ func TestKafkaWritesAreFenced(t *testing.T) {
 	r.wantUnread(9)
 }
 
-func TestKafkaAdoptionNeedsAQuietGroup(t *testing.T) {
+func TestAdoptionNeedsAQuietGroup(t *testing.T) {
 	leave := schema.GroupRequest{Stream: id(0), Topic: id(0), Group: id(0)}.Append(nil)
 	for name, tc := range map[string]struct {
 		meanwhile func(*rig)
@@ -99,7 +99,7 @@ func TestKafkaAdoptionNeedsAQuietGroup(t *testing.T) {
 		"came and went": {func(r *rig) { r.mustJoin(1); r.must(schema.OperationLeaveConsumerGroup, leave) }, CommitNotAdopted},
 		"a purge":       {func(r *rig) { r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0))) }, CommitPartitionGone},
 	} {
-		r := kafkaRig(t)
+		r := coordinatedRig(t)
 		tc.meanwhile(r)
 		if got := CommitResult(r.write(galgo.CodeOK, goldenWrite)[0]); got != tc.want || r.group().KeepsOffsets() != (got == CommitDone) {
 			t.Errorf("%s: outcome %d, want %d; the group has %+v", name, got, tc.want, r.group().Subscription)
@@ -107,8 +107,8 @@ func TestKafkaAdoptionNeedsAQuietGroup(t *testing.T) {
 	}
 }
 
-func TestKafkaGroupTakesCommitsOfOwnersOnly(t *testing.T) {
-	r := kafkaRig(t)
+func TestCoordinatedGroupTakesCommitsOfOwnersOnly(t *testing.T) {
+	r := coordinatedRig(t)
 	r.write(galgo.CodeOK, GroupWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
 	r.mustJoin(1)
 	for _, step := range []struct {
@@ -129,26 +129,26 @@ func TestKafkaGroupTakesCommitsOfOwnersOnly(t *testing.T) {
 	}
 }
 
-func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
+func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 	for name, fill := range map[string]func(*state){
-		"bytes": func(s *state) { s.users.bytes += kafkaStateMax - s.size() },
+		"bytes": func(s *state) { s.users.bytes += coordinatedStateMax - s.size() },
 		"groups": func(s *state) {
-			for i := s.kafkaGroups.len(); i < kafkaGroupsMaxLevel2; i++ {
-				s.kafkaGroups.set(fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
+			for i := s.coordinated.len(); i < coordinatedGroupsMaxLevel2; i++ {
+				s.coordinated.set(fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := kafkaRig(t)
+			r := coordinatedRig(t)
 			r.write(galgo.CodeOK, GroupWrite{Name: "g", Adoptions: goldenWrite.Adoptions})
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Commits: commitAt(2)})
 			r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
 			r.wantUnread(2)
-			r.op += kafkaOffsetsKept / 1000
+			r.op += offsetsRetention / 1000
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Rebalance: new(Rebalance)}) // is not about this topic
 			r.wantUnread(9)
 			r.write(galgo.CodeOK, GroupWrite{Name: "one", Commits: commitAt(20)})
-			if all := r.m.s.kafkaGroups; !all.has("old") || all.has("bare") {
+			if all := r.m.s.coordinated; !all.has("old") || all.has("bare") {
 				t.Fatal("while there is room, only groups without offsets are to go")
 			}
 			r.change(fill)
@@ -161,11 +161,11 @@ func TestAbandonedKafkaGroupsGoOnlyForRoom(t *testing.T) {
 }
 
 // What is admitted can be applied, and leaves a state that a snapshot holds.
-func FuzzKafkaWrite(f *testing.F) {
+func FuzzGroupWrite(f *testing.F) {
 	f.Add(goldenWrite.Encode(), (&GroupWrite{Name: "k", Commits: commitAt(1)}).Encode())
 	f.Add(goldenWrite.Encode(), (&MemberCommit{Partition: 1}).Encode())
 	f.Fuzz(func(t *testing.T, first, second []byte) {
-		r := kafkaRig(t)
+		r := coordinatedRig(t)
 		for _, body := range [][]byte{first, second} {
 			for _, op := range []schema.Operation{schema.OperationGroupWrite, schema.OperationMemberCommit} {
 				if AdmitGroupOperation(op, body) {

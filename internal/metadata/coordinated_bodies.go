@@ -17,21 +17,21 @@ import (
 //	   8  after         version of the group; 0: there is none
 //	   1  delete        0 or 1
 //	   1  has_round     1 if a round and readers follow
-//	24+n  round         as appendKafkaRound says
+//	24+n  round         as appendRebalance says
 //	   4  readers       count; each:
 //	   8    topic
-//	 4+n    members     as appendKafkaMembers says
+//	 4+n    members     as appendSubscribers says
 //	   4  adoptions     count; each:
 //	   8    topic
 //	   8    purges      of its first partition
 //	   4    group       id of the consumer group
 //	   8    generation  of the consumer group
-//	   4    offsets     count; each, ascending, as appendKafkaOffset says
+//	   4    offsets     count; each, ascending, as appendCommittedOffset says
 //	   4  commits       count; each:
 //	   8    partition
 //	   8    purges      of the partition
 //	   1    forget      0 or 1
-//	18+n    offset      as appendKafkaOffset says
+//	18+n    offset      as appendCommittedOffset says
 type GroupWrite struct {
 	Name string
 	// After is the Version by which the coordinator has decided. With another one nothing is done.
@@ -89,18 +89,18 @@ func (w *GroupWrite) Encode() []byte {
 	b := le.AppendUint64(appendName([]byte{internalVersion}, w.Name), w.After)
 	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
 	if w.Rebalance != nil {
-		b = appendList(appendKafkaRound(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
-			return appendKafkaMembers(le.AppendUint64(b, r.Topic), r.Members)
+		b = appendList(appendRebalance(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
+			return appendSubscribers(le.AppendUint64(b, r.Topic), r.Members)
 		})
 	}
 	b = appendList(b, w.Adoptions, func(b []byte, a Adoption) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, a.Topic), a.Purges)
 		b = le.AppendUint64(le.AppendUint32(b, a.Group), a.Generation)
-		return appendList(b, a.Offsets, appendKafkaOffset)
+		return appendList(b, a.Offsets, appendCommittedOffset)
 	})
 	return appendList(b, w.Commits, func(b []byte, c Commit) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, c.Group), c.Purges)
-		return appendKafkaOffset(appendBool(b, c.Forget), c.CommittedOffset)
+		return appendCommittedOffset(appendBool(b, c.Forget), c.CommittedOffset)
 	})
 }
 
@@ -113,14 +113,14 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	r.version(internalVersion)
 	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
 	if r.bool() {
-		w.Rebalance = new(r.kafkaRound())
-		w.Subscribers = readList(r, math.MaxUint32, 8+4, func() TopicSubscribers { return TopicSubscribers{r.u64(), r.kafkaMembers()} })
+		w.Rebalance = new(r.rebalance())
+		w.Subscribers = readList(r, math.MaxUint32, 8+4, func() TopicSubscribers { return TopicSubscribers{r.u64(), r.subscribers()} })
 	}
 	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() Adoption {
-		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.kafkaOffsets(PartitionsMax)}
+		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.committedOffsets(PartitionsMax)}
 	})
-	w.Commits = readList(r, math.MaxUint32, 8+8+1+kafkaOffsetSizeMin, func() Commit {
-		return Commit{r.u64(), r.u64(), r.bool(), r.kafkaOffset()}
+	w.Commits = readList(r, math.MaxUint32, 8+8+1+committedOffsetSizeMin, func() Commit {
+		return Commit{r.u64(), r.u64(), r.bool(), r.committedOffset()}
 	})
 	return w, r.end()
 }

@@ -54,8 +54,8 @@ func (o *TopicOptions) checkRetention() error {
 	return nil
 }
 
-// kafkaEffects says what galgo does with the configs that it acts on.
-var kafkaEffects = map[string]string{
+// configEffects says what galgo does with the configs that it acts on.
+var configEffects = map[string]string{
 	"cleanup.policy":                      "without delete the topic keeps every message, whatever retention says; nothing is compacted",
 	"compression.type":                    "how fetched batches are compressed; they are stored without compression",
 	"flush.messages":                      "every batch is synced before it is acknowledged",
@@ -75,7 +75,7 @@ var kafkaEffects = map[string]string{
 }
 
 // ConfigEffect says what galgo does with a config. It is empty for one that is only kept for clients.
-func ConfigEffect(name string) string { return kafkaEffects[name] }
+func ConfigEffect(name string) string { return configEffects[name] }
 
 // HasEffect reports whether galgo does what a config of the topic asks for.
 func (k TopicConfigs) HasEffect(name string) bool {

@@ -19,7 +19,7 @@ func (r *rig) poller(name string) Actor {
 
 // writeAs runs a write of a user on the present version of the group.
 func (r *rig) writeAs(by Actor, w GroupWrite) galgo.Code {
-	if k, ok := r.m.s.kafkaGroups.get(w.Name); ok {
+	if k, ok := r.m.s.coordinated.get(w.Name); ok {
 		w.After = k.Version
 	}
 	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}).Body)
@@ -46,8 +46,8 @@ func joined(name string, by Actor) GroupWrite {
 	return GroupWrite{Name: name, Rebalance: &Rebalance{Members: 1, By: by}, Subscribers: []TopicSubscribers{{1, []Subscriber{{Client: "c"}}}}}
 }
 
-func TestForgottenKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
-	r := kafkaRig(t).raise()
+func TestForgottenGroupsShutOutOnlyTheirUser(t *testing.T) {
+	r := coordinatedRig(t).raise()
 	careless, other := r.poller("careless"), r.poller("other")
 	made := 0
 	for r.writeAs(careless, GroupWrite{Name: fmt.Sprint(made), Commits: commitAt(1)}) == galgo.CodeOK {
@@ -63,15 +63,15 @@ func TestForgottenKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
 	if code := r.writeAs(careless, GroupWrite{Name: "more"}); code != GroupStateFull {
 		t.Errorf("beyond the quota: %v", code)
 	}
-	r.op += kafkaOffsetsKept / 1000
+	r.op += offsetsRetention / 1000
 	r.mustWriteAs(careless, GroupWrite{Name: "a week later", Commits: commitAt(1)})
-	if groups := r.m.s.kafkaGroups; groups.has("0") || !groups.has("7") || !groups.has("100") {
+	if groups := r.m.s.coordinated; groups.has("0") || !groups.has("7") || !groups.has("100") {
 		t.Error("only the oldest groups without members are to go")
 	}
 }
 
-func TestLargeKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
-	r := kafkaRig(t).raise()
+func TestLargeGroupsShutOutOnlyTheirUser(t *testing.T) {
+	r := coordinatedRig(t).raise()
 	greedy, other := r.poller("greedy"), r.poller("other")
 	for i := range 100 {
 		r.mustWriteAs(greedy, GroupWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})
@@ -86,16 +86,16 @@ func TestLargeKafkaGroupsShutOutOnlyTheirUser(t *testing.T) {
 	r.mustWriteAs(other, joined("new", other))
 }
 
-func TestKafkaGroupsExpireAtLevel3(t *testing.T) {
-	r := kafkaRig(t).raise()
+func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
+	r := coordinatedRig(t).raise()
 	r.createTopic(0, "deleted", 1)
 	r.write(galgo.CodeOK, GroupWrite{Name: "offsets", Commits: commitAt(2)})
 	r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
 	r.write(galgo.CodeOK, GroupWrite{Name: "lost its topic", Commits: []Commit{{Group: 3}}})
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
-	r.op += 2 * kafkaOffsetsKept / 1000
+	r.op += 2 * offsetsRetention / 1000
 	r.write(galgo.CodeOK, GroupWrite{Name: "new"})
-	if groups := r.m.s.kafkaGroups; !groups.has("offsets") || groups.has("bare") || groups.has("lost its topic") {
+	if groups := r.m.s.coordinated; !groups.has("offsets") || groups.has("bare") || groups.has("lost its topic") {
 		t.Errorf("%q stay; while there are few groups, only those without offsets are to go", groups.m.Keys())
 	}
 }
@@ -107,7 +107,7 @@ func (r *rig) mayUse(who Actor, group string) bool {
 
 // The coordinator writes an empty round as root, and an operator resets offsets. Neither has made the group.
 func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
-	r := kafkaRig(t)
+	r := coordinatedRig(t)
 	ann := r.poller("ann")
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(1)})
 	r.raise()
@@ -115,12 +115,12 @@ func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 	r.mustWriteAs(root, GroupWrite{Name: "g", Rebalance: &Rebalance{}})
 	r.mustWriteAs(root, GroupWrite{Name: "g", Commits: commitAt(2)})
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(3)})
-	if k, _ := r.m.s.kafkaGroups.get("g"); k.account.creator != ann.Born {
+	if k, _ := r.m.s.coordinated.get("g"); k.account.creator != ann.Born {
 		t.Errorf("the creator was born at %d; ann at %d and root at %d", k.account.creator, ann.Born, root.Born)
 	}
 }
 
-func TestOwnersOfKafkaGroups(t *testing.T) {
+func TestOwnersOfCoordinatedGroups(t *testing.T) {
 	for name, test := range map[string]struct {
 		then   func(r *rig, ann, bob Actor)
 		bobMay bool
@@ -135,12 +135,12 @@ func TestOwnersOfKafkaGroups(t *testing.T) {
 			r.must(schema.OperationUpdatePermissions, permissionsBody(id(ann.User), nil))
 		}, true},
 		"the group is abandoned": {func(r *rig, _, _ Actor) {
-			r.op += kafkaOffsetsKept / 1000
+			r.op += offsetsRetention / 1000
 			r.createStream("time passes")
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := kafkaRig(t).raise()
+			r := coordinatedRig(t).raise()
 			ann, bob, eve := r.poller("ann"), r.poller("bob"), r.poller("eve")
 			r.mustWriteAs(ann, GroupWrite{Name: "k", Commits: commitAt(1)})
 			test.then(r, ann, bob)
@@ -159,7 +159,7 @@ func TestOwnersOfKafkaGroups(t *testing.T) {
 }
 
 func TestOwnersAtTheRaise(t *testing.T) {
-	r := kafkaRig(t)
+	r := coordinatedRig(t)
 	ann, bob := r.poller("ann"), r.poller("bob")
 	r.mustWriteAs(ann, joined("running", ann))
 	r.mustWriteAs(ann, GroupWrite{Name: "idle", Commits: commitAt(1)})
@@ -180,9 +180,9 @@ func TestOwnersAtTheRaise(t *testing.T) {
 }
 
 // A replica that restarts from snapshots has the indexes, and so makes the decisions, of one that never does.
-func TestKafkaQuotaFollowsFromSnapshots(t *testing.T) {
+func TestGroupQuotaFollowsFromSnapshots(t *testing.T) {
 	for seed := range uint64(20) {
-		steady, restarted := kafkaRig(t), kafkaRig(t)
+		steady, restarted := coordinatedRig(t), coordinatedRig(t)
 		for _, r := range []*rig{steady, restarted} {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			users := []Actor{r.poller("ann"), r.poller("bob")}
@@ -219,7 +219,7 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 	case 4:
 		r.root(schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name(group)))
 	case 5:
-		r.op += uint64(rng.IntN(kafkaOffsetsKept / 1000))
+		r.op += uint64(rng.IntN(offsetsRetention / 1000))
 		r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))
 	case 6:
 		if rng.IntN(5) == 0 {
@@ -255,7 +255,7 @@ func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {
 }
 
 func TestGrowthIsChargedToWhoCausesIt(t *testing.T) {
-	r := kafkaRig(t).raise()
+	r := coordinatedRig(t).raise()
 	ann, eve := r.poller("ann"), r.poller("eve")
 	for i := range 30 {
 		r.mustWriteAs(ann, GroupWrite{Name: fmt.Sprint(i), Commits: commitAt(1)})

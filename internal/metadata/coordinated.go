@@ -10,8 +10,8 @@ import (
 // Limits of the groups of Kafka clients. Like those in limits.go they are part of the log's meaning.
 const (
 	// CoordinatedGroupsMax is how many there can be at a time. The quota refuses them earlier.
-	CoordinatedGroupsMax = kafkaQuotaBytes / kafkaChargeMin
-	kafkaGroupsMaxLevel2 = 10_000
+	CoordinatedGroupsMax       = quotaBytes / chargeMin
+	coordinatedGroupsMaxLevel2 = 10_000
 	// SubscribersMax bounds the members of one.
 	SubscribersMax = 4096
 	// CoordinatorStateMax bounds what a coordinator leaves for its successor, in bytes.
@@ -20,16 +20,16 @@ const (
 	CommitTextMax = 4096
 	// GroupWriteMax bounds an encoded GroupWrite, in bytes.
 	GroupWriteMax = 32 << 20
-	// kafkaStateMax is the size beyond which they do not make the state grow: whoever may only
+	// coordinatedStateMax is the size beyond which they do not make the state grow: whoever may only
 	// poll must not take the room for topics and users.
-	kafkaStateMax = StateMax / 2
-	// kafkaReserve is beyond that, for groups that exist: they must still end a rebalance.
-	kafkaReserve = StateMax / 8
+	coordinatedStateMax = StateMax / 2
+	// coordinatedReserve is beyond that, for groups that exist: they must still end a rebalance.
+	coordinatedReserve = StateMax / 8
 
 	// A group without members that nobody has used for so many µs goes when another one is written:
 	// at any time if it has no offsets, else only if there are many or its room is needed.
-	kafkaBareKept    = 10 * 60 * 1e6
-	kafkaOffsetsKept = 7 * 24 * 60 * 60 * 1e6
+	emptyGroupRetention = 10 * 60 * 1e6
+	offsetsRetention    = 7 * 24 * 60 * 60 * 1e6
 )
 
 // CoordinatedGroup is a group of Kafka clients. It may span topics: in each of them the consumer group of
@@ -42,7 +42,7 @@ type CoordinatedGroup struct {
 	Used uint64
 	Rebalance
 
-	account kafkaAccount
+	account account
 }
 
 // Rebalance is what a coordinator has last said of the members of a group.
@@ -99,7 +99,7 @@ func (g *ConsumerGroup) KeepsOffsets() bool {
 
 // isAbandoned reports whether Kafka would have forgotten a share by now. What was adopted never is.
 func (g *ConsumerGroup) isAbandoned(now uint64) bool {
-	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+kafkaOffsetsKept <= now
+	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
 }
 
 // Subscribers are the Kafka clients in the group.
@@ -154,13 +154,13 @@ func (k *Subscription) copied() *Subscription {
 
 // CoordinatedGroup finds a group by its name.
 func (v *View) CoordinatedGroup(name string) (*CoordinatedGroup, bool) {
-	return v.s.kafkaGroups.get(name)
+	return v.s.coordinated.get(name)
 }
 
 // CoordinatedGroups yields all of them, by name.
 func (v *View) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
 	return func(yield func(*CoordinatedGroup) bool) {
-		v.s.kafkaGroups.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })
+		v.s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })
 	}
 }
 
@@ -171,7 +171,7 @@ func (v *View) Subscriptions(name string) []*ConsumerGroup { return v.s.sharesOf
 // leave commits behind, since Kafka forgets them after a week: those do not count. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	p, ok := v.s.partitionOf(partition)
-	if !ok || v.s.kafkaGroups.len() == 0 {
+	if !ok || v.s.coordinated.len() == 0 {
 		return 0
 	}
 	t, _ := v.TopicOf(p)
@@ -201,8 +201,8 @@ func (s *state) topicOfGroup(g *ConsumerGroup) *Topic {
 	return t
 }
 
-// shareKey orders shares by name, then topic. The first byte behind the name is 0.
-func shareKey(g *ConsumerGroup) string {
+// subscriptionKey orders shares by name, then topic. The first byte behind the name is 0.
+func subscriptionKey(g *ConsumerGroup) string {
 	return string(binary.BigEndian.AppendUint64(appendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
 }
 
@@ -224,19 +224,19 @@ func (s *state) putShare(old *ConsumerGroup, k *Subscription) {
 	g := *old
 	g.Subscription = k
 	s.groups.set(g.key(), &g)
-	if g.madeByKafka() && !old.madeByKafka() {
-		s.countMadeByKafka(keyOfTopic(g.Stream, g.Topic), 1)
+	if g.madeByCoordinator() && !old.madeByCoordinator() {
+		s.countCoordinatorMade(keyOfTopic(g.Stream, g.Topic), 1)
 	}
 	if k == nil {
-		s.kafkaShares.delete(shareKey(&g))
+		s.kafkaShares.delete(subscriptionKey(&g))
 	} else {
-		s.kafkaShares.set(shareKey(&g), g.key())
+		s.kafkaShares.set(subscriptionKey(&g), g.key())
 	}
 }
 
-// rewindShares follows a purge, after which offsets begin at 0 again. Commits are not dropped: a
+// rewindSubscriptions follows a purge, after which offsets begin at 0 again. Commits are not dropped: a
 // client without one may begin at the end, and would pass over what was sent since the purge.
-func (s *state) rewindShares(t *Topic) {
+func (s *state) rewindSubscriptions(t *Topic) {
 	for _, g := range s.consumerGroupList(t) {
 		if g.KeepsOffsets() {
 			k := g.Subscription.copied()
@@ -246,13 +246,13 @@ func (s *state) rewindShares(t *Topic) {
 			s.putShare(g, k)
 		}
 		if len(g.Subscribers()) > 0 { // they would commit their positions among the purged messages
-			s.endKafkaMembers(g.Name)
+			s.removeSubscribers(g.Name)
 		}
 	}
 }
 
 // rewoundFrom returns the share with the commits of partitions that are gone at 0. They count again when a partition is
-// added, for the same reason as in rewindShares.
+// added, for the same reason as in rewindSubscriptions.
 func (k *Subscription) rewoundFrom(partitions uint32) *Subscription {
 	if k == nil {
 		return nil

@@ -19,34 +19,34 @@ const (
 	GroupInUse = galgo.CodeConsumerGroupPartitionNotOwned
 )
 
-// onKafkaWrite and onMemberCommit check no rights: the broker has, as for other offsets.
-func (m *Machine) onKafkaWrite(in *Input) Output {
+// onGroupWrite and onMemberCommit check no rights: the broker has, as for other offsets.
+func (m *Machine) onGroupWrite(in *Input) Output {
 	w := decoded(in, DecodeGroupWrite)
-	bound := kafkaStateMax
+	bound := coordinatedStateMax
 	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
-		bound += kafkaReserve
+		bound += coordinatedReserve
 	}
 	s := &m.s
-	before, _ := s.kafkaGroups.get(w.Name)
+	before, _ := s.coordinated.get(w.Name)
 	withinQuota := func() bool {
-		after, _ := s.kafkaGroups.get(w.Name)
+		after, _ := s.coordinated.get(w.Name)
 		return s.kafkaQuota.admits(before, after)
 	}
-	return m.runKafka(bound, withinQuota, func() result { return s.writeKafkaGroup(&w, s.actorOf(in.User)) })
+	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.actorOf(in.User)) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
 	withinQuota := func() bool { return true } // it adds one offset without a text
-	return m.runKafka(kafkaStateMax+kafkaReserve, withinQuota, func() result { return result{code: m.s.commitAsMember(&c)} })
+	return m.runWithEviction(coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: m.s.commitAsMember(&c)} })
 }
 
-// runKafka runs an operation, and undoes it if no room can be made for what it adds.
-func (m *Machine) runKafka(bound int, withinQuota func() bool, run func() result) Output {
+// runWithEviction runs an operation, and undoes it if no room can be made for what it adds.
+func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func() result) Output {
 	s, before := &m.s, m.s.copied()
 	res := run()
-	for s.kafkaGroups.len() > s.limits().kafkaGroups || s.size() > max(bound, before.size()) || !withinQuota() {
-		if !s.evictKafkaGroup() {
+	for s.coordinated.len() > s.limits().coordinatedGroups || s.size() > max(bound, before.size()) || !withinQuota() {
+		if !s.evictCoordinated() {
 			m.s, res = before, rejected(GroupStateFull)
 			break
 		}
@@ -54,9 +54,9 @@ func (m *Machine) runKafka(bound int, withinQuota func() bool, run func() result
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
-func (s *state) writeKafkaGroup(w *GroupWrite, by Actor) result {
+func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	k := CoordinatedGroup{Name: w.Name}
-	old, exists := s.kafkaGroups.get(w.Name)
+	old, exists := s.coordinated.get(w.Name)
 	if exists {
 		k = *old
 	}
@@ -66,12 +66,12 @@ func (s *state) writeKafkaGroup(w *GroupWrite, by Actor) result {
 	case w.Delete && s.hasMembers(&k):
 		return rejected(GroupInUse)
 	case w.Delete:
-		s.removeKafkaGroup(k.Name)
+		s.removeCoordinated(k.Name)
 		return result{}
 	case w.Rebalance != nil && w.Rebalance.Generation < k.Generation:
 		return rejected(GroupOutdated)
 	case !exists && s.level < schema.Level3:
-		s.sweepKafkaGroups()
+		s.sweepEmptyGroups()
 	}
 	writer := by
 	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
@@ -80,10 +80,10 @@ func (s *state) writeKafkaGroup(w *GroupWrite, by Actor) result {
 	if !exists || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
 	}
-	e := shareEdit{s, w.Name, map[groupKey]*Subscription{}}
+	e := subscriptionEdit{s, w.Name, map[groupKey]*Subscription{}}
 	if w.Rebalance != nil {
 		k.Rebalance = *w.Rebalance
-		e.seat(w.Subscribers, w.Rebalance.By)
+		e.setSubscribers(w.Subscribers, w.Rebalance.By)
 	}
 	var res result
 	for i := range w.Adoptions {
@@ -94,31 +94,31 @@ func (s *state) writeKafkaGroup(w *GroupWrite, by Actor) result {
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
-	s.putKafkaGroupAs(&k, writer.Born)
+	s.putCoordinatedAs(&k, writer.Born)
 	s.sweepExpired()
 	return res
 }
 
-// shareEdit changes the shares of a Kafka group. It copies each one once, however many commits it gets.
-type shareEdit struct {
-	s      *state
-	name   string
-	shares map[groupKey]*Subscription
+// subscriptionEdit changes the shares of a Kafka group. It copies each one once, however many commits it gets.
+type subscriptionEdit struct {
+	s             *state
+	name          string
+	subscriptions map[groupKey]*Subscription
 }
 
-func (e *shareEdit) of(g *ConsumerGroup) *Subscription {
-	k := e.shares[g.key()]
+func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
+	k := e.subscriptions[g.key()]
 	if k == nil {
 		if k = new(Subscription); g.Subscription != nil {
 			k = g.Subscription.copied()
 		}
-		e.shares[g.key()], k.Used = k, e.s.timestamp
+		e.subscriptions[g.key()], k.Used = k, e.s.timestamp
 	}
 	return k
 }
 
 // groupIn finds or makes the consumer group in the topic of a partition; nil if there is no room.
-func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
+func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	t, _ := e.s.topics.get(keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.consumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
@@ -128,7 +128,7 @@ func (e *shareEdit) groupIn(p *Partition) *ConsumerGroup {
 	return g
 }
 
-func (e *shareEdit) seat(readers []TopicSubscribers, oldest Actor) {
+func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Actor) {
 	for _, g := range e.s.sharesOf(e.name) {
 		if len(g.Subscription.Members) > 0 {
 			e.of(g).Members = nil
@@ -138,13 +138,13 @@ func (e *shareEdit) seat(readers []TopicSubscribers, oldest Actor) {
 		if p, ok := e.s.partitionOf(r.Topic); ok {
 			if g := e.groupIn(p); g != nil {
 				e.of(g).Members = r.Members
-				e.claim(g, oldest)
+				e.takeOwnership(g, oldest)
 			}
 		}
 	}
 }
 
-func (e *shareEdit) adopt(a *Adoption, changes []Change) []Change {
+func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	p, ok := e.s.partitionOf(a.Topic)
 	if !ok || p.PurgeGeneration != a.Purges {
 		return changes
@@ -160,7 +160,7 @@ func (e *shareEdit) adopt(a *Adoption, changes []Change) []Change {
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
-func (e *shareEdit) commit(c Commit, by Actor) CommitResult {
+func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 	p, ok := e.s.partitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
 		return CommitPartitionGone
@@ -176,15 +176,15 @@ func (e *shareEdit) commit(c Commit, by Actor) CommitResult {
 		e.of(g).forget(p.ID)
 	default:
 		e.of(g).store(c.CommittedOffset)
-		e.claimByCommit(g, by)
+		e.takeOwnershipByCommit(g, by)
 	}
 	return CommitDone
 }
 
-func (e *shareEdit) finish() {
-	for _, key := range slices.Sorted(maps.Keys(e.shares)) {
+func (e *subscriptionEdit) finish() {
+	for _, key := range slices.Sorted(maps.Keys(e.subscriptions)) {
 		g, _ := e.s.groups.get(key)
-		k := e.shares[key]
+		k := e.subscriptions[key]
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
 			e.s.putShare(g, nil)
@@ -196,25 +196,25 @@ func (e *shareEdit) finish() {
 	}
 }
 
-// endKafkaMembers empties a group, and fences its coordinator. The members join again, and ask where to go on.
-func (s *state) endKafkaMembers(name string) {
-	k, _ := s.kafkaGroups.get(name)
-	e := shareEdit{s, name, map[groupKey]*Subscription{}}
-	e.seat(nil, Actor{})
+// removeSubscribers empties a group, and fences its coordinator. The members join again, and ask where to go on.
+func (s *state) removeSubscribers(name string) {
+	k, _ := s.coordinated.get(name)
+	e := subscriptionEdit{s, name, map[groupKey]*Subscription{}}
+	e.setSubscribers(nil, Actor{})
 	e.finish()
-	s.putKafkaGroup(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account})
+	s.putCoordinated(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account})
 }
 
-// endMembersWithoutTopic ends the members of a group whose only topic was deleted. They would keep their positions, and
+// removeSubscribersWithoutTopic ends the members of a group whose only topic was deleted. They would keep their positions, and
 // pass over as many messages in the next topic of that name. Members that read other topics too are left alone.
-func (s *state) endMembersWithoutTopic(deleted *ConsumerGroup) {
+func (s *state) removeSubscribersWithoutTopic(deleted *ConsumerGroup) {
 	if s.level < schema.Level3 || len(deleted.Subscribers()) == 0 {
 		return
 	}
 	reads := false
 	s.eachShare(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Subscription.Members) > 0; return !reads })
 	if !reads {
-		s.endKafkaMembers(deleted.Name)
+		s.removeSubscribers(deleted.Name)
 	}
 }
 
@@ -245,55 +245,55 @@ func (s *state) hasMembers(k *CoordinatedGroup) bool {
 	return k.Members > 0 || slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.MemberCount() > 0 })
 }
 
-// removeKafkaGroup removes a group without members, which has no borrowed share therefore.
-func (s *state) removeKafkaGroup(name string) {
+// removeCoordinated removes a group without members, which has no borrowed share therefore.
+func (s *state) removeCoordinated(name string) {
 	for _, g := range s.sharesOf(name) {
 		s.dropConsumerGroup(g)
 	}
-	s.deleteKafkaGroup(name)
+	s.deleteCoordinated(name)
 }
 
-// removeIfBare removes a Kafka group that has nothing left but its generation.
-func (s *state) removeIfBare(name string) {
-	if k, ok := s.kafkaGroups.get(name); ok && s.isBare(k) {
-		s.deleteKafkaGroup(name)
+// removeIfEmpty removes a Kafka group that has nothing left but its generation.
+func (s *state) removeIfEmpty(name string) {
+	if k, ok := s.coordinated.get(name); ok && s.isEmpty(k) {
+		s.deleteCoordinated(name)
 	}
 }
 
-func (s *state) isBare(k *CoordinatedGroup) bool {
+func (s *state) isEmpty(k *CoordinatedGroup) bool {
 	bare := k.Members == 0
 	s.eachShare(k.Name, func(*ConsumerGroup) bool { bare = false; return false })
 	return bare
 }
 
-func (s *state) sweepKafkaGroups() {
+func (s *state) sweepEmptyGroups() {
 	var old []string
-	s.kafkaGroups.all(func(name string, k *CoordinatedGroup) bool {
-		if k.Used+kafkaBareKept <= s.timestamp {
+	s.coordinated.all(func(name string, k *CoordinatedGroup) bool {
+		if k.Used+emptyGroupRetention <= s.timestamp {
 			old = append(old, name)
 		}
 		return true
 	})
 	for _, name := range old {
-		s.removeIfBare(name)
+		s.removeIfEmpty(name)
 	}
 }
 
-// evictKafkaGroup removes the group that was unused for longest, of those that may go. It reports
+// evictCoordinated removes the group that was unused for longest, of those that may go. It reports
 // whether another call is of any use.
-func (s *state) evictKafkaGroup() bool {
+func (s *state) evictCoordinated() bool {
 	if s.level >= schema.Level3 {
-		return s.expire(expiresBare) || s.expire(expiresWithOffsets)
+		return s.expire(expiresEmpty) || s.expire(expiresWithOffsets)
 	}
 	var oldest *CoordinatedGroup
-	s.kafkaGroups.all(func(_ string, k *CoordinatedGroup) bool {
+	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool {
 		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {
 			oldest = k
 		}
 		return true
 	})
 	if oldest != nil {
-		s.removeKafkaGroup(oldest.Name)
+		s.removeCoordinated(oldest.Name)
 	}
 	return oldest != nil
 }
