@@ -147,7 +147,7 @@ func (v *View) admitUpdateTopic(req schema.UpdateTopicRequest) ([]byte, error) {
 	if err := schema.CheckTopicUpdate(req.Options); err != nil {
 		return nil, withCode(err)
 	}
-	if t, code := v.s.topic(req.Stream, req.Topic); code == galgo.CodeOK {
+	if t, code := v.s.catalog.topic(req.Stream, req.Topic); code == galgo.CodeOK {
 		if _, err := t.Options.Update(req.Options); err != nil {
 			return nil, withCode(err)
 		}

@@ -231,7 +231,7 @@ func TestPartitionIDsRunOut(t *testing.T) {
 	r.createTopic(0, "t", 1)
 	full := *r.topic(id(0), id(0))
 	full.Partitions = PartitionsMax - 1 // their records are not needed here
-	r.change(func(s *state) { s.topics.set(full.key(), &full) })
+	r.change(func(s *state) { s.catalog.topics.set(full.key(), &full) })
 	for _, count := range []uint32{2, 1000} {
 		_, out, err := r.root(schema.OperationCreatePartitions, partitionsBody(id(0), id(0), count))
 		if got, _ := galgo.CodeOf(err); got != galgo.CodePartitionIDSpaceExhausted || len(out.Changes) != 0 {
@@ -389,7 +389,7 @@ func TestConsumerGroupIDsRunOut(t *testing.T) {
 	r.createTopic(0, "t", 1)
 	full := *r.topic(id(0), id(0))
 	full.NextConsumerGroup = ConsumerGroupsMax - 1
-	r.change(func(s *state) { s.topics.set(full.key(), &full) })
+	r.change(func(s *state) { s.catalog.topics.set(full.key(), &full) })
 	r.createGroup(0, 0, "last")
 	restored(t, r.m)
 	r.wantCode(galgo.CodeError, schema.OperationCreateConsumerGroup, createGroupBody(id(0), id(0), "g"))
@@ -580,7 +580,7 @@ func TestStreamIDsRunOut(t *testing.T) {
 	r.change(func(s *state) {
 		one := &Stream{} // names and records are not needed here
 		for n := range uint32(StreamsMax) {
-			s.streams.set(n, one)
+			s.catalog.streams.set(n, one)
 		}
 	})
 	s := r.sessions[clientID(1)]
@@ -591,7 +591,7 @@ func TestStreamIDsRunOut(t *testing.T) {
 	if code, _, _ := schema.SplitResult(create("s").Body); code != galgo.CodeTooManyStreams {
 		t.Errorf("stream %d answers %v, want %v", StreamsMax+1, code, galgo.CodeTooManyStreams)
 	}
-	r.change(func(s *state) { s.streams.delete(1<<19 + 1) })
+	r.change(func(s *state) { s.catalog.streams.delete(1<<19 + 1) })
 	if code, payload, _ := schema.SplitResult(create("s").Body); code != galgo.CodeOK || le.Uint32(payload) != 1<<19+1 {
 		t.Errorf("the stream in the gap answers %v, %x", code, payload)
 	}

@@ -458,7 +458,7 @@ func TestMemberRefusals(t *testing.T) {
 		"on its way twice":         func(s *state) { m := member(s, 0); m.Revoked = append(m.Revoked, m.Revoked[0]) },
 		"on its way from another":  func(s *state) { member(s, 0).Revoked[0].Partition = 9 },
 		"detached": func(s *state) {
-			c, _ := s.client(clientID(2))
+			c, _ := s.clients.Client(clientID(2))
 			c.Detached = true
 		},
 	} {

@@ -71,7 +71,7 @@ func (r *rig) change(f func(*state)) {
 // addUser puts a user into the state under an id that no operation would give.
 func (r *rig) addUser(id uint32, p *galgo.Permissions) {
 	r.change(func(s *state) {
-		s.putUser(&User{ID: id, Name: "user" + string(rune('a'+id)), Born: r.op, PasswordHash: "x", PasswordOp: r.op, Active: true, Permissions: p})
+		s.users.put(&User{ID: id, Name: "user" + string(rune('a'+id)), Born: r.op, PasswordHash: "x", PasswordOp: r.op, Active: true, Permissions: p})
 	})
 }
 
@@ -82,7 +82,7 @@ func (r *rig) addToken(user uint32, name string, hash TokenHash, op, expiresAt u
 		u := *old
 		u.Tokens++
 		s.users.set(user, &u)
-		s.putToken(&Token{User: user, Name: name, Hash: hash, Op: op, ExpiresAt: expiresAt})
+		s.users.putToken(&Token{User: user, Name: name, Hash: hash, Op: op, ExpiresAt: expiresAt})
 	})
 }
 

@@ -15,7 +15,7 @@ func TestConsumerGroupsOfATopicAreBounded(t *testing.T) {
 	r.change(func(s *state) {
 		full := *r.topic(id(0), id(0))
 		full.ConsumerGroups = ConsumerGroupsAtOnceMax
-		s.topics.set(full.key(), &full)
+		s.catalog.topics.set(full.key(), &full)
 	})
 	r.wantCode(galgo.CodeInvalidOptionValue, schema.OperationCreateConsumerGroup, createGroupBody(id(0), id(0), "more"))
 	r.must(schema.OperationDeleteConsumerGroup, groupBody(0))
@@ -51,7 +51,7 @@ func TestMembershipsOfAClientAreBounded(t *testing.T) {
 	more := g.copied()
 	more.add(clientID(1))
 	more.assignRoundRobin(1)
-	r.m.s.putConsumerGroup(more)
+	r.m.s.groups.put(more)
 	if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("a state with one more is read: %v", err)
 	}
@@ -67,7 +67,7 @@ func TestPartitionsOfGroupsDoNotOutgrowACheckpoint(t *testing.T) {
 			g := &ConsumerGroup{ID: n}
 			g.add(clientID(1))
 			g.assignRoundRobin(partitions)
-			s.putConsumerGroup(g)
+			s.groups.put(g)
 		})
 	}
 	r.leaveRoom(growthMax + 1)
@@ -82,7 +82,7 @@ func TestJoinDoesNotOutgrowACheckpoint(t *testing.T) {
 	r.change(func(s *state) {
 		topic := *r.topic(id(0), id(0))
 		topic.Partitions = PartitionsMax
-		s.topics.set(topic.key(), &topic)
+		s.catalog.topics.set(topic.key(), &topic)
 	})
 	r.leaveRoom(growthMax + 1)
 	err := r.joinAs(clientID(1), 0)

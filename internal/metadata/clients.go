@@ -119,23 +119,6 @@ type Verdict struct {
 	User uint32
 }
 
-// check looks a request of a client up: its session first, then its number, then its checksum. A
-// checksum of zero, in the request or in the table, matches any other.
-func (s *state) check(id galgo.ClientID, session, request uint64, sum [16]byte) Verdict {
-	c, ok := s.client(id)
-	switch {
-	case !ok:
-		return Verdict{Kind: VerdictNoSession}
-	case session < c.Epoch:
-		return Verdict{Kind: VerdictFenced, User: c.User}
-	case session > c.Epoch:
-		return Verdict{Kind: VerdictEpochAhead, User: c.User}
-	case request > c.Watermark:
-		return Verdict{Kind: VerdictNew, User: c.User}
-	}
-	return c.checkDuplicate(request, sum)
-}
-
 func (c *Client) checkDuplicate(request uint64, sum [16]byte) Verdict {
 	reply := c.reply(request)
 	known := [16]byte{}
@@ -188,39 +171,8 @@ func withoutRegister(replies []Reply) []Reply {
 	return kept
 }
 
-// commitReply records the answer to a request that was just run. Its verdict was VerdictNew, so the
-// session exists and the number is above the watermark.
-func (s *state) commitReply(id galgo.ClientID, r Reply) {
-	old, ok := s.client(id)
-	if !ok || r.Request <= old.Watermark {
-		panic(fmt.Sprintf("metadata: op %d records request %d of client %x, which it should not have run", r.Op, r.Request, id))
-	}
-	if len(r.body) > ReplyMax {
-		panic(fmt.Sprintf("metadata: op %d keeps a reply of %d bytes, limit %d", r.Op, len(r.body), ReplyMax))
-	}
-	c := *old
-	c.Watermark = r.Request
-	c.WatermarkSum = r.RequestSum
-	c.LatestCommit = r.Op
-	c.Replies = withReply(old.Replies, r)
-	s.putClient(&c)
-}
-
-func (s *state) putClient(c *Client) {
-	if old, ok := s.clients.get(c.Slot); ok {
-		s.attached.delete(old.attachedKey())
-	}
-	s.clients.set(c.Slot, c)
-	s.clientIDs.set(string(c.ID[:]), c.Slot)
-	if !c.Detached {
-		s.attached.set(c.attachedKey(), c.Slot)
-	}
-}
-
 func (s *state) removeClient(c *Client) {
-	s.clients.delete(c.Slot)
-	s.clientIDs.delete(string(c.ID[:]))
-	s.attached.delete(c.attachedKey())
+	s.clients.remove(c)
 	s.leaveAll(c.ID)
 }
 
@@ -232,49 +184,11 @@ func (s *state) evictDownTo(limit int) []galgo.ClientID {
 		return nil
 	}
 	evicted := make([]galgo.ClientID, 0, excess)
-	for _, c := range s.victims(excess) {
+	for _, c := range s.clients.victims(excess, s.level) {
 		s.removeClient(c)
 		evicted = append(evicted, c.ID)
 	}
 	return evicted
-}
-
-// victims returns the n entries that are evicted next, in that order.
-func (s *state) victims(n int) []*Client {
-	if n == 1 {
-		return []*Client{s.fairVictim()}
-	}
-	table := make([]*Client, 0, s.clients.len())
-	s.clients.all(func(_ uint32, c *Client) bool { table = append(table, c); return true })
-	slices.SortFunc(table, evictionOrder)
-	return table[:n]
-}
-
-// fairVictim chooses the entry that makes room for a new session. From Level3 on, a session that has a
-// connection is taken from a user with the most sessions, so that such a user ends only its own.
-func (s *state) fairVictim() *Client {
-	if s.level < schema.Level3 || s.attached.len() < s.clients.len() {
-		return s.victim(func(*Client) bool { return true })
-	}
-	sessions, most := map[uint32]int{}, 0
-	s.clients.all(func(_ uint32, c *Client) bool {
-		sessions[c.User]++
-		most = max(most, sessions[c.User])
-		return true
-	})
-	return s.victim(func(c *Client) bool { return sessions[c.User] == most })
-}
-
-// victim returns the first eligible entry in the order of eviction, without sorting the table.
-func (s *state) victim(eligible func(*Client) bool) *Client {
-	var v *Client
-	s.clients.all(func(_ uint32, c *Client) bool {
-		if (v == nil || evictionOrder(c, v) < 0) && eligible(c) {
-			v = c
-		}
-		return true
-	})
-	return v
 }
 
 // evictionOrder sorts detached entries first, then by the last commit, then by slot.

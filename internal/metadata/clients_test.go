@@ -272,7 +272,7 @@ func TestShrinkEvictsInTheSameOrder(t *testing.T) {
 	r := build()
 	var oneByOne []galgo.ClientID
 	for range 13 {
-		v := r.m.s.fairVictim()
+		v := r.m.s.clients.fairVictim(r.m.s.level)
 		r.m.s.removeClient(v)
 		oneByOne = append(oneByOne, v.ID)
 	}

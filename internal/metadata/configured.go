@@ -59,11 +59,11 @@ func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
 
 func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
-	old, code := m.s.topic(stream, topic)
+	old, code := m.s.catalog.topic(stream, topic)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
-	case !m.s.allows(c.user, RuleManageTopic, old.Stream, old.ID):
+	case !m.s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case old.Altered(a.To, a.Added) != a:
 		return outdated()
@@ -71,11 +71,11 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		if res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}); res.code != galgo.CodeOK {
 			return res
 		}
-		old, _ = m.s.topic(stream, topic)
+		old, _ = m.s.catalog.topic(stream, topic)
 	}
 	t := *old
 	t.Options = a.To
-	m.s.topics.set(t.key(), &t)
+	m.s.catalog.putTopic(&t)
 	res.changes = append(res.changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})
 	return res
 }

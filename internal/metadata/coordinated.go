@@ -2,8 +2,6 @@ package metadata
 
 import (
 	"cmp"
-	"encoding/binary"
-	"iter"
 	"slices"
 )
 
@@ -152,25 +150,10 @@ func (k *Subscription) copied() *Subscription {
 	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
 }
 
-// CoordinatedGroup finds a group by its name.
-func (v *View) CoordinatedGroup(name string) (*CoordinatedGroup, bool) {
-	return v.s.coordinated.get(name)
-}
-
-// CoordinatedGroups yields all of them, by name.
-func (v *View) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
-	return func(yield func(*CoordinatedGroup) bool) {
-		v.s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })
-	}
-}
-
-// Subscriptions lists the consumer groups that are part of a Kafka group, by stream and topic.
-func (v *View) Subscriptions(name string) []*ConsumerGroup { return v.s.sharesOf(name) }
-
 // FirstUnread is the least commit above 0 in a partition, for retention; 0 if there is none. Programs
 // leave commits behind, since Kafka forgets them after a week: those do not count. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
-	p, ok := v.s.partitionOf(partition)
+	p, ok := v.s.catalog.PartitionOf(partition)
 	if !ok || v.s.coordinated.len() == 0 {
 		return 0
 	}
@@ -186,64 +169,16 @@ func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	return least
 }
 
-// AllConsumerGroups yields every consumer group, by stream, topic and id.
-func (v *View) AllConsumerGroups() iter.Seq[*ConsumerGroup] {
-	return func(yield func(*ConsumerGroup) bool) {
-		v.s.groups.all(func(_ groupKey, g *ConsumerGroup) bool { return yield(g) })
-	}
-}
-
-// TopicOfGroup is the topic of a consumer group of this view.
-func (v *View) TopicOfGroup(g *ConsumerGroup) *Topic { return v.s.topicOfGroup(g) }
-
-func (s *state) topicOfGroup(g *ConsumerGroup) *Topic {
-	t, _ := s.topics.get(keyOfTopic(g.Stream, g.Topic))
-	return t
-}
-
-// subscriptionKey orders shares by name, then topic. The first byte behind the name is 0.
-func subscriptionKey(g *ConsumerGroup) string {
-	return string(binary.BigEndian.AppendUint64(appendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
-}
-
-func (s *state) sharesOf(name string) (list []*ConsumerGroup) {
-	s.eachShare(name, func(g *ConsumerGroup) bool { list = append(list, g); return true })
-	return list
-}
-
-func (s *state) eachShare(name string, f func(*ConsumerGroup) bool) {
-	from := string(appendName(nil, name))
-	s.kafkaShares.between(from, from+"\x01", func(_ string, k groupKey) bool {
-		g, _ := s.groups.get(k)
-		return f(g)
-	})
-}
-
-// putShare gives a consumer group another share, or none.
-func (s *state) putShare(old *ConsumerGroup, k *Subscription) {
-	g := *old
-	g.Subscription = k
-	s.groups.set(g.key(), &g)
-	if g.madeByCoordinator() && !old.madeByCoordinator() {
-		s.countCoordinatorMade(keyOfTopic(g.Stream, g.Topic), 1)
-	}
-	if k == nil {
-		s.kafkaShares.delete(subscriptionKey(&g))
-	} else {
-		s.kafkaShares.set(subscriptionKey(&g), g.key())
-	}
-}
-
 // rewindSubscriptions follows a purge, after which offsets begin at 0 again. Commits are not dropped: a
 // client without one may begin at the end, and would pass over what was sent since the purge.
 func (s *state) rewindSubscriptions(t *Topic) {
-	for _, g := range s.consumerGroupList(t) {
+	for _, g := range slices.Collect(s.groups.ConsumerGroups(t)) {
 		if g.KeepsOffsets() {
 			k := g.Subscription.copied()
 			for i, o := range k.Offsets {
 				k.Offsets[i] = CommittedOffset{Partition: o.Partition, Epoch: NoEpoch}
 			}
-			s.putShare(g, k)
+			s.groups.setSubscription(g, k)
 		}
 		if len(g.Subscribers()) > 0 { // they would commit their positions among the purged messages
 			s.removeSubscribers(g.Name)
@@ -275,4 +210,15 @@ func (k *Subscription) within(partitions uint32) *Subscription {
 	}
 	n, _ := k.find(partitions)
 	return &Subscription{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
+}
+
+// Abandoned reports whether Kafka would have forgotten the group at a time, in µs.
+func (g *ConsumerGroup) Abandoned(now uint64) bool {
+	return g.Subscription != nil && g.isAbandoned(now)
+}
+
+// ChoosesStart reports whether the group's clients decide themselves where they begin in a partition without a
+// commit, as Kafka's do. Other clients begin with the first message.
+func (g *ConsumerGroup) ChoosesStart() bool {
+	return g.Subscription != nil && len(g.Members) == 0 && (g.Subscription.Origin == OriginCoordinator || len(g.Subscription.Members) > 0)
 }

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"galgo/internal/metadata/schema"
 )
@@ -136,45 +135,19 @@ func (s *state) putCoordinated(k *CoordinatedGroup) {
 func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 	if s.level >= schema.Level3 {
 		charged := k.account.charge
-		k.account.charge, k.account.expiry = s.chargeAndExpiry(k)
+		k.account.charge, k.account.expiry = s.groups.chargeAndExpiry(k)
 		if k.account.charge > charged {
 			k.account.payer = writer
 		}
 	}
-	s.deleteCoordinated(k.Name)
-	s.coordinated.set(k.Name, k)
-	s.kafkaQuota.add(k)
-}
-
-func (s *state) deleteCoordinated(name string) {
-	if k, ok := s.coordinated.get(name); ok {
-		s.kafkaQuota.remove(k)
-		s.coordinated.delete(name)
-	}
+	s.coordinated.put(k)
 }
 
 // rechargeIfEmpty lets a group expire early that has lost its last topic.
 func (s *state) rechargeIfEmpty(name string) {
-	if k, ok := s.coordinated.get(name); ok && s.isEmpty(k) {
+	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
 		s.putCoordinated(new(*k))
 	}
-}
-
-func (s *state) chargeAndExpiry(k *CoordinatedGroup) (charge uint64, _ expiryKind) {
-	subscriptions, size := s.sharesOf(k.Name), k.size()
-	for _, g := range subscriptions {
-		size += g.size()
-	}
-	charge = uint64(max(size, chargeMin))
-	switch {
-	case k.Members > 0:
-		return max(charge, chargeMinWithMembers), expiresNever
-	case len(subscriptions) == 0:
-		return charge, expiresEmpty
-	case slices.ContainsFunc(subscriptions, func(g *ConsumerGroup) bool { return !g.madeByCoordinator() }):
-		return charge, expiresNever
-	}
-	return charge, expiresWithOffsets
 }
 
 // sweepExpired removes a few groups whose time is over. Offsets stay for ever while there are no more
@@ -189,7 +162,7 @@ func (s *state) sweepExpired() {
 
 // expire examines the group of a kind that was unused for longest, and reports whether its time was over.
 func (s *state) expire(expiry expiryKind) bool {
-	name, ok := s.kafkaQuota.oldest(expiry)
+	name, ok := s.coordinated.quota.oldest(expiry)
 	if !ok {
 		return false
 	}
@@ -216,7 +189,7 @@ func (s *state) upgradeCoordinatedGroups() {
 	var all []CoordinatedGroup
 	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })
 	for _, k := range all {
-		s.recordOwners(&k)
+		s.groups.recordOwners(&k)
 		k.account.creator, k.account.payer = k.By.Born, k.By.Born
 		s.putCoordinated(&k)
 	}

@@ -111,7 +111,7 @@ func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 	ann := r.poller("ann")
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(1)})
 	r.raise()
-	root := r.m.s.actorOf(0)
+	root := r.m.s.users.actorOf(0)
 	r.mustWriteAs(root, GroupWrite{Name: "g", Rebalance: &Rebalance{}})
 	r.mustWriteAs(root, GroupWrite{Name: "g", Commits: commitAt(2)})
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(3)})
@@ -239,7 +239,7 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 }
 
 func indexes(s *state) string {
-	return fmt.Sprint(s.kafkaQuota.total, s.kafkaQuota.byUser.m.Values(), s.kafkaQuota.expiring.m.Keys(), s.madeByKafka.m.Values())
+	return fmt.Sprint(s.coordinated.quota.total, s.coordinated.quota.byUser.m.Values(), s.coordinated.quota.expiring.m.Keys(), s.groups.coordinatorMade.m.Values())
 }
 
 func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {

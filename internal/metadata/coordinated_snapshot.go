@@ -51,7 +51,7 @@ func (s *state) appendCoordinatedGroups(b []byte) []byte {
 			b = le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.payer)
 			b = append(le.AppendUint64(b, k.account.charge), uint8(k.account.expiry))
 		}
-		b = appendList(b, s.sharesOf(name), s.appendSubscription)
+		b = appendList(b, s.groups.Subscriptions(name), s.appendSubscription)
 		return true
 	})
 	return b
@@ -82,8 +82,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 			r.fail(ErrCorrupt, "Kafka group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
 			return
 		}
-		s.coordinated.set(k.Name, k)
-		s.kafkaQuota.add(k)
+		s.coordinated.put(k)
 		s.decodeSubscriptions(r, k.Name)
 		before = k.Name
 	}
@@ -115,13 +114,13 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 		}
 		partitions := uint32(PartitionsMax)
 		if s.level < schema.Level3 {
-			partitions = s.topicOfGroup(g).Partitions
+			partitions = s.catalog.TopicOfGroup(g).Partitions
 		}
 		k := &Subscription{Origin(r.u8()), r.u64(), r.subscribers(), r.committedOffsets(partitions), owner}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
 			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}
-		s.putShare(g, k)
+		s.groups.setSubscription(g, k)
 		before = g.key()
 	}
 }

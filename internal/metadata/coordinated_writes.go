@@ -30,9 +30,9 @@ func (m *Machine) onGroupWrite(in *Input) Output {
 	before, _ := s.coordinated.get(w.Name)
 	withinQuota := func() bool {
 		after, _ := s.coordinated.get(w.Name)
-		return s.kafkaQuota.admits(before, after)
+		return s.coordinated.quota.admits(before, after)
 	}
-	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.actorOf(in.User)) })
+	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.users.actorOf(in.User)) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
@@ -63,7 +63,7 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	switch {
 	case w.After != k.Version:
 		return rejected(GroupOutdated)
-	case w.Delete && s.hasMembers(&k):
+	case w.Delete && s.groups.hasMembers(&k):
 		return rejected(GroupInUse)
 	case w.Delete:
 		s.removeCoordinated(k.Name)
@@ -119,8 +119,8 @@ func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 
 // groupIn finds or makes the consumer group in the topic of a partition; nil if there is no room.
 func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
-	t, _ := e.s.topics.get(keyOfTopic(p.Stream, p.Topic))
-	g, ok := e.s.consumerGroup(t, galgo.NamedID(e.name))
+	t, _ := e.s.catalog.topics.get(keyOfTopic(p.Stream, p.Topic))
+	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
 		g = e.s.addConsumerGroup(t, e.name)
 		e.of(g).Origin = OriginCoordinator
@@ -129,13 +129,13 @@ func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 }
 
 func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Actor) {
-	for _, g := range e.s.sharesOf(e.name) {
+	for _, g := range e.s.groups.Subscriptions(e.name) {
 		if len(g.Subscription.Members) > 0 {
 			e.of(g).Members = nil
 		}
 	}
 	for _, r := range readers {
-		if p, ok := e.s.partitionOf(r.Topic); ok {
+		if p, ok := e.s.catalog.PartitionOf(r.Topic); ok {
 			if g := e.groupIn(p); g != nil {
 				e.of(g).Members = r.Members
 				e.takeOwnership(g, oldest)
@@ -145,7 +145,7 @@ func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Act
 }
 
 func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
-	p, ok := e.s.partitionOf(a.Topic)
+	p, ok := e.s.catalog.PartitionOf(a.Topic)
 	if !ok || p.PurgeGeneration != a.Purges {
 		return changes
 	}
@@ -155,13 +155,13 @@ func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	}
 	k := e.of(g)
 	k.Origin, k.Offsets = OriginAdopted, a.Offsets
-	*k = *k.within(e.s.topicOfGroup(g).Partitions)
+	*k = *k.within(e.s.catalog.TopicOfGroup(g).Partitions)
 	// What stays in the partitions would hold retention for ever.
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
 func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
-	p, ok := e.s.partitionOf(c.Group)
+	p, ok := e.s.catalog.PartitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
 		return CommitPartitionGone
 	}
@@ -187,11 +187,11 @@ func (e *subscriptionEdit) finish() {
 		k := e.subscriptions[key]
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
-			e.s.putShare(g, nil)
+			e.s.groups.setSubscription(g, nil)
 		case empty && k.Origin == OriginCoordinator && len(g.Members) == 0:
 			e.s.dropConsumerGroup(g)
 		default:
-			e.s.putShare(g, k)
+			e.s.groups.setSubscription(g, k)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (s *state) removeSubscribersWithoutTopic(deleted *ConsumerGroup) {
 		return
 	}
 	reads := false
-	s.eachShare(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Subscription.Members) > 0; return !reads })
+	s.groups.eachSubscription(deleted.Name, func(g *ConsumerGroup) bool { reads = len(g.Subscription.Members) > 0; return !reads })
 	if !reads {
 		s.removeSubscribers(deleted.Name)
 	}
@@ -220,7 +220,7 @@ func (s *state) removeSubscribersWithoutTopic(deleted *ConsumerGroup) {
 
 // commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
 func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
-	p, ok := s.partitionOf(c.Partition)
+	p, ok := s.catalog.PartitionOf(c.Partition)
 	if !ok || p.PurgeGeneration != c.Purges {
 		return galgo.CodeInvalidOffset
 	}
@@ -237,33 +237,23 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	share := g.Subscription.copied()
 	share.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
 	share.Used = s.timestamp
-	s.putShare(g, share)
+	s.groups.setSubscription(g, share)
 	return galgo.CodeOK
-}
-
-func (s *state) hasMembers(k *CoordinatedGroup) bool {
-	return k.Members > 0 || slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return g.MemberCount() > 0 })
 }
 
 // removeCoordinated removes a group without members, which has no borrowed share therefore.
 func (s *state) removeCoordinated(name string) {
-	for _, g := range s.sharesOf(name) {
+	for _, g := range s.groups.Subscriptions(name) {
 		s.dropConsumerGroup(g)
 	}
-	s.deleteCoordinated(name)
+	s.coordinated.remove(name)
 }
 
 // removeIfEmpty removes a Kafka group that has nothing left but its generation.
 func (s *state) removeIfEmpty(name string) {
-	if k, ok := s.coordinated.get(name); ok && s.isEmpty(k) {
-		s.deleteCoordinated(name)
+	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
+		s.coordinated.remove(name)
 	}
-}
-
-func (s *state) isEmpty(k *CoordinatedGroup) bool {
-	bare := k.Members == 0
-	s.eachShare(k.Name, func(*ConsumerGroup) bool { bare = false; return false })
-	return bare
 }
 
 func (s *state) sweepEmptyGroups() {
@@ -300,5 +290,5 @@ func (s *state) evictCoordinated() bool {
 
 func (s *state) mayEvict(k *CoordinatedGroup) bool {
 	return k.Version != s.applied && k.Members == 0 &&
-		!slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return !g.isAbandoned(s.timestamp) })
+		!slices.ContainsFunc(s.groups.Subscriptions(k.Name), func(g *ConsumerGroup) bool { return !g.isAbandoned(s.timestamp) })
 }

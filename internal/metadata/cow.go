@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"cmp"
+	"iter"
 
 	"github.com/tidwall/btree"
 )
@@ -45,6 +46,13 @@ func (c cow[K, V]) all(f func(K, V) bool) { c.m.Scan(f) }
 // between calls f for the keys from <= key < to, in order, until it returns false.
 func (c cow[K, V]) between(from, to K, f func(K, V) bool) {
 	c.m.Ascend(from, func(k K, v V) bool { return k < to && f(k, v) })
+}
+
+// values yields the values of the keys from <= key < to, in order. The map must not be written meanwhile.
+func (c cow[K, V]) values(from, to K) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		c.between(from, to, func(_ K, v V) bool { return yield(v) })
+	}
 }
 
 // before returns the last entry with a key below the bound.

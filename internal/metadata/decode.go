@@ -51,7 +51,7 @@ func (s *state) decodeState(b []byte) error {
 	s.applied = r.u64()
 	s.timestamp = r.u64()
 	s.revision = r.u64()
-	s.nextGroup = r.u64()
+	s.catalog.nextGroup = r.u64()
 	s.rooted = r.bool()
 	if s.rooted {
 		s.settings = r.settings()
@@ -94,14 +94,14 @@ func (s *state) decodeUsers(r *reader) {
 		if u.ID == RootUser && !u.Active {
 			r.fail(ErrCorrupt, "root is not active")
 		}
-		if !s.userNames.insert(u.Name, u.ID) {
+		if !s.users.names.insert(u.Name, u.ID) {
 			r.fail(ErrCorrupt, "user name %q occurs twice", u.Name)
 		}
 		if r.err != nil {
 			return
 		}
-		s.users.set(u.ID, u)
-		s.decodeTokens(r, u)
+		s.users.put(u)
+		s.users.decodeTokens(r, u, s.applied)
 		before = u.ID
 	}
 	if r.err == nil && s.rooted != s.users.has(RootUser) {
@@ -123,29 +123,6 @@ func (r *reader) user() *User {
 	return u
 }
 
-func (s *state) decodeTokens(r *reader, u *User) {
-	u.Tokens = r.count(TokensMax, tokenSizeMin)
-	var before string
-	for i := range u.Tokens {
-		t := &Token{User: u.ID, Name: r.name(1, NameMax)}
-		copy(t.Hash[:], r.bytes(uint64(len(t.Hash))))
-		t.Op, t.ExpiresAt = r.u64(), r.u64()
-		_, known := s.token(t.Hash)
-		switch {
-		case r.err != nil:
-			return
-		case i > 0 && t.Name <= before:
-			r.fail(ErrCorrupt, "token %q follows %q", t.Name, before)
-		case known:
-			r.fail(ErrCorrupt, "token %q of user %d has the hash of another", t.Name, u.ID)
-		case t.Op <= u.Born || t.Op > s.applied:
-			r.fail(ErrCorrupt, "token %q of op %d, of a user of op %d, and the state ends at %d", t.Name, t.Op, u.Born, s.applied)
-		}
-		s.putToken(t)
-		before = t.Name
-	}
-}
-
 func (s *state) decodeStreams(r *reader) {
 	n := r.count(StreamsMax, streamSizeMin)
 	var before uint32
@@ -157,7 +134,7 @@ func (s *state) decodeStreams(r *reader) {
 		}
 		stream.Name = r.name(1, NameMax)
 		stream.CreatedAt = r.u64()
-		if !s.streamNames.insert(stream.Name, stream.ID) {
+		if !s.catalog.streamNames.insert(stream.Name, stream.ID) {
 			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
 		stream.Topics = r.count(uint64(s.limits().topics), topicSizeMin)
@@ -165,7 +142,7 @@ func (s *state) decodeStreams(r *reader) {
 		if r.err != nil {
 			return
 		}
-		s.streams.set(stream.ID, stream)
+		s.catalog.putStream(stream)
 		before = stream.ID
 	}
 }
@@ -175,10 +152,10 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 	for i := range stream.Topics {
 		t := r.topic(stream.ID, s.limits().topics)
 		r.ascending("topic", i, t.ID, before)
-		if !s.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
+		if !s.catalog.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
-		t.OffsetEpoch = s.decodeEpoch(r)
+		t.OffsetEpoch = r.epoch(s.level)
 		t.Partitions = r.count(PartitionsMax, partitionSize)
 		s.decodePartitions(r, t)
 		t.NextConsumerGroup = r.u64()
@@ -189,7 +166,7 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 		if r.err != nil {
 			return
 		}
-		s.topics.set(t.key(), t)
+		s.catalog.putTopic(t)
 		before = t.ID
 	}
 }
@@ -214,20 +191,20 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 		p.PurgeGeneration = r.u64()
 		p.DeletedBelow = r.u64()
 		p.DeletedUntil = r.u64()
-		p.OffsetEpoch = s.decodeEpoch(r)
-		if p.Group < 1 || p.Group >= s.nextGroup {
-			r.fail(ErrCorrupt, "partition has group %d, want 1..%d", p.Group, s.nextGroup-1)
+		p.OffsetEpoch = r.epoch(s.level)
+		if p.Group < 1 || p.Group >= s.catalog.nextGroup {
+			r.fail(ErrCorrupt, "partition has group %d, want 1..%d", p.Group, s.catalog.nextGroup-1)
 		}
 		if p.CreatedRevision > s.revision {
 			r.fail(ErrCorrupt, "group %d is of revision %d, and the state of %d", p.Group, p.CreatedRevision, s.revision)
 		}
-		if !s.groupOwners.insert(p.Group, p.key()) {
+		if !s.catalog.byGroup.insert(p.Group, p.key()) {
 			r.fail(ErrCorrupt, "group %d has two partitions", p.Group)
 		}
 		if r.err != nil {
 			return
 		}
-		s.partitions.set(p.key(), p)
+		s.catalog.partitions.set(p.key(), p)
 	}
 }
 
@@ -247,13 +224,13 @@ func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 		g.Name = r.name(1, NameMax)
 		g.Generation = r.u64()
 		g.Members = r.members(t)
-		if !s.groupNames.insert(groupName(t.key(), g.Name), g.ID) {
+		if !s.groups.names.insert(groupName(t.key(), g.Name), g.ID) {
 			r.fail(ErrCorrupt, "consumer group name %q occurs twice", g.Name)
 		}
 		if r.err != nil {
 			return
 		}
-		s.putConsumerGroup(g)
+		s.groups.put(g)
 		before = g.ID
 	}
 }
@@ -269,7 +246,7 @@ func (s *state) decodeClients(b []byte) error {
 			r.fail(ErrDuplicateSlot, "%d", c.Slot)
 		}
 		r.ascending("slot", i, c.Slot, before)
-		if s.clientIDs.has(string(c.ID[:])) {
+		if s.clients.slots.has(string(c.ID[:])) {
 			r.fail(ErrDuplicateClient, "%s", c.ID)
 		}
 		if c.LatestCommit > s.applied {
@@ -281,7 +258,7 @@ func (s *state) decodeClients(b []byte) error {
 		if r.err != nil {
 			return r.err
 		}
-		s.putClient(c)
+		s.clients.put(c)
 		before = c.Slot
 	}
 	s.checkMembers(r)

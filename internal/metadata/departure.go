@@ -60,9 +60,7 @@ func DecodeDeparture(body []byte) (Departure, error) {
 func (m *Machine) onDepart(in *Input) Output {
 	var gone []galgo.ClientID
 	for _, c := range m.s.departing(decoded(in, DecodeDeparture)) {
-		detached := *c
-		detached.Detached = true
-		m.s.putClient(&detached)
+		m.s.clients.detach(c)
 		gone = append(gone, c.ID)
 	}
 	m.s.leaveAll(gone...)
@@ -72,48 +70,20 @@ func (m *Machine) onDepart(in *Input) Output {
 // departing returns the sessions that a departure detaches, by life and slot.
 func (s *state) departing(d Departure) (list []*Client) {
 	memberships := 0
-	s.attachedAt(d.Replica, d.Boot, func(c *Client) bool {
+	s.clients.attachedAt(d.Replica, d.Boot, func(c *Client) bool {
 		if c.Epoch > d.Seen {
 			return true
 		}
 		list = append(list, c)
-		memberships += s.membershipsOf(c.ID)
+		memberships += s.groups.membershipCount(c.ID)
 		return len(list) < SessionsPerDeparture && memberships < SessionsPerDeparture
 	})
 	return list
 }
 
-// attachedAt yields the sessions that have their connections at a replica, in its lives up to the
-// given one. Life 0 is that of a node without a cluster: it is yielded only if it is asked for.
-func (s *state) attachedAt(replica uint8, life uint64, f func(*Client) bool) {
-	to := Home{replica, life}.key() + "\xff\xff\xff\xff\xff"
-	s.attached.between(Home{replica, min(life, 1)}.key(), to, func(_ string, slot uint32) bool {
-		c, _ := s.clients.get(slot)
-		return f(c)
-	})
-}
-
 // DepartureOf returns what to propose when the lives of a replica up to the given one are over. It
 // returns false if no session has its connection there.
 func (v *View) DepartureOf(replica uint8, life uint64) (d Departure, any bool) {
-	v.s.attachedAt(replica, life, func(*Client) bool { any = true; return false })
+	v.s.clients.attachedAt(replica, life, func(*Client) bool { any = true; return false })
 	return Departure{Home{replica, life}, v.s.applied}, any
-}
-
-// IsAt reports whether the client's session has its connection at home.
-func (v *View) IsAt(id galgo.ClientID, home Home) bool {
-	c, ok := v.s.client(id)
-	return ok && !c.Detached && c.Home == home
-}
-
-// IsDetached reports whether the session is the client's newest one and is marked as detached.
-func (v *View) IsDetached(id galgo.ClientID, session uint64) bool {
-	c, ok := v.s.client(id)
-	return ok && c.Epoch == session && c.Detached
-}
-
-// IsLatest reports whether the session is the client's newest one.
-func (v *View) IsLatest(id galgo.ClientID, session uint64) bool {
-	c, ok := v.s.client(id)
-	return ok && c.Epoch == session
 }

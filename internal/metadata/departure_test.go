@@ -92,7 +92,7 @@ func TestDeparturesAreBounded(t *testing.T) {
 		r.loginAt(n+2, Home{1, 1})
 	}
 	left := func() (n int) {
-		r.m.s.attachedAt(1, 1, func(*Client) bool { n++; return true })
+		r.m.s.clients.attachedAt(1, 1, func(*Client) bool { n++; return true })
 		return n
 	}
 	for _, want := range []int{10, 0} {
@@ -123,7 +123,7 @@ func TestDeparturesAreBounded(t *testing.T) {
 	before := r.group().Generation
 	r.depart(d)
 	remaining := 0
-	r.m.s.attachedAt(1, 2, func(*Client) bool { remaining++; return true })
+	r.m.s.clients.attachedAt(1, 2, func(*Client) bool { remaining++; return true })
 	if remaining != 2 {
 		t.Errorf("%d sessions are left, want 2", remaining)
 	}

@@ -61,13 +61,13 @@ func (v *View) EncodeState() []byte {
 	b = le.AppendUint64(b, s.applied)
 	b = le.AppendUint64(b, s.timestamp)
 	b = le.AppendUint64(b, s.revision)
-	b = le.AppendUint64(b, s.nextGroup)
+	b = le.AppendUint64(b, s.catalog.nextGroup)
 	b = appendBool(b, s.rooted)
 	b = s.settings.append(b)
 	b = le.AppendUint32(b, uint32(s.users.len()))
-	s.users.all(func(_ uint32, u *User) bool { b = s.appendTokens(appendUser(b, u), u); return true })
-	b = le.AppendUint32(b, uint32(s.streams.len()))
-	s.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
+	s.users.all(func(_ uint32, u *User) bool { b = s.users.appendTokens(appendUser(b, u), u); return true })
+	b = le.AppendUint32(b, uint32(s.catalog.streams.len()))
+	s.catalog.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
 	if s.version() != stateVersion {
 		b = s.appendCoordinatedGroups(b)
 	}
@@ -110,25 +110,14 @@ func appendPermissions(b []byte, p *galgo.Permissions) []byte {
 	return b
 }
 
-func (s *state) appendTokens(b []byte, u *User) []byte {
-	b = le.AppendUint32(b, u.Tokens)
-	s.tokensOf(u.ID, func(t *Token) bool {
-		b = appendName(b, t.Name)
-		b = append(b, t.Hash[:]...)
-		b = le.AppendUint64(b, t.Op)
-		b = le.AppendUint64(b, t.ExpiresAt)
-		return true
-	})
-	return b
-}
-
 func (s *state) appendStream(b []byte, stream *Stream) []byte {
 	b = le.AppendUint32(b, stream.ID)
 	b = appendName(b, stream.Name)
 	b = le.AppendUint64(b, stream.CreatedAt)
 	b = le.AppendUint32(b, stream.Topics)
-	from, to := topicsOf(stream.ID)
-	s.topics.between(from, to, func(_ topicKey, t *Topic) bool { b = s.appendTopic(b, t); return true })
+	for t := range s.catalog.Topics(stream) {
+		b = s.appendTopic(b, t)
+	}
 	return b
 }
 
@@ -158,21 +147,20 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
-	b = s.appendEpoch(t.Options.AppendState(b), t.OffsetEpoch)
+	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
-	s.partitionsOf(t, func(p *Partition) bool {
+	for p := range s.catalog.Partitions(t) {
 		b = le.AppendUint64(b, p.Group)
 		b = le.AppendUint64(b, p.CreatedAt)
 		b = le.AppendUint64(b, p.CreatedRevision)
 		b = le.AppendUint64(b, p.PurgeGeneration)
 		b = le.AppendUint64(b, p.DeletedBelow)
 		b = le.AppendUint64(b, p.DeletedUntil)
-		b = s.appendEpoch(b, p.OffsetEpoch)
-		return true
-	})
+		b = appendEpoch(s.level, b, p.OffsetEpoch)
+	}
 	b = le.AppendUint64(b, t.NextConsumerGroup)
 	b = le.AppendUint32(b, t.ConsumerGroups)
-	s.consumerGroupsOf(t, func(g *ConsumerGroup) bool {
+	for g := range s.groups.ConsumerGroups(t) {
 		b = le.AppendUint32(b, g.ID)
 		b = appendName(b, g.Name)
 		b = le.AppendUint64(b, g.Generation)
@@ -180,8 +168,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 		for i := range g.Members {
 			b = appendMember(b, &g.Members[i])
 		}
-		return true
-	})
+	}
 	return b
 }
 

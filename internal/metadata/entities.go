@@ -74,7 +74,8 @@ type ConsumerGroup struct {
 	ownerEpochs []uint64 // see Tenure
 }
 
-func (g *ConsumerGroup) key() groupKey { return keyOfTopic(g.Stream, g.Topic).group(g.ID) }
+func (g *ConsumerGroup) topicKey() topicKey { return keyOfTopic(g.Stream, g.Topic) }
+func (g *ConsumerGroup) key() groupKey      { return g.topicKey().group(g.ID) }
 
 // User is somebody who can sign in. User 0 is root: it always exists and has every right.
 type User struct {

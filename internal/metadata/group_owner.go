@@ -12,7 +12,7 @@ import (
 
 // MayUseGroup reports whether a user may see, join, move and delete a consumer group.
 func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
-	return v.s.exists(who) && v.s.mayUseGroup(who.User, g)
+	return v.s.users.exists(who) && v.s.mayUseGroup(who.User, g)
 }
 
 // MayUseCoordinatedGroup is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
@@ -25,10 +25,10 @@ func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
 }
 
 func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
-	if s.allows(user, RuleGetTopic, g.Stream, g.Topic) {
+	if s.users.allows(user, RuleGetTopic, g.Stream, g.Topic) {
 		return true
 	}
-	if s.level < schema.Level3 || !g.madeByCoordinator() || !s.allows(user, RulePoll, g.Stream, g.Topic) {
+	if s.level < schema.Level3 || !g.madeByCoordinator() || !s.users.allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
 	return g.Subscription.Owner.User == user || !s.hasOwner(g)
@@ -42,15 +42,7 @@ func (g *ConsumerGroup) madeByCoordinator() bool {
 // deleted or has lost the right to poll, or the group is abandoned: a name is never taken for good.
 func (s *state) hasOwner(g *ConsumerGroup) bool {
 	u, ok := s.users.get(g.Subscription.Owner.User)
-	return ok && u.Born == g.Subscription.Owner.Born && s.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
-}
-
-// actorOf is the zero Actor if there is no such user.
-func (s *state) actorOf(user uint32) Actor {
-	if u, ok := s.users.get(user); ok {
-		return u.Actor()
-	}
-	return Actor{}
+	return ok && u.Born == g.Subscription.Owner.Born && s.users.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
 }
 
 // takeOwnership makes a user the owner of a group that has none.
@@ -64,7 +56,7 @@ func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 // takeOwnershipByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
 // become its owner, which would lock the group's own program out.
 func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
-	if g.Subscription == nil || !e.s.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
+	if g.Subscription == nil || !e.s.users.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
 		e.takeOwnership(g, by)
 	}
 }
@@ -77,7 +69,7 @@ func (v *View) MayReclaimGroup(who Actor, name string) bool {
 	if !ok || v.s.level < schema.Level3 {
 		return false
 	}
-	return slices.ContainsFunc(v.s.sharesOf(name), func(g *ConsumerGroup) bool {
+	return slices.ContainsFunc(v.s.groups.Subscriptions(name), func(g *ConsumerGroup) bool {
 		first := k.account.creator == who.Born || k.account.creator == 0 && g.Subscription.Owner == Actor{}
 		return first && len(g.Subscription.Members) == 0 && v.MayUseGroup(who, g) && !v.MayUseGroup(k.By, g)
 	})
@@ -88,7 +80,7 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 	if s.level < schema.Level3 || k.account.creator != 0 {
 		return
 	}
-	if !slices.ContainsFunc(s.sharesOf(k.Name), func(g *ConsumerGroup) bool { return !s.mayUseGroup(by.User, g) }) {
+	if !slices.ContainsFunc(s.groups.Subscriptions(k.Name), func(g *ConsumerGroup) bool { return !s.mayUseGroup(by.User, g) }) {
 		k.account.creator = by.Born
 	}
 }
@@ -97,18 +89,7 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 // commit by a user who may see the topic may be an operator's reset.
 func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
-		p, ok := s.partitionOf(c.Group)
-		return ok && !s.allows(by.User, RuleGetTopic, p.Stream, p.Topic)
+		p, ok := s.catalog.PartitionOf(c.Group)
+		return ok && !s.users.allows(by.User, RuleGetTopic, p.Stream, p.Topic)
 	})
-}
-
-// recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
-func (s *state) recordOwners(k *CoordinatedGroup) {
-	for _, g := range s.sharesOf(k.Name) {
-		if g.madeByCoordinator() && len(g.Subscription.Members) > 0 {
-			share := *g.Subscription
-			share.Owner = k.By
-			s.putShare(g, &share)
-		}
-	}
 }

@@ -32,10 +32,9 @@ func BenchmarkGroupJoin(b *testing.B) {
 
 func BenchmarkGroupLeave(b *testing.B) {
 	s := newState()
-	s.topics.set(0, &Topic{Partitions: benchPartitions})
 	g := benchGroup(benchMembers, false)
 	for b.Loop() {
-		s.leave(g, clientID(benchMembers))
+		s.groups.leave(g, benchPartitions, clientID(benchMembers))
 	}
 }
 

@@ -83,5 +83,5 @@ func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0
 	}
-	return 1 + len(s.id) + s.coordinated.len()*accountSize + s.kafkaShares.len()*subscriptionSizeLevel3
+	return 1 + len(s.id) + s.coordinated.len()*accountSize + s.groups.subscriptions.len()*subscriptionSizeLevel3
 }

@@ -140,7 +140,7 @@ func (m *Machine) Apply(in Input) Output {
 // many goroutines may read it.
 func (m *Machine) View() *View {
 	if m.view == nil {
-		m.view = &View{s: m.s.copied()}
+		m.view = newView(&m.s)
 	}
 	return m.view
 }
@@ -189,7 +189,7 @@ func (r *result) cached(body []byte, room int) []byte {
 // has asked the table before it proposed the request, but that was an older table.
 func (m *Machine) onRequest(in *Input) Output {
 	run := m.handler(in)
-	verdict := m.s.check(in.Client, in.Session, in.Request, in.RequestSum)
+	verdict := m.s.clients.CheckRequest(in.Client, in.Session, in.Request, in.RequestSum)
 	switch verdict.Kind {
 	case VerdictNew:
 	case VerdictDuplicate:
@@ -210,7 +210,7 @@ func (m *Machine) onRequest(in *Input) Output {
 	out := Output{Verdict: verdict, Body: reply.Body(), Ended: res.ended, Changes: res.changes}
 	if !slices.Contains(res.ended, in.Client) { // a user who deletes itself has no session any more
 		reply.body = res.cached(reply.body, ClientTableMax-m.s.clients.bytes)
-		m.s.commitReply(in.Client, reply)
+		m.s.clients.commitReply(in.Client, reply)
 	}
 	return out
 }

@@ -109,16 +109,16 @@ func (s *state) checkMembers(r *reader) {
 	s.groups.all(func(k groupKey, g *ConsumerGroup) bool {
 		for i := range g.Members {
 			id := g.Members[i].Client
-			if c, ok := s.client(id); !ok || c.Detached {
+			if c, ok := s.clients.Client(id); !ok || c.Detached {
 				r.fail(ErrCorrupt, "client %s is a member of consumer group %q without a session", id, g.Name)
 				return false
 			}
-			s.memberships.set(membershipKey(id, k), k)
+			s.groups.memberships.set(membershipKey(id, k), k)
 		}
 		return true
 	})
 	s.clients.all(func(_ uint32, c *Client) bool {
-		if n := s.membershipsOf(c.ID); n > MembershipsMax {
+		if n := s.groups.membershipCount(c.ID); n > MembershipsMax {
 			r.fail(ErrCorrupt, "client %s is a member of %d consumer groups, at most %d", c.ID, n, MembershipsMax)
 		}
 		return r.err == nil

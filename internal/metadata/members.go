@@ -1,8 +1,6 @@
 package metadata
 
 import (
-	"slices"
-
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -120,70 +118,50 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if s.isMember(c.client, old) {
+	if s.groups.isMember(c.client, old) {
 		return result{}
 	}
-	if session, ok := s.client(c.client); !ok || session.Detached {
+	if session, ok := s.clients.Client(c.client); !ok || session.Detached {
 		// Members leave when their connection is lost. This one has lost it already.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
 	if len(old.Subscribers()) > 0 {
 		return rejected(GroupInUse)
 	}
-	if s.membershipsOf(c.client) >= MembershipsMax {
+	if s.groups.membershipCount(c.client) >= MembershipsMax {
 		return rejected(fullCode(schema.OperationJoinConsumerGroup))
 	}
-	g := old.copied()
-	g.add(c.client)
-	g.rebalance(t.Partitions, c.timestamp, req.busyIn(g))
-	s.putConsumerGroup(g)
-	s.memberships.set(membershipKey(c.client, g.key()), g.key())
+	s.groups.join(old, c.client, t.Partitions, c.timestamp, req.busyIn(old))
 	return result{}
 }
 
 func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	_, g, code := s.groupFor(c, req)
+	t, g, code := s.groupFor(c, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.isMember(c.client, g) {
+	if !s.groups.isMember(c.client, g) {
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
-	s.leave(g, c.client)
+	s.groups.leave(g, t.Partitions, c.client)
 	return result{}
 }
 
 // groupFor finds the consumer group of a request, and checks that the user may use it. Who may not see
 // the topic does not learn whether the group exists.
 func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGroup, galgo.Code) {
-	t, code := s.topic(req.Stream, req.Topic)
+	t, code := s.catalog.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
 		return nil, nil, code
 	}
-	switch g, ok := s.consumerGroup(t, req.Group); {
+	switch g, ok := s.groups.ConsumerGroup(t, req.Group); {
 	case ok && s.mayUseGroup(c.user, g):
 		return t, g, galgo.CodeOK
-	case !ok && s.allows(c.user, RuleGetTopic, t.Stream, t.ID):
+	case !ok && s.users.allows(c.user, RuleGetTopic, t.Stream, t.ID):
 		return nil, nil, galgo.CodeConsumerGroupIDNotFound
 	}
 	return nil, nil, galgo.CodeUnauthorized
-}
-
-// leave takes members out of a group and assigns its partitions anew to the others.
-func (s *state) leave(old *ConsumerGroup, gone ...galgo.ClientID) {
-	g := old.copied()
-	left := make(map[galgo.ClientID]bool, len(gone))
-	for _, id := range gone {
-		left[id] = true
-	}
-	g.Members = slices.DeleteFunc(g.Members, func(m Member) bool { return left[m.Client] })
-	t, _ := s.topics.get(keyOfTopic(g.Stream, g.Topic))
-	g.assignRoundRobin(t.Partitions)
-	s.putConsumerGroup(g)
-	for _, id := range gone {
-		s.memberships.delete(membershipKey(id, g.key()))
-	}
 }
 
 // leaveAll takes clients out of all their groups. The partitions of a group are assigned anew once,
@@ -192,17 +170,16 @@ func (s *state) leaveAll(gone ...galgo.ClientID) {
 	var keys []groupKey
 	from := map[groupKey][]galgo.ClientID{}
 	for _, id := range gone {
-		s.groupsOf(id, func(g *ConsumerGroup) bool {
+		for g := range s.groups.Memberships(id) {
 			if from[g.key()] == nil {
 				keys = append(keys, g.key())
 			}
 			from[g.key()] = append(from[g.key()], id)
-			return true
-		})
+		}
 	}
 	for _, k := range keys {
 		g, _ := s.groups.get(k)
-		s.leave(g, from[k]...)
+		s.groups.leave(g, s.catalog.TopicOfGroup(g).Partitions, from[k]...)
 	}
 	if len(keys) > 0 {
 		s.revision++
@@ -222,45 +199,9 @@ func (m *Machine) onCompleteRevocations(in *Input) Output {
 	if g.Generation == old.Generation {
 		return Output{Body: schema.AppendResultOK(nil)}
 	}
-	t, _ := m.s.topics.get(keyOfTopic(c.Stream, c.Topic))
+	t, _ := m.s.catalog.topics.get(keyOfTopic(c.Stream, c.Topic))
 	g.evenOut(t.Partitions, in.Timestamp)
-	m.s.putConsumerGroup(g)
+	m.s.groups.put(g)
 	m.s.revision++
 	return Output{Body: schema.AppendResultOK(nil)}
-}
-
-// putConsumerGroup stores a group and updates the indexes, except for memberships, which the caller
-// updates.
-func (s *state) putConsumerGroup(g *ConsumerGroup) {
-	old, _ := s.groups.get(g.key())
-	g.index(old)
-	s.groups.set(g.key(), g)
-	if g.revoking() {
-		s.revoking.set(g.key(), struct{}{})
-	} else {
-		s.revoking.delete(g.key())
-	}
-}
-
-// membershipKey orders memberships by client, then group.
-func membershipKey(id galgo.ClientID, g groupKey) string {
-	return string(id[:]) + string(g)
-}
-
-func (s *state) isMember(id galgo.ClientID, g *ConsumerGroup) bool {
-	return s.memberships.has(membershipKey(id, g.key()))
-}
-
-// membershipsOf counts the consumer groups that a client is a member of.
-func (s *state) membershipsOf(id galgo.ClientID) (n int) {
-	s.groupsOf(id, func(*ConsumerGroup) bool { n++; return true })
-	return n
-}
-
-func (s *state) groupsOf(id galgo.ClientID, f func(*ConsumerGroup) bool) {
-	from := string(id[:])
-	s.memberships.between(from, from+afterGroupKeys, func(_ string, k groupKey) bool {
-		g, _ := s.groups.get(k)
-		return f(g)
-	})
 }

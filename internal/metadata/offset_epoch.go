@@ -46,33 +46,25 @@ func (p *Partition) FromMonotonicOffset(next int64) int64 {
 	return max(next-int64(p.EpochBase()), 0)
 }
 
-// epochAfter is the offset epoch of the log that takes the place of a partition's.
-func (s *state) epochAfter(p *Partition) uint32 {
-	if s.level < schema.Level3 {
+// nextEpoch is the offset epoch of the log that replaces this partition's log.
+func (p *Partition) nextEpoch(level schema.Level) uint32 {
+	if level < schema.Level3 {
 		return 0
 	}
 	return p.OffsetEpoch + 1
 }
 
-// appendEpoch appends an offset epoch to a snapshot of a version that has them.
-func (s *state) appendEpoch(b []byte, epoch uint32) []byte {
-	if s.level < schema.Level3 {
+// appendEpoch appends an offset epoch to a snapshot. Snapshots below Level3 have none.
+func appendEpoch(level schema.Level, b []byte, epoch uint32) []byte {
+	if level < schema.Level3 {
 		return b
 	}
 	return le.AppendUint32(b, epoch)
 }
 
-func (s *state) decodeEpoch(r *reader) uint32 {
-	if s.level < schema.Level3 {
+func (r *reader) epoch(level schema.Level) uint32 {
+	if level < schema.Level3 {
 		return 0
 	}
 	return r.u32()
-}
-
-// epochsSize is how many bytes the offset epochs take in a snapshot.
-func (s *state) epochsSize() int {
-	if s.level < schema.Level3 {
-		return 0
-	}
-	return 4 * (s.topics.len() + s.partitions.len())
 }

@@ -296,7 +296,7 @@ func dumpIndexes(v *View) string {
 	}
 	for replica := range uint8(2) {
 		for _, life := range []uint64{0, 2} {
-			v.s.attachedAt(replica, life, func(c *Client) bool {
+			v.s.clients.attachedAt(replica, life, func(c *Client) bool {
 				fmt.Fprintf(&b, "%x attached at %v\n", c.ID[:1], c.Home)
 				return true
 			})

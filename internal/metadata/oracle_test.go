@@ -463,7 +463,7 @@ func (o *oracle) dump() string {
 // dumpView prints a view the same way.
 func dumpView(v *View) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "revision %d next group %d clients max %d\n", v.Revision(), v.s.nextGroup, v.Settings().ClientsMax)
+	fmt.Fprintf(&b, "revision %d next group %d clients max %d\n", v.Revision(), v.s.catalog.nextGroup, v.Settings().ClientsMax)
 	dumpViewUsers(&b, v)
 	for s := range v.Streams() {
 		fmt.Fprintf(&b, "stream %d %q %d topics %d\n", s.ID, s.Name, s.CreatedAt, s.Topics)

@@ -12,7 +12,7 @@ const LimitPartitions = "partitions"
 // AdmitPartitions checks an operation that Admit has passed against that limit. It returns false if the
 // operation would exceed it. Of a bundle it refuses the parts that would, and returns the new body.
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
-	free := limit - v.s.partitions.len()
+	free := limit - v.s.catalog.partitions.len()
 	if op != schema.OperationBundle {
 		return body, v.addedPartitions(op, body) <= max(free, 0)
 	}
@@ -37,7 +37,7 @@ func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 		if req, err := decodeNewTopic(body); err == nil {
 			// Programs create their topics at each start, and expect to hear that they exist. An earlier op may
 			// delete the topic, which frees the partitions that it has.
-			if t, code := v.s.topic(req.Stream, galgo.NamedID(req.Name)); code == galgo.CodeOK {
+			if t, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); code == galgo.CodeOK {
 				return max(0, int(req.Partitions)-int(t.Partitions))
 			}
 			return int(req.Partitions)

@@ -21,7 +21,7 @@ func (s *state) removePermissionsOn(stream, topic uint32) {
 	if s.level < schema.Level3 {
 		return
 	}
-	s.editPermissions(func(p *galgo.Permissions) []galgo.StreamPermissions {
+	s.users.editPermissions(func(p *galgo.Permissions) []galgo.StreamPermissions {
 		i, ok := findStream(p, stream)
 		if !ok {
 			return p.Streams
@@ -41,50 +41,16 @@ func (s *state) removePermissionsOn(stream, topic uint32) {
 
 // removeDanglingPermissions removes what deletions below Level3 have left behind. Those permissions
 // cannot be told from ones that were granted ahead, so both go.
-func (s *state) removeDanglingPermissions() { s.editPermissions(s.withoutDangling) }
-
-func (s *state) withoutDangling(p *galgo.Permissions) (streams []galgo.StreamPermissions) {
-	for _, in := range p.Streams {
-		if !s.streams.has(in.StreamID) {
-			continue
-		}
-		in.Topics = slices.DeleteFunc(slices.Clone(in.Topics), func(t galgo.TopicPermissions) bool {
-			_, exists := s.topicIn(in.StreamID, galgo.NumericID(t.TopicID))
-			return !exists
-		})
-		streams = append(streams, in)
-	}
-	return streams
-}
+func (s *state) removeDanglingPermissions() { s.users.editPermissions(s.catalog.withoutDangling) }
 
 // UsersWithDanglingPermissions names the users who have permissions on streams or topics that do not exist.
 func (v *View) UsersWithDanglingPermissions() (names []string) {
 	for u := range v.Users() {
-		if u.Permissions != nil && countEntries(v.s.withoutDangling(u.Permissions)) < countEntries(u.Permissions.Streams) {
+		if u.Permissions != nil && countEntries(v.s.catalog.withoutDangling(u.Permissions)) < countEntries(u.Permissions.Streams) {
 			names = append(names, u.Name)
 		}
 	}
 	return names
-}
-
-// editPermissions replaces the permissions on streams of each user for whom remove returns fewer.
-// remove must not change its argument, which views share.
-func (s *state) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {
-	var changed []*User
-	s.users.all(func(_ uint32, old *User) bool {
-		if old.Permissions == nil {
-			return true
-		}
-		if streams := remove(old.Permissions); countEntries(streams) < countEntries(old.Permissions.Streams) {
-			u := *old
-			u.Permissions = &galgo.Permissions{Global: old.Permissions.Global, Streams: streams}
-			changed = append(changed, &u)
-		}
-		return true
-	})
-	for _, u := range changed {
-		s.users.set(u.ID, u)
-	}
 }
 
 func countEntries(streams []galgo.StreamPermissions) int {

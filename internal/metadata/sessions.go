@@ -48,7 +48,7 @@ func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now
 	u, ok := s.users.get(user)
 	switch {
 	case by.Kind == CredentialToken:
-		if t, held := s.tokenOf(user, by.Op); !held || t.expiredAt(now) {
+		if t, held := s.users.TokenAt(user, by.Op); !held || t.expiredAt(now) {
 			return LoginNoToken
 		}
 		if !u.Active {
@@ -57,7 +57,7 @@ func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now
 	case !ok || !u.Active || u.PasswordOp != by.Op:
 		return LoginNoUser
 	}
-	if c, ok := s.client(id); ok && c.User != user {
+	if c, ok := s.clients.Client(id); ok && c.User != user {
 		return LoginOtherUser
 	}
 	return LoginAccepted
@@ -77,7 +77,7 @@ func (m *Machine) onRegister(in *Input) Output {
 	reply := Reply{RequestSum: in.RequestSum, Op: in.Op, Timestamp: in.Timestamp, Operation: schema.OperationRegister}
 	var ended []galgo.ClientID
 	c := Client{ID: in.Client, User: in.User, Born: in.Op}
-	if old, ok := m.s.client(in.Client); ok {
+	if old, ok := m.s.clients.Client(in.Client); ok {
 		c = *old
 		c.Detached = false
 		m.s.leaveAll(c.ID) // memberships end with the former session
@@ -87,16 +87,16 @@ func (m *Machine) onRegister(in *Input) Output {
 	}
 	c.Epoch, c.LatestCommit, c.Home = in.Op, in.Op, by.Home
 	c.Replies = withReply(withoutRegister(c.Replies), reply)
-	m.s.putClient(&c)
+	m.s.clients.put(&c)
 	return Output{Login: LoginAccepted, Session: in.Op, Born: c.Born, User: in.User, Ended: ended}
 }
 
 // onLogout ends the session that the request names. It changes nothing if the client has another
 // session by now, or none.
 func (m *Machine) onLogout(in *Input) Output {
-	c, ok := m.s.client(in.Client)
+	c, ok := m.s.clients.Client(in.Client)
 	if !ok || c.Epoch != in.Session {
-		return Output{Verdict: m.s.check(in.Client, in.Session, in.Request, in.RequestSum)}
+		return Output{Verdict: m.s.clients.CheckRequest(in.Client, in.Session, in.Request, in.RequestSum)}
 	}
 	m.s.removeClient(c)
 	return Output{Ended: []galgo.ClientID{c.ID}}
@@ -105,13 +105,11 @@ func (m *Machine) onLogout(in *Input) Output {
 // onDetach marks a session whose connection was lost, and ends its memberships. It changes nothing if
 // the client has signed in again meanwhile: the newer session has a connection.
 func (m *Machine) onDetach(in *Input) Output {
-	c, ok := m.s.client(in.Client)
+	c, ok := m.s.clients.Client(in.Client)
 	if !ok || c.Epoch != in.Session {
-		return Output{Verdict: m.s.check(in.Client, in.Session, in.Request, in.RequestSum)}
+		return Output{Verdict: m.s.clients.CheckRequest(in.Client, in.Session, in.Request, in.RequestSum)}
 	}
-	detached := *c
-	detached.Detached = true
-	m.s.putClient(&detached)
+	m.s.clients.detach(c)
 	m.s.leaveAll(c.ID)
 	return Output{}
 }
@@ -126,7 +124,7 @@ func (m *Machine) onBootstrap(in *Input) Output {
 	all := galgo.AllPermissions()
 	m.s.rooted = true
 	m.s.settings = o.Settings
-	m.s.putUser(&User{
+	m.s.users.put(&User{
 		ID: RootUser, Name: o.Username, CreatedAt: rootCreatedAt,
 		Born: in.Op, PasswordHash: o.PasswordHash, PasswordOp: in.Op, Active: true, Permissions: &all,
 	})

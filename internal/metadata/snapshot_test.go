@@ -240,12 +240,12 @@ func TestTableLargerThanTheSetting(t *testing.T) {
 }
 
 func TestStateRefusals(t *testing.T) {
-	stream := func(s *state, id uint32) *Stream { e, _ := s.streams.get(id); return e }
-	topic := func(s *state, id uint32) *Topic { e, _ := s.topics.get(keyOfTopic(0, id)); return e }
-	partition := func(s *state) *Partition { e, _ := s.partitions.get(0); return e }
+	stream := func(s *state, id uint32) *Stream { e, _ := s.catalog.streams.get(id); return e }
+	topic := func(s *state, id uint32) *Topic { e, _ := s.catalog.topics.get(keyOfTopic(0, id)); return e }
+	partition := func(s *state) *Partition { e, _ := s.catalog.partitions.get(0); return e }
 	group := func(s *state) *ConsumerGroup { e, _ := s.groups.get(topicKey(0).group(0)); return e }
 	user := func(s *state, id uint32) *User { e, _ := s.users.get(id); return e }
-	token := func(s *state, name string) *Token { e, _ := s.tokens.get(keyOfToken(RootUser, name)); return e }
+	token := func(s *state, name string) *Token { e, _ := s.users.tokens.get(keyOfToken(RootUser, name)); return e }
 	for _, tt := range []struct {
 		name   string
 		change func(*state)
@@ -291,7 +291,7 @@ func TestStateRefusals(t *testing.T) {
 		{"topic name taken", func(s *state) { topic(s, 1).Name = "t" }},
 		{"too few topics", func(s *state) { stream(s, 0).Topics = 1 }},
 		{"group zero", func(s *state) { partition(s).Group = 0 }},
-		{"group not given out", func(s *state) { partition(s).Group = s.nextGroup }},
+		{"group not given out", func(s *state) { partition(s).Group = s.catalog.nextGroup }},
 		{"group taken", func(s *state) { partition(s).Group = 2 }},
 		{"revision of the future", func(s *state) { partition(s).CreatedRevision = s.revision + 1 }},
 		{"consumer group not given out", func(s *state) { group(s).ID = 1 }},

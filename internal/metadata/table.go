@@ -43,7 +43,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 
 // size is how many bytes EncodeState returns.
 func (s *state) size() int {
-	return stateSize + s.users.bytes + s.tokens.bytes + s.streams.bytes + s.topics.bytes + s.partitions.bytes + s.groups.bytes + s.coordinatedSize() + s.levelSize() + s.epochsSize()
+	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.bytes + s.coordinatedSize() + s.levelSize()
 }
 
 func (u *User) size() int {

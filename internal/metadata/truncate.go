@@ -43,14 +43,14 @@ func decodeTruncation(body []byte) (Truncation, error) {
 // until a purge resets them.
 func (m *Machine) truncatePartition(c call, req Truncation) result {
 	s := &m.s
-	t, code := s.topic(req.Stream, req.Topic)
+	t, code := s.catalog.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
+	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	old, ok := s.partition(t, req.PartitionID)
+	old, ok := s.catalog.Partition(t, req.PartitionID)
 	if !ok {
 		return rejected(galgo.CodePartitionNotFound)
 	}
@@ -60,6 +60,6 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	}
 	p := *old
 	p.DeletedBelow, p.DeletedUntil = max(p.DeletedBelow, req.Below), max(p.DeletedUntil, req.Until)
-	s.partitions.set(p.key(), &p)
+	s.catalog.partitions.set(p.key(), &p)
 	return result{changes: []Change{p.change(GroupTruncated)}}
 }

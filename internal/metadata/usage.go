@@ -24,26 +24,26 @@ type Limit struct {
 func (v *View) Limits() []Limit {
 	s := &v.s
 	var topics, groups uint32
-	s.streams.all(func(_ uint32, stream *Stream) bool { topics = max(topics, stream.Topics); return true })
-	s.topics.all(func(_ topicKey, t *Topic) bool {
+	s.catalog.streams.all(func(_ uint32, stream *Stream) bool { topics = max(topics, stream.Topics); return true })
+	s.catalog.topics.all(func(_ topicKey, t *Topic) bool {
 		if t.ConsumerGroups > groups {
-			groups = max(groups, s.limitedGroups(t))
+			groups = max(groups, s.groups.limitedCount(t, s.level))
 		}
 		return true
 	})
-	kafka := Limit{Name: LimitCoordinatedGroupBytes}
-	kafka.Used, kafka.Max = s.kafkaQuota.usage()
+	quota := Limit{Name: LimitCoordinatedGroupBytes}
+	quota.Used, quota.Max = s.coordinated.quota.usage()
 	if s.level < schema.Level3 { // all users share a number of groups
-		kafka.Used, kafka.Max = uint64(s.coordinated.len())*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
+		quota.Used, quota.Max = uint64(s.coordinated.len())*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	return []Limit{
-		{LimitStreams, uint64(s.streams.len()), StreamsMax},
+		{LimitStreams, uint64(s.catalog.streams.len()), StreamsMax},
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
 		{LimitGroupsPerTopic, uint64(groups), ConsumerGroupsAtOnceMax},
 		{LimitUsers, uint64(s.users.len()), UsersMax},
-		{LimitSessions, uint64(s.attached.len()), uint64(s.settings.ClientsMax)},
+		{LimitSessions, uint64(s.clients.attached.len()), uint64(s.settings.ClientsMax)},
 		{LimitStateBytes, uint64(s.size()), StateMax},
-		kafka,
+		quota,
 	}
 }
 

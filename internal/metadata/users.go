@@ -11,13 +11,13 @@ import (
 func (m *Machine) createUser(c call, req NewUser) result {
 	s := &m.s
 	switch {
-	case !s.allows(c.user, RuleManageUsers, 0, 0):
+	case !s.users.allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case req.Refusal != galgo.CodeOK:
 		return outdated() // the user got the right after the broker had looked
 	case !usernameFits(req.Username):
 		return rejected(galgo.CodeInvalidUsername)
-	case s.userNames.has(req.Username):
+	case s.users.names.has(req.Username):
 		return rejected(galgo.CodeUserAlreadyExists)
 	case s.users.len() >= UsersMax:
 		return rejected(galgo.CodeUsersLimitReached)
@@ -26,13 +26,13 @@ func (m *Machine) createUser(c call, req NewUser) result {
 		ID: lowestFree(s.users.cow), Name: req.Username, CreatedAt: c.timestamp, Born: c.op,
 		PasswordHash: req.PasswordHash, PasswordOp: c.op, Active: req.Active, Permissions: req.Permissions,
 	}
-	s.putUser(u)
+	s.users.put(u)
 	return result{payload: userDetails(u).Append(nil)}
 }
 
 func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	s := &m.s
-	old, code := s.managed(c, req.User)
+	old, code := s.users.managed(c, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -42,7 +42,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 		if !usernameFits(u.Name) {
 			return rejected(galgo.CodeInvalidUsername)
 		}
-		if owner, taken := s.userNames.get(u.Name); taken && owner != u.ID {
+		if owner, taken := s.users.names.get(u.Name); taken && owner != u.ID {
 			return rejected(galgo.CodeUserAlreadyExists)
 		}
 	}
@@ -61,8 +61,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	if old.Active && !u.Active {
 		ended = s.endSessions(&u, call{op: c.op})
 	}
-	s.userNames.delete(old.Name)
-	s.putUser(&u)
+	s.users.put(&u)
 	return result{ended: ended}
 }
 
@@ -70,19 +69,15 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 // inherit them.
 func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	s := &m.s
-	u, code := s.managed(c, req.User)
+	u, code := s.users.managed(c, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
 	case u.ID == RootUser:
 		return rejected(galgo.CodeCannotDeleteUser)
 	}
-	for _, t := range s.tokenList(u.ID) {
-		s.removeToken(t)
-	}
 	ended := s.endSessionsOf(u.ID, galgo.ClientID{})
-	s.users.delete(u.ID)
-	s.userNames.delete(u.Name)
+	s.users.remove(u)
 	return result{ended: ended}
 }
 
@@ -92,11 +87,11 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 // opened them.
 func (m *Machine) changePassword(c call, req NewPassword) result {
 	s := &m.s
-	old, ok := s.user(req.User)
+	old, ok := s.users.User(req.User)
 	switch {
 	case !ok:
 		return rejected(galgo.CodeResourceNotFound)
-	case old.ID != c.user && !s.allows(c.user, RuleManageUsers, 0, 0):
+	case old.ID != c.user && !s.users.allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case old.PasswordOp != req.Verified:
 		return outdated()
@@ -106,13 +101,13 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	u := *old
 	u.PasswordHash, u.PasswordOp = req.PasswordHash, c.op
 	ended := s.endSessions(&u, c)
-	s.users.set(u.ID, &u)
+	s.users.put(&u)
 	return result{ended: ended}
 }
 
 func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	s := &m.s
-	old, code := s.managed(c, req.User)
+	old, code := s.users.managed(c, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
@@ -123,20 +118,8 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	}
 	u := *old
 	u.Permissions = req.Permissions
-	s.users.set(u.ID, &u)
+	s.users.put(&u)
 	return result{}
-}
-
-// managed finds the user that a request is to change, and checks that the caller may manage users.
-func (s *state) managed(c call, id galgo.Identifier) (*User, galgo.Code) {
-	u, ok := s.user(id)
-	if !ok {
-		return nil, galgo.CodeResourceNotFound
-	}
-	if !s.allows(c.user, RuleManageUsers, 0, 0) {
-		return nil, galgo.CodeUnauthorized
-	}
-	return u, galgo.CodeOK
 }
 
 func usernameFits(name string) bool { return len(name) >= UsernameMin && len(name) <= UsernameMax }
@@ -150,17 +133,12 @@ func sorted(p *galgo.Permissions) *galgo.Permissions {
 	return p
 }
 
-func (s *state) putUser(u *User) {
-	s.users.set(u.ID, u)
-	s.userNames.set(u.Name, u.ID)
-}
-
 // endSessions ends the sessions of a user, except for the caller's own if it is one of them. The
 // caller stores u.
 func (s *state) endSessions(u *User, c call) (ended []galgo.ClientID) {
 	var kept galgo.ClientID
 	u.SessionsFrom, u.Kept = c.op, 0
-	if own, ok := s.client(c.client); ok && own.User == u.ID {
+	if own, ok := s.clients.Client(c.client); ok && own.User == u.ID {
 		kept, u.Kept = own.ID, own.Epoch
 	}
 	return s.endSessionsOf(u.ID, kept)

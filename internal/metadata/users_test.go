@@ -211,7 +211,7 @@ func TestDeletedUserLeavesNothing(t *testing.T) {
 	if next.ID != first.ID {
 		t.Fatalf("the next user is %d, want %d", next.ID, first.ID)
 	}
-	if v := r.m.View(); v.s.exists(first.Actor()) || v.Allows(first.Actor(), RuleManageUsers, 0, 0) || !v.s.exists(next.Actor()) {
+	if v := r.m.View(); v.s.users.exists(first.Actor()) || v.Allows(first.Actor(), RuleManageUsers, 0, 0) || !v.s.users.exists(next.Actor()) {
 		t.Error("the next user is taken for the one before")
 	}
 	s := r.sessions[ann]

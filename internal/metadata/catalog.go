@@ -1,0 +1,283 @@
+package metadata
+
+import (
+	"iter"
+	"slices"
+	"sort"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// catalog holds the streams, topics and partitions, with their indexes.
+type catalog struct {
+	streams    table[uint32, *Stream]
+	topics     table[topicKey, *Topic]
+	partitions table[partitionKey, *Partition]
+	// nextGroup is the id of the next partition's consensus group. It starts at 1, and ids are never reused.
+	nextGroup uint64
+
+	streamNames cow[string, uint32]
+	topicNames  cow[string, uint32]       // by topicName
+	byGroup     cow[uint64, partitionKey] // by the id of the consensus group
+}
+
+func newCatalog() catalog {
+	return catalog{
+		streams:     newTable[uint32, *Stream](),
+		topics:      newTable[topicKey, *Topic](),
+		partitions:  newTable[partitionKey, *Partition](),
+		nextGroup:   1,
+		streamNames: newCow[string, uint32](),
+		topicNames:  newCow[string, uint32](),
+		byGroup:     newCow[uint64, partitionKey](),
+	}
+}
+
+func (c *catalog) copied() catalog {
+	return catalog{
+		c.streams.copied(), c.topics.copied(), c.partitions.copied(), c.nextGroup,
+		c.streamNames.copied(), c.topicNames.copied(), c.byGroup.copied(),
+	}
+}
+
+// size is the number of bytes that the catalog takes in a snapshot at the given level.
+func (c *catalog) size(level schema.Level) int {
+	n := c.streams.bytes + c.topics.bytes + c.partitions.bytes
+	if level >= schema.Level3 {
+		n += 4 * (c.topics.len() + c.partitions.len()) // offset epochs
+	}
+	return n
+}
+
+// putStream stores a new or changed stream, which may have been renamed.
+func (c *catalog) putStream(s *Stream) {
+	if old, ok := c.streams.get(s.ID); ok && old.Name != s.Name {
+		c.streamNames.delete(old.Name)
+	}
+	c.streams.set(s.ID, s)
+	c.streamNames.set(s.Name, s.ID)
+}
+
+// removeStream removes a stream whose topics have been removed.
+func (c *catalog) removeStream(s *Stream) {
+	c.streams.delete(s.ID)
+	c.streamNames.delete(s.Name)
+}
+
+// putTopic stores a new or changed topic, which may have been renamed.
+func (c *catalog) putTopic(t *Topic) {
+	if old, ok := c.topics.get(t.key()); ok && old.Name != t.Name {
+		c.topicNames.delete(topicName(old.Stream, old.Name))
+	}
+	c.topics.set(t.key(), t)
+	c.topicNames.set(topicName(t.Stream, t.Name), t.ID)
+}
+
+// removeTopic removes a topic and its partitions, and appends a change for each partition. The caller
+// updates the topic count of the stream.
+func (c *catalog) removeTopic(t *Topic, changes []Change) []Change {
+	for _, p := range slices.Collect(c.Partitions(t)) {
+		c.removePartition(p)
+		changes = append(changes, p.change(GroupRemoved))
+	}
+	c.topics.delete(t.key())
+	c.topicNames.delete(topicName(t.Stream, t.Name))
+	return changes
+}
+
+// purge starts a new generation of each partition of a topic, and appends a change for each.
+func (c *catalog) purge(t *Topic, level schema.Level, changes []Change) []Change {
+	for _, old := range slices.Collect(c.Partitions(t)) {
+		p := *old
+		p.PurgeGeneration++
+		p.OffsetEpoch = old.nextEpoch(level)
+		p.DeletedBelow, p.DeletedUntil = 0, 0
+		c.partitions.set(p.key(), &p)
+		changes = append(changes, p.change(GroupPurged))
+	}
+	return changes
+}
+
+// Topics yields the topics of a stream, by id.
+func (c *catalog) Topics(s *Stream) iter.Seq[*Topic] {
+	return c.topics.values(topicsOf(s.ID))
+}
+
+// Partitions yields the partitions of a topic, by id.
+func (c *catalog) Partitions(t *Topic) iter.Seq[*Partition] {
+	return c.partitions.values(t.key().partitions())
+}
+
+// Stream finds a stream by number or name.
+func (c *catalog) Stream(id galgo.Identifier) (*Stream, bool) {
+	n, ok := resolve(id, func() (uint32, bool) { return c.streamNames.get(id.Name) })
+	if !ok {
+		return nil, false
+	}
+	return c.streams.get(n)
+}
+
+// topic finds a topic. The code is CodeOK, CodeStreamIDNotFound or CodeTopicIDNotFound.
+func (c *catalog) topic(stream, id galgo.Identifier) (*Topic, galgo.Code) {
+	owner, ok := c.Stream(stream)
+	if !ok {
+		return nil, galgo.CodeStreamIDNotFound
+	}
+	if t, ok := c.topicIn(owner.ID, id); ok {
+		return t, galgo.CodeOK
+	}
+	return nil, galgo.CodeTopicIDNotFound
+}
+
+func (c *catalog) topicIn(stream uint32, id galgo.Identifier) (*Topic, bool) {
+	n, ok := resolve(id, func() (uint32, bool) { return c.topicNames.get(topicName(stream, id.Name)) })
+	if !ok || n >= TopicsMax {
+		return nil, false
+	}
+	return c.topics.get(keyOfTopic(stream, n))
+}
+
+func (c *catalog) Partition(t *Topic, id uint32) (*Partition, bool) {
+	if id >= t.Partitions {
+		return nil, false
+	}
+	return c.partitions.get(t.key().partition(id))
+}
+
+func (c *catalog) PartitionOf(group uint64) (*Partition, bool) {
+	key, ok := c.byGroup.get(group)
+	if !ok {
+		return nil, false
+	}
+	return c.partitions.get(key)
+}
+
+func (c *catalog) TopicOfGroup(g *ConsumerGroup) *Topic {
+	t, _ := c.topics.get(keyOfTopic(g.Stream, g.Topic))
+	return t
+}
+
+// lowestFreeTopic returns the smallest id that no topic of the stream has. The stream must have room for
+// one more.
+func (c *catalog) lowestFreeTopic(stream *Stream) uint32 {
+	from, _ := topicsOf(stream.ID)
+	first := sort.Search(c.topics.len(), func(i int) bool { key, _, _ := c.topics.at(i); return key >= from })
+	// The i-th topic of the stream has the id i exactly as long as no id below it is free.
+	return uint32(sort.Search(int(stream.Topics), func(i int) bool { key, _, _ := c.topics.at(first + i); return key.topic() != uint32(i) }))
+}
+
+// addPartitions appends count partitions to the topic, each with a new group id. The caller has
+// increased the revision, which becomes their CreatedRevision, and stores t.
+func (c *catalog) addPartitions(t *Topic, count uint32, timestamp, revision uint64) []Change {
+	changes := make([]Change, 0, count)
+	for range count {
+		p := &Partition{
+			Stream: t.Stream, Topic: t.ID, ID: t.Partitions,
+			Group: c.nextGroup, CreatedAt: timestamp, CreatedRevision: revision, OffsetEpoch: t.OffsetEpoch,
+		}
+		c.nextGroup++
+		t.Partitions++
+		c.partitions.set(p.key(), p)
+		c.byGroup.set(p.Group, p.key())
+		changes = append(changes, p.change(GroupCreated))
+	}
+	return changes
+}
+
+// dropPartitions removes the last count partitions of the topic, which must have that many. The caller
+// stores t.
+func (c *catalog) dropPartitions(t *Topic, count uint32, level schema.Level) []Change {
+	changes := make([]Change, 0, count)
+	for range count {
+		t.Partitions--
+		p, _ := c.partitions.get(t.key().partition(t.Partitions))
+		c.removePartition(p)
+		t.OffsetEpoch = max(t.OffsetEpoch, p.nextEpoch(level))
+		changes = append(changes, p.change(GroupRemoved))
+	}
+	return changes
+}
+
+func (c *catalog) removePartition(p *Partition) {
+	c.partitions.delete(p.key())
+	c.byGroup.delete(p.Group)
+}
+
+func (c *catalog) withoutDangling(p *galgo.Permissions) (streams []galgo.StreamPermissions) {
+	for _, in := range p.Streams {
+		if !c.streams.has(in.StreamID) {
+			continue
+		}
+		in.Topics = slices.DeleteFunc(slices.Clone(in.Topics), func(t galgo.TopicPermissions) bool {
+			_, exists := c.topicIn(in.StreamID, galgo.NumericID(t.TopicID))
+			return !exists
+		})
+		streams = append(streams, in)
+	}
+	return streams
+}
+
+// Topic finds a topic by number or name. The error is a *galgo.Error with
+// CodeStreamIDNotFound or CodeTopicIDNotFound.
+func (c *catalog) Topic(stream, topic galgo.Identifier) (*Topic, error) {
+	t, code := c.topic(stream, topic)
+	switch code {
+	case galgo.CodeOK:
+		return t, nil
+	case galgo.CodeStreamIDNotFound:
+		return nil, galgo.Errorf(code, "there is no stream %s", stream)
+	}
+	return nil, galgo.Errorf(code, "there is no topic %s in stream %s", topic, stream)
+}
+
+// PartitionAt finds a partition by the ids of its stream, its topic and itself.
+func (c *catalog) PartitionAt(stream, topic, id uint32) (*Partition, bool) {
+	if topic >= TopicsMax || id >= PartitionsMax {
+		return nil, false
+	}
+	return c.partitions.get(keyOfTopic(stream, topic).partition(id))
+}
+
+// TopicOf finds the topic of a partition.
+func (c *catalog) TopicOf(p *Partition) (*Topic, bool) {
+	return c.topics.get(keyOfTopic(p.Stream, p.Topic))
+}
+
+// GroupsIssued is the highest consensus group id that was ever given to a partition, 0 if none was. A
+// file or message with a higher one does not belong to this metadata.
+func (c *catalog) GroupsIssued() uint64 { return c.nextGroup - 1 }
+
+// Streams yields all streams, by id.
+func (c *catalog) Streams() iter.Seq[*Stream] {
+	return func(yield func(*Stream) bool) {
+		c.streams.all(func(_ uint32, s *Stream) bool { return yield(s) })
+	}
+}
+
+// StreamsFrom yields streams in the order of their names, beginning at a name.
+func (c *catalog) StreamsFrom(name string) iter.Seq[*Stream] {
+	return func(yield func(*Stream) bool) {
+		c.streamNames.m.Ascend(name, func(_ string, id uint32) bool {
+			s, _ := c.streams.get(id)
+			return yield(s)
+		})
+	}
+}
+
+// TopicsFrom yields the topics of a stream in the order of their names, beginning at a name.
+func (c *catalog) TopicsFrom(s *Stream, name string) iter.Seq[*Topic] {
+	return func(yield func(*Topic) bool) {
+		c.topicNames.between(topicName(s.ID, name), topicName(s.ID+1, ""), func(_ string, id uint32) bool {
+			t, _ := c.topics.get(keyOfTopic(s.ID, id))
+			return yield(t)
+		})
+	}
+}
+
+// AllPartitions yields every partition, by stream, topic and id.
+func (c *catalog) AllPartitions() iter.Seq[*Partition] {
+	return func(yield func(*Partition) bool) {
+		c.partitions.all(func(_ partitionKey, p *Partition) bool { return yield(p) })
+	}
+}

@@ -1,0 +1,160 @@
+package metadata
+
+import (
+	"fmt"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// clientTable is the client table of Viewstamped Replication: one session for each client id, with the
+// latest replies, so that a retried request runs at most once. It is keyed by slot.
+type clientTable struct {
+	table[uint32, *Client]
+
+	slots    cow[string, uint32] // by client id
+	attached cow[string, uint32] // slots of the sessions that have a connection, by attachedKey
+}
+
+func newClientTable() clientTable {
+	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32]()}
+}
+
+func (ct *clientTable) copied() clientTable {
+	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied()}
+}
+
+// remove removes a session. Use state.removeClient, which also ends its group memberships.
+func (ct *clientTable) remove(c *Client) {
+	ct.delete(c.Slot)
+	ct.slots.delete(string(c.ID[:]))
+	ct.attached.delete(c.attachedKey())
+}
+
+// detach records that a session has lost its connection.
+func (ct *clientTable) detach(c *Client) {
+	detached := *c
+	detached.Detached = true
+	ct.put(&detached)
+}
+
+func (ct *clientTable) Client(id galgo.ClientID) (*Client, bool) {
+	slot, ok := ct.slots.get(string(id[:]))
+	if !ok {
+		return nil, false
+	}
+	return ct.get(slot)
+}
+
+// CheckRequest looks a request of a client up: its session first, then its number, then its checksum. A
+// checksum of zero, in the request or in the table, matches any other.
+func (ct *clientTable) CheckRequest(id galgo.ClientID, session, request uint64, sum [16]byte) Verdict {
+	c, ok := ct.Client(id)
+	switch {
+	case !ok:
+		return Verdict{Kind: VerdictNoSession}
+	case session < c.Epoch:
+		return Verdict{Kind: VerdictFenced, User: c.User}
+	case session > c.Epoch:
+		return Verdict{Kind: VerdictEpochAhead, User: c.User}
+	case request > c.Watermark:
+		return Verdict{Kind: VerdictNew, User: c.User}
+	}
+	return c.checkDuplicate(request, sum)
+}
+
+func (ct *clientTable) put(c *Client) {
+	if old, ok := ct.get(c.Slot); ok {
+		ct.attached.delete(old.attachedKey())
+	}
+	ct.set(c.Slot, c)
+	ct.slots.set(string(c.ID[:]), c.Slot)
+	if !c.Detached {
+		ct.attached.set(c.attachedKey(), c.Slot)
+	}
+}
+
+// commitReply records the answer to a request that was just run. Its verdict was VerdictNew, so the
+// session exists and the number is above the watermark.
+func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
+	old, ok := ct.Client(id)
+	if !ok || r.Request <= old.Watermark {
+		panic(fmt.Sprintf("metadata: op %d records request %d of client %x, which it should not have run", r.Op, r.Request, id))
+	}
+	if len(r.body) > ReplyMax {
+		panic(fmt.Sprintf("metadata: op %d keeps a reply of %d bytes, limit %d", r.Op, len(r.body), ReplyMax))
+	}
+	c := *old
+	c.Watermark = r.Request
+	c.WatermarkSum = r.RequestSum
+	c.LatestCommit = r.Op
+	c.Replies = withReply(old.Replies, r)
+	ct.put(&c)
+}
+
+// attachedAt yields the sessions that have their connections at a replica, in its lives up to the
+// given one. Life 0 is that of a node without a cluster: it is yielded only if it is asked for.
+func (ct *clientTable) attachedAt(replica uint8, life uint64, f func(*Client) bool) {
+	to := Home{replica, life}.key() + "\xff\xff\xff\xff\xff"
+	ct.attached.between(Home{replica, min(life, 1)}.key(), to, func(_ string, slot uint32) bool {
+		c, _ := ct.get(slot)
+		return f(c)
+	})
+}
+
+// victims returns the n entries that are evicted next, in that order.
+func (ct *clientTable) victims(n int, level schema.Level) []*Client {
+	if n == 1 {
+		return []*Client{ct.fairVictim(level)}
+	}
+	table := make([]*Client, 0, ct.len())
+	ct.all(func(_ uint32, c *Client) bool { table = append(table, c); return true })
+	slices.SortFunc(table, evictionOrder)
+	return table[:n]
+}
+
+// fairVictim chooses the entry that makes room for a new session. From Level3 on, a session that has a
+// connection is taken from a user with the most sessions, so that such a user ends only its own.
+func (ct *clientTable) fairVictim(level schema.Level) *Client {
+	if level < schema.Level3 || ct.attached.len() < ct.len() {
+		return ct.victim(func(*Client) bool { return true })
+	}
+	sessions, most := map[uint32]int{}, 0
+	ct.all(func(_ uint32, c *Client) bool {
+		sessions[c.User]++
+		most = max(most, sessions[c.User])
+		return true
+	})
+	return ct.victim(func(c *Client) bool { return sessions[c.User] == most })
+}
+
+// victim returns the first eligible entry in the order of eviction, without sorting the table.
+func (ct *clientTable) victim(eligible func(*Client) bool) *Client {
+	var v *Client
+	ct.all(func(_ uint32, c *Client) bool {
+		if (v == nil || evictionOrder(c, v) < 0) && eligible(c) {
+			v = c
+		}
+		return true
+	})
+	return v
+}
+
+// IsAt reports whether the client's session has its connection at home.
+func (ct *clientTable) IsAt(id galgo.ClientID, home Home) bool {
+	c, ok := ct.Client(id)
+	return ok && !c.Detached && c.Home == home
+}
+
+// IsDetached reports whether the session is the client's newest one and is marked as detached.
+func (ct *clientTable) IsDetached(id galgo.ClientID, session uint64) bool {
+	c, ok := ct.Client(id)
+	return ok && c.Epoch == session && c.Detached
+}
+
+// IsLatest reports whether the session is the client's newest one.
+func (ct *clientTable) IsLatest(id galgo.ClientID, session uint64) bool {
+	c, ok := ct.Client(id)
+	return ok && c.Epoch == session
+}

@@ -1,0 +1,276 @@
+package metadata
+
+import (
+	"iter"
+	"slices"
+
+	"galgo"
+)
+
+// userTable holds the users by id and their personal access tokens, and checks permissions.
+type userTable struct {
+	table[uint32, *User]
+	tokens table[tokenKey, *Token]
+
+	names       cow[string, uint32]
+	tokenHashes cow[string, tokenKey]
+	expiries    cow[string, tokenKey] // tokens that expire, by expiryKey
+}
+
+func newUserTable() userTable {
+	return userTable{
+		table:       newTable[uint32, *User](),
+		tokens:      newTable[tokenKey, *Token](),
+		names:       newCow[string, uint32](),
+		tokenHashes: newCow[string, tokenKey](),
+		expiries:    newCow[string, tokenKey](),
+	}
+}
+
+func (ut *userTable) copied() userTable {
+	return userTable{ut.table.copied(), ut.tokens.copied(), ut.names.copied(), ut.tokenHashes.copied(), ut.expiries.copied()}
+}
+
+// size is the number of bytes that users and tokens take in a snapshot.
+func (ut *userTable) size() int { return ut.bytes + ut.tokens.bytes }
+
+// put stores a new or changed user, who may have been renamed.
+func (ut *userTable) put(u *User) {
+	if old, ok := ut.get(u.ID); ok && old.Name != u.Name {
+		ut.names.delete(old.Name)
+	}
+	ut.set(u.ID, u)
+	ut.names.set(u.Name, u.ID)
+}
+
+// remove removes a user and the user's tokens.
+func (ut *userTable) remove(u *User) {
+	for _, t := range slices.Collect(ut.Tokens(u)) {
+		ut.removeToken(t)
+	}
+	ut.delete(u.ID)
+	ut.names.delete(u.Name)
+}
+
+// Tokens yields the personal access tokens of a user, by name.
+func (ut *userTable) Tokens(u *User) iter.Seq[*Token] { return ut.tokens.values(tokensOf(u.ID)) }
+
+// sweepTokens removes up to TokensPerSweep tokens that have expired at the given time, in µs.
+func (ut *userTable) sweepTokens(now uint64) {
+	for range TokensPerSweep {
+		_, key, ok := ut.expiries.at(0)
+		if !ok {
+			return
+		}
+		t, _ := ut.tokens.get(key)
+		if !t.expiredAt(now) {
+			return
+		}
+		ut.revokeToken(t)
+	}
+}
+
+func (ut *userTable) User(id galgo.Identifier) (*User, bool) {
+	n, ok := resolve(id, func() (uint32, bool) { return ut.names.get(id.Name) })
+	if !ok {
+		return nil, false
+	}
+	return ut.get(n)
+}
+
+// actorOf is the zero Actor if there is no such user.
+func (ut *userTable) actorOf(user uint32) Actor {
+	if u, ok := ut.get(user); ok {
+		return u.Actor()
+	}
+	return Actor{}
+}
+
+func (ut *userTable) exists(who Actor) bool {
+	if who.User == RootUser {
+		return true
+	}
+	u, ok := ut.get(who.User)
+	return ok && u.Born == who.Born && u.Active
+}
+
+// Holds reports whether a session is still valid for the user that opened it. Root counts as there even
+// if this node has not applied the Bootstrap yet.
+func (ut *userTable) Holds(who Actor, session uint64) bool {
+	u, ok := ut.get(who.User)
+	if !ok {
+		return who.User == RootUser
+	}
+	return (u.Born == who.Born || u.ID == RootUser) && u.holds(session)
+}
+
+// allows reports whether the user passes the rule. Root passes every rule, a user that does not exist
+// passes none.
+func (ut *userTable) allows(user uint32, rule Rule, stream, topic uint32) bool {
+	if user == RootUser {
+		return true
+	}
+	u, ok := ut.get(user)
+	return ok && permits(u.Permissions, rule, stream, topic)
+}
+
+// managed finds the user that a request is to change, and checks that the caller may manage users.
+func (ut *userTable) managed(c call, id galgo.Identifier) (*User, galgo.Code) {
+	u, ok := ut.User(id)
+	if !ok {
+		return nil, galgo.CodeResourceNotFound
+	}
+	if !ut.allows(c.user, RuleManageUsers, 0, 0) {
+		return nil, galgo.CodeUnauthorized
+	}
+	return u, galgo.CodeOK
+}
+
+// editPermissions replaces the permissions on streams of each user for whom remove returns fewer.
+// remove must not change its argument, which views share.
+func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {
+	var changed []*User
+	ut.all(func(_ uint32, old *User) bool {
+		if old.Permissions == nil {
+			return true
+		}
+		if streams := remove(old.Permissions); countEntries(streams) < countEntries(old.Permissions.Streams) {
+			u := *old
+			u.Permissions = &galgo.Permissions{Global: old.Permissions.Global, Streams: streams}
+			changed = append(changed, &u)
+		}
+		return true
+	})
+	for _, u := range changed {
+		ut.put(u)
+	}
+}
+
+// token finds a token by its hash, whether it has expired or not.
+func (ut *userTable) token(hash TokenHash) (*Token, bool) {
+	key, ok := ut.tokenHashes.get(string(hash[:]))
+	if !ok {
+		return nil, false
+	}
+	return ut.tokens.get(key)
+}
+
+// TokenAt finds the token of a user that an op made.
+func (ut *userTable) TokenAt(user uint32, op uint64) (*Token, bool) {
+	for t := range ut.tokens.values(tokensOf(user)) {
+		if t.Op == op {
+			return t, true
+		}
+	}
+	return nil, false
+}
+
+func (ut *userTable) putToken(t *Token) {
+	ut.tokens.set(t.key(), t)
+	ut.tokenHashes.set(string(t.Hash[:]), t.key())
+	if t.ExpiresAt != 0 {
+		ut.expiries.set(expiryKey(t), t.key())
+	}
+}
+
+func (ut *userTable) removeToken(t *Token) {
+	ut.tokens.delete(t.key())
+	ut.tokenHashes.delete(string(t.Hash[:]))
+	ut.expiries.delete(expiryKey(t))
+}
+
+// revokeToken removes a token and updates its user's count.
+func (ut *userTable) revokeToken(t *Token) {
+	owner, _ := ut.get(t.User)
+	u := *owner
+	u.Tokens--
+	ut.put(&u)
+	ut.removeToken(t)
+}
+
+func (ut *userTable) appendTokens(b []byte, u *User) []byte {
+	b = le.AppendUint32(b, u.Tokens)
+	for t := range ut.Tokens(u) {
+		b = appendName(b, t.Name)
+		b = append(b, t.Hash[:]...)
+		b = le.AppendUint64(b, t.Op)
+		b = le.AppendUint64(b, t.ExpiresAt)
+	}
+	return b
+}
+
+func (ut *userTable) decodeTokens(r *reader, u *User, applied uint64) {
+	u.Tokens = r.count(TokensMax, tokenSizeMin)
+	var before string
+	for i := range u.Tokens {
+		t := &Token{User: u.ID, Name: r.name(1, NameMax)}
+		copy(t.Hash[:], r.bytes(uint64(len(t.Hash))))
+		t.Op, t.ExpiresAt = r.u64(), r.u64()
+		_, known := ut.token(t.Hash)
+		switch {
+		case r.err != nil:
+			return
+		case i > 0 && t.Name <= before:
+			r.fail(ErrCorrupt, "token %q follows %q", t.Name, before)
+		case known:
+			r.fail(ErrCorrupt, "token %q of user %d has the hash of another", t.Name, u.ID)
+		case t.Op <= u.Born || t.Op > applied:
+			r.fail(ErrCorrupt, "token %q of op %d, of a user of op %d, and the state ends at %d", t.Name, t.Op, u.Born, applied)
+		}
+		ut.putToken(t)
+		before = t.Name
+	}
+}
+
+// Users yields all users, by id.
+func (ut *userTable) Users() iter.Seq[*User] {
+	return func(yield func(*User) bool) {
+		ut.all(func(_ uint32, u *User) bool { return yield(u) })
+	}
+}
+
+// Allows reports whether the user exists, is active and passes the rule. stream and topic are ignored
+// unless the rule is on one. Root passes every rule.
+func (ut *userTable) Allows(who Actor, rule Rule, stream, topic uint32) bool {
+	return ut.exists(who) && ut.allows(who.User, rule, stream, topic)
+}
+
+// AllowsInStream reports whether the user passes a rule on every topic of a stream, also on future ones.
+func (ut *userTable) AllowsInStream(who Actor, rule Rule, stream uint32) bool {
+	return ut.Allows(who, rule, stream, anyTopic)
+}
+
+// AllowsEverywhere reports whether the user passes a rule on every topic, also on future ones.
+func (ut *userTable) AllowsEverywhere(who Actor, rule Rule) bool {
+	u, ok := ut.get(who.User)
+	return ok && ut.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule))
+}
+
+// AllowsSomewhere reports whether the user passes a rule on any topic, which need not exist.
+func (ut *userTable) AllowsSomewhere(who Actor, rule Rule) bool {
+	u, ok := ut.get(who.User)
+	return ut.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, func(s galgo.StreamPermissions) bool {
+		return ut.Allows(who, rule, s.StreamID, 0) ||
+			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return ut.Allows(who, rule, s.StreamID, t.TopicID) })
+	})
+}
+
+// OffsetsRule returns the rule by which somebody may ask where the partitions of a topic begin and end. Whoever may
+// poll the topic, send to it or read of it may.
+func (ut *userTable) OffsetsRule(who Actor, stream, topic uint32) Rule {
+	for _, rule := range [...]Rule{RuleSend, RuleGetTopic} {
+		if ut.Allows(who, rule, stream, topic) {
+			return rule
+		}
+	}
+	return RulePoll
+}
+
+// NextExpiry returns when the next token expires, in µs since the Unix epoch, or false if none does.
+func (ut *userTable) NextExpiry() (uint64, bool) {
+	key, _, ok := ut.expiries.at(0)
+	if !ok {
+		return 0, false
+	}
+	return expiryOf(key), true
+}
