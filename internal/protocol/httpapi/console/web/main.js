@@ -36,10 +36,10 @@ const routes = {
   '/settings': ['Settings', SettingsPage],
 };
 
-const NoPage = () => html`<${Heading} title="No such page" /><p>The address may be cut short. <a href="#/topics">See all topics</a>.</p>`;
+const NoPage = () => html`<${Heading} title="No such page" /><p>The address may be incomplete. <a href="#/topics">See all topics</a>.</p>`;
 
 function Bar({ section, user = '' }) {
-  const leave = () => signOut().catch(() => tell('This browser has forgotten the login. The server could not end it, and lets it expire.'));
+  const leave = () => signOut().catch(() => tell('This browser is signed out. The server could not revoke the login, which stays valid until it expires.'));
   return html`
     <header class="bar">
       <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22" />galgo</a>
@@ -56,7 +56,7 @@ function Outage() {
   if (!error) return undefined;
   return html`
     <${Notice} tone="critical" title=${sentence(error.message)}>
-      This page shows what was known last, and keeps trying. ${sentence(error.next ?? '')}
+      This page shows the last known state, and keeps retrying. ${sentence(error.next ?? '')}
     <//>`;
 }
 
@@ -71,7 +71,7 @@ function Main({ children }) {
   return html`
     <main ref=${element} tabindex="-1">
       <${Outage} />
-      ${bug ? html`<${Notice} tone="critical" title="The console has a fault; reload the page">${String(bug)}<//>` : children}
+      ${bug ? html`<${Notice} tone="critical" title="The console hit an internal error; reload the page">${String(bug)}<//>` : children}
     </main>`;
 }
 

@@ -5,7 +5,7 @@ import { setClock } from '../lib/clock.js';
 /** An error of the API, with the next step. Its status is 0 if no answer came. */
 export class Refusal extends Error {
   constructor(status, { reason, next }) {
-    super(reason ?? `the server answered with status ${status}`);
+    super(reason ?? `the server responded with status ${status}`);
     Object.assign(this, { status, next, passing: status === 0 || status > 500 });
   }
 }

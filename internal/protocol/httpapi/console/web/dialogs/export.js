@@ -41,8 +41,8 @@ async function collect(action, signal, report) {
 
 function progress({ remaining, ended }) {
   if (remaining === undefined) return 'Reading…';
-  if (remaining === 0) return 'These are all.';
-  return `${number(remaining)} more are not looked at${ended ? `: a file ends at ${count(messagesMax, 'message')} or ${size(bytesMax)}` : ' yet'}.`;
+  if (remaining === 0) return 'The export is complete.';
+  return `${number(remaining)} more are not scanned${ended ? `: a file is limited to ${count(messagesMax, 'message')} or ${size(bytesMax)}` : ' yet'}.`;
 }
 
 export function ExportHits({ topic, search }) {
@@ -58,7 +58,7 @@ export function ExportHits({ topic, search }) {
       <p role="status"><strong>${count(found.messages, 'message')}, ${size(found.bytes)}.</strong> ${progress(found)}</p>
       ${found.gaps > 0 && html`<p class="warning toned">Some messages were deleted before they could be read.</p>`}
       <${Failure} error=${found.error} />
-      <details><summary>The first piece from a shell</summary><${Commands} action=${action} /></details>
+      <details><summary>The first page from a shell</summary><${Commands} action=${action} /></details>
       <div class="row buttons">
         <${Button} onClick=${closeDialog}>Cancel<//>
         <${Button} class="primary" icon="download" disabled=${found.messages === 0} onClick=${finish}>

@@ -29,7 +29,7 @@ function targetOf({ to, time, offset, partition }) {
 function Preview({ result, time }) {
   const members = html`
     <${Notice} tone="warning" title="The group has ${count(result.member_count, 'member')}">
-      Stop its consumers first: they would go on from where they are.
+      Stop its consumers first: they would continue from their current offsets.
     <//>`;
   return html`
     <p><strong>${time ? `From ${localTime(time).slice(0, 19)} on, the` : 'The'} group ${effect(result)}.</strong></p>

@@ -54,7 +54,7 @@ function Payload({ topic, message, needle }) {
         ${!message.truncated && html`<${Copy} name="Copy the payload" text=${copied}>Copy<//>`}
         <${Button} class="quiet" icon="download" name="Download the payload" onClick=${() => download(topic, message)} />
       </div>
-      ${message.truncated && html`<${Notice}>This is the first ${size(shownBytesMax)} of ${size(message.size)}. The download has all.<//>`}
+      ${message.truncated && html`<${Notice}>This is the first ${size(shownBytesMax)} of ${size(message.size)}. The download has the whole payload.<//>`}
       ${shown}
     </div>`;
 }

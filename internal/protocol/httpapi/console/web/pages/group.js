@@ -55,14 +55,14 @@ function Group({ group }) {
       <//>
       <${Figure} name="Oldest unread" value=${ageOf(group)}>${group.oldest_unread && localTime(group.oldest_unread).slice(0, 19)}<//>
       <${Figure} name="Members" tone=${deserted ? 'warning' : undefined} value=${number(group.member_count)}>
-        ${deserted && 'Start a consumer, or delete the group if it is out of use.'}
+        ${deserted && 'Start a consumer, or delete the group if it is no longer used.'}
       <//>
     </dl>
     <div class="halves">
       <${Partitions} group=${group} />
       <div class="stack">
         <${Card} title="Lag while you watch"><div class="padded stack tight"><${LagCurve} group=${group} large /></div><//>
-        <${Card} title="Members"><${Table} columns=${memberColumns} rows=${group.members ?? []} empty="Nobody is a member now." /><//>
+        <${Card} title="Members"><${Table} columns=${memberColumns} rows=${group.members ?? []} empty="The group has no members." /><//>
       </div>
     </div>`;
 }

@@ -68,7 +68,7 @@ function StepDown({ node }) {
   const done = ({ handed_over, kept }) => tell(`${label(node)} has handed over ${count(handed_over, 'consensus group')}, and kept ${number(kept)}.`);
   return html`
     <${ActionDialog} title="Have ${label(node)} step down" verb="Step down" build=${() => stepDown(node)} done=${done}>
-      <p>It hands what it leads to nodes that are caught up, and goes on as a backup. Nothing is lost. Do this before you restart it.</p>
+      <p>It hands its leadership to nodes that are caught up, and continues as a backup. Nothing is lost. Do this before you restart it.</p>
     <//>`;
 }
 
@@ -87,7 +87,7 @@ function Nodes({ data: { cluster, started_at }, can }) {
     <${Card} title="Nodes">
       <${Table} columns=${nodeColumns} rows=${cluster.nodes} />
       <div class="bottom row">
-        <span class="grow dim">You are at ${label(node)}, up for <${Age} since=${started_at} /></span>
+        <span class="grow dim">Connected to ${label(node)}, up for <${Age} since=${started_at} /></span>
         ${cluster.nodes.length > 1 && stepDownButton}
       </div>
     <//>`;
@@ -111,7 +111,7 @@ function Health({ can }) {
   const { name, topic, curve, lag, age } = groupColumns;
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
-    ${data.totals.streams === 0 && html`<${Notice}>The server holds nothing yet: <a href="#/streams">begin with a stream</a>.<//>`}
+    ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
     <${Figures} data=${data} />
     <div class="halves">
       <${Nodes} data=${data} can=${can} />

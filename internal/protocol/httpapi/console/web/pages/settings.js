@@ -24,6 +24,6 @@ function Settings({ q = '' }) {
 
 export function SettingsPage({ can, query }) {
   return html`
-    <${Heading} title="Settings" note=${['In effect at this node, without secrets. A change takes a restart.']} />
+    <${Heading} title="Settings" note=${['In effect at this node, without secrets. A change needs a restart.']} />
     ${can.read_server ? html`<${Settings} q=${query.q} />` : html`<${MissingRight} to="see the settings" right="read_servers" />`}`;
 }

@@ -5,7 +5,7 @@ import { Facts } from './layout.js';
 
 const help = [
   ['1 … 5', 'Go to a section'],
-  ['/', 'Filter or search; ↓ goes on to the rows'],
+  ['/', 'Filter or search; ↓ moves to the rows'],
   ['j  k', 'Next and previous row; in a table also ↓ ↑'],
   ['Enter', 'Open the row'],
   ['Esc', 'Close the message or the dialog'],
