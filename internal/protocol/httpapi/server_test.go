@@ -35,7 +35,7 @@ func TestRefusalsNameThingCodeAndNextStep(t *testing.T) {
 			{"POST /json", strings.Repeat(" ", shortBody+1), asJSON, 413, "16 KiB"},
 			{send, strings.Repeat("a", 2e6+1), asJSON, 413, "http.max_request_size"},
 			{send, "a", "Content-Encoding: gzip", 415, "uncompressed"},
-			{"GET /panic", "", asJSON, 500, "log of the server"},
+			{"GET /panic", "", asJSON, 500, "server's log"},
 		} {
 			var e Error
 			err := json.Unmarshal([]byte(r.want(tt.status, tt.line, tt.body, tt.header)), &e)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"galgo/internal/auth"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/protocol/httpapi/v1"
@@ -57,7 +58,7 @@ func TestDocumentAndRoutesAgree(t *testing.T) {
 	n := start(t)
 	described := operations(n)
 	var served []string
-	for _, route := range v1.Routes(broker.New(broker.Options{Hasher: new(auth.Hasher)}, nil), nil, nil) {
+	for _, route := range v1.Routes(broker.New(broker.Options{Hasher: new(auth.Hasher)}, struct{ backend.Backend }{}), nil, nil) {
 		served = append(served, route.Pattern)
 	}
 	if slices.Sort(served); !slices.Equal(served, slices.Sorted(maps.Keys(described))) {

@@ -67,6 +67,6 @@ func TestRefusalsNameAMemberBriefly(t *testing.T) {
 				r.Errorf("%s: a refusal of %d bytes", request[0], n)
 			}
 		}
-		r.do("POST /v1/streams/s/topics", `{"name":"u","options":{"enforce_fsync":true}}`, `\"enforce_fsync\" is no string`)
+		r.do("POST /v1/streams/s/topics", `{"name":"u","options":{"enforce_fsync":true}}`, `\"enforce_fsync\" is not a string`)
 	})
 }
