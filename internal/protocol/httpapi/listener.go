@@ -53,7 +53,7 @@ func limitTo(l net.Listener, slots *semaphore.Weighted) net.Listener {
 	}}
 }
 
-// slotConn is a connection that frees its place when it is closed for the first time.
+// slotConn is a connection that frees its slot when it is first closed.
 type slotConn struct {
 	net.Conn
 	left  sync.Once
@@ -65,8 +65,8 @@ func (p *slotConn) Close() error {
 	return p.Conn.Close()
 }
 
-// CloseWrite lets net/http end a connection in order after it has refused a long body. A plain close would reset the
-// connection, and the client could lose the refusal.
+// CloseWrite lets net/http close a connection gracefully after it has rejected a long body. A plain
+// close would reset the connection, and the client could lose the error response.
 func (p *slotConn) CloseWrite() error {
 	if tcp, ok := p.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()

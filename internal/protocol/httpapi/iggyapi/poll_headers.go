@@ -9,7 +9,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// headerForms says in which forms a client reads user headers. One message in another form fails its whole poll.
+// headerForms says which encodings of user headers a client reads. A single message in another
+// encoding fails its whole poll.
 //
 //	list    [{"key": VALUE, "value": VALUE}], where VALUE is {"kind": word, "value": base64}
 //	map     {"name": VALUE}

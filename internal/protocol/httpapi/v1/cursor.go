@@ -9,8 +9,9 @@ import (
 	"galgo/internal/metadata"
 )
 
-// A cursor is the marks of a reader, in base64url. Clients keep cursors, so every later release has to read this form. The
-// checksum refuses one that was cut when it was copied, which would read its last partitions from their start.
+// A cursor is a reader's position in each partition, in base64url. Clients store cursors, so every
+// later release must read this format. The checksum rejects a cursor that was truncated in copying,
+// which would otherwise read its last partitions from their start.
 //
 //	size  field
 //	   1  version   1

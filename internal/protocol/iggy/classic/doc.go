@@ -1,17 +1,16 @@
-// Package classic is the server's half of the codec that the clients of Apache Iggy spoke before
-// protocol 0.11, with servers 0.5 to 0.8: a length and a command in a request, a status and a
-// length in the answer. It is pure: bytes in, values out, and back. internal/protocol/iggy/wire is the codec
-// of the present dialect, and has what both share.
+// Package classic is the server's half of the codec that Apache Iggy's clients used before protocol
+// 0.11, with servers 0.5 to 0.8. A request starts with a length and a command, a response with a
+// status and a length. The package does no I/O. Package wire has the parts that both dialects share.
 //
-//	connection  IsRequest, with its first four bytes
-//	request     DecodeRequestHeader -> Detector.Observe -> Decode…Request(generation, body)
-//	answer      AppendReply, AppendPoll or AppendError(StatusOf(code))
+//	connection   IsRequest, with its first four bytes
+//	request      DecodeRequestHeader -> Detector.Observe -> Decode…Request(generation, body)
+//	response     AppendReply, AppendPoll or AppendError(StatusOf(code))
 //
-// A client knows its requests only by their order, so each gets exactly one answer, in that
-// order, and nothing is sent unasked.
+// A client matches responses to requests only by order, so each request gets exactly one response,
+// in order, and nothing is sent unsolicited.
 //
-// There were three generations of layouts, which differ in messages and in how ids are counted.
-// Requests and replies have the values of galgo, whatever the client speaks.
+// There are three generations of layouts, which differ in the message format and in whether ids
+// start at 0 or 1. The types of this package always hold galgo's values.
 //
 //	command                              request                        reply, if any
 //	ping, logout                         -                              -
@@ -56,15 +55,7 @@
 //	consumer_group.create                DecodeCreateGroupRequest       GroupDetails
 //	consumer_group.delete, join, leave   DecodeGroupRequest             -
 //
-// Decoders ignore bytes behind the last field, as some clients send them. Byte slices that they
-// return alias their input. Nothing is allocated by a length that was not compared with the
-// bytes that are there. An error wraps codec.ErrUndecodable and carries CodeInvalidCommand.
-//
-// Where things are:
-//
-//	frame.go status.go               what leads requests and answers, and the numbers of errors
-//	generation.go detector.go        what differs between clients, and how to tell them apart
-//	request_*.go reply_*.go          bodies, by subject
-//	send.go poll.go user_headers.go  messages, from and to the batches that are stored
-//	reader.go                        reading fields
+// Decoders ignore trailing bytes, which some clients send. Returned byte slices alias the input. A
+// length is checked against the available bytes before anything is allocated for it. An error wraps
+// codec.ErrUndecodable and carries CodeInvalidCommand.
 package classic

@@ -19,7 +19,7 @@ const (
 // BodyMax limits the body of every request but a send, in bytes.
 const BodyMax = 10 << 20
 
-// RequestHeader leads a request.
+// RequestHeader is the header of a request.
 //
 //	off  size  field
 //	  0     4  length   of command and body
@@ -69,8 +69,8 @@ type Reply interface {
 	Append(b []byte, g Generation) []byte
 }
 
-// AppendReply appends the whole answer to a request that succeeded. Most commands are answered
-// without a body, and so are those that look for something that does not exist: r is nil then.
+// AppendReply appends the whole response to a successful request. r is nil for an empty body, which
+// most commands have, as do lookups of a resource that does not exist.
 //
 //	off  size  field
 //	  0     4  status   0

@@ -18,10 +18,9 @@ type Polled struct {
 	Batches [][]byte
 }
 
-// AppendPoll appends the whole answer to a poll, of at most sizeMax bytes: the messages that
-// there is room for. The first one is always among them, whatever its size, so that a consumer
-// does not get stuck. count tells how many were written, and last the offset of the last one:
-// what auto commit stores.
+// AppendPoll appends the whole response to a poll, with the messages that fit into sizeMax bytes.
+// The first message is always included, so that a consumer does not get stuck. count is the number
+// of messages written, and last the offset of the last one, which auto commit stores.
 //
 //	off  size  field
 //	  0     8  header

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Groups answers consumer_group.list.
+// Groups is the response to consumer_group.list.
 type Groups []GroupInfo
 
 // Append appends the body of the reply.
@@ -19,7 +19,7 @@ func (l Groups) Append(b []byte, g Generation) []byte {
 	return schema.AppendGroups(b, l)
 }
 
-// GroupDetails answers consumer_group.get and create: the group and its members.
+// GroupDetails is the response to consumer_group.get and create: the group and its members.
 type GroupDetails schema.ConsumerGroupDetails
 
 // Append appends the body of the reply; MembersCount is the length of Members.
@@ -36,7 +36,7 @@ func (d GroupDetails) Append(b []byte, g Generation) []byte {
 	return schema.ConsumerGroupDetails(d).Append(b)
 }
 
-// ConsumerOffset answers consumer_offset.get.
+// ConsumerOffset is the response to consumer_offset.get.
 type ConsumerOffset wire.ConsumerOffset
 
 // Append appends the body of the reply.

@@ -19,13 +19,13 @@ type (
 	TokenInfo       = wire.TokenInfo
 )
 
-// LoggedIn answers both logins: [u32 user].
+// LoggedIn is the response to both logins: [u32 user].
 type LoggedIn struct{ UserID uint32 }
 
 // Append appends the body of the reply.
 func (r LoggedIn) Append(b []byte, g Generation) []byte { return le.AppendUint32(b, g.idOut(r.UserID)) }
 
-// Stats answers the stats command.
+// Stats is the response to the stats command.
 type Stats wire.Stats
 
 // Append appends the body of the reply.
@@ -38,7 +38,7 @@ func (s Stats) Append(b []byte, g Generation) []byte {
 	return wire.Stats(s).Append(b)
 }
 
-// Archive answers the snapshot command: a ZIP file.
+// Archive is the response to the snapshot command: a ZIP file.
 type Archive []byte
 
 // Append appends the body of the reply.
@@ -53,7 +53,7 @@ func (m ClusterMetadata) Append(b []byte, _ Generation) []byte {
 	return wire.ClusterMetadata(m).Append(b)
 }
 
-// ClientDetails answers me and client.get: the client and its memberships.
+// ClientDetails is the response to me and client.get: the client and its memberships.
 type ClientDetails wire.ClientDetails
 
 // Append appends the body of the reply; GroupsCount is the length of Groups.
@@ -67,7 +67,7 @@ func (d ClientDetails) Append(b []byte, g Generation) []byte {
 	return wire.ClientDetails(d).Append(b)
 }
 
-// Clients answers client.list, without memberships.
+// Clients is the response to client.list, without memberships.
 type Clients []ClientInfo
 
 // Append appends the body of the reply.

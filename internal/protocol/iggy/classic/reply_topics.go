@@ -22,7 +22,7 @@ func (s *StreamInfo) append(b []byte, g Generation) []byte {
 	return codec.AppendBytes8(le.AppendUint64(b, s.MessagesCount), s.Name)
 }
 
-// Streams answers stream.list, in the order of ids.
+// Streams is the response to stream.list, in the order of ids.
 type Streams []StreamInfo
 
 // Append appends the body of the reply.
@@ -33,7 +33,7 @@ func (s Streams) Append(b []byte, g Generation) []byte {
 	return b
 }
 
-// StreamDetails answers stream.get and stream.create: the stream and its topics.
+// StreamDetails is the response to stream.get and stream.create: the stream and its topics.
 type StreamDetails struct {
 	StreamInfo
 	Topics Topics
@@ -68,7 +68,7 @@ func (t *TopicInfo) append(b []byte, g Generation) []byte {
 	return codec.AppendBytes8(le.AppendUint64(b, t.MessagesCount), t.Name)
 }
 
-// Topics answers topic.list, in the order of ids.
+// Topics is the response to topic.list, in the order of ids.
 type Topics []TopicInfo
 
 // Append appends the body of the reply.
@@ -79,7 +79,7 @@ func (t Topics) Append(b []byte, g Generation) []byte {
 	return b
 }
 
-// TopicDetails answers topic.get and topic.create: the topic and its partitions, each [u32 id]
+// TopicDetails is the response to topic.get and topic.create: the topic and its partitions, each [u32 id]
 // [u64 created at][u32 segments][u64 current offset][u64 size][u64 messages].
 type TopicDetails struct {
 	TopicInfo

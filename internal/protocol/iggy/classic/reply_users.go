@@ -19,7 +19,7 @@ func (u *UserInfo) append(b []byte, g Generation) []byte {
 	return codec.AppendBytes8(append(b, byte(u.Status)), u.Username)
 }
 
-// Users answers user.list.
+// Users is the response to user.list.
 type Users []UserInfo
 
 // Append appends the body of the reply.
@@ -30,7 +30,7 @@ func (u Users) Append(b []byte, g Generation) []byte {
 	return b
 }
 
-// UserDetails answers user.get and user.create: the user, then [u8 1][u32 length, permissions],
+// UserDetails is the response to user.get and user.create: the user, then [u8 1][u32 length, permissions],
 // or four zero bytes for a user without any.
 type UserDetails struct {
 	UserInfo
@@ -47,13 +47,13 @@ func (d UserDetails) Append(b []byte, g Generation) []byte {
 	return codec.AppendFlaggedPermissions(b, &p)
 }
 
-// Tokens answers personal_access_token.list, in the order of names.
+// Tokens is the response to personal_access_token.list, in the order of names.
 type Tokens []TokenInfo
 
 // Append appends the body of the reply.
 func (t Tokens) Append(b []byte, _ Generation) []byte { return wire.AppendTokens(b, t) }
 
-// CreatedToken answers personal_access_token.create: [u8 length, token]. The Java client can
+// CreatedToken is the response to personal_access_token.create: [u8 length, token]. The Java client can
 // read 127 bytes at most.
 type CreatedToken wire.CreatedToken
 

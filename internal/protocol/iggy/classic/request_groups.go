@@ -20,7 +20,7 @@ func DecodeGroupRequest(g Generation, body []byte) (GroupRequest, error) {
 	})
 }
 
-// CreateGroupRequest makes a consumer group: [ident stream][ident topic][name].
+// CreateGroupRequest creates a consumer group: [ident stream][ident topic][name].
 type CreateGroupRequest struct {
 	Stream galgo.Identifier
 	Topic  galgo.Identifier

@@ -15,7 +15,7 @@ func DecodeStreamRequest(g Generation, body []byte) (StreamRequest, error) {
 	return result(&r, StreamRequest{Stream: r.identifier("stream")})
 }
 
-// CreateStreamRequest makes a stream: [name].
+// CreateStreamRequest creates a stream: [name].
 type CreateStreamRequest struct{ Name string }
 
 // DecodeCreateStreamRequest reads the body.
@@ -74,7 +74,7 @@ func (r *reader) topicSettings() TopicSettings {
 	return s
 }
 
-// CreateTopicRequest makes a topic: [ident stream][u32 partitions][settings].
+// CreateTopicRequest creates a topic: [ident stream][u32 partitions][settings].
 type CreateTopicRequest struct {
 	Stream     galgo.Identifier
 	Partitions uint32

@@ -24,7 +24,7 @@ func (r *reader) status() galgo.UserStatus {
 	return s
 }
 
-// CreateUserRequest makes a user: [name][u8 length, password][u8 status][u8 has permissions,
+// CreateUserRequest creates a user: [name][u8 length, password][u8 status][u8 has permissions,
 // u32 length, permissions].
 type CreateUserRequest struct {
 	Username    string
@@ -98,7 +98,7 @@ func DecodeChangePasswordRequest(g Generation, body []byte) (ChangePasswordReque
 	})
 }
 
-// CreateTokenRequest makes a personal access token of the caller: [name][u64 expiry], in µs
+// CreateTokenRequest creates a personal access token of the caller: [name][u64 expiry], in µs
 // from now; 0 and galgo.Never mean that it does not expire.
 type CreateTokenRequest struct {
 	Name   string

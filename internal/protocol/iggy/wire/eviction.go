@@ -60,7 +60,7 @@ func (r EvictionReason) Code() galgo.Code {
 	return galgo.CodeInvalidCommand
 }
 
-// String is the reason in words.
+// String returns the name of the reason.
 func (r EvictionReason) String() string {
 	if int(r) < len(evictionReasons) {
 		return evictionReasons[r].name
@@ -68,8 +68,8 @@ func (r EvictionReason) String() string {
 	return "eviction reason " + strconv.Itoa(int(r))
 }
 
-// EvictionHeader is a whole eviction frame: it has no body. The session of the
-// client is gone, its connection is not.
+// EvictionHeader is a whole eviction frame, which has no body. It ends the client's session, but not
+// its connection.
 //
 //	off  size  field
 //	  0   128  as in a request, command 13, size 256

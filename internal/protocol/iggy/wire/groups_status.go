@@ -28,7 +28,7 @@ const (
 	GroupRecovering GroupState = 2
 )
 
-// String is the state in a word.
+// String returns the name of the state.
 func (s GroupState) String() string {
 	names := [...]string{"normal", "view-change", "recovering"}
 	if int(s) < len(names) {
@@ -147,7 +147,7 @@ const (
 	StepDownUnknown     StepDownOutcome = 3 // the node does not have the group
 )
 
-// String is the outcome in words.
+// String returns the name of the outcome.
 func (o StepDownOutcome) String() string {
 	names := [...]string{"begun", "not the primary", "no successor is caught up", "no such group"}
 	if int(o) < len(names) {
@@ -165,7 +165,7 @@ type SteppedDown struct {
 
 const steppedDownSize = 10
 
-// StepDownReply answers cluster.step_down: [u32 count] and groups.
+// StepDownReply is the response to cluster.step_down: [u32 count] and groups.
 type StepDownReply struct{ Groups []SteppedDown }
 
 // Append appends the body of the reply.

@@ -45,7 +45,7 @@ func FrameSize(header []byte) uint32 { return le.Uint32(header[offSize:]) }
 // FrameCommandOf is the kind of a frame. The header has HeaderSize bytes.
 func FrameCommandOf(header []byte) FrameCommand { return FrameCommand(header[offCommand]) }
 
-// RequestHeader leads a request.
+// RequestHeader is the header of a request.
 //
 //	off  size  field
 //	  0    32  two checksums, not used towards clients: 0
@@ -62,7 +62,7 @@ func FrameCommandOf(header []byte) FrameCommand { return FrameCommand(header[off
 //	168     8  request          number of the request
 //	176     1  operation
 //	177     7  padding
-//	184     8  session          0 before the sign-in
+//	184     8  session          0 before the login
 //	192     4  user             0; never trusted
 //	196     4  command code     with OperationNonReplicated, else 0
 //	200    56  reserved
@@ -151,12 +151,12 @@ func RequestChecksum(body []byte) (sum [16]byte) {
 	return sum
 }
 
-// ReplyHeader leads a reply.
+// ReplyHeader is the header of a reply.
 //
 //	off  size  field
 //	  0   128  as in a request, command 8
 //	128    16  request checksum of the request
-//	144     8  context          of a sign-in: the op that made the client's entry; else 0
+//	144     8  context          of a login: the op that made the client's entry; else 0
 //	152     8  reserved
 //	160    16  client
 //	176     8  op

@@ -15,7 +15,7 @@ const (
 	RoleFollower NodeRole = 1
 )
 
-// String is the role in a word.
+// String returns the name of the role.
 func (r NodeRole) String() string {
 	switch r {
 	case RoleLeader:
@@ -38,7 +38,7 @@ const (
 	NodeMaintenance NodeStatus = 4
 )
 
-// String is the status in a word.
+// String returns the name of the status.
 func (s NodeStatus) String() string {
 	names := [...]string{"healthy", "starting", "stopping", "unreachable", "maintenance"}
 	if int(s) < len(names) {
@@ -63,7 +63,7 @@ type ClusterNode struct {
 	Status    NodeStatus
 }
 
-// ClusterMetadata answers cluster.metadata: [str32 name][u32 count] and nodes.
+// ClusterMetadata is the response to cluster.metadata: [str32 name][u32 count] and nodes.
 type ClusterMetadata struct {
 	Name  string
 	Nodes []ClusterNode // at most ClusterNodesMax
@@ -130,7 +130,7 @@ const (
 	TransportWebSocket Transport = 4
 )
 
-// String is the transport in a word.
+// String returns the name of the transport.
 func (t Transport) String() string {
 	switch t {
 	case TransportTCP:
@@ -152,7 +152,7 @@ const UserIDNone = 0xFFFFFFFF
 // [u32 memberships].
 type ClientInfo struct {
 	ClientID    uint32 // number of the connection on its node, from 1
-	UserID      uint32 // UserIDNone before the sign-in
+	UserID      uint32 // UserIDNone before the login
 	Transport   Transport
 	Address     string // of the peer, ip:port
 	GroupsCount uint32 // groups that the client is a member of

@@ -8,7 +8,7 @@ import (
 // The reply bodies below exclude the result section, which schema.AppendResultOK adds and
 // ParseReply removes.
 
-// RegisterReply answers a sign-in: [u32 user][u64 session][u32 version][name].
+// RegisterReply is the response to a login: [u32 user][u64 session][u32 version][name].
 type RegisterReply struct {
 	UserID        uint32
 	Session       uint64 // above 0, to be sent in every header from now on
@@ -51,7 +51,7 @@ type CacheMetric struct {
 
 const cacheMetricSize = 32
 
-// Stats answers the stats command. Sizes are bytes, times µs, usages percent.
+// Stats is the response to the stats command. Sizes are bytes, times µs, usages percent.
 type Stats struct {
 	ProcessID           uint32
 	CPUUsage            float32

@@ -24,7 +24,7 @@ func DecodeTokens(body []byte) ([]TokenInfo, error) {
 	})
 }
 
-// CreatedToken answers personal_access_token.create: [u8 length, token]. It is the
+// CreatedToken is the response to personal_access_token.create: [u8 length, token]. It is the
 // only time that the token is shown.
 type CreatedToken struct{ Token string }
 

@@ -92,7 +92,7 @@ func (r PollMessagesRequest) Append(b []byte) []byte {
 	return codec.AppendBool(b, r.AutoCommit)
 }
 
-// DecodePollMessagesRequest reads the body. Servers answer an error with an empty
+// DecodePollMessagesRequest reads the body. Servers respond to a decoding error with an empty
 // poll of partition 0.
 func DecodePollMessagesRequest(body []byte) (PollMessagesRequest, error) {
 	c := codec.NewReader("poll messages", body)

@@ -26,7 +26,7 @@ func (r GetOffsetRequest) Append(b []byte) []byte {
 	return appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition)
 }
 
-// DecodeGetOffsetRequest reads the body. Servers answer an error with an empty
+// DecodeGetOffsetRequest reads the body. Servers respond to a decoding error with an empty
 // body.
 func DecodeGetOffsetRequest(body []byte) (GetOffsetRequest, error) {
 	c := codec.NewReader("get consumer offset", body)
@@ -59,7 +59,7 @@ func (r StoreOffsetRequest) Append(b []byte) []byte {
 	return append(le.AppendUint64(b, r.Offset), byte(r.Ack))
 }
 
-// DecodeStoreOffsetRequest reads the body. Servers answer an error with
+// DecodeStoreOffsetRequest reads the body. Servers respond to a decoding error with
 // CodeResourceNotFound.
 func DecodeStoreOffsetRequest(body []byte) (StoreOffsetRequest, error) {
 	c := codec.NewReader("store consumer offset", body)
@@ -91,7 +91,7 @@ func (r DeleteOffsetRequest) Append(b []byte) []byte {
 	return append(appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition), byte(r.Ack))
 }
 
-// DecodeDeleteOffsetRequest reads the body. Servers answer an error with
+// DecodeDeleteOffsetRequest reads the body. Servers respond to a decoding error with
 // CodeResourceNotFound.
 func DecodeDeleteOffsetRequest(body []byte) (DeleteOffsetRequest, error) {
 	c := codec.NewReader("delete consumer offset", body)

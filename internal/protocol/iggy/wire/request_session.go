@@ -6,29 +6,29 @@ import (
 	"galgo/internal/codec"
 )
 
-// ClientVersion leads every sign-in.
+// ClientVersion starts every login.
 type ClientVersion struct {
 	Protocol   Version
 	SDKName    string // 1..255 bytes
 	SDKVersion string // 1..255 bytes
 }
 
-// PasswordLogin is the rest of a sign-in with a password.
+// PasswordLogin is the rest of a login with a password.
 type PasswordLogin struct {
 	Username string // 1..255 bytes on the wire
 	Password string // 0..255 bytes on the wire
 	Context  string // ignored by servers
 }
 
-// TokenLogin is the rest of a sign-in with a token.
+// TokenLogin is the rest of a login with a token.
 type TokenLogin struct {
 	Token   string // 0..255 bytes on the wire
 	Context string // ignored by servers
 }
 
-// RegisterRequest is a sign-in of either form. Nothing in the bytes tells the two
-// apart, so a decoded one holds each form that parses: a server tries Password
-// first and Token if that is not accepted. One to be sent holds exactly one.
+// RegisterRequest is a login with a password or a token. The encoding does not distinguish the two,
+// so a decoded request holds each form that parses: a server tries Password first, and Token if that
+// is not accepted. A request to be sent holds exactly one.
 //
 //	u32 version, name SDK, name SDK version, then
 //	password form: name username, u8 length and password, u32 length and context
@@ -72,7 +72,7 @@ func DecodeClientVersion(body []byte) (v ClientVersion, rest []byte, err error) 
 	return v, rest, nil
 }
 
-// DecodeLogin reads the credentials of a sign-in. Both results are nil if the
+// DecodeLogin reads the credentials of a login. Both results are nil if the
 // bytes are in neither form.
 func DecodeLogin(rest []byte) (*PasswordLogin, *TokenLogin) {
 	return decodePassword(rest), decodeToken(rest)
@@ -103,7 +103,7 @@ func decodeToken(rest []byte) *TokenLogin {
 	return &login
 }
 
-// DecodeRegisterRequest reads a sign-in. It fails if the shared part does not
+// DecodeRegisterRequest reads a login. It fails if the shared part does not
 // decode or the rest is in neither form.
 func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 	v, rest, err := DecodeClientVersion(body)

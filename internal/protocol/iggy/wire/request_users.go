@@ -5,7 +5,7 @@ import (
 	"galgo/internal/codec"
 )
 
-// CreateUserRequest makes a user: [name][u8 length, password][u8 status]
+// CreateUserRequest creates a user: [name][u8 length, password][u8 status]
 // [u8 has permissions, u32 length, permissions][options].
 type CreateUserRequest struct {
 	Username    string
@@ -91,7 +91,7 @@ func DecodeChangePasswordRequest(body []byte) (ChangePasswordRequest, error) {
 	return r, nil
 }
 
-// CreateTokenRequest makes a personal access token of the caller: [name]
+// CreateTokenRequest creates a personal access token of the caller: [name]
 // [u64 expiry], in µs from now; 0 and galgo.Never mean that it does not expire.
 type CreateTokenRequest struct {
 	Name   string

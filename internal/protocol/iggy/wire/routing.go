@@ -5,11 +5,11 @@ import (
 	"galgo/internal/codec"
 )
 
-// Among several nodes a later client polls with auto commit, and writes offsets, over a
-// second connection:
+// In a cluster, newer clients use a second connection for polls with auto commit and for offset
+// writes:
 //
-//	on its own     message.poll_routing or consumer_offset.routing   tells Routing
-//	on the second  sign-in, with a client id of its own
+//	on the first     message.poll_routing or consumer_offset.routing   returns Routing
+//	on the second  login, with a client id of its own
 //	               consumer_session.attach                           with Routing.Session
 //	               message.poll_primary, consumer_offset.store and delete, for that session
 
