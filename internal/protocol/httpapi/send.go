@@ -185,8 +185,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 		if batches[i], err = parts[i].Build(); err != nil {
 			return galgo.CodeInvalidCommand, err
 		}
-		if limit := r.Server.Config.MessageBus.MaxMessageSize; wire.HeaderSize+wire.PollPrefixSize+len(batches[i]) > int(limit) {
-			// Clients of Iggy's binary protocol could not poll the batch.
+		if limit := r.Server.Config.MessageBus.MaxMessageSize; len(batches[i]) > wire.PollBatchesMax(int(limit)) {
 			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")
 		}
 	}

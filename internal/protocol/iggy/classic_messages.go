@@ -35,8 +35,8 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	if err != nil {
 		return codeOf(err, galgo.CodeInvalidCommand)
 	}
-	if wire.HeaderSize+wire.PollPrefixSize+len(records) > int(c.server.options.FrameMax) {
-		return galgo.CodeTooBigMessagePayload // clients of protocol 0.11 could not poll the batch
+	if len(records) > wire.PollBatchesMax(int(c.server.options.FrameMax)) {
+		return galgo.CodeTooBigMessagePayload
 	}
 	charge := r.charge
 	reply, ok := broker.Await(ctx, c.Conn, func(done func(partition.SendReply)) {

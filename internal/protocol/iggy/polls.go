@@ -40,7 +40,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 func (c *conn) pollOf(m *wire.PollMessagesRequest) groups.Poll {
 	return groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: c.responseMax - wire.HeaderSize - wire.PollPrefixSize, Commit: m.AutoCommit,
+		Bytes: wire.PollBatchesMax(c.responseMax), Commit: m.AutoCommit,
 	}
 }
 

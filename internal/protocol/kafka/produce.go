@@ -150,8 +150,7 @@ var errNoCapacity = errors.New("timed out waiting for memory or for the partitio
 
 // convert builds the batch to store. It reserves charge bytes of the broker's memory budget.
 func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batch, charge int64, _ error) {
-	// Clients of Iggy's protocol must be able to poll the batch.
-	decoder, size, done, err := r.measure(ctx, p, int(r.server.cfg.MessageBus.MaxMessageSize)-wire.HeaderSize-wire.PollPrefixSize)
+	decoder, size, done, err := r.measure(ctx, p, wire.PollBatchesMax(int(r.server.cfg.MessageBus.MaxMessageSize)))
 	if err != nil {
 		return nil, 0, err
 	}

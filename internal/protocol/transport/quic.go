@@ -102,13 +102,7 @@ func (r *quicServerConn) release(stream *quic.Stream) {
 	}
 }
 
-func (r *quicServerConn) Write(p []byte) (int, error) {
-	pieces := net.Buffers{p}
-	if err := r.WriteFrames(&pieces); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
+func (r *quicServerConn) Write(p []byte) (int, error) { return writeFrames(r, p) }
 
 // WriteFrames writes the response to the waiting request. It drops all other frames, because they
 // have no stream.

@@ -48,13 +48,7 @@ func dialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error
 	return &quicClientConn{conn: conn, unread: make(chan *quic.Stream, unreadResponsesMax)}, nil
 }
 
-func (a *quicClientConn) Write(p []byte) (int, error) {
-	pieces := net.Buffers{p}
-	if err := a.WriteFrames(&pieces); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
+func (a *quicClientConn) Write(p []byte) (int, error) { return writeFrames(a, p) }
 
 func (a *quicClientConn) WriteFrames(pieces *net.Buffers) error {
 	err := longHeaders.requests.each(*pieces, a.writeRequest)

@@ -54,3 +54,11 @@ type Incoming interface {
 
 // errLonger means that a WebSocket message or QUIC stream continues after its frame.
 var errLonger = errors.New("transport: the message continues after its frame")
+
+// writeFrames implements Write for a Conn that has to split its output into frames.
+func writeFrames(c Conn, p []byte) (int, error) {
+	if err := c.WriteFrames(&net.Buffers{p}); err != nil {
+		return 0, err
+	}
+	return len(p), nil
+}

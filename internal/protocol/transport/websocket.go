@@ -89,13 +89,7 @@ func closeError(err error) error {
 
 var errPeerClosed = errors.New("transport: the peer closed the connection")
 
-func (m *webSocketConn) Write(p []byte) (int, error) {
-	pieces := net.Buffers{p}
-	if err := m.WriteFrames(&pieces); err != nil {
-		return 0, err
-	}
-	return len(p), nil
-}
+func (m *webSocketConn) Write(p []byte) (int, error) { return writeFrames(m, p) }
 
 func (m *webSocketConn) WriteFrames(pieces *net.Buffers) error {
 	m.writing.Lock()

@@ -50,7 +50,11 @@ const PollPartitionResync = 0xFFFFFFFF
 // PollPrefixSize is the length in bytes of a PollPrefix.
 const PollPrefixSize = 16
 
-// PollPrefix leads the body of every poll; batches follow.
+// PollBatchesMax returns how many bytes of batches fit into the reply to a poll, in a frame of at most
+// frameMax bytes. Every protocol rejects a larger batch, because clients could not poll it.
+func PollBatchesMax(frameMax int) int { return frameMax - HeaderSize - PollPrefixSize }
+
+// PollPrefix starts the body of every poll; batches follow.
 //
 //	off  size  field
 //	  0     4  partition
@@ -120,7 +124,7 @@ func DecodePolledMessages(body []byte) (PolledMessages, error) {
 	return polled, nil
 }
 
-// ConsumerOffset answers consumer_offset.get: [u32 partition][u64 current]
+// ConsumerOffset is the response to consumer_offset.get: [u32 partition][u64 current]
 // [u64 stored]. An empty body means that nothing is stored.
 type ConsumerOffset struct {
 	PartitionID   uint32
