@@ -3,8 +3,11 @@ package config
 import (
 	"fmt"
 	"maps"
+	"os"
+	"reflect"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -13,59 +16,58 @@ const markdownHead = `# Configuration
 
 <!-- Written by: go test ./internal/config -update -->
 
-galgo runs without a configuration. To change something, start from a file that explains every key:
+galgo runs without a configuration. To change a setting, start from a sample file that explains every key:
 
 ^^^sh
-galgo config --sample > galgo.toml   # every key at its default; remove the # of those to change
-galgo config                         # print what is in effect, and where each value comes from
+galgo config --sample > galgo.toml   # every key at its default; uncomment those that you change
+galgo config                         # prints each value in effect, and its source
 galgo server                         # reads galgo.toml in the working directory
 ^^^
 
-Any key can be set in three ways. This has the server listen on all interfaces:
+You can set any key in three ways. For example, to listen on all interfaces:
 
 | Where | What to write |
 | --- | --- |
-| file | ^address = "0.0.0.0:8090"^ below ^[tcp]^ |
+| file | ^address = "0.0.0.0:8090"^ under ^[tcp]^ |
 | variable | ^GALGO_TCP_ADDRESS=0.0.0.0:8090^ |
 | flag | ^galgo server --set tcp.address=0.0.0.0:8090^ |
 
-## Which value counts
+## Precedence
 
-Flags win over variables, variables over the file, and the file over the defaults.
+Flags override variables, variables override the file, and the file overrides the defaults.
 
-- **Flags**: ^--set key=value^ for any key, and those [below](#flags-of-galgo-server). ^galgo config^ takes them, too.
-- **Variables**: ^GALGO_^ and the key in upper case, with ^_^ for each dot. ^IGGY_^ in place of ^GALGO_^ works as well;
-  if both are set, ^GALGO_^ wins. An empty variable is ignored. ^GALGO_ENV_PATH^ (or ^IGGY_ENV_PATH^) names a file with more
-  variables, one ^NAME=value^ a line; the variables of the process win over it. Quotes round a whole value and a line end
-  after it are taken off. What Kubernetes sets for a Service named ^galgo^ (^GALGO_PORT=tcp://…^) is passed over.
-- **The file** is TOML. It is the one named by ^--config^, else by ^GALGO_CONFIG_PATH^, else by ^IGGY_CONFIG_PATH^, and must
-  exist. If none is named, it is ^galgo.toml^ in the working directory, if there is one.
+- **Flags** are ^--set key=value^ for any key, and those [below](#flags-of-galgo-server). ^galgo config^ accepts them too.
+- **Variables** are ^GALGO_^ and the key in upper case, with ^_^ for each dot. The prefix ^IGGY_^ also works, and ^GALGO_^ overrides it.
+  ^GALGO_ENV_PATH^ (or ^IGGY_ENV_PATH^) names a file of ^NAME=value^ lines, which the process's own variables override.
+  Quotes around a whole value, and a trailing newline, are removed. Empty variables are ignored, and so are those that Kubernetes sets for a
+  Service named ^galgo^ (^GALGO_PORT=tcp://…^).
+- **The file** is TOML. ^--config^, ^GALGO_CONFIG_PATH^ or ^IGGY_CONFIG_PATH^ names it, in this order, and it must then
+  exist. Otherwise the server reads ^galgo.toml^ in the working directory, if there is one.
 
-## Mistakes
+## Errors
 
-A server with a mistake in its configuration does not start. It reports all mistakes at once:
+A server with an invalid configuration does not start. It reports all errors at once:
 
 ^^^text
 $ galgo server --set tcp.adress=0.0.0.0:8090
 galgo: config: --set: unknown key tcp.adress: did you mean tcp.address?
 ^^^
 
-Unknown keys, flags and ^GALGO_^ variables are mistakes, and so are malformed values. An unknown ^IGGY_^ variable only
-causes a warning, as it may belong to another program, and so does any other name in the file of ^GALGO_ENV_PATH^.
-But a variable that seems to ask for encryption, TLS, authentication or a directory, such as ^IGGY_ENCRYPTON_ENABLED^ or
-^IGGY_DATA_DIR^, is a mistake: the server obeys it or does not start.
+Unknown keys, flags and ^GALGO_^ variables are errors, and so are malformed values. An unknown ^IGGY_^ variable, or another name in the file of
+^GALGO_ENV_PATH^, only causes a warning, as it may belong to another program. But an unknown variable that appears to concern encryption, TLS,
+authentication or a directory, such as ^IGGY_ENCRYPTON_ENABLED^ or ^IGGY_DATA_DIR^, is an error.
 
 ## Paths
 
-In every path of a setting or flag, ^~^, ^~user^, ^$NAME^ and ^${NAME}^ are replaced as a shell does it, and blanks at both ends are
-taken off. A variable that is not set, a quote before the path and a comment behind it are mistakes. Relative paths begin at the
-working directory. Data that an earlier release put into a directory named ^~^ are still used, with a warning.
+In every path, ^~^, ^~user^, ^$NAME^ and ^${NAME}^ are expanded as in a shell, and surrounding blanks are
+removed. An unset variable, a leading quote and a trailing comment are errors. Relative paths begin at the
+working directory. Data that an earlier release put into a directory named ^~^ is still used, with a warning.
 
-## What a running server uses
+## The configuration of a running server
 
-The server writes ^current_config.toml^ into ^system.runtime.path^ below ^system.path^: ^local_data/runtime/current_config.toml^
-by default. It has the ports that are really bound, which tells them where port 0 was configured, and no secrets. Loaded as a
-configuration file, it gives the same configuration, apart from the secrets.
+The server writes ^current_config.toml^ into ^system.runtime.path^ under ^system.path^, by default ^local_data/runtime^.
+The file has the ports that are actually bound, which helps if you configured port 0. It has no secrets; apart from them, loading it
+reproduces the configuration.
 `
 
 const markdownValues = `
@@ -86,43 +88,83 @@ const markdownValues = `
 GALGO_ROOT_USERNAME=admin GALGO_ROOT_PASSWORD=secret galgo server
 ^^^
 
-The first user is created when a server starts and has no users; later the two variables have no effect. Set both or
-neither. ^IGGY_ROOT_USERNAME^ and ^IGGY_ROOT_PASSWORD^ work as well; a file or ^--set^ cannot hold them. Without them the
-user is ^iggy^:
-
-- with password ^iggy^ if only loopback addresses are bound;
-- else with a random password, which is logged once.
+A server that has no users creates the root user from these variables; later they have no effect. Set both or
+neither. ^IGGY_ROOT_USERNAME^ and ^IGGY_ROOT_PASSWORD^ also work, but a file or ^--set^ does not. Without them the
+user is ^iggy^. Its password is ^iggy^ if only loopback addresses are bound, and otherwise a random one that is logged once.
 
 ## The log level
 
-^GALGO_SYSTEM_LOGGING_LEVEL^ sets ^system.logging.level^. If it is not set, ^RUST_LOG^ does, if it names a plain level.
+^GALGO_SYSTEM_LOGGING_LEVEL^ sets ^system.logging.level^. If it is not set, ^RUST_LOG^ does, provided that it names a plain level.
 
-## Addresses that clients are told
+## Advertised addresses
 
-^tcp.address^ is what the server binds. What clients are told to dial depends on how the server runs:
+The server binds ^tcp.address^, and may advertise another address to clients. A single node advertises ^tcp.advertised_address^ if that is set,
+and otherwise the address that it has bound.
 
-| The server runs | Clients are told |
-| --- | --- |
-| alone | ^tcp.advertised_address^ if set, else the address that is bound |
-| in a cluster | the host of the node's entry in [cluster.nodes](#nodes-of-a-cluster), with the ports of the entry. The host is that of the ^advertised_addresses^ entry whose network has the client's address (the longest prefix wins), else ^advertised_address^, else ^ip^ |
+A cluster node binds the ports of its entry in [cluster.nodes](#nodes-of-a-cluster), at the host of ^tcp.address^. It advertises these ports, with the first of these hosts:
 
-In a cluster the server also binds the ports of its entry, and of ^tcp.address^ only the host counts.
+1. the entry of ^advertised_addresses^ whose network contains the client's address, by longest prefix;
+2. ^advertised_address^;
+3. ^ip^.
 `
 
-// keyTables has the tables of active keys.
-var keyTables = []struct {
-	title string
-	keys  []key
-}{
-	{"General", generalKeys},
-	{"Clients and connections", transportKeys},
-	{"HTTP", httpKeys},
-	{"Kafka's protocol", kafkaKeys},
-	{"Data directory, memory, encryption and logging", systemKeys},
-	{"Write-ahead log, metadata and partitions", storageKeys},
-	{"Access tokens", tokenKeys},
-	{"Consumer groups and retention", maintenanceKeys},
-	{"Cluster", clusterKeys},
+// sectionTitles has the heading that precedes the keys of a top-level section. A section without a
+// title continues the previous table, so a new section cannot be missing from the page.
+var sectionTitles = map[string]string{
+	"display_config":        "General",
+	"admin":                 "Clients and connections",
+	"http":                  "HTTP",
+	"kafka":                 "Kafka's protocol",
+	"system":                "Data directory, memory, encryption and logging",
+	"wal":                   "Write-ahead log, metadata and partitions",
+	"personal_access_token": "Access tokens",
+	"consumer_group":        "Consumer groups and retention",
+	"cluster":               "Cluster",
+}
+
+// TestDocsListEverySetting checks the published page against the fields of Config, and not against
+// the generator, whose own omissions TestDocs cannot see.
+func TestDocsListEverySetting(t *testing.T) {
+	page, err := os.ReadFile("../../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantRow := func(name string) {
+		if !strings.Contains(string(page), "\n| `"+name+"` |") {
+			t.Errorf("docs/configuration.md has no row for %s", name)
+		}
+	}
+	var c Config
+	documented := map[any]bool{ // begins with the fields that have no row in keys
+		&c.Fresh: true, &c.Replace: true, // flags
+		&c.Cluster.Nodes: true, &c.HTTP.JWT.TrustedIssuers: true, // arrays of tables
+		&c.HTTP.TLS.SelfSigned: true, // not a setting: HTTP never generates a certificate
+	}
+	for i := range keys {
+		wantRow(keys[i].name)
+		documented[keys[i].at(&c)] = true
+	}
+	for _, f := range nodeFields {
+		wantRow(f.name)
+	}
+	for _, name := range issuerFields {
+		wantRow(name)
+	}
+	var walk func(path string, v reflect.Value)
+	walk = func(path string, v reflect.Value) {
+		if v.Kind() != reflect.Struct && !documented[v.Addr().Interface()] {
+			t.Errorf("%s has no key, so docs/configuration.md lacks it", path)
+		}
+		if v.Kind() != reflect.Struct || documented[v.Addr().Interface()] {
+			return
+		}
+		for i := range v.NumField() {
+			if f := v.Type().Field(i); f.IsExported() {
+				walk(path+"."+f.Name, v.Field(i))
+			}
+		}
+	}
+	walk("Config", reflect.ValueOf(&c).Elem())
 }
 
 // markdown returns the text of docs/configuration.md.
@@ -135,15 +177,21 @@ func markdown() string {
 	}
 	b.WriteString(markdownValues)
 	b.WriteString("\n## Keys\n")
-	for _, t := range keyTables {
-		b.WriteString("\n### " + t.title + "\n\n| Key | Type | Default | Meaning |\n| --- | --- | --- | --- |\n")
-		for i := range t.keys {
-			if k := &t.keys[i]; k.class == active {
-				b.WriteString(k.markdown())
-			}
+	previous := ""
+	for i := range keys {
+		k := &keys[i]
+		if k.class != active {
+			continue
 		}
+		top, _, _ := strings.Cut(k.name, ".")
+		if title := sectionTitles[top]; title != "" && top != previous {
+			b.WriteString("\n### " + title + "\n\n| Key | Type | Default | Meaning |\n| --- | --- | --- | --- |\n")
+		}
+		previous = top
+		b.WriteString(k.markdown())
 	}
 	b.WriteString(markdownRoster())
+	b.WriteString(markdownIssuers)
 	b.WriteString(markdownAliases())
 	b.WriteString(markdownInactive())
 	b.WriteString(markdownRemoved())
@@ -187,14 +235,14 @@ replica_id = 0
 ports = { tcp = 8090, quic = 8080, http = 3000, websocket = 8092, tcp_replica = 9090 }
 ^^^
 
-In variables a number takes the place of the table: ^GALGO_CLUSTER_NODES_0_PORTS_TCP^,
-^GALGO_CLUSTER_NODES_1_ADVERTISED_ADDRESSES_0_CLIENT_CIDR^. All nodes must have the same names and replica ids in their
-configuration; addresses may differ, as they do while a node moves. The ports for clients are bound at the host of ^tcp.address^,
+In variables, an index selects the table: ^GALGO_CLUSTER_NODES_0_PORTS_TCP^,
+^GALGO_CLUSTER_NODES_1_ADVERTISED_ADDRESSES_0_CLIENT_CIDR^. All nodes must be configured with the same names and replica ids.
+Addresses may differ, as they do while a node moves. Client ports are bound at the host of ^tcp.address^, and
 ^ports.tcp_replica^ at ^ip^. [Operations](operations.md#a-cluster) shows how to start a cluster.
 
-^ip^ may be a host name. The other nodes look it up each time they dial, and keep trying while it does not exist. The node
-itself then binds ^ports.tcp_replica^ on all interfaces, unless the name is ^localhost^. Without ^replica_id^ a process is the
-entry whose ^name^ or ^ip^ is the host name of its machine, with or without a domain, if there is exactly one.
+^ip^ may be a host name. The other nodes resolve it each time they dial, and retry while it does not exist. The node
+itself then binds ^ports.tcp_replica^ on all interfaces, unless the name is ^localhost^. Without ^replica_id^, a process takes the
+one entry whose ^name^ or ^ip^ is its machine's host name, with or without the domain.
 
 | Key | Meaning |
 | --- | --- |
@@ -212,33 +260,57 @@ func markdownRoster() string {
 	return b.String()
 }
 
+const markdownIssuers = `
+## Trusted issuers
+
+A file has one ^[[http.jwt.trusted_issuers]]^ table for each [identity provider](http.md#signing-in), up to 16. In variables, an index selects
+the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
+
+| Key | Meaning |
+| --- | --- |
+| ^issuer^ | the ^iss^ of its tokens |
+| ^audience^ | the ^aud^ of its tokens for this server |
+| ^jwks_url^ | the address of its public keys; ^https://^, or ^http://^ at a loopback address |
+| ^username^ | the user that its tokens act as; not root |
+| ^user_id^ | the same user by id, which is [less safe](security.md#tokens) |
+`
+
 func markdownAliases() string {
 	var b strings.Builder
-	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nThese work in files, variables (^IGGY_PATH^) and flags. Different values under both names of a key are a mistake.\n" +
-		"A stronger layer may override the other name, but for the data directory and encryption only its default.\n\n| Name | Key |\n| --- | --- |\n")
+	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nThese work in files, variables (^IGGY_PATH^) and flags. Different values under the two names of a key are an error.\n" +
+		"A source of higher precedence may override the other name; for the data directory and encryption, only its default.\n\n| Name | Key |\n| --- | --- |\n")
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {
 		fmt.Fprintf(&b, "| ^%s^ | ^%s^ |\n", name, aliases[name].name)
 	}
 	return b.String()
 }
 
+// markdownInactive lists the keys without effect, with one table for each treatment.
 func markdownInactive() string {
 	var b strings.Builder
-	b.WriteString("\n## Keys without effect\n\nApache Iggy's server has these keys, and galgo accepts them so that a configuration for that server can be used " +
-		"where it means the\nsame here. *Default only*: any other value is an error, as galgo does not have this part yet. *Ignored*: any well-formed value is\n" +
-		"accepted, with a warning, and does nothing.\n\n" +
-		"| Key | Type | Default | Other values | Belongs to |\n| --- | --- | --- | --- | --- |\n")
-	for i := range keys {
-		k := &keys[i]
-		if k.class == active {
-			continue
+	b.WriteString("\n## Keys without effect\n\ngalgo accepts these keys of Apache Iggy's server, so that you can reuse its configuration.\n")
+	for _, table := range []struct {
+		class class
+		intro string
+	}{
+		{defaultOnly, "These keys accept only their default, because galgo lacks the feature:"},
+		{ignored, "These keys accept any well-formed value, with a warning, and are ignored:"},
+	} {
+		b.WriteString("\n" + table.intro + "\n\n| Key | Type | Default | Belongs to |\n| --- | --- | --- | --- |\n")
+		previous := ""
+		for i := range keys {
+			k := &keys[i]
+			if k.class != table.class {
+				continue
+			}
+			part := k.part
+			if part == previous {
+				part = "the same"
+			}
+			previous = k.part
+			var c Config
+			fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", k.name, kindName(k.at(&c)), code(k.def), part)
 		}
-		treatment := "ignored"
-		if k.class == defaultOnly {
-			treatment = "default only"
-		}
-		var c Config
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", k.name, kindName(k.at(&c)), code(k.def), treatment, k.part)
 	}
 	return b.String()
 }
