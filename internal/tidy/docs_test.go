@@ -128,6 +128,43 @@ func headings(text string) map[string]bool {
 	return found
 }
 
+// benchmarkRow matches a row of results: its id, then load, galgo, peer and ratio.
+var benchmarkRow = regexp.MustCompile(`(?m)^\| ([A-Z]\d\w*) \|[^|]+\| ([^|]+) \| ([^|]+) \| ([\d.]+)[^|]*\|$`)
+
+// TestREADMEHasTheFiguresOfTheBenchmarks keeps the README from quoting an earlier measurement.
+func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
+	rowsOf := func(file string) (text string, rows [][]string) {
+		b, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(b), benchmarkRow.FindAllStringSubmatch(string(b), -1)
+	}
+	figures := func(row []string) string {
+		peer := row[3]
+		if at := strings.LastIndex(peer, ", "); at >= 0 { // after the name of the peer
+			peer = peer[at+2:]
+		}
+		return fmt.Sprintf("galgo %s, peer %s, ratio %s", row[2], peer, row[4])
+	}
+	measured := map[string]string{}
+	_, rows := rowsOf("docs/benchmarks.md")
+	for _, row := range rows {
+		if measured[row[1]] == "" { // the U rows repeat their ids
+			measured[row[1]] = figures(row)
+		}
+	}
+	readme, rows := rowsOf("README.md")
+	if n := len(regexp.MustCompile(`(?m)^\| [A-Z]\d`).FindAllString(readme, -1)); n == 0 || n != len(rows) {
+		t.Fatalf("README.md has %d rows of results, of which %d have the columns row, load, galgo, peer and ratio", n, len(rows))
+	}
+	for _, row := range rows {
+		if got, want := figures(row), measured[row[1]]; got != want {
+			t.Errorf("README.md: row %s has %q, but docs/benchmarks.md has %q", row[1], got, want)
+		}
+	}
+}
+
 // documented are tables of docs that must agree with the code. Each stands in
 // its file between <!-- table NAME --> and <!-- end -->. To add one: put the
 // markers round the table and a row here, with a function that makes the table
