@@ -75,6 +75,7 @@ type fault struct {
 // all at once, and freeze; links are cut and slow; disks are full, slow, failing, rotten or replaced. At
 // the end all faults stop, the nodes mend the rot, and every node is compared with what clients were told.
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("it takes half a minute")
 	}

@@ -130,6 +130,7 @@ func createTopic(t testing.TB, c *client.Client, partitions uint32) (stream, top
 // The primary is killed under load and started again, eight times. Every acknowledged message is on
 // every node exactly once and in order, and the views that a node has promised are on its disk.
 func TestPrimaryKilledAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	f, admin, l := underLoad(t, 3)
 	creator := f.dial(1)
 	l.wg.Go(func() { l.createStreams(creator) })
@@ -228,6 +229,7 @@ func promised(t *testing.T, s *server) (view, logView uint32) {
 
 // Any node takes any request, and a client reads its own writes from that node at once.
 func TestAnyNodeTakesAnyRequest(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	ctx := context.Background()
@@ -274,6 +276,7 @@ func TestAnyNodeTakesAnyRequest(t *testing.T) {
 // A new user can sign in at any node at once. After a change of the password, every node accepts the
 // new one at once and refuses the old one.
 func TestAccountsHoldAtOnceAtAnyNode(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3, "GALGO_LIMITS_LOGIN_SLOWDOWN=false")
 	f.start()
 	ctx := context.Background()
@@ -300,6 +303,7 @@ func TestAccountsHoldAtOnceAtAnyNode(t *testing.T) {
 
 // The message count of a topic includes all messages that were sent through the same node.
 func TestCountsHaveWhatWasSent(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	stream, topic := createTopic(t, f.dial(0), 3)
@@ -328,6 +332,7 @@ func TestCountsHaveWhatWasSent(t *testing.T) {
 
 // "galgo cluster status" succeeds when all nodes are up, and names one that is down.
 func TestClusterStatus(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	status := func() (string, int) {
@@ -356,6 +361,7 @@ func TestClusterStatus(t *testing.T) {
 
 // "galgo cluster step-down" works at any node, and clients under load see no error.
 func TestStepDownUnderLoad(t *testing.T) {
+	t.Parallel()
 	f, admin, l := underLoad(t, 3)
 	for i := range 6 {
 		l.awaitMore(50)
@@ -384,6 +390,7 @@ func TestStepDownUnderLoad(t *testing.T) {
 // A node with an empty directory does not join a running cluster by itself. With --replace it gets its
 // data from the others, and its vote counts again.
 func TestLostDiskIsReplaced(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	admin := f.dial(0)
@@ -416,6 +423,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 // A cluster of five works without two nodes, a backup and then the primary, and new clients can sign
 // in.
 func TestTwoOfFiveAreGone(t *testing.T) {
+	t.Parallel()
 	f, admin, l := underLoad(t, 5)
 	l.awaitMore(100)
 	at := leader(t, admin)
@@ -445,6 +453,7 @@ func TestTwoOfFiveAreGone(t *testing.T) {
 
 // All nodes are killed at once, three times, and nothing that was acknowledged is lost.
 func TestAllNodesKilledAtOnce(t *testing.T) {
+	t.Parallel()
 	f, _, l := underLoad(t, 3)
 	for range 3 {
 		l.awaitMore(200)
@@ -461,6 +470,7 @@ func TestAllNodesKilledAtOnce(t *testing.T) {
 
 // "galgo demo" kills primaries, succeeds, and leaves no files behind.
 func TestDemo(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	env := append(os.Environ(), "TMPDIR="+dir, "GALGO_ROOT_USERNAME=somebody else")
 	out, status := run(t, env, "demo", "--duration", "4s", "--every", "1s", "--output", "json")

@@ -14,6 +14,7 @@ import (
 // A cluster starts from the configuration files in dist, with addresses of this machine, and reports
 // its health on the way. The systemd unit has the settings that the exit codes and a slow stop need.
 func TestShippedFiles(t *testing.T) {
+	t.Parallel()
 	var f fleet
 	var env []string
 	for i := range 3 {

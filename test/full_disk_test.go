@@ -87,6 +87,7 @@ func bulkPayload(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 300<<10) }
 // is stopped or killed and started on the full disk. It goes on when there is room, and has every
 // message once.
 func TestFullFilesystem(t *testing.T) {
+	t.Parallel()
 	onEachFilesystem(t, func(t *testing.T, f *filesystem) {
 		const bulk = 40
 		s := f.host(newServer(t))
@@ -144,6 +145,7 @@ func (s crampedServer) startFull() {
 // A node of a cluster waits for room: for its directory at the first start, and for the number of its life at a
 // later one. The others serve meanwhile.
 func TestNodeStartsOnAFullFilesystem(t *testing.T) {
+	t.Parallel()
 	onEachFilesystem(t, func(t *testing.T, f *filesystem) {
 		nodes := newFleet(t, 3)
 		s := f.host(nodes[2])

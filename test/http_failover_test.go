@@ -39,6 +39,7 @@ func (h *httpFleet) ask(node int, method, path, key, body string) (int, []byte) 
 // Nodes are killed in turn under sends over HTTP. A send with a key goes from node to node until two have acknowledged it; one
 // without is not repeated. No message is stored twice, and none that was acknowledged is missing.
 func TestSendsOverHTTPWhileNodesAreKilled(t *testing.T) {
+	t.Parallel()
 	const topic, producers, each = "/v1/streams/s/topics/t", 8, 60 // fewer keys a round than a partition remembers
 	f, h := newFleet(t, 3), new(httpFleet)
 	for i := range f {

@@ -19,6 +19,7 @@ import (
 // Idle readers of events all get the next message. TEST_IDLE_READERS=10000 also measures what they cost, over two heartbeats. The
 // server must be allowed twice as many open files.
 func TestIdleReadersOfEvents(t *testing.T) {
+	t.Parallel()
 	count, err := strconv.Atoi(os.Getenv("TEST_IDLE_READERS"))
 	measured := err == nil
 	if !measured {

@@ -22,6 +22,7 @@ const kills = 20
 // number, is there exactly once and at the acknowledged offset if it was acknowledged, and at most
 // once if not.
 func TestKilledAgainAndAgain(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	s.start()
 	ctx := context.Background()

@@ -5,6 +5,7 @@ package test
 import "testing"
 
 func TestStatsShowTheMemoryOfTheControlGroup(t *testing.T) {
+	t.Parallel()
 	const limit = 512 << 20
 	stats, err := startInMemory(t, limit).dial().Stats(t.Context())
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 // The same segment is damaged on each node, at another message. Polls and the scrub mend that, and
 // galgo verify --repair does when the nodes are stopped.
 func TestRottenSegmentOnEachNode(t *testing.T) {
+	t.Parallel()
 	const messages = 50
 	f := newFleet(t, 3)
 	f.start()

@@ -192,6 +192,7 @@ func (h *host) fast() error { return h.tool("tc", "qdisc del dev eth0 root") }
 // A link that is cut in one direction still works in the other, and works again when it is healed.
 // Packets over a cut link are lost without an error.
 func TestNetworkOfNamespaces(t *testing.T) {
+	t.Parallel()
 	n := networkOrSkip(t, 2)
 	a, b := n.hosts[0], n.hosts[1]
 	var heard net.PacketConn

@@ -15,6 +15,7 @@ import (
 // A node stands still while the others elect and go on. It leads some of the groups and follows in the
 // others. Questions wait in its sockets, beside old frames of its peers, when it goes on.
 func TestNoAnswerFromThePastAfterAPause(t *testing.T) {
+	t.Parallel()
 	const partitions = 3
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s")
 	f.start()

@@ -6,43 +6,13 @@
 // Start with TestKilledAgainAndAgain in kill_test.go for one server, and with
 // TestPrimaryKilledAgainAndAgain in cluster_test.go for several.
 //
-// Helpers:
+// The building blocks are a server process (server), a cluster of them (fleet), producers that record
+// their acknowledgements (load), a network of namespaces whose links can be cut (network), and a disk that
+// loses unsynced writes (device). TestChaos combines them with random faults. TestTroubleInVirtualTime does
+// the same in one process, with an in-memory network and disks.
 //
-//	process_test.go       a server process: start, stop, kill, connect
-//	cluster_test.go       a cluster of processes (fleet), with its tests
-//	kill_test.go          producers and what they were told (load), with a test of one server
-//	raw_test.go           a client that speaks the protocol as stock clients do
-//	network_test.go       a network of namespaces whose links can be cut and slowed
-//	device_test.go        a server whose disk loses what was not synced when it is killed
-//	forgetful_test.go     that disk
-//	filesystem_test.go    ext4, XFS and btrfs in images
-//
-// Faults at random:
-//
-//	chaos_test.go         processes: the faults of TestChaos
-//	chaos_rot_test.go     its disks that rot; chaos_pause_test.go has its pauses
-//	chaos_load_test.go    its clients, and the checks at the end
-//	chaos_history_test.go checks that the changes of a stream are linearizable
-//	virtual_test.go       whole nodes in virtual time, on a network and disks in memory
-//	gap_test.go           how long clients wait for a failover, in virtual time
-//
-// One subject each:
-//
-//	views_test.go         promises of view changes are on the disks
-//	pause_test.go         no answer from the past after a pause
-//	routing_test.go       consumers that commit over a second connection
-//	upgrade*_test.go      data directories of earlier releases, and a rolling upgrade
-//	secrets_test.go       no password or token is stored or logged
-//	transports_test.go    every transport of a process, and its certificates
-//	stop_test.go          an orderly stop, a locked directory, a port in use
-//	full_disk_test.go     servers on real filesystems that are full
-//	memory_limit_test.go  servers in control groups with little memory
-//	many_test.go          memory and stop with thousands of partitions
-//	dist_test.go          the files in dist
-//	kubernetes_*_test.go  the chart, the manifests and their pods
-//	first_hour_test.go    docs/first-hour.md; pages_test.go runs the commands of any page
-//	ratio_test.go         benchmarks against the bare machine
-//	http_ratio_test.go    benchmarks of HTTP against TCP
+// Most tests wait for elections and syncs, so they call t.Parallel. Tests that measure memory or only compute
+// do not.
 package test
 
 import (
@@ -50,12 +20,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -67,9 +40,16 @@ import (
 
 var binary string
 
+// parallelMax limits the tests that run at a time. On a machine with many CPUs they still share one disk.
+const parallelMax = 8
+
 func TestMain(m *testing.M) {
 	drainAndExit()
 	serveAndExit()
+	// Run more tests at a time than there are CPUs, because they mostly wait. A -parallel flag overrides this.
+	if err := flag.Set("test.parallel", strconv.Itoa(min(2*runtime.GOMAXPROCS(0), parallelMax))); err != nil {
+		panic(err)
+	}
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "galgo-test-")
 		if err != nil {

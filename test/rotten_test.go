@@ -70,6 +70,7 @@ func (f fleet) sendMarked(t *testing.T, from, to int) {
 // Each node has damage of its own in both logs, in a segment and in its checkpoints. The cluster starts, serves
 // everything, and its directories are sound and equal afterwards.
 func TestRottenFilesOnEachNode(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3, "GALGO_WAL_FILE_SIZE=1MiB")
 	f.start()
 	createTopic(t, f.dial(0), 1)

@@ -34,6 +34,7 @@ func mustDialRaw(t *testing.T, address string) *rawClient {
 // In a cluster, released clients commit offsets over a second connection. The commit counts for the
 // consumer group member of their first connection, whichever node the second one goes to.
 func TestMembersCommitOverSecondConnections(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	admin := f.dial(0)

@@ -23,6 +23,7 @@ import (
 // token. None contains the checksum of a request with a password either: guessing from that
 // would be faster than from an Argon2 hash. Logins still work after a restart.
 func TestNoSecretIsKept(t *testing.T) {
+	t.Parallel()
 	const rootPassword, first, second = "root-pass-word-0", "ann-pass-word-1", "ann-pass-word-2"
 	s := newServer(t, "GALGO_ROOT_USERNAME=admin", "GALGO_ROOT_PASSWORD="+rootPassword,
 		"GALGO_SYSTEM_LOGGING_LEVEL=trace", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=true", "GALGO_DISPLAY_CONFIG=true")

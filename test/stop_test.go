@@ -20,6 +20,7 @@ import (
 // SIGTERM stops the server in order: it exits with status 0, and the next start finds a checkpoint and
 // all acknowledged messages.
 func TestStopsInOrder(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	s.start()
 	ctx := context.Background()
@@ -56,6 +57,7 @@ func TestStopsInOrder(t *testing.T) {
 
 // Clients that say nothing, stop within a request, or read no answers do not hold up the stop.
 func TestStopWithStuckClients(t *testing.T) {
+	t.Parallel()
 	admin, http, websocket := freeAddress(t), freeAddress(t), freeAddress(t)
 	s := newServer(t, "GALGO_ADMIN_ADDRESS="+admin, "GALGO_HTTP_ADDRESS="+http, "GALGO_WEBSOCKET_ADDRESS="+websocket, "GALGO_MESSAGE_BUS_HANDSHAKE_GRACE=1m")
 	s.start()
@@ -87,6 +89,7 @@ func TestStopWithStuckClients(t *testing.T) {
 // A second server on the same data directory refuses to start, and says that the
 // directory is in use.
 func TestSecondServerOnADirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	s := newServer(t)
 	s.start()
 	defer s.kill()
@@ -98,6 +101,7 @@ func TestSecondServerOnADirectoryIsRefused(t *testing.T) {
 
 // A port in use is a clear error, and the failed start leaves the data directory usable.
 func TestTakenPortIsAClearError(t *testing.T) {
+	t.Parallel()
 	s, other := newServer(t), newServer(t)
 	s.start()
 	defer s.kill()
@@ -111,6 +115,7 @@ func TestTakenPortIsAClearError(t *testing.T) {
 
 // Some supervisors read the log of a process through a pipe, and let it fill. The server goes on and stops in order.
 func TestLogThatNobodyReads(t *testing.T) {
+	t.Parallel()
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

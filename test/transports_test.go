@@ -91,6 +91,7 @@ func (s *server) bound() config.Bound {
 // The command line and the client work over each transport, check the certificate, and see the same
 // data.
 func TestEveryTransportOfAProcess(t *testing.T) {
+	t.Parallel()
 	s, cert := securedServer(t)
 	s.start()
 	at := s.bound()
@@ -191,6 +192,7 @@ func roundTrip(t *testing.T, ctx context.Context, c *client.Client, name string)
 
 // The snapshot command writes a file with the requested parts and without secrets.
 func TestSnapshotOfAProcess(t *testing.T) {
+	t.Parallel()
 	const password = "very secret"
 	s := newServer(t, "GALGO_ROOT_USERNAME=admin", "GALGO_ROOT_PASSWORD="+password, "GALGO_SYSTEM_LOGGING_FILE_ENABLED=true")
 	s.start()
@@ -223,6 +225,7 @@ func TestSnapshotOfAProcess(t *testing.T) {
 // A certificate can be replaced while the server runs. Open connections stay open, new ones get the new
 // certificate, and one that cannot be used is ignored.
 func TestCertificateIsExchangedWithoutARestart(t *testing.T) {
+	t.Parallel()
 	s, cert := securedServer(t)
 	s.start()
 	at := s.bound()
@@ -265,6 +268,7 @@ func TestCertificateIsExchangedWithoutARestart(t *testing.T) {
 
 // A server without a usable certificate, or whose port is in use, does not start.
 func TestListenersThatCannotBeOpened(t *testing.T) {
+	t.Parallel()
 	s := newServer(t, "GALGO_TCP_TLS_ENABLED=true", "GALGO_TCP_TLS_CERT_FILE=/nowhere/cert.pem", "GALGO_TCP_TLS_KEY_FILE=/nowhere/key.pem", "GALGO_TCP_TLS_SELF_SIGNED=false")
 	out, status := run(t, s.environment(), "server")
 	if status == 0 || !strings.Contains(out, "tcp.tls") || !strings.Contains(out, "/nowhere/cert.pem") {

@@ -22,6 +22,7 @@ const goldenRecords = "00000000000000000000004f0000000002d06ecbed000000000001000
 // The directory is of the first release with Kafka's protocol. Three topics got goldenRecords before a checkpoint. The
 // first record of "saved" was deleted before it, that of "logged" after it, and "synced" got a third. The server was killed.
 func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
+	t.Parallel()
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -53,6 +54,7 @@ func TestKafkaRecordsOfEarlierReleases(t *testing.T) {
 // The directory is of the same release. A group has read the three records of the compacted topic of its name: "saved"
 // before a snapshot, "logged" after it. The server was killed.
 func TestKafkaGroupsOfEarlierReleases(t *testing.T) {
+	t.Parallel()
 	s, c := openForKafka(t, "groups")
 	admin := kadm.NewClient(c)
 	for _, name := range []string{"saved", "logged"} {

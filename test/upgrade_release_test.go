@@ -182,6 +182,7 @@ var directoriesOfLevel2 = map[string]int{"single": 1, "cluster": 3}
 
 // The directories in testdata/level-2 are of commit 752f789, written by TestWriteDataOfTheEarlierRelease.
 func TestDataOfLevel2(t *testing.T) {
+	t.Parallel()
 	for name, size := range directoriesOfLevel2 {
 		t.Run(name, func(t *testing.T) {
 			r, root := newRelease(t, size), unpack(t, "testdata/level-2/"+name+".tar.gz")
@@ -231,6 +232,7 @@ func TestWriteDataOfTheEarlierRelease(t *testing.T) {
 // A cluster under load is upgraded node by node with its level held, downgraded, upgraded again, and raised. Without
 // the earlier release this one stands in for it, held at level 2.
 func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
 	const held = "GALGO_CLUSTER_LEVEL_MAX=2"
 	r := newRelease(t, 3)
 	base := make([][]string, len(r.fleet))

@@ -39,6 +39,7 @@ import (
 //
 // Whoever changes a format adds a directory of the release before the change.
 func TestDataOfEarlierReleases(t *testing.T) {
+	t.Parallel()
 	synced := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}}
 	single := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}, "memory/0": {"five"}, "plain/0": nil}
 	changed := map[string][]string{"synced/0": {"one", "two", "three", "six", "seven"}, "synced/1": {"four"}, "memory/0": {"five"}, "plain/0": nil, "late/0": {"eight"}}

@@ -76,6 +76,7 @@ func (f fleet) awaitOneLeader(t *testing.T) {
 // their new view. It comes back: it writes that view too. The others restart: none goes back to an
 // earlier view. The test reads the files, as clients cannot see any of this.
 func TestViewsAreOnTheDisks(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
 	ctx := context.Background()
@@ -153,6 +154,7 @@ func (h *processOutput) says(words string) bool {
 // A node that cannot write its superblock has no vote. With the third node down, no new view gets a
 // primary until the superblock can be written.
 func TestNoVoteWithoutADurableSuperblock(t *testing.T) {
+	t.Parallel()
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s", "GALGO_CLUSTER_VIEW_CHANGE_STATUS_TIMEOUT=2s")
 	said := make([]processOutput, len(f))
 	for i, s := range f {

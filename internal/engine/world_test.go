@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +20,12 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 )
+
+// TestMain makes garbage collections rare, because simulated clusters allocate much and keep little.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 // inlineLoop is a Loop without a goroutine: functions and jobs wait until the world runs them.
 // Which lane runs next is random, from the world's generator.

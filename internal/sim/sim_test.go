@@ -5,10 +5,17 @@ import (
 	"hash/crc32"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 )
+
+// TestMain makes garbage collections rare, because simulated clusters allocate much and keep little.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 // ciSeeds is how many seeds every run of the tests plays.
 const ciSeeds = 100
