@@ -25,7 +25,7 @@ import (
 )
 
 // The bare program does the least that an acknowledged write needs: frames over TCP, a checksum at
-// every receiver, one write and one sync for all waiting frames, and an answer when a majority has
+// every receiver, one write and one sync for all waiting frames, and a response when a majority has
 // them. It has no views, no recovery, no offsets and no index. Its rate is the limit of the machine.
 
 // bareCommand is the first argument of a process that is a node of the bare program.
@@ -48,7 +48,7 @@ type bareFrame struct {
 	from  *bareConn
 }
 
-// bareConn is the connection of a client. The client is told how many of its frames a majority has.
+// bareConn is the connection of a client. The node reports to it how many of its frames a majority has stored.
 type bareConn struct {
 	net.Conn
 	held atomic.Uint64
@@ -143,10 +143,10 @@ func (n *bareNode) read(c *bareConn) {
 	for {
 		f, err := n.next(in)
 		if err != nil {
-			return // the client has gone
+			return // the client disconnected
 		}
 		f.from = c
-		f.refs.Store(int32(len(n.queues)) + 1) // and pending
+		f.refs.Store(int32(len(n.queues)) + 1) // one for each queue, and one for pending
 		n.mu.Lock()
 		n.pending = append(n.pending, f)
 		for _, q := range n.queues {
@@ -248,7 +248,7 @@ func (n *bareNode) listen(at int, from net.Conn) {
 	}
 }
 
-// advance notes how many frames a replica has, and tells clients what a majority has.
+// advance records how many frames a replica has stored, and acknowledges those that a majority has.
 func (n *bareNode) advance(at int, held uint64) {
 	n.held[at] = held
 	all := slices.Clone(n.held)
@@ -272,7 +272,7 @@ func (c *bareConn) answer() {
 	for range c.kick {
 		binary.LittleEndian.PutUint64(b[:], c.held.Load())
 		if _, err := c.Write(b[:]); err != nil {
-			return // the client has gone
+			return // the client disconnected
 		}
 	}
 }
@@ -376,7 +376,7 @@ func bareClient(ctx context.Context, address string, inFlight, size, frames int)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	sent := make(chan time.Time, inFlight) // one place for each frame in flight
+	sent := make(chan time.Time, inFlight) // one slot for each frame in flight
 	failed := make(chan error, 1)
 	go func() { failed <- bareSend(c, sent, size, frames) }()
 	var b [bareHead]byte

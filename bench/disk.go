@@ -33,7 +33,7 @@ func (d *bareDisk) stop() {
 // roundBytes is the payload that a job has in flight.
 func roundBytes(j job) int64 { return int64(j.clients * j.inFlight * j.batch * messageSize) }
 
-// prepare makes the file: an empty one, or for the steady state a written one as large as galgo's topic.
+// prepare creates the file. It is empty or, for the steady state, already written and as large as galgo's topic.
 func (d *bareDisk) prepare(_ context.Context, j job) (err error) {
 	d.stop()
 	d.ring = 0

@@ -39,7 +39,7 @@ type stored struct {
 
 const stream = "bench"
 
-// galgoNodes starts n nodes. They inherit the variables of this program; settings, as NAME=VALUE, win over those.
+// galgoNodes starts n nodes. They inherit the variables of this program; settings, as NAME=VALUE, override them.
 func galgoNodes(n int, settings ...string) starter {
 	return func(ctx context.Context, o *options, dir string) (system, error) {
 		g := &galgoCluster{binary: o.galgo, dir: dir}
@@ -57,7 +57,7 @@ func galgoNodes(n int, settings ...string) starter {
 	}
 }
 
-// plan chooses ports and settings. It adds none that affect speed or durability to those that are given.
+// plan chooses ports and settings. The settings that it adds affect neither speed nor durability.
 func (g *galgoCluster) plan(n int, settings []string) error {
 	ports, err := freeport.Take(2 * n)
 	if err != nil {
@@ -102,7 +102,7 @@ func (g *galgoCluster) start(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	// A thousand clients sign in with a token: to check a password takes much processor time.
+	// A thousand clients sign in with a token: checking a password takes too much CPU.
 	if g.token, err = c.CreateToken(ctx, "bench", 0); err != nil {
 		return err
 	}
@@ -414,7 +414,7 @@ func writeAll(ctx context.Context, all []write, count int) (load, error) {
 // removeAll empties a directory of a run.
 func removeAll(dir string) error {
 	if !strings.Contains(filepath.Base(dir), "run-") {
-		return fmt.Errorf("%s is no directory of a run", dir)
+		return fmt.Errorf("%s is not the directory of a run", dir)
 	}
 	return os.RemoveAll(dir)
 }

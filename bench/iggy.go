@@ -26,11 +26,11 @@ type iggyDriven struct {
 	binary, dir string
 	address     string
 	server      *process
-	stored      job     // the last publish job: consume jobs read what it left
-	full        float64 // bytes a second that it reached
+	stored      job     // the last publish job: consume jobs read its messages
+	full        float64 // the throughput of that job, in bytes a second
 }
 
-// startIggy starts Apache Iggy with its defaults, but that it listens for TCP on loopback only.
+// startIggy starts Apache Iggy with its defaults, except that it listens only for TCP on loopback.
 func startIggy(ctx context.Context, o *options, dir string) (system, error) {
 	ports, err := freeport.Take(1)
 	if err != nil {
@@ -51,7 +51,7 @@ func startIggy(ctx context.Context, o *options, dir string) (system, error) {
 	return d, nil
 }
 
-// galgoForIggyBench starts one node. The topics of iggy-bench say nothing of their durability, so the
+// galgoForIggyBench starts one node. The topics of iggy-bench do not set a durability, so the
 // server's setting decides.
 func galgoForIggyBench(durability string) starter {
 	return func(ctx context.Context, o *options, dir string) (system, error) {
@@ -142,7 +142,7 @@ func (d *iggyDriven) bench(ctx context.Context, j job) (load, error) {
 	return l, err
 }
 
-// iggyReport is what is needed of the report of iggy-bench.
+// iggyReport holds the fields that this program reads from the report of iggy-bench.
 type iggyReport struct {
 	Groups []struct {
 		Summary struct {

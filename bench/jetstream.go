@@ -220,7 +220,7 @@ func (s *natsCluster) prepare(ctx context.Context, j job) error {
 			return err
 		}
 	}
-	// The tool's consumer would go on where it was.
+	// The tool's consumer would resume at its last position.
 	js, done, err := s.connect(0)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ const (
 func kafkaStages() []stage {
 	const own, apache = "galgo's own client", "Kafka with flush.messages=1"
 	large, small := sends(1, 5, kgoBatch, 800_000, false), sends(1, 5, javaBatch, 150_000, false)
-	java := sends(1, 5, javaBatch, 1_000_000, false) // so many that the start of the tool's own JVM weighs little
+	java := sends(1, 5, javaBatch, 1_000_000, false) // enough to amortize the start of the tool's JVM
 	java.tool = perfTest
 	return []stage{{
 		name: "a Kafka client beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large,
@@ -43,7 +43,7 @@ func kafkaStages() []stage {
 			{id: "K2", what: "the load of K1 in Java's default batches of 16 KiB", beside: own, must: 0.5, target: 0.8, ours: small, theirs: []job{small}},
 		},
 	}, {
-		// Many small requests have Java compile its code before the measurement.
+		// Many small requests warm up Java's JIT compiler before the measurement.
 		name: "beside Apache Kafka", ours: galgoForKafka, theirs: startKafka, warm: large, warmed: small.scaled(2), needs: []string{kafkaJars},
 		rows: []row{
 			{id: "K3", what: "the load of K1", beside: apache, must: 3, target: 3, ours: large, theirs: []job{large}},
@@ -171,7 +171,7 @@ func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error)
 	return time.Since(start), err
 }
 
-// runPerfTest has the tool send into a new topic, which it makes by asking for it. All its settings are Java's defaults.
+// runPerfTest runs the tool against a new topic, which the server creates automatically. All its settings are Java's defaults.
 func (k *kafkaServer) runPerfTest(ctx context.Context, j job) (load, error) {
 	k.topics++
 	out, cpu, err := tool(ctx, nil, "java", "-Xmx512M", "-cp", k.jars, perfTestClass, "--topic", fmt.Sprint("t", k.topics), "--num-records", fmt.Sprint(j.count),
@@ -183,7 +183,7 @@ func (k *kafkaServer) runPerfTest(ctx context.Context, j job) (load, error) {
 	return load{rate: rate, bytes: float64(j.count) * messageSize, cpu: cpu}, err
 }
 
-// parsePerfTest reads the total, which is the last line. The tool ends well also if records have failed.
+// parsePerfTest reads the total, which is the last line. The tool exits with status 0 even if sends failed.
 func parsePerfTest(out string, want int) (rate float64, err error) {
 	out = strings.TrimSpace(out)
 	total, sent := out[strings.LastIndexByte(out, '\n')+1:], 0

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// ticksPerSecond is the unit of processor time in /proc: USER_HZ, which is 100 on
+// ticksPerSecond is the unit of CPU time in /proc: USER_HZ, which is 100 on
 // every Linux that Go runs on.
 const ticksPerSecond = 100
 
@@ -21,7 +21,7 @@ const kernelThread = 0x00200000
 // processStat holds some fields of /proc/PID/stat.
 type processStat struct {
 	flags  uint64
-	cpu    float64 // processor seconds, user and system
+	cpu    float64 // CPU seconds, user and system
 	zombie bool
 }
 
@@ -30,7 +30,7 @@ func parseStat(line []byte) (s processStat, err error) {
 	end := bytes.LastIndexByte(line, ')')
 	f := strings.Fields(string(line[end+1:]))
 	if end < 0 || len(f) < 13 {
-		return s, fmt.Errorf("a line of stat with %d fields behind the name", len(f))
+		return s, fmt.Errorf("a line of stat with %d fields after the name", len(f))
 	}
 	flags, err1 := strconv.ParseUint(f[6], 10, 64)
 	user, err2 := strconv.ParseFloat(f[11], 64)
@@ -51,7 +51,7 @@ func statOf(pid int) (processStat, error) {
 	return parseStat(line)
 }
 
-// clock is the processor time of the machine up to one moment, in seconds of one processor.
+// clock is a reading of the cumulative CPU time of the machine, in CPU seconds.
 type clock struct {
 	busy, total float64
 	kernel      float64 // of the kernel's own threads

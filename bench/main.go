@@ -3,30 +3,6 @@
 // says what is measured and how the other systems are installed.
 //
 // In this program a peer is a system that galgo is compared with. Start with rows.go.
-//
-// What is measured, and how:
-//
-//	main.go       the command line
-//	rows.go       the rows of the table, and the jobs that each system runs for them
-//	measure.go    runs the jobs in turns, and keeps the results
-//	gap.go        the longest gap of a failover
-//	report.go     the table and its ratios
-//
-// The systems:
-//
-//	galgo.go      galgo
-//	jetstream.go  NATS JetStream
-//	etcd.go       etcd
-//	iggy.go       Apache Iggy, and galgo under the load of its benchmark client
-//	kafka.go      Apache Kafka, and galgo under the load of a Kafka client
-//	bare.go       a program that does the least for an acknowledged write
-//	disk.go       synced writes into a file, and nothing else
-//
-// The machine:
-//
-//	process.go    servers and tools as processes
-//	machine.go    processor time, and waiting for a quiet machine
-//	memory.go     new pages are equally fast for each job
 package main
 
 import (
@@ -65,7 +41,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.Float64Var(&o.scale, "scale", 1, "multiple of the usual number of messages and operations")
 	fs.Float64Var(&o.foreign, "foreign", 0.10, "share of the machine that others may use during a run before its pair is dropped")
 	fs.DurationVar(&o.quiet, "quiet", 10*time.Second, "how long to wait before a run until others use less than 12 % of the machine")
-	fs.BoolVar(&o.markdown, "markdown", false, "print the table of docs/benchmarks.md")
+	fs.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
 	fs.BoolVar(&o.bare, "bare", false, "run the bare program in each pair, too, and say how much of what it reaches galgo does")
 	fs.BoolVar(&o.supply, "supply", true, "give each job memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")

@@ -16,7 +16,7 @@ type sample struct {
 	load
 	tool    string
 	count   int
-	server  float64 // processor seconds of the servers
+	server  float64 // CPU seconds of the servers
 	peak    int64   // peak memory of the largest server, in bytes
 	foreign float64 // share of the machine that other programs used
 }
@@ -42,7 +42,7 @@ type bench struct {
 	runs    int
 }
 
-// preparer is a system that has something to do before a job, outside the measurement.
+// preparer is a system that needs unmeasured setup before a job.
 type preparer interface {
 	prepare(ctx context.Context, j job) error
 }
@@ -82,8 +82,8 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 	return nil
 }
 
-// bothTurns runs galgo and the peer. Each goes first in every other pair, as the first can be a tenth slower for that
-// alone. Only where the peer gets the load that galgo had is galgo always first.
+// bothTurns runs galgo and the peer. The order alternates between pairs, because the first system can be a tenth
+// slower. galgo always runs first if its result sets the rate limit of the peer.
 func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][]sample, err error) {
 	runOurs := func() (err error) {
 		if ours, err = b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} }); err != nil {
@@ -242,16 +242,16 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 	out.server = max(0, out.server-before)
 	out.foreign = foreignShare(from, to, out.server+l.cpu)
 	if j.kind == failover || j.kind == recovery {
-		out.server, out.foreign = 0, 0 // a server that was killed took its processor time with it
+		out.server, out.foreign = 0, 0 // the CPU time of a killed server cannot be read
 	}
 	if l.rate <= 0 {
-		return out, errors.New("the tool reports nothing done")
+		return out, errors.New("the tool reports no completed operations")
 	}
 	return out, nil
 }
 
-// keepWay: a mode of the peer's tool is run again after the first pair only if it reached this share of
-// the best mode.
+// keepWay is the fraction of the best mode's rate that a mode of the peer's tool must reach to be run again
+// after the first pair.
 const keepWay = 0.85
 
 // kept returns the jobs whose modes are still run.

@@ -10,16 +10,16 @@ import (
 )
 
 // Free pages are not alike. The host of a virtual machine may take back those that have been free for a second or two,
-// and the first write to such a page takes several times as long. So a job would be fast or slow by what the job before
-// it has freed. Linux gives out first what was freed last: a job gets pages that this program has just let go of.
+// and the first write to such a page takes several times as long. So the speed of a job would depend on how much the previous
+// job freed. Linux reuses the most recently freed pages first, so this program touches pages and frees them just ahead of the job.
 const (
 	supplyLeast = 256 << 20 // for the heaps of the programs of any job
 	supplyStep  = 64 << 20  // bytes that are freed at once, and ahead of the job
 	supplyPause = 10 * time.Millisecond
 )
 
-// supplyFor returns how many bytes of new memory a job may need on so many servers. Small messages are in a log and
-// in a segment, and take more room than their payload.
+// supplyFor returns how many bytes of new memory a job may need on the given number of servers. Small messages are in a log and
+// in a segment, and take more space than their payload.
 func supplyFor(j job, servers int) int64 {
 	if j.kind == consume {
 		return supplyLeast
@@ -31,7 +31,7 @@ func supplyFor(j job, servers int) int64 {
 	return supplyLeast + payload + payload/8
 }
 
-// supplyMemory touches so many bytes, at most half of what is free, and frees them as fast as others take memory.
+// supplyMemory touches the given number of bytes, at most half of the free memory, and frees them as the job allocates.
 func supplyMemory(size int64) (stop func(), err error) {
 	size = max(min(size, freeMemory()/2)/supplyStep, 1) * supplyStep
 	memory, err := unix.Mmap(-1, 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
@@ -48,11 +48,11 @@ func supplyMemory(size int64) (stop func(), err error) {
 	return func() {
 		close(stopped)
 		freeing.Wait()
-		_ = unix.Munmap(memory) // fails only for what is no mapping
+		_ = unix.Munmap(memory) // fails only for an invalid mapping
 	}, nil
 }
 
-// keepFree gives up parts of memory whenever less than level is free.
+// keepFree releases parts of memory whenever the free memory drops below level.
 func keepFree(level int64, memory []byte, stopped <-chan struct{}) {
 	again := time.NewTicker(supplyPause)
 	defer again.Stop()

@@ -56,7 +56,7 @@ func startMonitored(ctx context.Context, o *options, dir string) (system, error)
 	return m, nil
 }
 
-// awaitTraces waits for those of the start: a server that sends none would be measured against itself.
+// awaitTraces waits for the traces of the server's start. Without tracing, the job would compare two equal servers.
 func (m *monitored) awaitTraces(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -20,7 +20,7 @@ type process struct {
 	name string
 	cmd  *exec.Cmd
 	log  string
-	done chan struct{} // closed when it is gone
+	done chan struct{} // closed when the process has exited
 }
 
 // launch starts a server. Its output goes to a file beside its data.
@@ -71,7 +71,7 @@ func (p *process) kill() {
 	<-p.done
 }
 
-// cpu is the processor time that the process has used, in seconds.
+// cpu is the CPU time that the process has used, in seconds.
 func (p *process) cpu() float64 {
 	s, err := statOf(p.cmd.Process.Pid)
 	if err != nil {
@@ -107,7 +107,7 @@ func parsePeak(status string) int64 {
 // toolLimit bounds one run of a tool.
 const toolLimit = 2 * time.Minute
 
-// tool runs a client to its end, and returns its output and its processor time.
+// tool runs a client to its end, and returns its output and its CPU time.
 func tool(ctx context.Context, env []string, command string, args ...string) (out string, cpu float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, toolLimit)
 	defer cancel()

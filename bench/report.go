@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// spread is the median, least and greatest of some figures.
+// spread is the median, least and greatest of some values.
 type spread struct{ median, least, most float64 }
 
 func spreadOf(values []float64) spread {
@@ -29,7 +29,7 @@ func (s spread) worst(less bool) float64 {
 	return s.least
 }
 
-// worstShare is the share of the target that the worst pair must reach.
+// worstShare is the fraction of the target that the worst pair must reach.
 const worstShare = 0.75
 
 // verdict says whether the median reaches the target and the worst pair comes close to it. If not, it
@@ -60,7 +60,7 @@ type line struct {
 	must, target     float64
 	less             bool
 	ratio            spread
-	bare             *spread // galgo by the bare program
+	bare             *spread // galgo's rate divided by that of the bare program
 	ours, theirs     side
 	pairs, dropped   int
 	unit             func(float64) string
@@ -90,7 +90,7 @@ func sideOf(pairs []pair, of func(pair) sample, value func(sample) float64) side
 	}
 }
 
-// cost is the processor time of the servers, in seconds per GB of payload or µs per operation.
+// cost is the CPU time of the servers, in seconds per GB of payload or µs per operation.
 func cost(s sample) float64 {
 	if s.bytes > 0 {
 		return s.server / (s.bytes / 1e9)
@@ -122,7 +122,7 @@ func lineOf(r row, res *result, value func(sample) float64, unit func(float64) s
 	return l
 }
 
-// derived are rows with other figures of the runs of a row: the resources that it has used, and its rate by the clock.
+// derived returns extra rows from the runs of a row: its resource use, and its rate in wall-clock time.
 var derived = []struct {
 	id, of, what string
 	must, target float64
@@ -132,13 +132,13 @@ var derived = []struct {
 }{
 	{"R2t", "R2", "R2 as all messages in the time of the slowest client", 0, 2, carried, perSecond, false},
 	{"R5t", "R5", "R5 as all messages in the time of the slowest client", 0, 3, carried, perSecond, false},
-	{"U1", "P1", "processor seconds a GB of the servers in P1", 0, 0.2, cost, processor, true},
-	{"U1", "P3", "processor seconds a GB of the servers in P3", 0, 0.2, cost, processor, true},
-	{"U1", "P4", "processor seconds a GB of the servers in P4", 0, 0.2, cost, processor, true},
-	{"U2", "C1", "processor seconds a GB of the server in C1", 0, 0.2, cost, processor, true},
+	{"U1", "P1", "CPU seconds a GB of the servers in P1", 0, 0.2, cost, processor, true},
+	{"U1", "P3", "CPU seconds a GB of the servers in P3", 0, 0.2, cost, processor, true},
+	{"U1", "P4", "CPU seconds a GB of the servers in P4", 0, 0.2, cost, processor, true},
+	{"U2", "C1", "CPU seconds a GB of the server in C1", 0, 0.2, cost, processor, true},
 	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes, true},
 	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes, true},
-	{"U4", "R2", "processor seconds a GB of the server in R2", 1, 0.7, cost, processor, true},
+	{"U4", "R2", "CPU seconds a GB of the server in R2", 1, 0.7, cost, processor, true},
 }
 
 func carried(s sample) float64 { return s.carried }
@@ -279,7 +279,7 @@ func perSecond(v float64) string {
 	return fmt.Sprintf("%.0f /s", v)
 }
 
-// markdown formats the table of docs/benchmarks.md.
+// markdown formats the results as a Markdown table.
 func markdown(lines []line) string {
 	var t strings.Builder
 	t.WriteString("| | What | Beside | galgo | Peer | Ratio | Aim | | Of the bare program | p50, p99: galgo | Peer | Processor: galgo | Peer | Peak memory: galgo | Peer |\n")

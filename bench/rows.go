@@ -14,20 +14,20 @@ const (
 	publish  kind = "publish"   // store messages
 	steady   kind = "steady"    // store messages in a full topic, while its oldest segments are removed
 	halfLoad kind = "half load" // p99 of sends at half of the rate that galgo reaches
-	consume  kind = "consume"   // read what is stored, from the memory of the system
+	consume  kind = "consume"   // read what is stored, from the page cache
 	metadata kind = "metadata"  // operations that are ordered by the log of the metadata
 	offsets  kind = "offsets"   // a consumer's offset, through the log of its partition
 	writers  kind = "writers"   // one message at a time by each of many clients, each into a stream or partition of its own
 	failover kind = "failover"  // the longest gap of one writer whose leader is killed
-	recovery kind = "recovery"  // from a kill to the first right answer
+	recovery kind = "recovery"  // the time from a kill to the first correct response
 )
 
 // job describes a load. Each system translates it for its own tool.
 type job struct {
 	kind        kind
 	tool        string // mode of the peer's own tool
-	clients     int    // that work at the same time
-	connections int    // that the clients share; 0: one for each client
+	clients     int    // concurrent clients
+	connections int    // connections that the clients share; 0: one for each client
 	inFlight    int    // batches of a client
 	batch       int    // messages
 	count       int    // messages or operations in all
@@ -47,9 +47,9 @@ type load struct {
 	rate     float64 // messages or operations a second, or seconds where less is better
 	p50, p99 float64 // ms; of a batch, or of an operation
 	bytes    float64 // of payload, in total
-	cpu      float64 // processor seconds of the tool
+	cpu      float64 // CPU seconds of the tool
 	carried  float64 // messages a second in all, where rate is a sum over clients that end at different times
-	limit    int     // bytes a second that the tool was held to; 0: none
+	limit    int     // bytes a second that the tool was limited to; 0: none
 }
 
 // system is a running system that is compared.
@@ -67,7 +67,7 @@ type row struct {
 	id, what string
 	beside   string  // the peer, and what its acknowledgement means if not the same
 	must     float64 // ratio that galgo has to reach; 0: none
-	target   float64 // ratio that it aims at
+	target   float64 // ratio that galgo aims at
 	less     bool    // less is better
 	ours     job
 	theirs   []job // one for each mode of its tool; the best one counts
@@ -162,7 +162,7 @@ func oneNodeSynced() stage {
 	}
 }
 
-// weaker names a difference: a cluster of galgo always syncs before it acknowledges.
+// weaker marks a peer with weaker durability: a cluster of galgo always syncs before it acknowledges.
 const weaker = "NATS without a sync, galgo with"
 
 func threeNodes() stage {
@@ -271,13 +271,13 @@ func steadyStage() stage {
 // steadySegments is how many segments a topic keeps in the steady state.
 const steadySegments = 8
 
-// steadySegment is the size of those segments: such that a job replaces all of them three times.
+// steadySegment returns the size of those segments, chosen so that a job replaces all of them three times.
 func steadySegment(j job) int64 {
 	mib := int64(j.count) * messageSize / (3 * steadySegments) >> 20
 	return min(max(mib<<20, galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 }
 
-// iggyStage puts galgo with a durability beside Apache Iggy. Both run the same jobs, after a twentieth of
+// iggyStage compares galgo, with the given durability, with Apache Iggy. Both run the same jobs, after a twentieth of
 // the first one to warm up.
 func iggyStage(name, durability string, rows ...row) stage {
 	for i := range rows {

@@ -1,6 +1,6 @@
 package main
 
-// With this interval the few gigabytes of a stage are read as fast as some terabytes are with the default of a week.
+// With this interval the scrub reads the few gigabytes of a stage at the rate that terabytes need with the default of a week.
 const (
 	scrubOn  = "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=20m"
 	scrubOff = "GALGO_DATA_MAINTENANCE_SCRUB_ENABLED=false"
@@ -19,7 +19,7 @@ func scrubStage() stage {
 	}
 }
 
-// comparisonStage measures what scrub and comparison of states cost together. A single node compares nothing.
+// comparisonStage measures the combined cost of the scrub and the state comparison. A single node compares nothing.
 func comparisonStage() stage {
 	const beside = "galgo without scrub and comparison"
 	warm, large, small := sends(1, 4, 1000, 300_000, false), sends(1, 4, 1000, 600_000, false), single(32, 60_000, false)

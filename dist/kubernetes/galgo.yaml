@@ -123,7 +123,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: galgo-nodes
-  # No node is ready alone, so none may wait for the one before it. Updates still go one by one.
+  # A node needs a quorum to be ready, so the pods must start in parallel. Updates are still rolling.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -219,7 +219,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 3
-          # The Service still sends new connections for a moment after the pod has begun to end.
+          # The Service still sends new connections for a moment after the pod starts to terminate.
           lifecycle:
             preStop:
               exec: {command: [/usr/bin/galgo, sleep, 5s]}

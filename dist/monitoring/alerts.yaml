@@ -3,7 +3,7 @@ groups:
   - name: galgo
     rules:
       - alert: GalgoDown
-        # A pod that is gone has no series "up", and its successor has another address. It keeps its name.
+        # A deleted pod has no "up" series. Its replacement has a new address but the same name.
         expr: >-
           (up == 0 and on (job, instance) last_over_time(galgo_build_info[15d]))
           or on (job, namespace, pod)
@@ -19,20 +19,20 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The node does not serve clients'
-          description: 'GET /readyz at admin.address says what it waits for.'
+          description: 'GET /readyz at admin.address reports what the node is waiting for.'
       - alert: GalgoPartHangs
         expr: galgo_scrape_source_up == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.source }} does not answer scrapes'
+          summary: '{{ $labels.source }} does not respond to scrapes'
           description: 'Check the disk and the load of the machine. Restart the node if /livez fails.'
       - alert: GalgoNoPrimary
         expr: sum without (shard) (galgo_leaderless_replicas) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Replicas hear no primary'
+          summary: 'Replicas have no contact with a primary'
           description: 'Run galgo cluster status --unwell. A majority of the nodes must run and reach each other.'
       - alert: GalgoPeerDown
         expr: galgo_peer_up == 0
@@ -55,15 +55,15 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Primaries change again and again'
-          description: 'The log records "a view has ended" say why. Check the network and the time of syncs.'
+          summary: 'Primaries change repeatedly'
+          description: 'The log records "a view has ended" give the reason. Check the network and the fsync latency.'
       - alert: GalgoDiskFull
         expr: max without (shard) (galgo_disk_full) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'The disk is full, and writes are refused'
-          description: 'Make room or enlarge the volume. The node then goes on by itself.'
+          description: 'Free disk space or enlarge the volume. The node then resumes without a restart.'
       - alert: GalgoDiskFillsUp
         expr: >-
           galgo_disk_available_bytes / galgo_disk_size_bytes < 0.1
@@ -72,13 +72,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The disk is 90 % full, or will be full in four hours'
-          description: 'Enlarge the volume, or set message_expiry or max_topic_size. A consumer that is gone can hold back retention.'
+          description: 'Enlarge the volume, or set message_expiry or max_topic_size. An abandoned consumer can hold back retention.'
       - alert: GalgoSlowSyncs
         expr: histogram_quantile(0.99, rate(galgo_disk_sync_duration_seconds_bucket{file="wal"}[5m])) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Syncs of the log take more than half a second'
+          summary: 'Syncs of the write-ahead log take more than half a second'
           description: 'Every durable write waits for them. Check the disk, its limits and its other users.'
       - alert: GalgoDiskHangs
         expr: >-
@@ -87,28 +87,28 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'A sync does not end'
-          description: 'Read the log of the kernel. In a cluster, stop this node so that the others take over.'
+          summary: 'A disk sync is stuck'
+          description: 'Read the kernel log. In a cluster, stop this node so that the others take over.'
       - alert: GalgoCheckpointsFail
         expr: max without (shard) (delta(galgo_checkpoint_consecutive_failures[5m])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'Checkpoints fail, and the log grows'
+          summary: 'Checkpoints fail, and the write-ahead log grows'
           description: 'The log record "checkpoint failed" has the error of the disk.'
       - alert: GalgoDamageNotMended
         expr: sum without (shard) (galgo_damage_waiting) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'Damage is not mended'
+          summary: 'Corruption is not repaired'
           description: 'galgo cluster status names the files, and what to do.'
       - alert: GalgoDamageMended
         expr: sum without (shard, kind) (increase(galgo_damage_mended_total[1h])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The node has mended damage'
+          summary: 'The node has repaired corruption'
           description: 'Nothing is lost. Check its disk and its memory.'
       - alert: GalgoRequestsFail
         expr: >-
@@ -132,7 +132,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'More than 90 % of the allowed connections are open'
-          description: 'Look for a client that leaks them, or raise limits.connections and the limit of open files.'
+          description: 'Look for a client that leaks them, or raise limits.connections and the open file limit.'
       - alert: GalgoLimitNearlyReached
         expr: galgo_limit_used / galgo_limit_max >= 0.8
         for: 5m
@@ -153,13 +153,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
-          description: 'Let it read on, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
+          description: 'Let it catch up, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoLoginsRefused
         expr: rate(galgo_logins_refused_total[5m]) > 0.2
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Logins are refused again and again'
+          summary: 'Logins fail repeatedly'
           description: 'A client has old credentials, or somebody guesses passwords.'
       - alert: GalgoCertificateExpires
         expr: galgo_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The start of each script of the deb and the rpm. In $1 dpkg passes an action, and rpm the
+# This is prepended to each script of the deb and the rpm. In $1 dpkg passes an action, and rpm the
 # number of versions that will be installed afterwards.
 set -e
 

@@ -4,8 +4,8 @@ getent group galgo >/dev/null || groupadd --system galgo
 getent passwd galgo >/dev/null ||
   useradd --system --gid galgo --home-dir /var/lib/galgo --no-create-home --shell /usr/sbin/nologin galgo
 
-# The package does not own these, so no upgrade asks about them and no purge removes them.
-# Data cannot be opened without their cluster name and their keys.
+# The package does not own these files, so an upgrade does not prompt for them and a purge keeps them.
+# The data directory cannot be opened without the cluster name and the keys in them.
 missing() { [ ! -e "$1" ] && [ ! -L "$1" ]; }
 if missing /var/lib/galgo; then install -d -m 0700 -o galgo -g galgo /var/lib/galgo; fi
 if missing /etc/galgo/galgo.toml; then install -D -m 0644 /usr/share/galgo/galgo.toml /etc/galgo/galgo.toml; fi
@@ -13,8 +13,8 @@ if missing /etc/galgo/secrets; then install -m 0600 /usr/share/galgo/secrets /et
 
 if systemd_runs; then systemctl daemon-reload || true; fi
 
-# Nothing is started: the first start fixes the root user and the cluster name. Nothing is
-# restarted: the nodes of a cluster must take turns.
+# The service is not started, because the first start sets the root user and the cluster name for good.
+# It is not restarted, because the nodes of a cluster must restart one at a time.
 if installed_by_hand; then
   echo "galgo: $own_unit stays in use, and does not run this package's /usr/bin/galgo."
   echo "To switch, remove it and /usr/local/bin/galgo, then: systemctl reenable galgo && systemctl restart galgo"

@@ -1,8 +1,8 @@
 // Package freeport finds ports for servers that a test starts and restarts, while other
 // programs on the machine look for ports as well.
 //
-// It is not enough to listen on port 0 and to close again. Before the server listens, and
-// while it restarts, the system may give the same port to another program, even for an
+// Listening on port 0 and closing the listener is not enough. Before the server listens, and
+// while it restarts, the kernel may give the same port to another program, even for an
 // outgoing connection.
 package freeport
 
@@ -14,7 +14,7 @@ import (
 	"sync"
 )
 
-// The ports lie below those that systems give out by themselves (32768 to 60999 on Linux,
+// The ports are below the ephemeral port range (32768 to 60999 on Linux,
 // 49152 and above elsewhere). They are divided into blocks: the process that listens on the
 // first port of a block owns the others.
 const (
@@ -26,15 +26,15 @@ const (
 // ErrNone is returned when every block has an owner.
 var ErrNone = errors.New("freeport: no free port of the loopback interface between 10240 and 32767")
 
-// owned is what this process has taken. The system frees it when the process ends, however it
-// ends.
+// owned holds the port blocks of this process. The kernel frees them when the process exits or
+// crashes.
 var owned struct {
 	sync.Mutex
 	guards    []net.Listener // never closed; kept here, as the garbage collector would close them
-	next, end int            // ports that are left of the last block
+	next, end int            // the unused ports of the last block
 }
 
-// Take returns n different ports of the loopback interface on which nobody listens. No caller of
+// Take returns n distinct unused ports of the loopback interface. No caller of
 // Take in any process gets the same ports before this process has ended.
 func Take(n int) (ports []int, err error) {
 	owned.Lock()

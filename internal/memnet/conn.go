@@ -52,7 +52,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// deadline is a channel that is closed when the time has come.
+// deadline is a channel that is closed when the deadline expires.
 type deadline struct {
 	mu    sync.Mutex
 	timer *time.Timer
@@ -79,7 +79,7 @@ func (d *deadline) set(t time.Time) {
 	close(over)
 }
 
-// renew replaces a channel that is closed already, so that waiting starts anew.
+// renew replaces the channel of an expired deadline, so that callers block again.
 func (d *deadline) renew() {
 	select {
 	case <-d.over:
@@ -105,7 +105,7 @@ type pipe struct {
 	mu         sync.Mutex
 	chunks     []chunk
 	size       int
-	ended      error         // error that the reader gets after the last chunk; nil while more may come
+	ended      error         // error that the reader gets after the last chunk; nil while the pipe is open
 	readClosed bool          // the reader has closed its end
 	changed    chan struct{} // closed and replaced at each change
 }
@@ -196,7 +196,7 @@ func (p *pipe) read(b []byte, d *deadline) (int, error) {
 // pause is what a reader waits for: a change of the pipe or of the network, or a point in time.
 type pause struct {
 	pipe, network <-chan struct{}
-	at            time.Time // zero if no time is waited for
+	at            time.Time // zero if there is no timer
 }
 
 // until waits, and returns false if the deadline comes first.
@@ -217,7 +217,7 @@ func (w pause) until(over <-chan struct{}) bool {
 	return true
 }
 
-// take reads what has arrived, or returns what to wait for.
+// take reads the bytes that have arrived. If there are none, it returns the event to wait for.
 func (p *pipe) take(b []byte) (int, pause, error) {
 	flows, network := p.net.flows(p.from, p.to)
 	p.mu.Lock()

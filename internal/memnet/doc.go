@@ -4,5 +4,5 @@
 // when a host goes down.
 //
 // Bytes that are sent across a cut are not lost. They arrive when the cut heals, as TCP sends
-// them again. An end that learns nothing of a lost connection notices by its own deadlines.
+// them again. An end that is not notified of a lost connection detects the loss through its own deadlines.
 package memnet

@@ -41,7 +41,7 @@ func New(latency time.Duration) *Network {
 // Cut stops the bytes that one host sends to another, until Heal.
 func (n *Network) Cut(from, to string) { n.setCut(from, to, true) }
 
-// Heal ends a Cut. What was sent meanwhile arrives now.
+// Heal ends a Cut. Bytes that were sent during the cut are delivered.
 func (n *Network) Heal(from, to string) { n.setCut(from, to, false) }
 
 func (n *Network) setCut(from, to string, cut bool) {
@@ -52,15 +52,15 @@ func (n *Network) setCut(from, to string, cut bool) {
 	n.changed = make(chan struct{})
 }
 
-// flows reports whether bytes get from one host to another now. Otherwise the channel says when to
-// ask again.
+// flows reports whether bytes get from one host to another now. If not, the channel is closed at
+// the next change of the network.
 func (n *Network) flows(from, to string) (bool, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return !n.cuts[[2]string{from, to}], n.changed
 }
 
-// Host is the network as one host sees it.
+// Host listens and dials under one host name.
 type Host struct {
 	net  *Network
 	name string
@@ -88,7 +88,7 @@ func (h *Host) Listen(_, address string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to an address of another host. If the way there or back is cut, it waits.
+// Dial connects to an address of another host. It blocks while either direction is cut.
 func (h *Host) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	to, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -140,14 +140,14 @@ func (n *Network) connect(from, address string) (net.Conn, error) {
 	select {
 	case l.arrived <- server:
 	default:
-		return nil, fmt.Errorf("%w: %s: too many wait", ErrRefused, address)
+		return nil, fmt.Errorf("%w: %s: the accept queue is full", ErrRefused, address)
 	}
 	n.conns[client], n.conns[server] = struct{}{}, struct{}{}
 	return client, nil
 }
 
 // Down closes all connections and listeners of a host, as if its process was killed. The other
-// ends learn of it as far as bytes flow to them.
+// ends see this unless the link to them is cut.
 func (h *Host) Down() {
 	n := h.net
 	n.mu.Lock()

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// authority vouches for the certificate of the servers. Clients are given its file.
+// authority is the CA that signs the certificate of the servers. Clients get its certificate file.
 type authority struct {
 	file             string
 	pool             *x509.CertPool

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// published is a client in a registry. It is installed and run in a copy of the folder of its
+// published is a client library from a package registry. It is installed and run in a copy of the folder of its
 // language. CLIENT_VERSION is in the environment of the commands, and replaced in their arguments.
 type published struct {
 	language   string
@@ -64,7 +64,7 @@ func catalog() (all []*published) {
 	}, "0.8.0")
 	add(published{
 		language: "Rust", transports: "tcp tls ws wss quic http",
-		build: [][]string{ // what both versions depend on is built once
+		build: [][]string{ // the versions share one build of their dependencies
 			{"cargo", "build", "--quiet", "--features", "CLIENT_VERSION", "--target-dir", "../rust-target"},
 			{"cp", "../rust-target/debug/client", "client"},
 		},
@@ -73,8 +73,8 @@ func catalog() (all []*published) {
 	return append(all, kafkaCatalog()...)
 }
 
-// choose is the clients whose folders begin with one of the names, each with those of the transports that it has. A
-// name that chooses nothing is refused: the run would pass without having tried it.
+// choose returns the clients whose folder begins with one of the names, each limited to the given transports. A
+// name that matches no client is an error, because the run would pass without testing it.
 func choose(names, transports []string) (chosen []*published, err error) {
 	var folders []string
 	for _, c := range catalog() {
@@ -95,10 +95,10 @@ func choose(names, transports []string) (chosen []*published, err error) {
 
 func (p *published) isCalled(name string) bool { return strings.HasPrefix(p.folder(), name) }
 
-// name is such as "Python 0.9.0".
+// name returns, for example, "Python 0.9.0".
 func (p *published) name() string { return p.language + " " + p.version }
 
-// folder is such as python-0.9.0.
+// folder returns, for example, python-0.9.0.
 func (p *published) folder() string { return strings.ToLower(p.language) + "-" + p.version }
 
 // install copies the program below cache, and installs the client beside it.
@@ -135,7 +135,7 @@ func (p *published) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// copyChanged copies the files that differ, so that a build does no more than it must.
+// copyChanged copies the files that differ, so that builds stay incremental.
 func copyChanged(dir string, from fs.FS) error {
 	return fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -24,14 +24,14 @@ import (
 type cluster struct {
 	program string
 	nodes   []*node
-	own     *client.Client // galgo's client, for questions about the cluster
+	own     *client.Client // galgo's client, which queries the state of the cluster
 }
 
 // node is a server whose process is killed and started again.
 type node struct {
 	name  string
 	log   string
-	ports map[string]int // by the words of the configuration
+	ports map[string]int // keyed by the name of the port in the configuration
 	env   []string
 	cmd   *exec.Cmd
 }
@@ -41,8 +41,8 @@ var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "w
 
 func (n *node) address(transport string) string { return freeport.Loopback(n.ports[portOf[transport]]) }
 
-// startCluster starts nodes with their data below dir. The port of a transport with TLS takes
-// nothing else.
+// startCluster starts nodes with their data below dir. The port of a TLS transport accepts
+// only TLS.
 func startCluster(ctx context.Context, program, dir string, size int, transport string, a *authority) (*cluster, error) {
 	c := &cluster{program: program}
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
@@ -101,7 +101,7 @@ func (c *cluster) dial(ctx context.Context, transport string, a *authority) (err
 	return err
 }
 
-// addresses are those of all nodes, that of first before the others.
+// addresses returns the addresses of all nodes, starting with first.
 func (c *cluster) addresses(transport string, first *node) []string {
 	all := []string{first.address(transport)}
 	for _, n := range c.nodes {
@@ -143,9 +143,9 @@ func (n *node) kill() {
 	}
 }
 
-// serves waits until the node takes connections.
+// serves waits until the node accepts connections.
 func (n *node) serves(ctx context.Context) error {
-	return until(ctx, n.name+" takes connections", func() bool {
+	return until(ctx, n.name+" accepts connections", func() bool {
 		conn, err := net.Dial("tcp", n.address("tcp"))
 		if err == nil {
 			conn.Close()
@@ -154,7 +154,7 @@ func (n *node) serves(ctx context.Context) error {
 	})
 }
 
-// metadata stands for the metadata where the name of a topic is expected.
+// metadata selects the metadata group where a topic name is expected.
 const metadata = ""
 
 // primary is the node that leads the metadata, or the partition of a topic.
@@ -181,8 +181,8 @@ func (c *cluster) primary(ctx context.Context, topic string) (leader *node, err 
 	return leader, err
 }
 
-// shares is how many partitions each member of a group has.
-func (c *cluster) shares(ctx context.Context, topic, group string) (partitions []int) {
+// assignments returns the number of partitions that each member of a consumer group has.
+func (c *cluster) assignments(ctx context.Context, topic, group string) (partitions []int) {
 	g, err := c.own.ConsumerGroup(ctx, galgo.NamedID(topic), galgo.NamedID(topic), galgo.NamedID(group))
 	if err != nil {
 		return nil
@@ -193,12 +193,12 @@ func (c *cluster) shares(ctx context.Context, topic, group string) (partitions [
 	return partitions
 }
 
-// until waits until something holds. The error says what did not, in words like "the client answers".
+// until waits until a condition holds. what describes it for the error, as in "the client responds".
 func until(ctx context.Context, what string, holds func() bool) error {
 	for !holds() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waited in vain: %s", what)
+			return fmt.Errorf("timed out waiting until %s", what)
 		case <-time.After(10 * time.Millisecond):
 		}
 	}

@@ -4,7 +4,7 @@
 // differs for those of Apache Kafka.
 //
 // Each language has a folder here with one program and its manifest. The runner installs every
-// version of the client from its registry, and plays one scenario with each, on one node and on
+// version of the client from its registry, and runs one scenario with each, on one node and on
 // three, over each transport that the client has.
 //
 // # Programs
@@ -12,20 +12,20 @@
 //	PROGRAM ADDRESS[,ADDRESS]... TRANSPORT STEP...
 //
 // The addresses are those of the nodes, the first one first; the transport is tcp, tls, ws, wss, quic
-// or http. CLIENT_CA in the environment is the file of the authority that signs the certificates. The
+// or http. CLIENT_CA in the environment is the certificate file of the CA. The
 // user is iggy with password iggy.
 //
-// A program decides nothing: for each step it prints one line of JSON with what it saw, and the
-// runner judges that (judge.go). "error" has what ended a step, "without" what the client has no
-// call for. A message is a number in decimal digits; those of a batch follow each other.
+// A program makes no assertions. For each step it prints one line of JSON with its observations, which
+// the runner checks. "error" holds the error that ended a step, and "without" the features that the client
+// lacks. A message is a number in decimal digits; those of a batch follow each other.
 //
 //	login      signs in
 //	create     makes a stream and a topic, and reads both
 //	send       sends 10,000 messages with keys and user headers, and reads them
 //	poll       polls by offset and time, the first, the last and the next
-//	offsets    stores an offset and goes on behind it, and deletes it
+//	offsets    stores an offset, resumes after it, and deletes it
 //	recreate   deletes topic and stream and makes them again
-//	errors     asks for what is missing
+//	errors     requests objects that do not exist
 //	feed       appends 100 messages to each of four partitions
 //
 // Only over HTTP (http.go):
@@ -35,10 +35,10 @@
 //
 // These run until they are killed, and print lines as they go, such as {"read": [7, 8]}:
 //
-//	member     reads what was fed, as a member of a group
+//	member     reads the messages of feed, as a member of a consumer group
 //	write      sends batches of ten; "acked" is how many messages were acknowledged so far
-//	read       reads what is written
+//	read       reads the messages of write
 //
-// If a call fails, write and read connect anew and repeat it, as an application would. They print
+// If a call fails, write and read reconnect and retry it, as an application would. They print
 // "failed" then.
 package main

@@ -21,11 +21,12 @@ import (
 	"galgo/client"
 )
 
-// alsoOverHTTP adds to the steps with these titles. Each client has its own idea of the JSON, and requests have no numbers.
+// alsoOverHTTP adds checks to the steps with these titles. Each client parses the JSON differently, and HTTP requests have no
+// request numbers to detect a retry by.
 var alsoOverHTTP = map[string]act{
 	"create":     alone("manage", exactly(facts{"users": 2, "root": "iggy", "tokens": 1, "streams": 1, "topics": 1, "groups": 1, "partitions": 3})),
 	"send, read": (*scene).readAllKinds,
-	"kill":       (*scene).loseAnswer,
+	"kill":       (*scene).loseResponse,
 }
 
 // readAllKinds has the client read a message that came over TCP, with the highest id and a header of each kind.
@@ -51,11 +52,11 @@ func (s *scene) readAllKinds(ctx context.Context) (_ []remark, err error) {
 	return alone("kinds", exactly(facts{"headers": []int{len(headers), 0}}))(s, ctx)
 }
 
-// loseAnswer cuts the connection of a send and kills the partition's primary. The client repeats the send by itself, and it must
+// loseResponse cuts the connection of a send and kills the partition's primary. The client retries the send, which must
 // be stored once.
-func (s *scene) loseAnswer(ctx context.Context) ([]remark, error) {
+func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 	nodes := s.cluster.nodes
-	if len(nodes) == 1 || s.client.language == "Java" { // which repeats nothing
+	if len(nodes) == 1 || s.client.language == "Java" { // the Java client does not retry
 		return nil, nil
 	}
 	for _, n := range nodes {
@@ -90,10 +91,10 @@ func (s *scene) loseAnswer(ctx context.Context) ([]remark, error) {
 		return nil, err
 	}
 	s.first = asked
-	return alone("feed", exactly(facts{"sent": 3 * feed}))(s, ctx) // it counts on from what the topic has
+	return alone("feed", exactly(facts{"sent": 3 * feed}))(s, ctx) // the count includes the messages already in the topic
 }
 
-// abandon gives a node a request and hangs up. The others are paused meanwhile, so that it cannot have the outcome by then.
+// abandon sends a request to a node and disconnects. The other nodes are paused, so the request cannot commit before that.
 func (c *cluster) abandon(r *http.Request, at *node) error {
 	for _, n := range c.nodes {
 		if n != at {
@@ -113,9 +114,9 @@ func (c *cluster) abandon(r *http.Request, at *node) error {
 	return err
 }
 
-// awaitMessages gives a topic time to have so many messages. It need not get them: an abandoned send may be lost.
+// awaitMessages waits until a topic has count messages. A timeout is no failure, because an abandoned send may be lost.
 func (c *cluster) awaitMessages(ctx context.Context, topic string, count uint64) {
-	ctx, cancel := context.WithTimeout(ctx, searchMax)
+	ctx, cancel := context.WithTimeout(ctx, failoverMax)
 	defer cancel()
 	if err := until(ctx, "the abandoned send is stored", func() bool {
 		t, err := c.own.Topic(ctx, galgo.NamedID(topic), galgo.NamedID(topic))

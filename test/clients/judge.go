@@ -9,10 +9,10 @@ import (
 	"regexp"
 )
 
-// facts are what a program saw in a step, as it printed them.
+// facts are the observations that a program printed for a step.
 type facts map[string]any
 
-// numbers are those from first on, up to end.
+// numbers returns the integers in [first, end).
 func numbers(first, end int) (all []int) {
 	for n := first; n < end; n++ {
 		all = append(all, n)
@@ -20,7 +20,7 @@ func numbers(first, end int) (all []int) {
 	return all
 }
 
-// exactly judges by what a program must have seen. What its client has no call for may be missing.
+// exactly returns a check that compares the facts with want. A fact may be missing if the client lacks a feature.
 func exactly(want facts) func(facts) error {
 	return func(got facts) error {
 		var errs []error
@@ -51,8 +51,8 @@ const (
 	sentKeys     = 6
 )
 
-// judgeSent wants every message once, in the order of sending within each partition, and those
-// of a key in one partition. Batches were sent with the keys in turn.
+// judgeSent checks that each message is stored once, in send order within its partition, and that
+// all messages of a key are in one partition. Batches were sent with the keys in turn.
 func judgeSent(got facts) error {
 	partitionOf := map[int]int{} // by key
 	count := 0
@@ -64,7 +64,7 @@ func judgeSent(got facts) error {
 			number, _ := m.(float64)
 			n := int(number)
 			if n <= last {
-				return fmt.Errorf("partition %d has message %d behind message %d", p, n, last)
+				return fmt.Errorf("partition %d has message %d after message %d", p, n, last)
 			}
 			key := n / sentBatch % sentKeys
 			if at, known := partitionOf[key]; known && at != p {
@@ -83,14 +83,14 @@ func judgeSent(got facts) error {
 	return nil
 }
 
-// missing is how clients say that something is not there: nothing, a word, or a code of the server.
+// missing matches the ways in which clients report a missing object: a null value, a text, or an error code.
 var missing = regexp.MustCompile(`(?i)^(none|null|nil)$|not ?found|\b(20|1009|2010|3007|5000)\b`)
 
-// judgeErrors wants every question answered by saying that something is missing.
+// judgeErrors checks that each request reported a missing object.
 func judgeErrors(got facts) error {
 	answers, _ := got["answers"].(map[string]any)
 	if len(answers) == 0 {
-		return errors.New("no question was asked")
+		return errors.New("the program made no request")
 	}
 	var errs []error
 	for question, answer := range answers {
@@ -101,8 +101,8 @@ func judgeErrors(got facts) error {
 	return errors.Join(errs...)
 }
 
-// judgeRead compares what was read of a partition with what was sent: all numbers from 0 on. What
-// was acknowledged must be there, in order. A number that comes again was sent again.
+// judgeRead checks the messages read from a partition, which were sent with consecutive numbers from 0.
+// Every acknowledged message must be present and in order. It returns the number of duplicates.
 func judgeRead(acked int, read []int) (again int, err error) {
 	next := 0
 	for _, n := range read {
@@ -121,7 +121,7 @@ func judgeRead(acked int, read []int) (again int, err error) {
 	return again, nil
 }
 
-// distinct counts numbers, each once.
+// distinct returns the number of distinct values.
 func distinct(numbers []int) int {
 	seen := map[int]bool{}
 	for _, n := range numbers {

@@ -9,7 +9,7 @@ import (
 )
 
 // The programs in the folder kafka use clients of Apache Kafka. They sign in with SASL PLAIN, over the transports sasl and
-// sasl-tls. Their producers are idempotent, and they repeat nothing themselves. The topic t of a step is t.t for them.
+// sasl-tls. Their producers are idempotent, and the programs do not retry. The topic t of a step is t.t for them.
 // A member prints "assigned", how many partitions it has. CLIENT_FED is how many messages were fed before.
 
 func kafkaCatalog() []*published {
@@ -45,13 +45,13 @@ var kafkaScenario = []step{
 	{"create", kafkaStepMax, alone("create", exactly(facts{"partitions": 3}))},
 	{"send, read", kafkaStepMax, alone("send", judgeSent)},
 	{"store offsets", kafkaStepMax, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},
-	{"group", kafkaStepMax, (*scene).share},
-	{"kill", kafkaStepMax, (*scene).outliveOnce},
+	{"group", kafkaStepMax, (*scene).consumeAsGroup},
+	{"kill", kafkaStepMax, (*scene).surviveKillsExactlyOnce},
 }
 
-// outliveOnce excuses nothing that outlive remarks on: no message is there twice, and the client finds another node.
-func (s *scene) outliveOnce(ctx context.Context) ([]remark, error) {
-	remarks, err := s.outlive(ctx)
+// surviveKillsExactlyOnce is surviveKills, but fails if a message is duplicated or the client does not fail over.
+func (s *scene) surviveKillsExactlyOnce(ctx context.Context) ([]remark, error) {
+	remarks, err := s.surviveKills(ctx)
 	if err == nil && len(remarks) > 0 {
 		return nil, fmt.Errorf("%v", remarks)
 	}

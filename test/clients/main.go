@@ -18,13 +18,13 @@ import (
 	"time"
 )
 
-// runner plays the scenario with one client after the other.
+// runner runs the scenario with one client at a time.
 type runner struct {
 	dir         string // for data and logs
 	galgo       string // the program
 	authority   *authority
 	iggy, kafka table
-	failures    []error // end the output, where a log that is cut short still has them
+	failures    []error // printed last, so that the tail of a truncated log has them
 }
 
 func main() {
@@ -43,12 +43,12 @@ func main() {
 	}
 }
 
-// list is the values of a flag, of which there is at least one.
+// list splits the comma-separated value of a flag. The result has at least one element.
 func list(text string) []string {
 	return strings.Split(strings.ToLower(strings.ReplaceAll(text, " ", "")), ",")
 }
 
-// say tells how the run goes. Only the table goes to standard output.
+// say reports progress on standard error. Only the table goes to standard output.
 func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
 func run(ctx context.Context, clients, transports, sizes []string, key, keep string) error {
@@ -70,7 +70,7 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // also what there is when the run is interrupted
+	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // prints partial results if the run is interrupted
 	for _, c := range chosen {
 		say("%s: installing", c.name())
 		if err := c.install(ctx, cache); err != nil {
@@ -161,9 +161,9 @@ func (r *runner) prepare(ctx context.Context) (err error) {
 
 // play runs the scenario with one client, and adds a row to the table.
 func (r *runner) play(ctx context.Context, c *published, transport string, size int) error {
-	place := fmt.Sprintf("%s, %d nodes", transport, size)
+	setup := fmt.Sprintf("%s, %d nodes", transport, size)
 	if size == 1 {
-		place = transport + ", one node"
+		setup = transport + ", one node"
 	}
 	dir := filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d", c.folder(), transport, size))
 	if err := os.RemoveAll(dir); err != nil {
@@ -190,7 +190,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		what := fmt.Sprintf("%s, %s, %s", c.name(), place, step.title)
+		what := fmt.Sprintf("%s, %s, %s", c.name(), setup, step.title)
 		cells[i] = r.cell(what, err)
 		if err != nil {
 			remarks = append(remarks, remark{text: firstLine(err)})
@@ -198,7 +198,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 		say("%s: %s, %.1fs", what, cells[i], time.Since(began).Seconds())
 		for _, k := range remarks {
 			say("\t%s", k)
-			t.remark(c.name()+", "+step.title, place, k)
+			t.remark(c.name()+", "+step.title, setup, k)
 		}
 		if i == 0 && err != nil {
 			break
@@ -208,7 +208,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	return nil
 }
 
-// cell is the table's word for a step that has ended with err. A step that has failed fails the run.
+// cell returns the table entry for a step that ended with err, and records a failure.
 func (r *runner) cell(what string, err error) string {
 	switch {
 	case err == nil:
@@ -220,7 +220,7 @@ func (r *runner) cell(what string, err error) string {
 	return failed
 }
 
-// firstLine is an error without the output of a program that follows it.
+// firstLine returns the text of an error without the program output that follows it.
 func firstLine(err error) string {
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	return first

@@ -72,7 +72,7 @@ func (s *scene) begin(ctx context.Context, step string) (*program, error) {
 	return p, nil
 }
 
-// take adds a line to what was seen. Lines that the client's library prints are none of ours.
+// take records a line of output. It ignores lines that are not JSON, which the client library may print.
 func (p *program) take(text []byte) {
 	var line struct {
 		Step     string `json:"step"`
@@ -99,7 +99,7 @@ func (p *program) take(text []byte) {
 	p.seen.read = append(p.seen.read, line.Read...)
 }
 
-// now is what was seen up to now.
+// now returns the output that was recorded so far.
 func (p *program) now() seen {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,7 +112,7 @@ func (p *program) kill() {
 	<-p.ended
 }
 
-// wait waits until the program has printed what is wanted.
+// wait waits until the program's output satisfies a condition.
 func (p *program) wait(ctx context.Context, what string, holds func(seen) bool) error {
 	err := until(ctx, what, func() bool {
 		select {
@@ -142,17 +142,17 @@ func (p *program) wait(ctx context.Context, what string, holds func(seen) bool) 
 	return err
 }
 
-// errImpossible is what a client has no call for.
+// errImpossible marks a step that the client's API does not support.
 var errImpossible = errors.New("the client has no call for it")
 
-// ask has the client do one step, and returns what it saw.
+// ask runs one step of the client program and returns its observations.
 func (s *scene) ask(ctx context.Context, step string) (facts, error) {
 	p, err := s.begin(ctx, step)
 	if err != nil {
 		return nil, err
 	}
 	defer p.kill()
-	if err := p.wait(ctx, "the client answers", func(now seen) bool { return now.answer != nil }); err != nil {
+	if err := p.wait(ctx, "the client responds", func(now seen) bool { return now.answer != nil }); err != nil {
 		return nil, err
 	}
 	answer := p.now().answer

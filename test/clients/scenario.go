@@ -15,7 +15,7 @@ type scene struct {
 	client    *published
 	transport string
 	cluster   *cluster
-	first     *node // whose address the client is given first
+	first     *node // the node whose address the client gets first
 	authority *authority
 	dir       string // for logs
 	fed       int    // messages
@@ -30,7 +30,7 @@ type step struct {
 
 type act = func(*scene, context.Context) ([]remark, error)
 
-// play plays a step, and what HTTP adds to it.
+// play runs a step and, over HTTP, its additional checks.
 func (s *scene) play(ctx context.Context, step step) ([]remark, error) {
 	remarks, err := step.play(s, ctx)
 	more := alsoOverHTTP[step.title]
@@ -41,13 +41,13 @@ func (s *scene) play(ctx context.Context, step step) ([]remark, error) {
 	return append(remarks, added...), err
 }
 
-// remark is what readers of the table should know of a step that went well.
+// remark is a footnote of the table about a step.
 type remark struct {
 	text  string
 	count int // 0: there is nothing to count
 }
 
-// scenario is what each client does, in this order. Who cannot sign in does nothing else.
+// scenario lists the steps of each client in order. If the login fails, the other steps are skipped.
 var scenario = []step{
 	{"sign in", time.Minute, alone("login", exactly(facts{}))},
 	{"create", time.Minute, alone("create", exactly(facts{"stream": "created", "topic": "created", "partitions": 3}))},
@@ -57,13 +57,13 @@ var scenario = []step{
 		"next": numbers(0, 10), "next again": numbers(10, 20),
 	}))},
 	{"store offsets", time.Minute, alone("offsets", exactly(facts{"stored": 41, "next": 42, "deleted": true}))},
-	{"group", 2 * time.Minute, (*scene).share},
+	{"group", 2 * time.Minute, (*scene).consumeAsGroup},
 	{"re-create", time.Minute, alone("recreate", exactly(facts{"gone": true, "offsets": []int{0}, "numbers": []int{7}}))},
 	{"errors", time.Minute, alone("errors", judgeErrors)},
-	{"kill", 3 * time.Minute, (*scene).outlive},
+	{"kill", 3 * time.Minute, (*scene).surviveKills},
 }
 
-// alone makes a step of one that a program does by itself.
+// alone returns a step that only runs the program and checks its output.
 func alone(name string, judge func(facts) error) act {
 	return func(s *scene, ctx context.Context) (remarks []remark, err error) {
 		answer, err := s.ask(ctx, name)
@@ -86,20 +86,20 @@ func (s *scene) feed(ctx context.Context) error {
 	return err
 }
 
-// share has two members read a topic. One is killed, and the other must read all that comes then.
-func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
+// consumeAsGroup reads a topic with two group members. It kills one, and the other must read all later messages.
+func (s *scene) consumeAsGroup(ctx context.Context) (remarks []remark, err error) {
 	if s.transport == "http" {
 		return nil, fmt.Errorf("%w: join a group", errImpossible)
 	}
 	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
-	heir, err := s.begin(ctx, "member")
+	survivor, err := s.begin(ctx, "member")
 	if err != nil {
 		return nil, err
 	}
-	defer heir.kill()
-	if err := heir.wait(ctx, "a member reads alone", func(now seen) bool { return distinct(now.read) == feed }); err != nil {
+	defer survivor.kill()
+	if err := survivor.wait(ctx, "a member reads alone", func(now seen) bool { return distinct(now.read) == feed }); err != nil {
 		return nil, err
 	}
 	victim, err := s.begin(ctx, "member")
@@ -109,9 +109,9 @@ func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 	defer victim.kill()
 	err = victim.wait(ctx, "two members have two partitions each", func(seen) bool {
 		if s.client.kafka != "" {
-			return heir.now().assigned == 2 && victim.now().assigned == 2
+			return survivor.now().assigned == 2 && victim.now().assigned == 2
 		}
-		return slices.Equal(s.cluster.shares(ctx, "shared", "members"), []int{2, 2})
+		return slices.Equal(s.cluster.assignments(ctx, "shared", "members"), []int{2, 2})
 	})
 	if err != nil {
 		return nil, err
@@ -119,18 +119,18 @@ func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
-	both := func() []int { return slices.Concat(heir.now().read, victim.now().read) }
+	both := func() []int { return slices.Concat(survivor.now().read, victim.now().read) }
 	if err := victim.wait(ctx, "two members read everything", func(seen) bool { return distinct(both()) == 2*feed }); err != nil {
 		return nil, err
 	}
 	victim.kill()
 	if len(victim.now().read) == 0 {
-		return nil, errors.New("the second member was given nothing")
+		return nil, errors.New("the second member received no messages")
 	}
 	if err := s.feed(ctx); err != nil {
 		return nil, err
 	}
-	err = heir.wait(ctx, "the member that is left reads everything", func(seen) bool { return distinct(both()) == 3*feed })
+	err = survivor.wait(ctx, "the member that is left reads everything", func(seen) bool { return distinct(both()) == 3*feed })
 	if again := len(both()) - distinct(both()); again > 0 {
 		remarks = append(remarks, remark{"messages that were read twice", again})
 	}
@@ -139,12 +139,12 @@ func (s *scene) share(ctx context.Context) (remarks []remark, err error) {
 
 const (
 	messagesBetweenKills = 500
-	searchMax            = 20 * time.Second // in which a client finds another node
+	failoverMax          = 20 * time.Second // the time that a client has to fail over
 )
 
-// outlive kills the primary of the metadata, and then that of a partition, while the client writes to
+// surviveKills kills the primary of the metadata, and then that of a partition, while the client writes to
 // the partition and reads it.
-func (s *scene) outlive(ctx context.Context) (remarks []remark, err error) {
+func (s *scene) surviveKills(ctx context.Context) (remarks []remark, err error) {
 	if s.first, err = s.cluster.primary(ctx, metadata); err != nil {
 		return nil, err
 	}
@@ -178,7 +178,7 @@ func (s *scene) outlive(ctx context.Context) (remarks []remark, err error) {
 		}
 		n.kill()
 		if len(s.cluster.nodes) > 1 {
-			searching, cancel := context.WithTimeout(ctx, searchMax)
+			searching, cancel := context.WithTimeout(ctx, failoverMax)
 			waited = goOn(searching) != nil || waited
 			cancel()
 		}

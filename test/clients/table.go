@@ -12,7 +12,7 @@ import (
 type table struct {
 	steps   []step
 	rows    []row
-	remarks []placed
+	remarks []footnote
 }
 
 // row is what a client did over some transports on some numbers of nodes.
@@ -22,10 +22,10 @@ type row struct {
 	cells             []string // a word for each step
 }
 
-// placed is a remark that holds in some places. Their counts may differ.
-type placed struct {
+// footnote is a remark with the setups (transport and cluster size) in which it was made.
+type footnote struct {
 	about, text string
-	places      []string
+	setups      []string
 }
 
 func (k remark) String() string {
@@ -35,23 +35,23 @@ func (k remark) String() string {
 	return fmt.Sprintf("%s: %d", k.text, k.count)
 }
 
-// remark adds a remark about a client, made in one place.
-func (t *table) remark(about, place string, k remark) {
+// remark adds a remark about a client in one setup.
+func (t *table) remark(about, setup string, k remark) {
 	if k.count > 0 {
-		place += fmt.Sprintf(": %d", k.count)
+		setup += fmt.Sprintf(": %d", k.count)
 	}
-	at := slices.IndexFunc(t.remarks, func(p placed) bool { return p.about == about && p.text == k.text })
+	at := slices.IndexFunc(t.remarks, func(p footnote) bool { return p.about == about && p.text == k.text })
 	if at < 0 {
-		t.remarks = append(t.remarks, placed{about: about, text: k.text})
+		t.remarks = append(t.remarks, footnote{about: about, text: k.text})
 		at = len(t.remarks) - 1
 	}
-	t.remarks[at].places = append(t.remarks[at].places, place)
+	t.remarks[at].setups = append(t.remarks[at].setups, setup)
 }
 
-// failed stands for a step that a client did not get through.
+// failed is the table entry of a failed step.
 const failed = "**no**"
 
-// String is the table in Markdown. Rows that say the same are one.
+// String is the table in Markdown. Rows with equal results are merged.
 func (t *table) String() string {
 	if len(t.rows)+len(t.remarks) == 0 {
 		return ""
@@ -69,19 +69,19 @@ func (t *table) String() string {
 	}
 	b.WriteString("\n")
 	for _, k := range t.remarks {
-		fmt.Fprintf(b, "- %s (%s): %s\n", k.about, strings.Join(k.places, "; "), k.text)
+		fmt.Fprintf(b, "- %s (%s): %s\n", k.about, strings.Join(k.setups, "; "), k.text)
 	}
 	return b.String()
 }
 
-// merge makes one row of those of a client that differ in the number of nodes only, and then of those
-// that differ in the transport only.
+// merge combines the rows of a client that differ only in the cluster size, and then the rows
+// that differ only in the transport.
 func merge(rows []row) []row {
 	rows = joined(rows, func(r row) string { return fmt.Sprint(r.client, r.transports, r.cells) }, func(r *row) *[]string { return &r.nodes })
 	return joined(rows, func(r row) string { return fmt.Sprint(r.client, r.nodes, r.cells) }, func(r *row) *[]string { return &r.transports })
 }
 
-// joined makes one row of those with the same key, and joins one field of them.
+// joined combines the rows with the same key, and concatenates one of their fields.
 func joined(rows []row, key func(row) string, field func(*row) *[]string) (all []row) {
 	for _, r := range rows {
 		at := slices.IndexFunc(all, func(o row) bool { return key(o) == key(r) })

@@ -20,16 +20,16 @@ type file struct {
 
 func regular(path string, data []byte) file { return file{path: path, mode: 0o644, data: data} }
 
-// contents is what several formats have. Paths are below a prefix such as /usr.
+// contents holds the files that several package formats share. Paths are below a prefix such as /usr.
 type contents struct {
 	binary  file
 	notices []byte // the licences of galgo and of all that it links
 	unit    []byte // for systemd, with the binary in /usr/local/bin
-	zsh     []byte // completion, whose place differs between systems
+	zsh     []byte // the zsh completion, whose path differs between distributions
 	shared  []file // manual pages, other completion, sample configurations
 }
 
-// Paths of the notices and of the completion for zsh, unless a system has others.
+// Paths of the notices and of the completion for zsh, unless a distribution uses others.
 const (
 	noticesPath = "share/doc/galgo/copyright"
 	zshPath     = "share/zsh/site-functions/_galgo"
@@ -68,7 +68,7 @@ func readContents(t target) (contents, error) {
 	return c, errors.Join(append(errs, err)...)
 }
 
-// below returns the binary, the shared files and more, below a prefix.
+// below returns the binary, the shared files and the files in more, with prefix before each path.
 func (c contents) below(prefix string, more ...file) []file {
 	return prefixed(prefix, slices.Concat([]file{c.binary}, c.shared, more)...)
 }

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// Manifests and volumes of users rely on these.
+// Users' manifests and volumes depend on these values.
 const (
 	imageUser   = 65532
 	imageBinary = "/usr/bin/galgo"
@@ -56,7 +56,7 @@ func containerConfig(t target) v1.Config {
 		Healthcheck: &v1.HealthConfig{
 			Test:     []string{"CMD", imageBinary, "health"},
 			Interval: 10 * time.Second, Timeout: 10 * time.Second, Retries: 3,
-			StartPeriod: 5 * time.Minute, // a start reads the logs; the first success ends this period
+			StartPeriod: 5 * time.Minute, // recovery can be slow; the first successful check ends this period
 		},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "galgo",
@@ -68,7 +68,7 @@ func containerConfig(t target) v1.Config {
 	}
 }
 
-// rootCertificates returns the public authorities as PEM. It leaves out those that are trusted only
+// rootCertificates returns the public certificate authorities as PEM. It leaves out those that are trusted only
 // under a condition, which the format cannot express.
 func rootCertificates() []byte {
 	text := []byte("# The roots of Mozilla's NSS (MPL-2.0), from golang.org/x/crypto/x509roots.\n")

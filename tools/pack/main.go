@@ -20,11 +20,11 @@ const (
 	license = "Apache-2.0"
 )
 
-// release is what the packages of all architectures share.
+// release holds the inputs that the packages of all architectures share.
 type release struct {
 	version, commit, maintainer string
 	time                        time.Time
-	dir                         string // has the binaries, and gets the packages
+	dir                         string // holds the binaries and receives the packages
 	manualDir                   string // written by internal/cli/manual
 }
 
@@ -39,7 +39,7 @@ func (t target) name() string { return "galgo_" + t.version + "_linux_" + t.arch
 
 func (t target) binaryPath() string { return filepath.Join(t.dir, t.name()) }
 
-// formats has the makers of the packages by the end of the file name.
+// formats maps the suffix of a file name to the function that builds that package.
 var formats = map[string]func(target, contents) ([]byte, error){
 	".tar.gz":    makeArchive,
 	".deb":       makeDeb,

@@ -31,7 +31,7 @@ func makeDeb(t target, c contents) ([]byte, error) {
 func makeRPM(t target, c contents) ([]byte, error) {
 	info := packageInfo(t)
 	info.License, info.RPM.BuildHost = license, "localhost"
-	// The package with useradd has another name at SUSE.
+	// The package with useradd has another name on SUSE.
 	info.RPM.Requires.Post = []string{"/usr/sbin/useradd", "coreutils", "grep"}
 	return systemPackage(rpm.DefaultRPM, info, c.below("usr", packagedUnit(c.unit),
 		regular("share/licenses/galgo/copyright", c.notices), regular(zshPath, c.zsh)))
@@ -43,8 +43,8 @@ func packageInfo(t target) *nfpm.Info {
 	})
 }
 
-// packagedUnit makes the unit of a package from the one for an installation by hand, whose
-// opening comment it replaces.
+// packagedUnit derives the systemd unit of a package from the unit for a manual installation,
+// and replaces its opening comment.
 func packagedUnit(unit []byte) file {
 	_, settings, _ := strings.Cut(string(unit), "\n[Unit]\n")
 	return regular("lib/systemd/system/galgo.service", []byte(
@@ -52,7 +52,7 @@ func packagedUnit(unit []byte) file {
 			"[Unit]\nDocumentation=man:galgo-server(1)\n"+strings.ReplaceAll(settings, "/usr/local/bin/", "/usr/bin/")))
 }
 
-// systemPackage has nfpm pack the files and the scripts, which it reads only from disk.
+// systemPackage builds a package with nfpm, which can read the files and scripts only from disk.
 func systemPackage(packager nfpm.Packager, info *nfpm.Info, payload []file) ([]byte, error) {
 	stage, err := os.MkdirTemp("", "galgo-pack")
 	if err != nil {

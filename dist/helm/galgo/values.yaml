@@ -13,17 +13,17 @@ imagePullSecrets: []
 secretName: ""
 
 tls:
-  # A Secret with tls.crt and tls.key for all listeners of clients. Empty: no TLS for clients.
+  # A Secret with tls.crt and tls.key for all client listeners. Empty: no TLS for clients.
   clientsSecretName: ""
   # A Secret with tls.crt, tls.key and ca.crt for the links between nodes.
-  # Empty: they are encrypted all the same, and only the shared secret proves who the other node is.
+  # Empty: the links are still encrypted, and only the shared secret authenticates the peer.
   nodesSecretName: ""
 
 encryption:
   # A Secret with disk.key, to encrypt the volumes from their first start on.
   secretName: ""
 
-# Listeners beside TCP.
+# Listeners in addition to TCP.
 http:
   enabled: true
 websocket:
@@ -39,10 +39,10 @@ storage:
   # Empty: the default class. It must give block storage, not a network filesystem.
   className: ""
 
-# While true, a node that starts with an empty volume fills it from the others. Changing it restarts no pod.
+# While true, a node that starts with an empty volume restores its data from its peers. Changing it restarts no pod.
 replaceLostVolume: false
 
-# The server fits its budgets to the limit of memory.
+# The server derives its memory budgets from the memory limit.
 resources:
   requests:
     cpu: 250m

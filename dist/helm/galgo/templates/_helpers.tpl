@@ -42,7 +42,7 @@ quic: {port: 8080, protocol: UDP}
 {{/* Refuses values with which the nodes would not start. */}}
 {{- define "galgo.check" -}}
 {{- if and .Values.replaceLostVolume (eq (int .Values.nodes) 1) -}}
-{{- fail "replaceLostVolume: a single node has no others to fill its volume; restore a snapshot of the volume" -}}
+{{- fail "replaceLostVolume: a single node has no peers to restore its volume from; restore a snapshot of the volume" -}}
 {{- end -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "galgo.name" .) | dig "data" "nodes" .Values.nodes | int -}}
 {{- if ne $installed (int .Values.nodes) -}}
