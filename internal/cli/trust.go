@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
@@ -46,5 +46,5 @@ func trust(dir string, group vsr.GroupID) error {
 		return err
 	}
 	defer d.Close()
-	return shard.Trust(d, group)
+	return replica.Trust(d, group)
 }

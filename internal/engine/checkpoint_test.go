@@ -11,7 +11,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/snapshot"
 )
@@ -133,8 +133,8 @@ func TestCommitsGoOnDuringACheckpoint(t *testing.T) {
 		}
 		finished = true
 	})
-	held := w.loops[0].jobs[shard.LaneCheckpoint]
-	w.loops[0].jobs[shard.LaneCheckpoint] = nil
+	held := w.loops[0].jobs[sched.QueueCheckpoint]
+	w.loops[0].jobs[sched.QueueCheckpoint] = nil
 	if len(held) != 1 {
 		t.Fatalf("%d checkpoint jobs, want 1", len(held))
 	}
@@ -142,7 +142,7 @@ func TestCommitsGoOnDuringACheckpoint(t *testing.T) {
 	if finished {
 		t.Fatal("the checkpoint ended before its job ran")
 	}
-	w.loops[0].jobs[shard.LaneCheckpoint] = held
+	w.loops[0].jobs[sched.QueueCheckpoint] = held
 	w.settle()
 	if !finished {
 		t.Fatal("the checkpoint did not end")

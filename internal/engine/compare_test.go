@@ -10,7 +10,8 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/shard/meta"
 	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
@@ -104,7 +105,7 @@ func (c *comparing) machine(i int) *partition.Machine {
 	return e.data[e.shardOf(c.group)].Machine(vsr.GroupID(c.group))
 }
 
-func (c *comparing) standing(i int) shard.Standing { return c.status(i, 0).Standing }
+func (c *comparing) standing(i int) replica.Verdict { return c.status(i, 0).Verdict }
 
 // holds checks a condition for the time of several comparisons.
 func (c *comparing) holds(what string, cond func() bool) {
@@ -120,7 +121,7 @@ func (c *comparing) holds(what string, cond func() bool) {
 func (c *comparing) stopped(nodes ...int) {
 	c.t.Helper()
 	all := func() bool {
-		return !slices.ContainsFunc(nodes, func(i int) bool { return c.standing(i)&shard.Disputed == 0 || c.served(i) != "" })
+		return !slices.ContainsFunc(nodes, func(i int) bool { return c.standing(i)&replica.Disputed == 0 || c.served(i) != "" })
 	}
 	c.until("the state is disputed", all)
 	c.holds("the state is disputed", all)
@@ -151,7 +152,7 @@ func TestIdlePartitionIsMended(t *testing.T) {
 		c := newComparing(t)
 		c.checkpoints()
 		c.machine(victim).CorruptState(7)
-		c.until("the state is replaced", func() bool { return c.machine(victim).CorruptionMark() == 0 && c.status(victim, c.group).Standing == 0 })
+		c.until("the state is replaced", func() bool { return c.machine(victim).CorruptionMark() == 0 && c.status(victim, c.group).Verdict == 0 })
 		c.kill((victim + 1) % 3)
 		c.more(2)
 		c.equal(c.group, c.want)
@@ -164,7 +165,7 @@ func TestOutvotedReplicaKeepsWhatItAcknowledged(t *testing.T) {
 	leader := c.leader(c.group)
 	victim, third := (leader+1)%3, (leader+2)%3
 	c.machine(victim).CorruptState(7)
-	c.until("it is outvoted", func() bool { return c.status(victim, c.group).Standing == shard.Wrong })
+	c.until("it is outvoted", func() bool { return c.status(victim, c.group).Verdict == replica.Outvoted })
 	c.kill(third)
 	c.more(20)
 	c.until("the state is replaced", func() bool { return c.machine(victim).CorruptionMark() == 0 })
@@ -191,14 +192,14 @@ func TestTwoThatDifferWaitForTheThird(t *testing.T) {
 
 func TestOperatorDecidesAmongThreeThatDiffer(t *testing.T) {
 	c := newComparing(t)
-	if err := shard.Trust(c.disks[2], 0); !errors.Is(err, shard.ErrNotDisputed) {
+	if err := replica.Trust(c.disks[2], 0); !errors.Is(err, replica.ErrNotDisputed) {
 		t.Errorf("trust without a dispute: %v", err)
 	}
 	c.unnoticed("x", "y")
 	c.noticed()
 	c.stopped(0, 1, 2)
 	c.kill(2)
-	if err := shard.Trust(c.disks[2], 0); err != nil {
+	if err := replica.Trust(c.disks[2], 0); err != nil {
 		t.Fatal(err)
 	}
 	c.start(2, false)
@@ -273,10 +274,10 @@ func TestWrongPartitionsStopTheNode(t *testing.T) {
 	c.until("the node stops", func() bool {
 		for c.pass() {
 		}
-		return errors.Is(c.nodes[1].failed, shard.ErrPartitionsAstray)
+		return errors.Is(c.nodes[1].failed, meta.ErrPartitionsDiverged)
 	})
 	c.kill(1)
-	if err := c.startOn(1, c.disks[1], false); !errors.Is(err, shard.ErrPartitionsAstray) {
+	if err := c.startOn(1, c.disks[1], false); !errors.Is(err, meta.ErrPartitionsDiverged) {
 		t.Errorf("the next start: %v", err)
 	}
 }
@@ -341,7 +342,7 @@ func TestIdleGroupIsComparedOncePerInterval(t *testing.T) {
 	c := newComparing(t)
 	c.holds("the first rounds pass", func() bool { return true })
 	clear(c.data)
-	c.holds("all are sound", func() bool { return c.status(0, c.group).Standing == 0 })
+	c.holds("all are sound", func() bool { return c.status(0, c.group).Verdict == 0 })
 	if frames := c.data[vsr.MessageRequestHash] + c.data[vsr.MessageHash]; frames < 3*8 || frames > 4*8 {
 		t.Errorf("%d frames in four intervals, want 8 in each", frames)
 	}
@@ -352,7 +353,7 @@ func TestOutvotedMetadataPurgesNothing(t *testing.T) {
 	c := newComparing(t)
 	c.unnoticed("s", "x")
 	c.noticed()
-	c.until("it is outvoted", func() bool { return c.standing(1) == shard.Wrong })
+	c.until("it is outvoted", func() bool { return c.standing(1) == replica.Outvoted })
 	c.lost = func(m vsr.Message) bool {
 		return m.Kind == vsr.MessageHash || m.Kind == vsr.MessageRequestHash || m.Kind == vsr.MessageOffer
 	}
@@ -386,7 +387,7 @@ func TestDisputedPartitionDoesNotPinTheLog(t *testing.T) {
 	c.start(0, false)
 	c.start(1, false)
 	c.machine(0).CorruptState(7)
-	c.until("it is disputed", func() bool { return c.status(0, c.group).Standing == shard.Disputed })
+	c.until("it is disputed", func() bool { return c.status(0, c.group).Verdict == replica.Disputed })
 	for range 100 {
 		c.send(c.group+1, "other")
 	}

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 )
@@ -10,7 +10,7 @@ import (
 // what it has mended. Open calls it too. Who reads FORMAT or LIFE before Open calls it first.
 func Mend(d disk.Disk, o *Options) error {
 	owner := superblock.Identity{Cluster: ClusterID(o.Config.Cluster.Name), Replica: o.Replica, ReplicaCount: uint8(max(o.Replicas, 1))}
-	mended, err := shard.MendFromCopies(d, shard.FormatConfig{Identity: owner, Ring: o.Keys}, o.Note)
+	mended, err := datadir.RepairFromCopies(d, datadir.Config{Identity: owner, Ring: o.Keys}, o.Note)
 	o.mended = append(o.mended, mended...)
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -60,7 +60,7 @@ func (c *cluster) startsMended(t *testing.T, i int, d *memdisk.Disk, want ...str
 		t.Fatalf("node %d: %v", i, err)
 	}
 	var got []string
-	for _, f := range c.nodes[i].engine.Figures(0).Findings.Lately {
+	for _, f := range c.nodes[i].engine.Figures(0).Findings.Recent {
 		got = append(got, f.File)
 	}
 	if !slices.Equal(got, want) {
@@ -210,7 +210,7 @@ func TestMendCopiesOfAStoppedNode(t *testing.T) {
 	flipLast(d, "FORMAT")
 	flipLast(d, lastNamed(t, d, ".ckpt.copy"))
 	flipLast(d, "LIFE.tmp")
-	if mended, err := shard.MendCopies(d); err != nil || len(mended) != 3 || !memdisk.Equal(before, d) {
+	if mended, err := datadir.RepairCopies(d); err != nil || len(mended) != 3 || !memdisk.Equal(before, d) {
 		t.Errorf("mended %v, %v; differs: %s", mended, err, memdisk.Diff(before, d))
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
@@ -87,7 +87,7 @@ func TestDeleteWhileTheLogIsWriting(t *testing.T) {
 			}, func(metadata.Response) { done() })
 			for len(w.loops[1].posts) == 0 { // until the purge is committed
 				w.turn(0)
-				w.work(0, shard.LaneLog)
+				w.work(0, sched.QueueLog)
 			}
 		},
 	} {
@@ -99,7 +99,7 @@ func TestDeleteWhileTheLogIsWriting(t *testing.T) {
 			ended := 0
 			begin(w, c, func() { ended++ })
 			w.turn(1)
-			release := w.hold(1, shard.LaneLog)
+			release := w.hold(1, sched.QueueLog)
 			if !c.call(w, schema.OperationDeleteTopic, topicBody("t")) {
 				t.Fatalf("delete: %v", w.failed)
 			}

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
@@ -34,7 +36,7 @@ func TestPartsOfDifferentTimes(t *testing.T) {
 		}
 		createLongStreams(t, w, 1, 300) // enough to free the first file of the log
 		w.engine.meta.Checkpoint(func(error) {})
-		release := w.hold(0, shard.LaneCheckpoint)
+		release := w.hold(0, sched.QueueCheckpoint)
 		early := d.Clone()
 		createLongStreams(t, w, 2, 300) // committed while the checkpoint is under way
 		release()
@@ -103,10 +105,10 @@ func TestPartsOfDifferentTimes(t *testing.T) {
 				t.Fatal(err)
 			}
 			replace(l.atEnd, young, "metadata/wal")
-		}, shard.ErrLogShort, []string{"metadata/wal", "checkpoint", "restore"}},
+		}, replica.ErrLogShort, []string{"metadata/wal", "checkpoint", "restore"}},
 		{"log that ends before what the superblock knows as committed", func(t *testing.T, l times) {
 			replace(l.atEnd, l.atSnapshot, "metadata/wal")
-		}, shard.ErrLogShort, []string{"metadata/wal", "committed", "restore"}},
+		}, replica.ErrLogShort, []string{"metadata/wal", "committed", "restore"}},
 		{"log that begins behind the checkpoint", func(t *testing.T, l times) {
 			l.atEnd.Delete(newest(l.atEnd))
 			name := newest(l.atEnd)
@@ -118,10 +120,10 @@ func TestPartsOfDifferentTimes(t *testing.T) {
 				state.CheckpointOp, state.CheckpointSum = s.Header.Op, s.Sum
 				return state.Append(nil)
 			})
-		}, shard.ErrLogGap, []string{"metadata/wal", "checkpoint", "restore"}},
+		}, replica.ErrLogGap, []string{"metadata/wal", "checkpoint", "restore"}},
 		{"another operation in the log at the op of the checkpoint", func(t *testing.T, l times) {
 			reheaded(t, l.atEnd, func(_ *snapshot.Header, head *vsr.Prepare) { head.Timestamp++; head.Finalize() })
-		}, shard.ErrLogForks, []string{"metadata/wal", "in the log", "in the checkpoint"}},
+		}, replica.ErrLogForks, []string{"metadata/wal", "in the log", "in the checkpoint"}},
 		{"snapshot of another cluster", func(t *testing.T, l times) {
 			reheaded(t, l.atEnd, func(h *snapshot.Header, _ *vsr.Prepare) { h.Cluster[0] ^= 1 })
 		}, snapshot.ErrForeign, []string{".snap", "cluster"}},
@@ -183,10 +185,10 @@ func TestNoFormattingOverWhatWasDone(t *testing.T) {
 		want error
 		says []string
 	}{
-		{"log with records", bootstrapped, func(*testing.T, *memdisk.Disk) {}, shard.ErrFormatLost, []string{"FORMAT", "metadata/wal", "records"}},
+		{"log with records", bootstrapped, func(*testing.T, *memdisk.Disk) {}, datadir.ErrFormatLost, []string{"FORMAT", "metadata/wal", "records"}},
 		{"superblock that is not the first", formatted, func(t *testing.T, d *memdisk.Disk) {
 			rewriteSuperblock(t, d, func(s superblock.State) []byte { s.View = 1; return s.Append(nil) })
-		}, shard.ErrFormatLost, []string{"FORMAT", "superblock"}},
+		}, datadir.ErrFormatLost, []string{"FORMAT", "superblock"}},
 		{"superblock that cannot be read", formatted, flipped("metadata/superblock.a"), superblock.ErrUnreadable, []string{"superblock.a"}},
 		{"nothing but a superblock that cannot be read", func(*testing.T) *memdisk.Disk { return healthy() }, func(t *testing.T, d *memdisk.Disk) {
 			d.Put("metadata/superblock.a", []byte("not a superblock"))
@@ -196,9 +198,9 @@ func TestNoFormattingOverWhatWasDone(t *testing.T) {
 		}, wal.ErrDamaged, []string{"00000000000000000001.wal"}},
 		{"segment", formatted, func(t *testing.T, d *memdisk.Disk) {
 			d.Put("groups/00000000000000000001/00000000000000000000.log", []byte("x"))
-		}, shard.ErrFormatLost, []string{"groups/"}},
+		}, datadir.ErrFormatLost, []string{"groups/"}},
 		{"snapshot", formatted, func(t *testing.T, d *memdisk.Disk) { d.Put("metadata/snapshot/00000000000000000003.snap", []byte("x")) },
-			shard.ErrFormatLost, []string{"metadata/snapshot/"}},
+			datadir.ErrFormatLost, []string{"metadata/snapshot/"}},
 	} {
 		t.Run(r.name, func(t *testing.T) {
 			d := r.disk(t)

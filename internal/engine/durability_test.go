@@ -14,7 +14,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 )
 
@@ -171,7 +171,7 @@ func TestRepeatedRequestWaitsForTheShards(t *testing.T) {
 	w.engine.Metadata(purge, func(r metadata.Response) { answers["first"] = r })
 	for len(w.loops[1].posts) == 0 { // until the operation is committed
 		w.turn(0)
-		w.work(0, shard.LaneLog)
+		w.work(0, sched.QueueLog)
 	}
 	w.engine.Metadata(purge, func(r metadata.Response) { answers["repeated"] = r })
 	w.turn(0)
@@ -205,7 +205,7 @@ func TestCallsThatMeetAFullDiskAreAnswered(t *testing.T) {
 			for len(w.loops[1].posts) == 0 {
 				w.turn(0)
 				for lane := range w.loops[0].jobs {
-					w.work(0, shard.Lane(lane))
+					w.work(0, sched.Queue(lane))
 				}
 			}
 			return func() bool { return *answered }
@@ -219,7 +219,7 @@ func TestCallsThatMeetAFullDiskAreAnswered(t *testing.T) {
 			w.turn(1)
 			d.Inject(memdisk.Fault{Class: memdisk.NoSpace, Times: memdisk.Forever, Match: func(name string) bool { return strings.HasPrefix(name, "shards/") }})
 			answered := begin(w, c)
-			w.work(1, shard.LaneLog) // the shard learns that the disk is full after it has accepted the call
+			w.work(1, sched.QueueLog) // the shard learns that the disk is full after it has accepted the call
 			w.turn(1)
 			d.ClearFaults()
 			w.patience = 300

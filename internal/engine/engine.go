@@ -10,14 +10,17 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
+	"galgo/internal/shard/data"
+	"galgo/internal/shard/meta"
 	"galgo/internal/vsr"
 )
 
 // Loop is the thread of control that owns a shard. Posted functions run on it in order, and disk
 // jobs run on its lanes.
 type Loop interface {
-	shard.Executor
+	sched.Executor
 	// Post queues f to run on the loop. It returns false after the loop has ended.
 	Post(f func()) bool
 }
@@ -37,9 +40,9 @@ type Driver interface {
 
 // Engine is the shards of one node and what they share.
 type Engine struct {
-	meta      *shard.Metadata
+	meta      *meta.Shard
 	metaLoop  Loop
-	data      []*shard.Data
+	data      []*data.Shard
 	dataLoops []Loop
 
 	view   atomic.Pointer[metadata.View]
@@ -87,7 +90,7 @@ func (e *Engine) Announce(cluster func(client netip.Addr) backend.Roster, host f
 func (e *Engine) shardOf(group uint64) int { return int(group % uint64(len(e.data))) }
 
 // onData runs f on the loop of the shard that owns the group, or lost if that loop has ended.
-func (e *Engine) onData(group uint64, f func(*shard.Data), lost func()) {
+func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 	i := e.shardOf(group)
 	if !e.dataLoops[i].Post(func() { f(e.data[i]) }) {
 		lost()
@@ -108,19 +111,19 @@ func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 		switch c.Kind {
 		case metadata.GroupCreated:
 			spec, ok := e.spec(e.View(), c.Group)
-			e.onData(c.Group, func(d *shard.Data) {
+			e.onData(c.Group, func(d *data.Shard) {
 				if ok { // otherwise the partition was deleted since
 					e.createGroup(d, spec)
 				}
 				finish()
 			}, func() {})
 		case metadata.GroupRemoved:
-			e.onData(c.Group, func(d *shard.Data) { e.removeGroup(d, vsr.GroupID(c.Group), finish) }, func() {})
+			e.onData(c.Group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(c.Group), finish) }, func() {})
 		case metadata.GroupPurged:
 			e.deliveries.forget(c.Group)
-			e.onData(c.Group, func(d *shard.Data) { d.Purge(vsr.GroupID(c.Group), c.Generation, finish) }, func() {})
+			e.onData(c.Group, func(d *data.Shard) { d.Purge(vsr.GroupID(c.Group), c.Generation, finish) }, func() {})
 		case metadata.GroupTruncated:
-			e.onData(c.Group, func(d *shard.Data) {
+			e.onData(c.Group, func(d *data.Shard) {
 				d.Truncate(vsr.GroupID(c.Group), c.Generation, partition.Bound{Below: c.Below, Until: c.Until}, finish)
 			}, func() {})
 		case metadata.ConsumerGroupRemoved:
@@ -142,20 +145,20 @@ func countdown(n int, done func()) func() {
 	}
 }
 
-func (e *Engine) createGroup(d *shard.Data, spec shard.GroupSpec) {
+func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
 	d.Create(spec)
 	e.keepStats(d, spec.ID)
 }
 
-func (e *Engine) removeGroup(d *shard.Data, id vsr.GroupID, done func()) {
+func (e *Engine) removeGroup(d *data.Shard, id vsr.GroupID, done func()) {
 	e.stats.Delete(uint64(id))
 	e.deliveries.forget(uint64(id))
 	d.Remove(id, done)
 }
 
 // keepStats keeps a pointer to the figures of a group, so that any goroutine can read them.
-func (e *Engine) keepStats(d *shard.Data, id vsr.GroupID) {
-	if s := d.Stats(id); s != nil {
+func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
+	if s := d.PartitionStats(id); s != nil {
 		if old, ok := e.stats.Load(uint64(id)); ok {
 			raise(&s.Expected, old.(*partition.Stats).Expected.Load())
 		}
@@ -191,7 +194,7 @@ func (e *Engine) fitGroups(done func()) {
 
 // catchUpPurges purges and truncates the groups as far as the metadata says, where that has not
 // reached their logs yet. It calls settled on the metadata loop when it has.
-func (e *Engine) catchUpPurges(d *shard.Data, specs []shard.GroupSpec, settled func()) {
+func (e *Engine) catchUpPurges(d *data.Shard, specs []shard.GroupSpec, settled func()) {
 	done := countdown(2*len(specs)+1, func() { e.metaLoop.Post(settled) })
 	for _, s := range specs {
 		d.Purge(s.ID, s.PurgeGeneration, done)
@@ -220,7 +223,7 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	if !ok {
 		return partition.Snapshot{}, false
 	}
-	waking := e.data[e.shardOf(group)].Waking() // first: the figures are as new or newer
+	waking := e.data[e.shardOf(group)].Revalidating() // first: the figures are as new or newer
 	f := s.(*partition.Stats).Snapshot()
 	f.Behind, f.ShardSurplus = f.Behind || waking, e.data[e.shardOf(group)].SurplusProducers()
 	return f, true
@@ -228,7 +231,7 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 
 // Shown implements backend.Backend.
 func (e *Engine) Shown(group uint64, done func(ok bool)) {
-	e.read(group, func(*shard.Data) { done(true) }, func() { done(false) })
+	e.read(group, func(*data.Shard) { done(true) }, func() { done(false) })
 }
 
 // Metadata implements backend.Backend.
@@ -263,7 +266,7 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 
 // Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	e.onData(req.Group, func(d *shard.Data) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
+	e.onData(req.Group, func(d *data.Shard) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
 // Write implements backend.Backend.
@@ -277,17 +280,17 @@ func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(par
 			done(r)
 		}
 	}
-	e.onData(req.Group, func(d *shard.Data) { writes[op](d, req, e.ownerCheck(&req), reply) },
+	e.onData(req.Group, func(d *data.Shard) { writes[op](d, req, e.ownerCheck(&req), reply) },
 		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
 // writes has the method of a shard for each operation.
-var writes = [...]func(*shard.Data, partition.OffsetRequest, shard.Allowed, func(partition.OffsetReply)){
-	backend.StoreOffset:   (*shard.Data).StoreOffset,
-	backend.DeleteOffset:  (*shard.Data).DeleteOffset,
+var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(partition.OffsetReply)){
+	backend.StoreOffset:   (*data.Shard).StoreOffset,
+	backend.DeleteOffset:  (*data.Shard).DeleteOffset,
 	backend.Fence:         claim,
-	backend.DeleteRecords: (*shard.Data).Trim,
-	backend.ReadBarrier:   (*shard.Data).Confirm,
+	backend.DeleteRecords: (*data.Shard).DeleteRecords,
+	backend.ReadBarrier:   (*data.Shard).Confirm,
 }
 
 // Stored notes that an offset was stored, here or at the node that leads the partition. A member
@@ -314,19 +317,19 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 		e.pollMended(req, r, done)
 		return
 	}
-	e.read(req.Group, func(d *shard.Data) { done(backend.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
+	e.read(req.Group, func(d *data.Shard) { done(backend.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
 }
 
 // Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
 	var end func() // of the loop alone
-	e.onData(group, func(d *shard.Data) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
-	return func() { e.onData(group, func(*shard.Data) { end() }, func() {}) }
+	e.onData(group, func(d *data.Shard) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
+	return func() { e.onData(group, func(*data.Shard) { end() }, func() {}) }
 }
 
 // Offset implements backend.Backend.
 func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
-	e.read(group, func(d *shard.Data) {
+	e.read(group, func(d *data.Shard) {
 		stored, current, found, code := d.Offset(vsr.GroupID(group), kind, key)
 		done(partition.OffsetReply{Code: code, Found: found, Stored: stored, Current: current})
 	}, func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
@@ -334,12 +337,12 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 
 // read runs f on the loop of a group, once the group has everything there that clients of this
 // node were told of. Otherwise it calls refuse.
-func (e *Engine) read(group uint64, f func(*shard.Data), refuse func()) {
-	if e.meta.Waking() { // the caller has found the group, and its right to read it, in old metadata
+func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
+	if e.meta.Revalidating() { // the caller has found the group, and its right to read it, in old metadata
 		refuse()
 		return
 	}
-	e.onData(group, func(d *shard.Data) {
+	e.onData(group, func(d *data.Shard) {
 		d.WhenReadable(vsr.GroupID(group), func(there bool) {
 			if there {
 				f(d)
@@ -365,7 +368,7 @@ func (e *Engine) DeliverThen(m vsr.Message, done func()) {
 		e.metaLoop.Post(func() { e.meta.Deliver(m); done() })
 		return
 	}
-	e.onData(uint64(m.Group), func(d *shard.Data) { d.Deliver(m); done() }, func() {})
+	e.onData(uint64(m.Group), func(d *data.Shard) { d.Deliver(m); done() }, func() {})
 }
 
 // LinkDown tells all groups that the connection to a replica broke, which is a sign that it

@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/snapshot"
@@ -20,8 +21,8 @@ import (
 // refusals are the errors by which a start or a poll may say that something is damaged or missing.
 // Any other error is a bug.
 var refusals = []error{
-	shard.ErrFormatLost, shard.ErrSuperblockLost, shard.ErrLogLost, shard.ErrLogShort, shard.ErrLogGap, shard.ErrLogForks,
-	shard.ErrCheckpointLost, shard.ErrMetadataLost,
+	datadir.ErrFormatLost, datadir.ErrSuperblockLost, datadir.ErrLogLost, replica.ErrLogShort, replica.ErrLogGap, replica.ErrLogForks,
+	datadir.ErrCheckpointLost, datadir.ErrMetadataLost,
 	superblock.ErrUnreadable, superblock.ErrIdentityCorrupt, superblock.ErrIdentityVersion, superblock.ErrStateLength, superblock.ErrStateViews,
 	superblock.ErrCheckpointAhead, superblock.ErrCheckpointChecksum,
 	snapshot.ErrNotASnapshot, snapshot.ErrVersion, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed,

@@ -3,9 +3,9 @@ package engine
 import "galgo/internal/shard"
 
 // Figures describes the shard of one loop, numbered as in Drivers. It must be called on that loop.
-func (e *Engine) Figures(loop int) shard.Figures {
+func (e *Engine) Figures(loop int) shard.Stats {
 	if loop == 0 {
-		return e.meta.Figures()
+		return e.meta.Stats()
 	}
-	return e.data[loop-1].Figures()
+	return e.data[loop-1].Stats()
 }

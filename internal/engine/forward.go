@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -15,19 +15,19 @@ func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 		done(e.MetadataLeader())
 		return
 	}
-	e.onData(group, func(d *shard.Data) { done(d.Primary(vsr.GroupID(group))) }, func() { done(0, false) })
+	e.onData(group, func(d *data.Shard) { done(d.Primary(vsr.GroupID(group))) }, func() { done(0, false) })
 }
 
 // MetadataLeader tells which replica leads the metadata group. Any goroutine may call it.
 func (e *Engine) MetadataLeader() (replica uint8, known bool) {
 	l := e.leader.Load()
-	return uint8(l), l >= 0 && !e.meta.Waking()
+	return uint8(l), l >= 0 && !e.meta.Revalidating()
 }
 
 // Current implements backend.Backend. It is false while this replica of the metadata may be out of
 // date, or lacks an op that a client of this node was told of.
 func (e *Engine) Current() bool {
-	return !e.meta.Waking() && e.current.Load() && e.commit.Load() >= e.toldOp.Load()
+	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.toldOp.Load()
 }
 
 // Fresh implements backend.Backend for a single node, which knows everything that was acknowledged.
@@ -63,7 +63,7 @@ func (e *Engine) Told(group, op uint64) {
 	if s, ok := e.stats.Load(group); ok {
 		raise(&s.(*partition.Stats).Expected, op)
 	}
-	e.onData(group, func(d *shard.Data) { d.Told(vsr.GroupID(group), vsr.Op(op)) }, func() {})
+	e.onData(group, func(d *data.Shard) { d.NoteReported(vsr.GroupID(group), vsr.Op(op)) }, func() {})
 }
 
 // raise sets a number to n, unless it is higher already.
@@ -72,5 +72,5 @@ func raise(to *atomic.Uint64, n uint64) {
 	}
 }
 
-// TellCommit implements router.Local.
-func (e *Engine) TellCommit() { e.metaLoop.Post(e.meta.TellCommit) }
+// AnnounceCommit implements router.Local.
+func (e *Engine) TellCommit() { e.metaLoop.Post(e.meta.AnnounceCommit) }

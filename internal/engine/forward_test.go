@@ -3,14 +3,14 @@ package engine
 import (
 	"testing"
 
-	"galgo/internal/shard"
+	"galgo/internal/shard/meta"
 	"galgo/internal/vsr"
 )
 
 // The metadata of a node does not count as current before it has every op that a client was told
 // of.
 func TestMetadataWithoutWhatWasToldAreNotCurrent(t *testing.T) {
-	e := &Engine{meta: new(shard.Metadata)}
+	e := &Engine{meta: new(meta.Shard)}
 	e.current.Store(true)
 	e.commit.Store(5)
 	e.Told(uint64(vsr.MetadataGroup), 5)

@@ -88,7 +88,7 @@ func TestOffsetOfADeletedGroupIsSwept(t *testing.T) {
 		before := g.committed(group)
 		g.run(func(done func()) {
 			g.loops[1].Post(func() {
-				g.engine.data[0].Claim(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: uint32(key), OwnerEpoch: 3}, nil, func(partition.OffsetReply) { done() })
+				g.engine.data[0].Fence(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: uint32(key), OwnerEpoch: 3}, nil, func(partition.OffsetReply) { done() })
 			})
 		})
 		g.settle()

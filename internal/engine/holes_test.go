@@ -9,7 +9,8 @@ import (
 
 	"galgo"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/shard/data"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
@@ -91,16 +92,16 @@ func TestHoleOnEachNode(t *testing.T) { withHoles(t, (*cluster).startAll) }
 
 func TestHolesOfStoppedNodes(t *testing.T) {
 	withHoles(t, func(c *cluster) {
-		var all []shard.Stopped
+		var all []data.Stopped
 		for _, d := range c.disks {
 			id, err := superblock.ReadIdentity(d)
 			if err != nil {
 				c.t.Fatal(err)
 			}
-			all = append(all, shard.Stopped{Disk: d, Identity: id, Shards: c.cfg.System.Shards})
+			all = append(all, data.Stopped{Disk: d, Identity: id, Shards: c.cfg.System.Shards})
 		}
 		for i, s := range all {
-			if mended, err := shard.MendLogs(s, slices.Delete(slices.Clone(all), i, i+1)); len(mended) != 2 || err != nil {
+			if mended, err := data.RepairLogs(s, slices.Delete(slices.Clone(all), i, i+1)); len(mended) != 2 || err != nil {
 				c.t.Fatalf("node %d: %v, %v", i, mended, err)
 			}
 		}
@@ -120,10 +121,10 @@ func TestOpThatIsDamagedEverywhereStopsItsGroupAlone(t *testing.T) {
 		c.send(c.nodes[0].group("s", "other", 0), "goes on")
 		c.idle(300)
 		for i, w := range c.nodes {
-			named := func(f shard.Finding) bool {
+			named := func(f corruption.Finding) bool {
 				return f.Group == vsr.GroupID(g) && strings.HasPrefix(f.Detail, fmt.Sprintf("op %d ", op))
 			}
-			waiting := w.engine.data[w.engine.shardOf(g)].Figures().Findings.Waiting
+			waiting := w.engine.data[w.engine.shardOf(g)].Stats().Findings.Unrepaired
 			if s := c.status(i, g); s.Readable || s.Primary || s.Head != 3 || !slices.ContainsFunc(waiting, named) {
 				t.Errorf("op %d, node %d: %+v, findings %v", op, i, s, waiting)
 			}

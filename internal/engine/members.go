@@ -6,7 +6,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -184,7 +184,7 @@ func (e *Engine) Polled(req backend.PollRequest, last uint64, any bool) bool {
 
 // ownerCheck returns the check that a shard makes before it writes an offset of a consumer group:
 // only the owner of the partition may write it. It is nil for other consumers.
-func (e *Engine) ownerCheck(req *partition.OffsetRequest) shard.Allowed {
+func (e *Engine) ownerCheck(req *partition.OffsetRequest) data.Allowed {
 	if req.Kind != galgo.ConsumerGroup {
 		return nil
 	}
@@ -242,9 +242,9 @@ func (e *Engine) removeOffsetsOf(c metadata.Change, finish func()) {
 
 // claim needs no owner if it names no member: the broker fences the former members of a group
 // before it moves their offsets. Whoever joins later has a later tenure.
-func claim(d *shard.Data, req partition.OffsetRequest, allowed shard.Allowed, done func(partition.OffsetReply)) {
+func claim(d *data.Shard, req partition.OffsetRequest, allowed data.Allowed, done func(partition.OffsetReply)) {
 	if req.Member.IsZero() {
 		allowed = nil
 	}
-	d.Claim(req, allowed, done)
+	d.Fence(req, allowed, done)
 }

@@ -109,7 +109,7 @@ func (s *shelf) wantRead(node, from, to int) {
 	}
 }
 
-func (s *shelf) figures(node int) shard.Figures {
+func (s *shelf) figures(node int) shard.Stats {
 	e := s.nodes[node].engine
 	return e.Figures(1 + e.shardOf(s.group))
 }
@@ -133,7 +133,7 @@ func (s *shelf) wantMended(node int, period time.Duration) {
 	s.t.Helper()
 	s.scrubUntil("the file is mended", period, func() bool {
 		f := s.figures(node).Findings
-		return f.Mended[0] > 0 && len(f.Waiting) == 0
+		return f.Repaired[0] > 0 && len(f.Unrepaired) == 0
 	})
 	if !bytes.Equal(s.durable(node), s.right) {
 		s.t.Fatalf("node %d calls its segment mended, and it is not", node)
@@ -172,7 +172,7 @@ func TestPollIsAnsweredWhileTheFileCanBeNeitherReadNorWritten(t *testing.T) {
 	s := newShelf(t, 3, 150_000) // several rounds of copies
 	s.disks[0].Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead | memdisk.OpWrite, Match: memdisk.Named(s.file), Times: memdisk.Forever})
 	s.wantRead(0, 0, 20)
-	if f := s.figures(0).Findings; len(f.Waiting) != 1 || f.Mended[0] > 0 {
+	if f := s.figures(0).Findings; len(f.Unrepaired) != 1 || f.Repaired[0] > 0 {
 		t.Errorf("findings: %+v", f)
 	}
 	s.disks[0].ClearFaults()
@@ -196,7 +196,7 @@ func TestBatchThatIsDamagedEverywhere(t *testing.T) {
 			}
 			s.scrubUntil("the wound is saved", 0, func() bool { return slices.ContainsFunc(s.disks[0].Names(), named("SCRUB")) })
 			s.restart(0)
-			s.until("it is named again", func() bool { return len(s.figures(0).Findings.Waiting) == 1 })
+			s.until("it is named again", func() bool { return len(s.figures(0).Findings.Unrepaired) == 1 })
 			s.flip(tc.nodes-1, 7, tc.at) // from a backup
 			s.wantMended(0, 0)
 		})
@@ -208,7 +208,7 @@ func TestReplicasThatDiffer(t *testing.T) {
 	s.forge(0, 7)
 	s.kill(2)
 	s.scrubUntil("both dispute", time.Hour, func() bool {
-		return len(s.figures(0).Findings.Waiting) == 1 && len(s.figures(1).Findings.Waiting) == 1
+		return len(s.figures(0).Findings.Unrepaired) == 1 && len(s.figures(1).Findings.Unrepaired) == 1
 	})
 	rounds := 0
 	s.scrubUntil("that is saved", 0, func() bool { rounds++; return rounds > 3 })

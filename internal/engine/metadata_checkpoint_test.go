@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -88,10 +89,10 @@ func TestOperationsDuringAMetadataCheckpoint(t *testing.T) {
 	for range 2 {
 		w.engine.meta.Checkpoint(func(error) { ended++ })
 	}
-	if n := len(w.loops[0].jobs[shard.LaneCheckpoint]); n != 1 {
+	if n := len(w.loops[0].jobs[sched.QueueCheckpoint]); n != 1 {
 		t.Fatalf("%d checkpoint jobs, want one", n)
 	}
-	release := w.hold(0, shard.LaneCheckpoint)
+	release := w.hold(0, sched.QueueCheckpoint)
 	createLongStreams(t, w, 1, 400) // fills several log files
 	if ended > 0 {
 		t.Fatal("a caller hears of the end while the checkpoint runs")
@@ -164,7 +165,7 @@ func TestMetadataCheckpointsThatKeepFailing(t *testing.T) {
 	for ticks := 0; w.failed == nil && ticks < 100_000; ticks += w.patience {
 		w.settle()
 	}
-	if !errors.Is(w.failed, shard.ErrCheckpointWedged) {
-		t.Errorf("%v, want %v", w.failed, shard.ErrCheckpointWedged)
+	if !errors.Is(w.failed, shard.ErrCheckpointsFailing) {
+		t.Errorf("%v, want %v", w.failed, shard.ErrCheckpointsFailing)
 	}
 }

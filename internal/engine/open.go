@@ -13,7 +13,13 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
+	"galgo/internal/shard/data"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/shard/meta"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
@@ -31,7 +37,7 @@ const walSpares = 2
 // becomes due, and half as much again for what is written while it runs.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
-// placeFrom is shard.DataConfig.PlaceFrom.
+// placeFrom is data.Config.DirectFrom.
 func placeFrom(c config.Partition) int {
 	if !c.WriteOnce {
 		return 0
@@ -62,10 +68,10 @@ type Options struct {
 	Replace bool
 	// Network sends messages to other nodes; nil for a single node. Their messages come in
 	// through Deliver.
-	Network shard.Network
+	Network replica.Network
 	Timing  vsr.Timing
-	Clock   shard.Clock
-	Clocks  shard.Clocks  // by which a node of a cluster notices that it stood still
+	Clock   sched.Clock
+	Clocks  sched.Clocks  // by which a node of a cluster notices that it stood still
 	Random  func() uint64 // unguessable in production
 	// Keys encrypt the disk; nil for no encryption.
 	Keys  *cipher.Ring
@@ -75,7 +81,7 @@ type Options struct {
 	// SegmentFiles is how many segment files stay open between uses, UnsyncedGroups
 	// how many partitions may hold theirs open until a checkpoint.
 	SegmentFiles, UnsyncedGroups int
-	// SyncApart: see shard.DataConfig.
+	// SyncApart: see data.Config.
 	SyncApart int
 	// SegmentSize, unless 0, replaces that of every topic, so that a simulation fills many.
 	SegmentSize uint64
@@ -94,7 +100,7 @@ type Options struct {
 	Fail func(error)
 	Note func(string, ...any)
 
-	mended []shard.Finding // by Mend
+	mended []corruption.Finding // by Mend
 }
 
 // Open formats an empty disk, or recovers what is on it. The caller starts the loops afterwards.
@@ -110,7 +116,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	}
 	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFileCache(d, o.SegmentFiles),
 		deliveries: newDeliveries(), retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
-	vault, err := shard.VaultOf(d, o.Keys)
+	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -135,14 +141,14 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 
 // Format prepares an empty disk for this replica, or checks that the disk belongs to it. Open
 // calls it too. A disk that was formatted and never opened holds no promise to other replicas.
-func Format(d disk.Disk, o Options) error { return shard.Format(d, o.format()) }
+func Format(d disk.Disk, o Options) error { return datadir.Format(d, o.format()) }
 
 // Untouched reports whether no replica has ever stored anything on a disk, formatted or not.
-func Untouched(d disk.Disk, o Options) (bool, error) { return shard.Untouched(d, o.format()) }
+func Untouched(d disk.Disk, o Options) (bool, error) { return datadir.Unused(d, o.format()) }
 
-func (o *Options) format() shard.FormatConfig {
+func (o *Options) format() datadir.Config {
 	c := o.Config
-	format := shard.FormatConfig{
+	format := datadir.Config{
 		Identity: superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: o.Replica, ReplicaCount: uint8(max(o.Replicas, 1)), CreatedAt: o.Clock.Now()},
 		Shards:   c.System.Shards, WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
 	}
@@ -154,7 +160,7 @@ func (o *Options) format() shard.FormatConfig {
 func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err error) {
 	c := o.Config
 	e.metaLoop = o.Loop()
-	e.meta, err = shard.OpenMetadata(shard.MetadataConfig{
+	e.meta, err = meta.Open(meta.Config{
 		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(), Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
@@ -177,19 +183,19 @@ func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {
 	c, l := o.Config, o.Loop()
-	var data *shard.Data
+	var sh *data.Shard
 	var err error
-	data, err = shard.OpenDataLog(shard.DataConfig{
+	sh, err = data.OpenLog(data.Config{
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
-		GroupDeleted: e.groupDeleted, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, PlaceFrom: placeFrom(c.Partition),
-		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(data, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		GroupDeleted: e.groupDeleted, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: placeFrom(c.Partition),
+		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
 		return err
 	}
-	e.data = append(e.data, data)
+	e.data = append(e.data, sh)
 	e.dataLoops = append(e.dataLoops, l)
 	if e.meta.BehindGroups() {
 		return nil
@@ -200,7 +206,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
 	view := e.View()
 	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
-	return shard.SweepGroups(d, named, view.GroupsIssued(), o.Note)
+	return data.RemoveDeletedGroups(d, named, view.GroupsIssued(), o.Note)
 }
 
 // recovery returns what recovers the groups of a shard, from the metadata as they are now. It belongs to the
@@ -240,9 +246,9 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 }
 
 // replication is the part of the options that the shards hand to their cores.
-func (o *Options) replication() shard.Replication {
-	return shard.Replication{
-		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, MendLogs: o.Replicas > 1,
+func (o *Options) replication() replica.Replication {
+	return replica.Replication{
+		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
 		Rand:         rand.New(rand.NewPCG(o.Random(), o.Random())),
 		CompareTicks: uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
 	}

@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 )
 
 // Bounds of the lag that counts as a pause. Any busy machine lags by the lower one. The upper one is far
@@ -16,10 +16,10 @@ const (
 // pauseLimits lets a loop lag by a third of the election timeout, so that it notices before the others
 // elect. A tick may take half of that without adding to the lag: such a loop is busy, and still hears
 // of a new view in time. Nobody goes on without a single node.
-func (o *Options) pauseLimits() shard.PauseLimits {
+func (o *Options) pauseLimits() sched.PauseLimits {
 	if o.Replicas == 1 {
-		return shard.PauseLimits{}
+		return sched.PauseLimits{}
 	}
 	lag := min(max(time.Duration(o.Timing.Election())*Tick/3, pauseMin), pauseMax).Microseconds()
-	return shard.PauseLimits{Clocks: o.Clocks, Lag: lag, Tick: lag / 2}
+	return sched.PauseLimits{Clocks: o.Clocks, Lag: lag, Tick: lag / 2}
 }

@@ -10,7 +10,8 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
@@ -81,7 +82,7 @@ func refusalTable() []refusal {
 func superblockRefusals() []refusal {
 	return []refusal{
 		{"superblock empty beside log and snapshot", removed("metadata/superblock.a", "metadata/superblock.b"),
-			shard.ErrSuperblockLost, []string{"metadata/superblock", "restore"}},
+			datadir.ErrSuperblockLost, []string{"metadata/superblock", "restore"}},
 		{"both superblock slots rotten", flipped("metadata/superblock.a", "metadata/superblock.b"),
 			superblock.ErrUnreadable, []string{"superblock.a", "superblock.b", "check the device"}},
 		{"one superblock slot rotten", flipped("metadata/superblock.a"),
@@ -104,7 +105,7 @@ func superblockRefusals() []refusal {
 			d.Put("FORMAT", id.Append(nil))
 		}, superblock.ErrIdentityForeign, []string{"FORMAT", "replica"}},
 		{"FORMAT rotten", flipped("FORMAT"), superblock.ErrIdentityCorrupt, []string{"FORMAT", "restore"}},
-		{"FORMAT missing beside data", removed("FORMAT"), shard.ErrFormatLost, []string{"FORMAT", "restore"}},
+		{"FORMAT missing beside data", removed("FORMAT"), datadir.ErrFormatLost, []string{"FORMAT", "restore"}},
 	}
 }
 
@@ -150,12 +151,12 @@ func snapshotRefusals() []refusal {
 
 func logRefusals() []refusal {
 	return []refusal{
-		{"metadata log missing", removedAll("metadata/wal/"), shard.ErrLogLost, []string{"metadata/wal", "restore"}},
-		{"partition log missing", removedAll("shards/0/wal/"), shard.ErrLogLost, []string{"shards/0/wal", "restore"}},
+		{"metadata log missing", removedAll("metadata/wal/"), datadir.ErrLogLost, []string{"metadata/wal", "restore"}},
+		{"partition log missing", removedAll("shards/0/wal/"), datadir.ErrLogLost, []string{"shards/0/wal", "restore"}},
 		{"partition log missing but for a file that was being made", func(t *testing.T, d *memdisk.Disk) {
 			removedAll("shards/0/wal/")(t, d)
 			d.Put("shards/0/wal/spare.new", make([]byte, 64<<10))
-		}, shard.ErrLogLost, []string{"shards/0/wal", "restore"}},
+		}, datadir.ErrLogLost, []string{"shards/0/wal", "restore"}},
 		{"metadata log rotten where it was synced", func(t *testing.T, d *memdisk.Disk) { flipFirstRecord(t, d, "metadata/wal") },
 			wal.ErrDamaged, []string{"metadata/wal/"}},
 		{"partition log rotten where it was synced", func(t *testing.T, d *memdisk.Disk) { flipFirstRecord(t, d, "shards/0/wal") },
@@ -178,7 +179,7 @@ func logRefusals() []refusal {
 			if err := log.Close(); err != nil {
 				t.Fatal(err)
 			}
-		}, shard.ErrOperationUnknown, []string{"metadata/wal", "operation 127", "version"}},
+		}, replica.ErrOperationUnknown, []string{"metadata/wal", "operation 127", "version"}},
 		{"log file of another node", func(t *testing.T, d *memdisk.Disk) {
 			other := healthy()
 			c := worldConfig()
@@ -199,7 +200,7 @@ func logRefusals() []refusal {
 
 func partitionRefusals() []refusal {
 	return []refusal{
-		{"table of the partitions missing", removedAll("shards/0/checkpoint/"), shard.ErrCheckpointLost, []string{".ckpt", "restore"}},
+		{"table of the partitions missing", removedAll("shards/0/checkpoint/"), datadir.ErrCheckpointLost, []string{".ckpt", "restore"}},
 		{"table of the partitions rotten", func(t *testing.T, d *memdisk.Disk) {
 			names := filesOf(d, "shards/0/checkpoint", ".ckpt")
 			d.FlipBit(names[len(names)-1], 100, 1)
@@ -212,7 +213,7 @@ func partitionRefusals() []refusal {
 		}, partition.ErrMissing, []string{"groups/", ".log"}},
 		{"group that the metadata never gave out", func(t *testing.T, d *memdisk.Disk) {
 			d.Put("groups/00000000000000009999/00000000000000000000.log", []byte("x"))
-		}, shard.ErrMetadataLost, []string{"groups/00000000000000009999", "metadata"}},
+		}, datadir.ErrMetadataLost, []string{"groups/00000000000000009999", "metadata"}},
 		{"metadata directory of an older time", func(t *testing.T, d *memdisk.Disk) {
 			young := healthy()
 			w, err := open(t, young, worldConfig(), 1, 1_000_000)
@@ -232,7 +233,7 @@ func partitionRefusals() []refusal {
 					d.Put(name, content)
 				}
 			}
-		}, shard.ErrMetadataLost, []string{"metadata"}},
+		}, datadir.ErrMetadataLost, []string{"metadata"}},
 	}
 }
 
@@ -379,7 +380,7 @@ func TestConfigurationMustFitTheDirectory(t *testing.T) {
 			c := worldConfig()
 			change(&c)
 			_, err := open(t, d, c, 2, 2_000_000)
-			if !errors.Is(err, superblock.ErrIdentityForeign) && !errors.Is(err, shard.ErrShardsChanged) {
+			if !errors.Is(err, superblock.ErrIdentityForeign) && !errors.Is(err, datadir.ErrShardsChanged) {
 				t.Fatalf("got %v", err)
 			}
 			if diff := memdisk.Diff(before, d); diff != "" {

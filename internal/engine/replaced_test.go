@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"galgo/internal/metadata/schema"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
 // status is the state of a group at a node.
-func (c *cluster) status(i int, group uint64) (found shard.Status) {
+func (c *cluster) status(i int, group uint64) (found replica.Status) {
 	for loop := range c.nodes[i].loops {
 		for _, s := range c.nodes[i].engine.Statuses(loop) {
 			if uint64(s.Group) == group {

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 )
 
 // Right after a restart one client consumes with "next" and commits, while another produces. The
@@ -140,7 +140,7 @@ func TestFiveSendsRepeatedAfterACrash(t *testing.T) {
 			func(partition.SendReply) { answers++ })
 	}
 	w.turn(1)
-	w.work(1, shard.LaneLog) // written, but not answered
+	w.work(1, sched.QueueLog) // written, but not answered
 	if answers != 0 {
 		t.Fatalf("%d answers before the loop heard of the write", answers)
 	}
@@ -175,7 +175,7 @@ func TestNothingShowsBeforeItIsDurable(t *testing.T) {
 	var release []func()
 	for i := range w.loops {
 		w.turn(i)
-		release = append(release, w.hold(i, shard.LaneLog))
+		release = append(release, w.hold(i, sched.QueueLog))
 	}
 	w.patience = 1 // too short for a tick to mark the log
 	w.settle()

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -52,7 +52,7 @@ func (e *Engine) Retain(p Pass) {
 	}
 }
 
-// limits implements shard.Limits.
+// limits implements data.Limits.
 type limits struct{ *Engine }
 
 func (l limits) Revision() uint64 { return 1 + l.commit.Load() + l.retention.passes.Load() }
@@ -131,7 +131,7 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 
 // Consumers implements backend.Backend.
 func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
-	e.read(group, func(d *shard.Data) {
+	e.read(group, func(d *data.Shard) {
 		r := limits{e}.Rule(vsr.GroupID(group))
 		done(d.Consumers(vsr.GroupID(group), r, committedConsumers(e.View(), group, r.Now)))
 	}, func() { done(nil, false) })
@@ -182,7 +182,7 @@ func (e *Engine) resolveSegments(req metadata.Request, run func(metadata.Request
 	refuse := func() {
 		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: schema.Logged(req.Operation), Code: galgo.CodeTransientNotAccepted})
 	}
-	e.onData(p.Group, func(d *shard.Data) {
+	e.onData(p.Group, func(d *data.Shard) {
 		generation, bound, ok := d.Oldest(vsr.GroupID(p.Group), int(min(m.Segments, segmentsAtOnce)))
 		if !ok {
 			refuse()

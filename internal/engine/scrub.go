@@ -7,7 +7,9 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/partition"
+	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -27,8 +29,8 @@ func (e *Engine) Scrub(step shard.ScrubStep) {
 // pollMended plans a poll again when the batch at which it has failed is mended, or cannot be.
 func (e *Engine) pollMended(req backend.PollRequest, r partition.PollRequest, done func(backend.PollReply)) {
 	id := vsr.GroupID(req.Group)
-	e.read(req.Group, func(d *shard.Data) {
-		d.Mend(id, *req.Suspect, func(mended bool) {
+	e.read(req.Group, func(d *data.Shard) {
+		d.Repair(id, *req.Suspect, func(mended bool) {
 			r.Lenient = !mended
 			done(backend.PollReply{Code: d.Poll(id, r, req.Plan)})
 		})
@@ -36,11 +38,11 @@ func (e *Engine) pollMended(req backend.PollRequest, r partition.PollRequest, do
 }
 
 // Mended reports a file that the node has mended outside of the shards.
-func (e *Engine) Mended(f shard.Finding) { e.metaLoop.Post(func() { e.meta.Mended(f) }) }
+func (e *Engine) Mended(f corruption.Finding) { e.metaLoop.Post(func() { e.meta.NoteRepaired(f) }) }
 
 // Damage implements backend.Backend.
 func (e *Engine) Damage(done func(backend.Damage)) {
-	figures := make([]shard.Figures, 1+len(e.data))
+	figures := make([]shard.Stats, 1+len(e.data))
 	finish := countdown(len(figures), func() { done(damageOf(figures)) })
 	e.onEachLoop(func(i int) {
 		figures[i] = e.Figures(i)
@@ -48,12 +50,12 @@ func (e *Engine) Damage(done func(backend.Damage)) {
 	}, finish)
 }
 
-func damageOf(figures []shard.Figures) backend.Damage {
+func damageOf(figures []shard.Stats) backend.Damage {
 	d, scrubbed := backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
 	for i := range figures {
 		f := &figures[i].Findings
-		d.Lately, d.Waiting = appendFindings(d.Lately, f.Lately), appendFindings(d.Waiting, f.Waiting)
-		for _, n := range f.Mended {
+		d.Lately, d.Waiting = appendFindings(d.Lately, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
+		for _, n := range f.Repaired {
 			d.Mended += n
 		}
 		if s := figures[i].Scrub; s.Begun {
@@ -66,7 +68,7 @@ func damageOf(figures []shard.Figures) backend.Damage {
 	return d
 }
 
-func appendFindings(to []backend.Finding, all []shard.Finding) []backend.Finding {
+func appendFindings(to []backend.Finding, all []corruption.Finding) []backend.Finding {
 	for _, f := range all {
 		to = append(to, backend.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
 	}

@@ -5,21 +5,21 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
 // Statuses describes the groups of one loop, numbered as in Drivers. It must be called on that
 // loop.
-func (e *Engine) Statuses(loop int) []shard.Status {
+func (e *Engine) Statuses(loop int) []replica.Status {
 	if loop == 0 {
-		return []shard.Status{e.meta.Status()}
+		return []replica.Status{e.meta.Status()}
 	}
 	return e.data[loop-1].Statuses()
 }
 
 // AppendStatuses is Statuses for a caller that asks after each turn, and has room for the answer.
-func (e *Engine) AppendStatuses(all []shard.Status, loop int) []shard.Status {
+func (e *Engine) AppendStatuses(all []replica.Status, loop int) []replica.Status {
 	if loop == 0 {
 		return append(all, e.meta.Status())
 	}
@@ -27,7 +27,7 @@ func (e *Engine) AppendStatuses(all []shard.Status, loop int) []shard.Status {
 }
 
 // Status describes one group. It must be called on the loop of that group.
-func (e *Engine) Status(group vsr.GroupID) (shard.Status, bool) {
+func (e *Engine) Status(group vsr.GroupID) (replica.Status, bool) {
 	if group == vsr.MetadataGroup {
 		return e.meta.Status(), true
 	}
@@ -47,7 +47,7 @@ func (e *Engine) Groups(done func(replica uint8, groups []backend.GroupStatus)) 
 	}, finish)
 }
 
-func groupStatus(v *metadata.View, s shard.Status) backend.GroupStatus {
+func groupStatus(v *metadata.View, s replica.Status) backend.GroupStatus {
 	g := backend.GroupStatus{
 		Group: uint64(s.Group), View: uint32(s.State.View), LogView: uint32(s.State.LogView), Head: uint64(s.Head),
 		CommitMin: uint64(s.CommitMin), CommitMax: uint64(s.CommitMax), State: uint8(s.Status), Leader: s.Leader,

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/backend"
-	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -50,7 +50,7 @@ func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
 	case err == nil:
 	case errors.Is(err, vsr.ErrNoSuccessor):
 		s.Outcome = backend.StepDownNoSuccessor
-	case errors.Is(err, shard.ErrNoGroup):
+	case errors.Is(err, data.ErrNoGroup):
 		s.Outcome = backend.StepDownUnknown
 	default:
 		s.Outcome = backend.StepDownNotPrimary
@@ -59,11 +59,11 @@ func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
 }
 
 // Balance returns the leadership of partition groups to their home nodes, for at most that many
-// groups in one call: see shard.Data.GoHome.
+// groups in one call: see data.Shard.MoveToPreferred.
 func (e *Engine) Balance(settled uint64, most int) {
 	var taken atomic.Int64
 	take := func() bool { return taken.Add(1) <= int64(most) }
 	for i, d := range e.data {
-		e.dataLoops[i].Post(func() { d.GoHome(settled, take) })
+		e.dataLoops[i].Post(func() { d.MoveToPreferred(settled, take) })
 	}
 }

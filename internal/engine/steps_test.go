@@ -9,7 +9,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
 )
 
@@ -50,7 +50,7 @@ func (w *world) turn(i int) {
 }
 
 // hold keeps the waiting jobs of a lane from running until release is called.
-func (w *world) hold(i int, lane shard.Lane) (release func()) {
+func (w *world) hold(i int, lane sched.Queue) (release func()) {
 	l := w.loops[i]
 	held := l.jobs[lane]
 	l.jobs[lane] = nil
@@ -58,7 +58,7 @@ func (w *world) hold(i int, lane shard.Lane) (release func()) {
 }
 
 // work runs the waiting jobs of a lane. Their completions wait for the next turn of the loop.
-func (w *world) work(i int, lane shard.Lane) {
+func (w *world) work(i int, lane sched.Queue) {
 	jobs := w.loops[i].jobs[lane]
 	w.loops[i].jobs[lane] = nil
 	for _, job := range jobs {

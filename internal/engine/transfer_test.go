@@ -8,7 +8,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/shard"
+	"galgo/internal/shard/data"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
@@ -237,7 +237,7 @@ func TestGroupRemovedDuringATransfer(t *testing.T) {
 		}
 		ended := !b.gathering()
 		e := b.nodes[2].engine // node 2 removes the group now, the others when the metadata says so
-		e.onData(b.group, func(d *shard.Data) { e.removeGroup(d, vsr.GroupID(b.group), func() {}) }, func() {})
+		e.onData(b.group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(b.group), func() {}) }, func() {})
 		b.call(b.admin, schema.OperationDeleteTopic, topicBody("t"))
 		b.until("the group is gone on node 2", func() bool {
 			_, there := b.nodes[2].engine.Stats(b.group)

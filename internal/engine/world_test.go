@@ -16,7 +16,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 )
@@ -31,12 +31,12 @@ func TestMain(m *testing.M) {
 // Which lane runs next is random, from the world's generator.
 type inlineLoop struct {
 	posts []func()
-	jobs  [shard.Lanes][]func()
+	jobs  [sched.Queues][]func()
 }
 
 func (l *inlineLoop) Post(f func()) bool { l.posts = append(l.posts, f); return true }
 
-func (l *inlineLoop) Go(lane shard.Lane, job func() error, done func(error)) {
+func (l *inlineLoop) Go(lane sched.Queue, job func() error, done func(error)) {
 	l.jobs[lane] = append(l.jobs[lane], func() {
 		err := job()
 		l.posts = append(l.posts, func() { done(err) })

@@ -3,13 +3,13 @@ package node
 import (
 	"time"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 )
 
 // newClocks returns the clocks of this machine. The monotonic clock stops while the machine is
 // suspended. The wall clock shows that time as CLOCK_BOOTTIME does, and Go reads it without a
 // system call.
-func newClocks() shard.Clocks {
+func newClocks() sched.Clocks {
 	start := time.Now()
 	return func() (wall, monotonic int64) {
 		now := time.Now()

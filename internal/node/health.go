@@ -10,7 +10,7 @@ import (
 
 	"galgo/internal/engine"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -80,7 +80,7 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 		if diskFull(groups) {
 			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, metadata changes and logins may be refused with code 58 until disk space is freed")
 		}
-		if i := slices.IndexFunc(groups, func(g shard.Status) bool { return !g.Standing.Sound() || g.Holes > 0 }); i >= 0 {
+		if i := slices.IndexFunc(groups, func(g replica.Status) bool { return !g.Verdict.Sound() || g.Holes > 0 }); i >= 0 {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("group %d is not served by this node, because its log is corrupt or its state differs from other replicas: see galgo cluster status", groups[i].Group))
 		}
 	}
@@ -111,18 +111,18 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 }
 
 // diskFull reports whether any of the groups refuses writes because the disk is full.
-func diskFull(groups []shard.Status) bool {
-	return slices.ContainsFunc(groups, func(g shard.Status) bool { return g.DiskFull })
+func diskFull(groups []replica.Status) bool {
+	return slices.ContainsFunc(groups, func(g replica.Status) bool { return g.DiskFull })
 }
 
 // statuses collects the state of the groups from every loop. silent names the loops that do not
 // respond in time. A loop that has stopped has no groups.
-func (r *loopSet) statuses(ctx context.Context) (groups []shard.Status, silent []string) {
+func (r *loopSet) statuses(ctx context.Context) (groups []replica.Status, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, turnMax)
 	defer cancel()
-	answers := make([]chan []shard.Status, len(r.loops))
+	answers := make([]chan []replica.Status, len(r.loops))
 	for i, l := range r.loops {
-		answers[i] = make(chan []shard.Status, 1)
+		answers[i] = make(chan []replica.Status, 1)
 		if !l.Post(func() { answers[i] <- r.engine.Statuses(i) }) {
 			answers[i] <- nil
 		}
@@ -166,13 +166,13 @@ func (r *loopSet) reasonsBehind(ctx context.Context) []string {
 }
 
 // whyBehind says why reads of a group may return old state; "" if they do not.
-func whyBehind(g *shard.Status) string {
+func whyBehind(g *replica.Status) string {
 	switch {
-	case !g.Standing.Sound() && g.Group == vsr.MetadataGroup:
+	case !g.Verdict.Sound() && g.Group == vsr.MetadataGroup:
 		return "its state differs from that of other replicas"
 	case g.Holes > 0 && g.Group == vsr.MetadataGroup:
 		return fmt.Sprintf("its log has %d corrupt ops", g.Holes)
-	case !g.Standing.Sound() || g.Holes > 0:
+	case !g.Verdict.Sound() || g.Holes > 0:
 		return "" // No read is served from it, perhaps on any node. The other partitions must stay reachable.
 	case g.Transferring:
 		return "it is receiving a checkpoint from another node"

@@ -3,20 +3,20 @@ package node
 import (
 	"testing"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 )
 
 func TestOnlyDamagedMetadataMakesANodeUnready(t *testing.T) {
-	if why := whyBehind(&shard.Status{Group: 1, Led: true, Standing: shard.Disputed}); why != "" {
+	if why := whyBehind(&replica.Status{Group: 1, Led: true, Verdict: replica.Disputed}); why != "" {
 		t.Errorf("a partition: %s", why)
 	}
-	if why := whyBehind(&shard.Status{Group: 1, Holes: 2}); why != "" {
+	if why := whyBehind(&replica.Status{Group: 1, Holes: 2}); why != "" {
 		t.Errorf("a partition with holes: %s", why)
 	}
-	if why := whyBehind(&shard.Status{Holes: 2}); why != "its log has 2 corrupt ops" {
+	if why := whyBehind(&replica.Status{Holes: 2}); why != "its log has 2 corrupt ops" {
 		t.Errorf("metadata with holes: %q", why)
 	}
-	if whyBehind(&shard.Status{Led: true, Standing: shard.Disputed}) == "" {
+	if whyBehind(&replica.Status{Led: true, Verdict: replica.Disputed}) == "" {
 		t.Error("ready without metadata")
 	}
 }

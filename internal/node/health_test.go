@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -70,13 +70,13 @@ func TestHealthOfALoopThatHangs(t *testing.T) {
 
 // Each reason why a group may return old state is reported.
 func TestWhatAGroupLacks(t *testing.T) {
-	sound := shard.Status{Led: true, Readable: true, CommitMin: 3, CommitMax: 5}
-	for want, change := range map[string]func(*shard.Status){
-		"":                              func(*shard.Status) {},
-		"receiving a checkpoint":        func(s *shard.Status) { s.Transferring = true },
-		"no heartbeat from the primary": func(s *shard.Status) { s.Led = false },
-		"op 3 of the 9":                 func(s *shard.Status) { s.Barrier = 9 },
-		"op 3 of 5":                     func(s *shard.Status) { s.Readable = false },
+	sound := replica.Status{Led: true, Readable: true, CommitMin: 3, CommitMax: 5}
+	for want, change := range map[string]func(*replica.Status){
+		"":                              func(*replica.Status) {},
+		"receiving a checkpoint":        func(s *replica.Status) { s.Transferring = true },
+		"no heartbeat from the primary": func(s *replica.Status) { s.Led = false },
+		"op 3 of the 9":                 func(s *replica.Status) { s.Barrier = 9 },
+		"op 3 of 5":                     func(s *replica.Status) { s.Readable = false },
 	} {
 		s := sound
 		s.Group = vsr.GroupID(1)

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"galgo/internal/engine"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 )
 
 // loop is the goroutine that owns a shard. Other goroutines post functions to it. The loop runs
 // all functions that wait and then one Turn of the driver, so that work is done in batches.
 type loop struct {
 	inbox *queue
-	lanes [shard.Lanes]*queue
+	lanes [sched.Queues]*queue
 }
 
 func newLoop() *loop {
@@ -27,8 +27,8 @@ func newLoop() *loop {
 // Post implements engine.Loop.
 func (l *loop) Post(f func()) bool { return l.inbox.put(f) }
 
-// Go implements shard.Executor. The job runs on the goroutine of its lane, done on the loop.
-func (l *loop) Go(lane shard.Lane, job func() error, done func(error)) {
+// Go implements sched.Executor. The job runs on the goroutine of its lane, done on the loop.
+func (l *loop) Go(lane sched.Queue, job func() error, done func(error)) {
 	l.lanes[lane].put(func() {
 		err := job()
 		l.inbox.put(func() { done(err) })
@@ -80,7 +80,7 @@ func (l *loop) runLane(ctx context.Context, lane int) error {
 			return nil
 		case <-q.wake:
 		}
-		if shard.Lane(lane) == shard.LaneSegments {
+		if sched.Queue(lane) == sched.QueueSegments {
 			// Responses seldom wait for segment writes. The loop wakes this goroutine last, so Go
 			// would run it first, and its system calls would keep the connections' writers off the
 			// CPU.

@@ -52,14 +52,14 @@ func (n *Node) watchEngine(work context.Context) {
 		if i > 0 {
 			name = strconv.Itoa(i - 1)
 		}
-		n.metrics.WatchShard(name, func() (shard.Figures, bool) {
-			answer := make(chan shard.Figures, 1)
+		n.metrics.WatchShard(name, func() (shard.Stats, bool) {
+			answer := make(chan shard.Stats, 1)
 			l.Post(func() { answer <- n.engine.Figures(i) })
 			select {
 			case f := <-answer:
 				return f, true
 			case <-work.Done():
-				return shard.Figures{}, false
+				return shard.Stats{}, false
 			}
 		})
 	}

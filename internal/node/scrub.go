@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 )
@@ -29,13 +31,13 @@ func (n *Node) scrub(work context.Context) {
 
 // scrubBootRecord verifies the file LIFE, which no shard covers, and returns the repairs that it
 // made.
-func (c *cluster) scrubBootRecord() []shard.Finding {
+func (c *cluster) scrubBootRecord() []corruption.Finding {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	device := disk.Device(c.disk)
-	repaired, _ := shard.MendCopies(device, superblock.BootName) // Corruption that remains is repaired from memory below.
+	repaired, _ := datadir.RepairCopies(device, superblock.BootName) // Corruption that remains is repaired from memory below.
 	if boot, _, _ := superblock.ReadBoot(device); boot.Number < c.written.Number && superblock.WriteBoot(c.disk, c.written) == nil {
-		repaired = append(repaired, shard.Finding{Kind: shard.DamagedSuperblock, File: superblock.BootName, Detail: "rewritten from memory"})
+		repaired = append(repaired, corruption.Finding{Kind: corruption.InSuperblock, File: superblock.BootName, Detail: "rewritten from memory"})
 	}
 	return repaired
 }

@@ -2,85 +2,94 @@ package shard
 
 import (
 	"cmp"
-	"errors"
-	"path"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
+	"galgo/internal/replica"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
-	"galgo/internal/storage/layout"
-	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
-	"galgo/internal/vsr"
 )
 
 // remedyPauseMax bounds the steps between two attempts to write a damaged file anew.
 const remedyPauseMax = 64
 
-// fileScrub reads the log and the small files of a shard again. The running node has in memory all that they say, so
+// FileScrubber reads the log and the small files of a shard again. The running node has in memory all that they say, so
 // the remedy is to write that anew. It keeps no place over a restart: a start reads all of them.
-type fileScrub struct {
+type FileScrubber struct {
+	cfg FileScrubConfig
+
 	idle    time.Duration // since the last round began
 	soon    bool          // a round is due, as the start has met damage
 	checker *wal.Checker  // nil between rounds
-	credit  credit
+	credit  ScrubBudget
 	jobs    int // under way
 
 	logs            []wal.Damage
-	small           []Finding
+	small           []corruption.Finding
 	attempts, pause int // at a remedy; steps until the next
 }
 
-// scrubbed is a shard as its fileScrub sees it.
-type scrubbed struct {
-	*fileScrub
-	disk     disk.Disk
-	writer   *logWriter
-	findings *Findings
-	holes    func() bool            // the log has some, which peers fill
-	owns     func(name string) bool // it writes this small file
-	needs    func() []string        // small files that must be there
-	renew    func(Finding)          // has a small file written anew, or a log file freed
+// FileScrubConfig connects a FileScrubber to its shard.
+type FileScrubConfig struct {
+	Disk     disk.Disk
+	Log      *wal.Log
+	Writer   *replica.LogWriter
+	Executor sched.Executor
+	Findings *corruption.Tracker
+
+	// HasHoles reports whether the log has holes. Peers fill those, and the scrub waits until they have.
+	HasHoles func() bool
+	// Owns reports whether the shard writes the named small file.
+	Owns func(name string) bool
+	// Required lists the small files that must exist.
+	Required func() []string
+	// Rewrite has the shard write a corrupt small file again, or free a corrupt log file by a checkpoint.
+	Rewrite func(corruption.Finding)
 }
 
-func (s *scrubbed) step(step ScrubStep) {
+// NewFileScrubber returns a scrubber. Its first round is due immediately if opening the log found holes.
+func NewFileScrubber(cfg FileScrubConfig, recovered *wal.Recovered) *FileScrubber {
+	return &FileScrubber{cfg: cfg, soon: len(recovered.Holes) > 0}
+}
+
+// Idle reports whether no job of the scrubber is running.
+func (s *FileScrubber) Idle() bool { return s.jobs == 0 }
+
+// Step does the work that the elapsed time allows.
+func (s *FileScrubber) Step(step ScrubStep) {
 	s.idle += step.Elapsed
 	switch {
 	case s.jobs > 0:
 	case s.checker != nil:
-		size, _ := s.writer.log.Usage()
-		s.credit.earn(ScrubStep{step.Elapsed, cmp.Or(step.Period, time.Hour)}, uint64(size))
+		size, _ := s.cfg.Log.Usage()
+		s.credit.Earn(ScrubStep{step.Elapsed, cmp.Or(step.Period, time.Hour)}, uint64(size))
 		s.readLog()
-	case (s.soon || step.Period > 0 && s.idle >= step.Period/2) && !s.holes():
-		s.idle, s.soon, s.checker = 0, false, s.writer.log.Checker()
-		s.readSmall()
+	case (s.soon || step.Period > 0 && s.idle >= step.Period/2) && !s.cfg.HasHoles():
+		s.idle, s.soon, s.checker = 0, false, s.cfg.Log.Checker()
+		s.CheckSmallFiles()
 		s.renewSpares()
 	}
 	s.remedy()
 }
 
-func (s *scrubbed) run(lane Lane, job func() error, done func(error)) {
+// Run runs a job of the scrub. Step starts no new round while a job is running.
+func (s *FileScrubber) Run(lane sched.Queue, job func() error, done func(error)) {
 	s.jobs++
-	s.writer.exec.Go(lane, job, func(err error) {
+	s.cfg.Executor.Go(lane, job, func(err error) {
 		s.jobs--
-		s.writer.checkPoisoned(err)
+		s.cfg.Writer.CheckPoisoned(err)
 		done(err)
 	})
 }
 
-func logFinding(d wal.Damage) Finding {
-	return Finding{Kind: DamagedLog, File: d.File, Detail: withoutAdvice(d.Err) + "; a checkpoint frees the file"}
+func logFinding(d wal.Damage) corruption.Finding {
+	return corruption.Finding{Kind: corruption.InLog, File: d.File, Detail: corruption.WithoutAdvice(d.Err) + "; a checkpoint frees the file"}
 }
 
-// withoutAdvice leaves out what an operator would have to do if a start met this.
-func withoutAdvice(err error) string {
-	what, _, _ := strings.Cut(err.Error(), "; ")
-	return what
-}
-
-func (s *scrubbed) readLog() {
+func (s *FileScrubber) readLog() {
 	if s.checker.Done() {
 		s.checker = nil
 	}
@@ -89,73 +98,59 @@ func (s *scrubbed) readLog() {
 	}
 	var bytes int64
 	var damage *wal.Damage
-	s.run(LaneScrub, func() error {
+	s.Run(sched.QueueScrub, func() error {
 		bytes, damage = s.checker.Next()
 		return nil
 	}, func(error) {
 		if damage != nil && !slices.ContainsFunc(s.logs, func(d wal.Damage) bool { return d.File == damage.File }) {
 			s.logs, s.pause = append(s.logs, *damage), 0
-			s.findings.damaged(s.writer.note, logFinding(*damage))
+			s.cfg.Findings.Found(logFinding(*damage))
 		}
-		s.credit -= credit(bytes)
+		s.credit -= ScrubBudget(bytes)
 		s.readLog()
 	})
 }
 
-func (s *scrubbed) renewSpares() {
+func (s *FileScrubber) renewSpares() {
 	var renewed []string
-	s.run(LaneCheckpoint, func() (err error) {
-		renewed, err = s.writer.log.RenewSpares()
+	s.Run(sched.QueueCheckpoint, func() (err error) {
+		renewed, err = s.cfg.Log.RenewSpares()
 		return err
 	}, func(error) {
 		for _, name := range renewed {
-			s.findings.mended(s.writer.note, Finding{Kind: DamagedLog, File: name, Detail: "a spare file was made anew"})
+			s.cfg.Findings.Repaired(corruption.Finding{Kind: corruption.InLog, File: name, Detail: "a spare file was made anew"})
 		}
 	})
 }
 
-// readSmall runs on the lane that writes these files. What is still damaged afterwards is written anew.
-func (s *scrubbed) readSmall() {
-	var mended, damaged []Finding
-	needed := s.needs()
-	s.run(LaneCheckpoint, func() (err error) {
-		mended, damaged, err = checkSmall(disk.Device(s.disk), s.owns, needed)
+// CheckSmallFiles runs on the lane that writes these files. What is still damaged afterwards is written anew.
+func (s *FileScrubber) CheckSmallFiles() {
+	var mended, damaged []corruption.Finding
+	needed := s.cfg.Required()
+	s.Run(sched.QueueCheckpoint, func() (err error) {
+		mended, damaged, err = datadir.CheckCopied(disk.Device(s.cfg.Disk), s.cfg.Owns, needed)
 		return err
 	}, func(err error) {
-		if err == nil && slices.Equal(needed, s.needs()) {
-			mended = append(mended, slices.DeleteFunc(s.small, func(f Finding) bool { return slices.ContainsFunc(damaged, f.same) })...)
+		if err == nil && slices.Equal(needed, s.cfg.Required()) {
+			mended = append(mended, slices.DeleteFunc(s.small, func(f corruption.Finding) bool { return slices.ContainsFunc(damaged, f.Same) })...)
 			s.small = damaged
 			for _, f := range damaged {
-				s.findings.damaged(s.writer.note, f)
-				s.renew(f)
+				s.cfg.Findings.Found(f)
+				s.cfg.Rewrite(f)
 			}
 		}
 		for _, f := range mended {
-			s.findings.mended(s.writer.note, f)
+			s.cfg.Findings.Repaired(f)
 		}
 	})
 }
 
-func checkSmall(d disk.Disk, owns func(string) bool, needed []string) (mended, damaged []Finding, err error) {
-	names, err := copiedNames(d)
-	names = append(slices.DeleteFunc(names, func(name string) bool { return !owns(name) || slices.Contains(needed, name) }), needed...)
-	for _, name := range names {
-		found, _ := MendCopies(d, name) // what it leaves shows below
-		mended = append(mended, found...)
-		f := readCopied(d, name)
-		if f.err != nil && (f.bytes != nil || errors.Is(f.err, syscall.EIO) || f.missing() && slices.Contains(needed, name)) {
-			damaged = append(damaged, Finding{Kind: f.kind, File: name, Detail: withoutAdvice(f.err) + "; it is written anew from memory"})
-		}
-	}
-	return mended, damaged, err
-}
-
 // remedy tries, ever more rarely, to get rid of the damaged files. An op that is not committed keeps its log file.
-func (s *scrubbed) remedy() {
+func (s *FileScrubber) remedy() {
 	s.logs = slices.DeleteFunc(s.logs, func(d wal.Damage) bool {
-		freed := s.writer.log.Freed(d.Sequence)
+		freed := s.cfg.Log.Freed(d.Sequence)
 		if freed {
-			s.findings.mended(s.writer.note, logFinding(d))
+			s.cfg.Findings.Repaired(logFinding(d))
 		}
 		return freed
 	})
@@ -169,102 +164,10 @@ func (s *scrubbed) remedy() {
 	s.attempts++
 	s.pause = min(s.attempts, remedyPauseMax)
 	if len(s.small) > 0 {
-		s.readSmall()
+		s.CheckSmallFiles()
 	}
 	if len(s.logs) > 0 {
 		last := slices.MaxFunc(s.logs, func(a, b wal.Damage) int { return cmp.Compare(a.Sequence, b.Sequence) })
-		s.run(LaneLog, func() error { return s.writer.log.Leave(last.Sequence) }, func(error) { s.renew(logFinding(last)) })
+		s.Run(sched.QueueLog, func() error { return s.cfg.Log.Leave(last.Sequence) }, func(error) { s.cfg.Rewrite(logFinding(last)) })
 	}
 }
-
-func (d *Data) scrubFiles(step ScrubStep) {
-	dir := layout.ShardCheckpoints(d.cfg.Shard)
-	(&scrubbed{
-		fileScrub: &d.scrub.files, disk: d.cfg.Disk, writer: &d.writer, findings: &d.findings,
-		holes: func() bool { return slices.ContainsFunc(d.Statuses(), func(s Status) bool { return s.Holes > 0 }) },
-		owns:  func(name string) bool { return path.Dir(name) == dir },
-		needs: func() []string {
-			if d.ckpt.number == 0 {
-				return nil
-			}
-			return []string{tablesOf(d.cfg).Name(d.ckpt.number)}
-		},
-		renew: func(Finding) { d.ckpt.wanted, d.ckpt.bytes = true, d.ckpt.bytes+1 }, // as if the log had grown
-	}).step(step)
-}
-
-func (m *Metadata) scrubbed() *scrubbed {
-	return &scrubbed{
-		fileScrub: &m.scrub, disk: m.cfg.Disk, writer: &m.writer, findings: &m.findings,
-		holes: func() bool { return m.Status().Holes > 0 },
-		owns:  func(name string) bool { return strings.HasPrefix(name, layout.Metadata+"/") },
-		needs: func() []string {
-			if m.ckpt.op == 0 {
-				return []string{layout.Identity}
-			}
-			return []string{layout.Identity, m.snapshotName()}
-		},
-		renew: m.renew,
-	}
-}
-
-// checkSnapshot has the scrub look at the small files now. It writes a snapshot anew only if file and copy are
-// proven damaged: a sealed one gets another checksum, which a crash could keep from the superblock.
-func (m *Metadata) checkSnapshot() {
-	if m.scrub.jobs == 0 { // else the peer asks again
-		m.scrubbed().readSmall()
-	}
-}
-
-// Scrub is as Data.Scrub.
-func (m *Metadata) Scrub(step ScrubStep) {
-	s := m.scrubbed()
-	if m.identity == nil && s.jobs == 0 {
-		var id superblock.Identity
-		s.run(LaneCheckpoint, func() (err error) {
-			id, err = superblock.DecodeIdentity(readCopied(m.cfg.Disk, layout.Identity).bytes)
-			return err
-		}, func(err error) {
-			if err == nil {
-				m.identity = &id
-			}
-			s.step(step)
-		})
-		return
-	}
-	s.step(step)
-}
-
-func (m *Metadata) snapshotName() string { return snapshotsOf(&m.cfg).Name(uint64(m.ckpt.op)) }
-
-// renew ignores errors: the scrub looks at the file again.
-func (m *Metadata) renew(f Finding) {
-	ignore := func(error) {}
-	switch k := &m.ckpt; {
-	case f.File == layout.Identity:
-		if id := m.identity; id != nil {
-			m.cfg.Executor.Go(LaneCheckpoint, func() error { return superblock.ReplaceIdentity(m.cfg.Disk, *id) }, ignore)
-		}
-	case f.Kind == DamagedSuperblock:
-		for range superblock.Names(layout.Metadata) {
-			m.super.update(func(*superblock.State) {}, ignore)
-		}
-	case k.running || m.install.active:
-	case f.Kind == DamagedLog && m.CommitMin() == k.op:
-		k.running = true
-		m.log.KeepFloor(k.head)
-		m.release(k.op, ignore)
-	case f.Kind == DamagedLog:
-		m.Checkpoint(ignore)
-	case f.File < m.snapshotName(): // of an earlier generation
-		m.cfg.Executor.Go(LaneCheckpoint, func() error {
-			return errors.Join(m.cfg.Disk.Remove(f.File), m.cfg.Disk.Remove(f.File+disk.CopySuffix))
-		}, ignore)
-	default:
-		k.written, k.lost, m.transfer.offered = writtenSnapshot{}, f.File == m.snapshotName(), vsr.Offer{}
-		m.Checkpoint(ignore)
-	}
-}
-
-// Mended adds what the node has mended outside of the shards.
-func (m *Metadata) Mended(f Finding) { m.findings.mended(m.cfg.Note, f) }

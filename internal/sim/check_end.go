@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -42,16 +42,16 @@ func (w *world) waitsFor() string {
 	return w.atlas.waitsFor()
 }
 
-func (w *world) statuses(n *node) (all []shard.Status) {
+func (w *world) statuses(n *node) (all []replica.Status) {
 	for i := range n.loops {
 		all = append(all, n.engine.Statuses(i)...)
 	}
-	slices.SortFunc(all, func(a, b shard.Status) int { return int(int64(a.Group) - int64(b.Group)) })
+	slices.SortFunc(all, func(a, b replica.Status) int { return int(int64(a.Group) - int64(b.Group)) })
 	return all
 }
 
 // agrees compares the groups of a node with those of the first node and with the model.
-func (w *world) agrees(n *node, first []shard.Status) string {
+func (w *world) agrees(n *node, first []replica.Status) string {
 	all := w.statuses(n)
 	if want := 1 + w.model.metadata.View().Counts().Partitions; len(all) != int(want) {
 		return fmt.Sprintf("%v has %d groups, the metadata %d", n, len(all), want)

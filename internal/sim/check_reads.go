@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -87,7 +87,7 @@ func (k *checks) hears(n *node, m *vsr.Message) {
 }
 
 // follows reports whether the node has the log of a running view.
-func follows(s *shard.Status) bool {
+func follows(s *replica.Status) bool {
 	return s.Status == vsr.StatusNormal && s.State.LogView == s.State.View && s.State.Doubt == 0
 }
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -27,7 +27,7 @@ func (s *spoiler) hears(n *node, m *vsr.Message) {
 	}
 	key := lifeOfGroup{n.id, n.life, m.Group}
 	h := s.heard[key]
-	if h.all |= 1 << m.From; shard.Standing(m.Length)&shard.Borrowed == 0 {
+	if h.all |= 1 << m.From; replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
 		h.original |= 1 << m.From
 	}
 	s.heard[key] = h
@@ -40,35 +40,35 @@ func (s *spoiler) confirmable(n *node, group vsr.GroupID) bool {
 }
 
 // started checks that a restart ends no doubt about a state.
-func (s *spoiler) started(n *node, is *shard.Status) {
+func (s *spoiler) started(n *node, is *replica.Status) {
 	g := s.group(is.Group)
 	if g == nil {
 		return
 	}
 	s.copied(n, g)
-	if found, err := shard.StandingOn(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Standing.Sound() {
+	if found, err := replica.ReadVerdict(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Verdict.Sound() {
 		s.w.fail("spoiled", "%v starts as sound in group %d; its disk has the standing %b", n, g.id, found)
 	}
 }
 
 // changed checks a new status of a group.
-func (s *spoiler) changed(n *node, was, is *shard.Status) {
-	g, news := s.group(is.Group), is.Standing&^was.Standing
+func (s *spoiler) changed(n *node, was, is *replica.Status) {
+	g, news := s.group(is.Group), is.Verdict&^was.Verdict
 	switch {
-	case is.Readable && !is.Standing.Sound():
-		s.w.fail("spoiled", "%v serves group %d with the standing %b", n, is.Group, is.Standing)
-	case was.Standing&^is.Standing&shard.Borrowed != 0 && !s.confirmable(n, is.Group):
+	case is.Readable && !is.Verdict.Sound():
+		s.w.fail("spoiled", "%v serves group %d with the standing %b", n, is.Group, is.Verdict)
+	case was.Verdict&^is.Verdict&replica.Unconfirmed != 0 && !s.confirmable(n, is.Group):
 		s.w.fail("spoiled", "%v takes its copy of group %d for confirmed, and has heard too few others", n, is.Group)
-	case g == nil && news&(shard.Disputed|shard.Wrong) != 0:
-		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Standing, is.Group)
+	case g == nil && news&(replica.Disputed|replica.Outvoted) != 0:
+		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Verdict, is.Group)
 	case g == nil:
-	case news&shard.Wrong != 0 && !g.lost && n.spoiled(g.id) == 0:
+	case news&replica.Outvoted != 0 && !g.lost && n.spoiled(g.id) == 0:
 		s.w.fail("alarm", "%v has the right state of group %d, and is outvoted", n, g.id)
 	default:
-		g.unconfirmed = g.unconfirmed || is.Unconfirmed > was.Unconfirmed && n.spoiled(g.id) != 0
+		g.unconfirmed = g.unconfirmed || is.UnconfirmedOffers > was.UnconfirmedOffers && n.spoiled(g.id) != 0
 		s.copied(n, g)
 	}
-	if news&shard.Wrong != 0 {
+	if news&replica.Outvoted != 0 {
 		s.w.cover.Outvoted++
 	}
 }
@@ -95,7 +95,7 @@ func (s *spoiler) installed(n *node, group vsr.GroupID) {
 	if s.group(group) == nil {
 		return
 	}
-	if found, err := shard.StandingOn(n.disk.Clone(), group); err == nil && found&shard.Borrowed == 0 {
+	if found, err := replica.ReadVerdict(n.disk.Clone(), group); err == nil && found&replica.Unconfirmed == 0 {
 		s.w.fail("spoiled", "%v has taken a checkpoint of group %d; its disk has the standing %b", n, group, found)
 	}
 }
@@ -106,8 +106,8 @@ func (s *spoiler) waitsFor() string {
 		for _, n := range s.w.nodes {
 			is, ok := n.status(g.id)
 			mark := n.spoiled(g.id)
-			if ok && (!is.Standing.Sound() || is.Transferring || mark != s.w.nodes[0].spoiled(g.id) || mark != 0 && !g.lost) {
-				return fmt.Sprintf("%v has the mark %d and the standing %b in group %d", n, mark, is.Standing, g.id)
+			if ok && (!is.Verdict.Sound() || is.Transferring || mark != s.w.nodes[0].spoiled(g.id) || mark != 0 && !g.lost) {
+				return fmt.Sprintf("%v has the mark %d and the standing %b in group %d", n, mark, is.Verdict, g.id)
 			}
 		}
 	}
@@ -142,14 +142,14 @@ func (s *spoiler) toTrust(g *spoiledGroup) (best *node) {
 		is, ok := n.status(g.id)
 		right := n.spoiled(g.id) == 0
 		switch {
-		case is.Standing&shard.Trusted != 0:
+		case is.Verdict&replica.Trusted != 0:
 			return nil
-		case !ok || is.CommitMin < furthest || is.Standing&shard.Condemned != 0:
+		case !ok || is.CommitMin < furthest || is.Verdict&replica.Corrupt != 0:
 			continue
-		case right && is.Standing&shard.Borrowed == 0:
+		case right && is.Verdict&replica.Unconfirmed == 0:
 			witnesses++
 		}
-		if !is.Standing.Sound() && (best == nil || right) {
+		if !is.Verdict.Sound() && (best == nil || right) {
 			best = n
 		}
 	}
@@ -162,7 +162,7 @@ func (s *spoiler) toTrust(g *spoiledGroup) (best *node) {
 func (s *spoiler) trust(n *node, g *spoiledGroup) {
 	g.lost = g.lost || n.spoiled(g.id) != 0
 	n.crash(endKill)
-	err := shard.Trust(n.disk, g.id) // it is refused if the mark was not written yet: the next look tries again
+	err := replica.Trust(n.disk, g.id) // it is refused if the mark was not written yet: the next look tries again
 	s.w.say("the operator trusts %v in group %d: %v", n, g.id, err)
 	n.start()
 }

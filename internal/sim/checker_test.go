@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -94,21 +94,21 @@ func TestCheckerByHand(t *testing.T) {
 		}},
 		"a replica comes back without what it has acknowledged": {"held", func(w *world) {
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 5))
-			w.checks.keeps(w.nodes[1], shard.Status{Group: handGroup, Head: 4, State: vsr.State{View: 3}})
+			w.checks.keeps(w.nodes[1], replica.Status{Group: handGroup, Head: 4, State: vsr.State{View: 3}})
 		}},
 		"a replica comes back with what it has acknowledged": {"", func(w *world) {
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 5))
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 4))
-			w.checks.keeps(w.nodes[1], shard.Status{Group: handGroup, Head: 5, State: vsr.State{View: 3}})
+			w.checks.keeps(w.nodes[1], replica.Status{Group: handGroup, Head: 5, State: vsr.State{View: 3}})
 		}},
 		"a replica gave up what it had acknowledged, as the view ended": {"", func(w *world) {
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 5))
-			w.checks.keeps(w.nodes[1], shard.Status{Group: handGroup, Head: 4, State: vsr.State{View: 4, LogView: 3}})
+			w.checks.keeps(w.nodes[1], replica.Status{Group: handGroup, Head: 4, State: vsr.State{View: 4, LogView: 3}})
 		}},
 		"an empty disk has acknowledged nothing": {"", func(w *world) {
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 5))
 			w.checks.replaced(w.nodes[1])
-			w.checks.keeps(w.nodes[1], shard.Status{Group: handGroup, Head: 0, State: vsr.State{View: 3}})
+			w.checks.keeps(w.nodes[1], replica.Status{Group: handGroup, Head: 0, State: vsr.State{View: 3}})
 		}},
 		"a backup answers that has not heard its primary for long": {"reads", func(w *world) {
 			n, beat := aBackup(w)

@@ -3,7 +3,7 @@ package sim
 import (
 	"errors"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/wal"
@@ -14,7 +14,7 @@ import (
 type checks struct {
 	w *world
 	// seen is the last status of each group, in this life.
-	seen []map[vsr.GroupID]shard.Status
+	seen []map[vsr.GroupID]replica.Status
 	// shown is the latest state that the node has shown to others, over all its lives. It must
 	// never come back with an earlier one.
 	shown []map[vsr.GroupID]vsr.State
@@ -23,13 +23,13 @@ type checks struct {
 	// acked is the last op of each group that it has acknowledged, and in which view.
 	acked []map[vsr.GroupID]acknowledged
 
-	statuses []shard.Status // room for turned
+	statuses []replica.Status // room for turned
 }
 
 func newChecks(w *world) *checks {
 	k := &checks{w: w}
 	for range w.plan.replicas {
-		k.seen = append(k.seen, map[vsr.GroupID]shard.Status{})
+		k.seen = append(k.seen, map[vsr.GroupID]replica.Status{})
 		k.shown = append(k.shown, map[vsr.GroupID]vsr.State{})
 		k.durable = append(k.durable, map[vsr.GroupID]vsr.State{})
 		k.acked = append(k.acked, map[vsr.GroupID]acknowledged{})
@@ -69,7 +69,7 @@ func (k *checks) started(n *node) {
 
 // keeps checks that a node still has what it acknowledged, if it comes back in the same view: within a
 // view the log of a replica only grows.
-func (k *checks) keeps(n *node, s shard.Status) {
+func (k *checks) keeps(n *node, s replica.Status) {
 	if was := k.acked[n.id][s.Group]; !n.rotten && s.State.View == was.view && s.Head < was.op {
 		k.w.fail("held", "node %d comes back with op %d of group %d in view %d; it has acknowledged op %d there", n.id, s.Head, s.Group, was.view, was.op)
 	}
@@ -77,7 +77,7 @@ func (k *checks) keeps(n *node, s shard.Status) {
 
 // wholeAlone checks that a single node comes back with all that was ever applied, as its disk alone is
 // the quorum.
-func (k *checks) wholeAlone(n *node, s shard.Status) {
+func (k *checks) wholeAlone(n *node, s replica.Status) {
 	if k.w.plan.replicas > 1 {
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -283,7 +283,7 @@ func (d *dance) gather(patience int) {
 		if n.engine == nil && !w.calm {
 			n.start()
 		}
-		s, ok := shard.Status{}, false
+		s, ok := replica.Status{}, false
 		if n.engine != nil {
 			s, ok = n.status(d.group)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -168,14 +168,14 @@ func (s *nemesis) spoil(n *node, e extent) {
 }
 
 // holeIsNotHeld checks that a replica with a hole neither leads nor is read from.
-func (k *checks) holeIsNotHeld(n *node, s shard.Status) {
+func (k *checks) holeIsNotHeld(n *node, s replica.Status) {
 	if s.Holes > 0 && (s.Primary || s.Readable) {
 		k.w.fail("holes", "node %d serves group %d with %d damaged ops: %s", n.id, s.Group, s.Holes, statusString(s))
 	}
 }
 
 // holesCut notes a view that has dropped damaged ops. A power loss brings them back until its log is durable.
-func (n *node) holesCut(was, s *shard.Status) {
+func (n *node) holesCut(was, s *replica.Status) {
 	if s.Holes < was.Holes && s.Head < was.Head {
 		n.cuts = append(n.cuts, cut{s.Group, s.State.View})
 	}
@@ -189,7 +189,7 @@ type cut struct {
 // holesFilled counts a node as whole again when it has all that was applied before its logs rotted.
 func (k *checks) holesFilled(n *node) {
 	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.lives(c.group) })
-	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s shard.Status) bool { return s.Holes > 0 }) {
+	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s replica.Status) bool { return s.Holes > 0 }) {
 		return
 	}
 	n.holed = false
@@ -199,7 +199,7 @@ func (k *checks) holesFilled(n *node) {
 
 // holeHasACause checks that a start finds a hole only where something has rotted since the node was last whole.
 // A sync that failed may have left a mended body in the cache alone.
-func (k *checks) holeHasACause(n *node, s shard.Status) {
+func (k *checks) holeHasACause(n *node, s replica.Status) {
 	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.rotten && !p.faults[faultSync] && !p.faults[faultDecay] {
 		k.w.fail("holes", "node %d starts with %d damaged ops of group %d, and nothing has rotted", n.id, s.Holes, s.Group)
 	}

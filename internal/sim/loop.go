@@ -2,7 +2,7 @@ package sim
 
 import (
 	"galgo/internal/engine"
-	"galgo/internal/shard"
+	"galgo/internal/replica/sched"
 )
 
 // loop is an engine.Loop without a thread. Posted functions run together, some µs later, followed by
@@ -12,7 +12,7 @@ type loop struct {
 	index  int
 	driver engine.Driver // nil until the engine is open
 	posts  []func()
-	lanes  [shard.Lanes]lane
+	lanes  [sched.Queues]lane
 	woken  bool
 	armed  bool // a tick is on its way
 	ticks  int  // of this life
@@ -40,8 +40,8 @@ func (l *loop) Post(f func()) bool {
 	return true
 }
 
-// Go implements shard.Executor.
-func (l *loop) Go(lane shard.Lane, run func() error, done func(error)) {
+// Go implements sched.Executor.
+func (l *loop) Go(lane sched.Queue, run func() error, done func(error)) {
 	l.lanes[lane].jobs = append(l.lanes[lane].jobs, job{run, done})
 	l.serve(lane)
 }
@@ -51,7 +51,7 @@ func (l *loop) begin(d engine.Driver) {
 	l.driver = d
 	l.wake()
 	for lane := range l.lanes {
-		l.serve(shard.Lane(lane))
+		l.serve(sched.Queue(lane))
 	}
 }
 
@@ -102,14 +102,14 @@ func (l *loop) finish() {
 }
 
 // serve starts the next job of a lane, if it is idle.
-func (l *loop) serve(lane shard.Lane) {
+func (l *loop) serve(lane sched.Queue) {
 	q := &l.lanes[lane]
 	if q.busy || len(q.jobs) == 0 || l.driver == nil {
 		return
 	}
 	q.busy = true
 	delay := l.node.jobDelay(lane)
-	if (lane == shard.LaneSync || lane >= shard.LanePlaceSync) && oneIn(l.node.chance[nodeDisk], 2) {
+	if (lane == sched.QueueSync || lane >= sched.QueueDirectSync) && oneIn(l.node.chance[nodeDisk], 2) {
 		l.node.after(0, func() { l.performEarly(lane, delay) })
 		return
 	}
@@ -118,7 +118,7 @@ func (l *loop) serve(lane shard.Lane) {
 
 // performEarly runs a job at the beginning of its time. A sync then does not cover what is written while it
 // is under way.
-func (l *loop) performEarly(lane shard.Lane, delay int64) {
+func (l *loop) performEarly(lane sched.Queue, delay int64) {
 	err := l.lanes[lane].jobs[0].run()
 	if l.node.diedOfDisk() {
 		return
@@ -127,8 +127,8 @@ func (l *loop) performEarly(lane shard.Lane, delay int64) {
 	l.node.after(delay, func() { l.perform(lane) })
 }
 
-func (l *loop) perform(lane shard.Lane) {
-	if lane == shard.LaneLog && l.stall > 0 {
+func (l *loop) perform(lane sched.Queue) {
+	if lane == sched.QueueLog && l.stall > 0 {
 		l.node.after(l.stall, func() { l.perform(lane) })
 		l.stall = 0
 		return

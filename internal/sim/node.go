@@ -7,7 +7,8 @@ import (
 	"math/rand/v2"
 
 	"galgo/internal/engine"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -137,7 +138,7 @@ func (n *node) vault() *cipher.Vault {
 	return n.keys.Vault(id.Node)
 }
 
-// Now implements shard.Clock.
+// Now implements sched.Clock.
 func (n *node) Now() uint64 { return uint64(epoch + n.w.now + n.skew) }
 
 // after runs f after a delay, unless this life has ended by then. If the node is paused f waits.
@@ -160,16 +161,16 @@ func (n *node) turnDelay() int64 { return between(n.chance[nodeLoops], 1, n.w.pl
 
 func (n *node) tickDelay() int64 { return 10*millisecond + n.drift }
 
-func (n *node) jobDelay(lane shard.Lane) int64 {
+func (n *node) jobDelay(lane sched.Queue) int64 {
 	r, p := n.chance[nodeDisk], &n.w.plan.nodes
 	d := between(r, 1, p.jobMax)
 	if oneIn(r, p.stall) {
 		d *= 100
 	}
-	if n.lags && lane != shard.LaneLog && lane != shard.LaneSync && lane < shard.LanePlace {
+	if n.lags && lane != sched.QueueLog && lane != sched.QueueSync && lane < sched.QueueDirectWrite {
 		d += lagging
 	}
-	if lane >= shard.LanePlace && !n.w.calm && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
+	if lane >= sched.QueueDirectWrite && !n.w.calm && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
 		d += between(r, 0, second) // the view may change while a batch is being placed
 	}
 	return d
@@ -227,7 +228,7 @@ func (n *node) start() {
 }
 
 // status returns what the node reports of a group.
-func (n *node) status(group vsr.GroupID) (shard.Status, bool) {
+func (n *node) status(group vsr.GroupID) (replica.Status, bool) {
 	return n.engine.Status(group)
 }
 
@@ -255,7 +256,7 @@ func (n *node) installed(group vsr.GroupID, op vsr.Op) bool {
 }
 
 // networkSeam is nil for a single node, as in production.
-func (n *node) networkSeam() shard.Network {
+func (n *node) networkSeam() replica.Network {
 	if n.w.plan.replicas == 1 {
 		return nil
 	}

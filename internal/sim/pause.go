@@ -1,7 +1,7 @@
 package sim
 
 import (
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -17,7 +17,7 @@ type standstill struct {
 	life int
 }
 
-// clocks implements shard.Clocks.
+// clocks implements sched.Clocks.
 func (n *node) clocks() (wall, monotonic int64) {
 	now := n.w.now
 	if n.paused && n.still.suspended {
@@ -84,7 +84,7 @@ func (n *node) wakes() {
 
 // notOfThePast checks that a node would answer no read of a group without what was applied anywhere
 // before its last long pause ended.
-func (k *checks) notOfThePast(n *node, s *shard.Status) {
+func (k *checks) notOfThePast(n *node, s *replica.Status) {
 	if n.still.life != n.life || s.CommitMin >= n.still.owed[s.Group] {
 		return
 	}

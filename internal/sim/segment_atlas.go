@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/partition"
+	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
@@ -156,7 +157,7 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.excused(n) && !n.faulted {
 		a.w.fail("mending", "node %d reports a log that nobody has damaged: %v", n.id, args)
 	}
-	if len(args) < 6 || args[1] != any(string(shard.DamagedSegment)) {
+	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return
 	}
 	if a.touched[n.id] = a.excused(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
@@ -197,7 +198,7 @@ func (a *segmentAtlas) waitsFor() string {
 	waiting := map[string]bool{}
 	for _, n := range a.w.nodes {
 		for i := 1; i < len(n.loops); i++ {
-			for _, f := range n.engine.Figures(i).Findings.Waiting {
+			for _, f := range n.engine.Figures(i).Findings.Unrepaired {
 				waiting[f.File] = true
 			}
 		}

@@ -8,7 +8,8 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/shard"
+	"galgo/internal/replica"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -111,7 +112,7 @@ func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
 }
 
 func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
-	if is, _ := n.status(group); is.Standing&shard.Trusted != 0 {
+	if is, _ := n.status(group); is.Verdict&replica.Trusted != 0 {
 		return false // it is the one good copy until the others have confirmed it
 	}
 	s.marks++
@@ -144,7 +145,7 @@ func rootOf(v *metadata.View) *metadata.User {
 
 // machine returns that of a partition; nil if the node has none of this group.
 func (n *node) machine(group vsr.GroupID) *partition.Machine {
-	if d, ok := n.engine.Drivers()[n.loopOf(group)].(*shard.Data); ok {
+	if d, ok := n.engine.Drivers()[n.loopOf(group)].(*data.Shard); ok {
 		return d.Machine(group)
 	}
 	return nil

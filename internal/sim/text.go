@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"galgo/internal/shard"
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -33,6 +33,6 @@ func describe(m *vsr.Message) string {
 	return b.String()
 }
 
-func statusString(s shard.Status) string {
+func statusString(s replica.Status) string {
 	return fmt.Sprintf("%v view %d log_view %d head %d commit_min %d commit_max %d", s.Status, s.State.View, s.State.LogView, s.Head, s.CommitMin, s.CommitMax)
 }

@@ -1,10 +1,10 @@
 package verify
 
-import "galgo/internal/shard"
+import "galgo/internal/shard/datadir"
 
 // checkCopies verifies the second copies that a node of a cluster keeps of its own files.
 func (p *replica) checkCopies() {
-	damaged, err := shard.DamagedCopies(p.disk)
+	damaged, err := datadir.CorruptCopies(p.disk)
 	if err != nil {
 		p.problem("%v", err)
 	}

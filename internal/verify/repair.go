@@ -8,7 +8,10 @@ import (
 	"strings"
 
 	"galgo/internal/partition"
+	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
+	"galgo/internal/shard/data"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/vsr"
 )
 
@@ -53,7 +56,7 @@ func (r *run) requireOneCluster() error {
 	return r.ctx.Err()
 }
 
-func (r *run) mended(p *replica, found ...shard.Finding) {
+func (r *run) mended(p *replica, found ...corruption.Finding) {
 	for _, f := range found {
 		r.report.Mended = append(r.report.Mended, Problem{Directory: p.name, What: f.File + ": " + f.Detail})
 	}
@@ -61,7 +64,7 @@ func (r *run) mended(p *replica, found ...shard.Finding) {
 
 func (r *run) mendCopies() error {
 	for _, p := range r.replicas {
-		found, _ := shard.MendCopies(p.source) // Run names what stays
+		found, _ := datadir.RepairCopies(p.source) // Run names what stays
 		r.mended(p, found...)
 	}
 	return nil
@@ -69,12 +72,12 @@ func (r *run) mendCopies() error {
 
 func (r *run) mendLogs() error {
 	known := slices.DeleteFunc(slices.Clone(r.replicas), func(p *replica) bool { return !p.identified || p.id.ReplicaCount == 1 })
-	var all []shard.Stopped
+	var all []data.Stopped
 	for _, p := range known {
-		all = append(all, shard.Stopped{Disk: p.source, Vault: p.vault, Identity: p.id, Shards: p.shards})
+		all = append(all, data.Stopped{Disk: p.source, Vault: p.vault, Identity: p.id, Shards: p.shards})
 	}
 	for i, p := range known {
-		found, err := shard.MendLogs(all[i], slices.Concat(all[:i], all[i+1:]))
+		found, err := data.RepairLogs(all[i], slices.Concat(all[:i], all[i+1:]))
 		if r.mended(p, found...); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
@@ -156,7 +159,7 @@ func (r *run) write(p *replica, a *shard.Audit, patches []partition.Patch, what 
 	err := j.RunOn(p.source)
 	a.Machine.RepairDone(j, err)
 	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
-		r.mended(p, shard.Finding{File: j.File, Detail: what})
+		r.mended(p, corruption.Finding{File: j.File, Detail: what})
 	}
 	return err
 }

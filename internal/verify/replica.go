@@ -12,7 +12,12 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	repl "galgo/internal/replica"
+	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
+	"galgo/internal/shard/data"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/shard/meta"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/overlay"
@@ -42,9 +47,9 @@ type replica struct {
 	shards     int
 
 	snapshots  map[uint64]snapshot.Sum // of the metadata, by op
-	meta       *shard.Metadata
+	meta       *meta.Shard
 	audit      *shard.Audit
-	data       []*shard.Data
+	data       []*data.Shard
 	files      *partition.FileCache
 	partitions map[vsr.GroupID]*shard.Audit
 	sends      map[vsr.GroupID][]sendOrPurge
@@ -102,8 +107,8 @@ func (p *replica) examine() {
 	p.readCheckpoints()
 	p.checkCopies()
 	if p.identified {
-		format := shard.FormatConfig{Identity: p.id, Shards: p.shards, Ring: p.keys}
-		if err := shard.Format(p.disk, format); err != nil {
+		format := datadir.Config{Identity: p.id, Shards: p.shards, Ring: p.keys}
+		if err := datadir.Format(p.disk, format); err != nil {
 			p.giveUp("%v", err)
 		}
 	}
@@ -234,12 +239,12 @@ func (p *replica) readStore(dir, ext string, visit func(*snapshot.Snapshot)) {
 // sends nothing.
 type inert struct{}
 
-func (inert) Go(shard.Lane, func() error, func(error)) {}
-func (inert) Now() uint64                              { return 0 }
-func (inert) Send(vsr.Message)                         {}
+func (inert) Go(sched.Queue, func() error, func(error)) {}
+func (inert) Now() uint64                               { return 0 }
+func (inert) Send(vsr.Message)                          {}
 
-func (p *replica) replication() shard.Replication {
-	r := shard.Replication{Replica: p.id.Replica, Replicas: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
+func (p *replica) replication() repl.Replication {
+	r := repl.Replication{Replica: p.id.Replica, Replicas: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
 	if r.Replicas > 1 {
 		r.Boot, r.Network = p.life.Number+1, inert{}
 	}
@@ -252,7 +257,7 @@ func (p *replica) openMetadata() *groupCopy {
 		return nil
 	}
 	var err error
-	p.meta, err = shard.OpenMetadata(shard.MetadataConfig{
+	p.meta, err = meta.Open(meta.Config{
 		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 	})
@@ -272,7 +277,7 @@ func (p *replica) openPartitions() {
 	}
 	view := p.meta.View()
 	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
-	if err := shard.SweepGroups(p.disk, named, view.GroupsIssued(), func(string, ...any) {}); err != nil {
+	if err := data.RemoveDeletedGroups(p.disk, named, view.GroupsIssued(), func(string, ...any) {}); err != nil {
 		p.giveUp("%v", err)
 		return
 	}
@@ -291,7 +296,7 @@ func (p *replica) openShard(i int, view *metadata.View) error {
 			specs = append(specs, s)
 		}
 	}
-	data, err := shard.OpenData(shard.DataConfig{
+	data, err := data.Open(data.Config{
 		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Shard: uint32(i), Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Files: p.files, Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 	}, specs, view.GroupsIssued())

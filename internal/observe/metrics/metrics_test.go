@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"galgo/internal/replica"
 	"galgo/internal/shard"
 )
 
@@ -21,8 +22,8 @@ func get(h http.Handler) *httptest.ResponseRecorder {
 
 func TestReplicationLag(t *testing.T) {
 	var m Metrics
-	m.WatchShard("0", func() (shard.Figures, bool) {
-		return shard.Figures{Groups: []shard.Status{{CommitMin: 3, CommitMax: 5, Head: 9}, {CommitMin: 10, CommitMax: 100, Head: 20}}}, true
+	m.WatchShard("0", func() (shard.Stats, bool) {
+		return shard.Stats{Groups: []replica.Status{{CommitMin: 3, CommitMax: 5, Head: 9}, {CommitMin: 10, CommitMax: 100, Head: 20}}}, true
 	})
 	text := get(m.Handler(false)).Body.String()
 	for _, want := range []string{`galgo_replication_lag_operations{shard="0"} 92`, `galgo_uncommitted_operations{shard="0"} 4`} {

@@ -1,9 +1,12 @@
 package metrics
 
-import "galgo/internal/shard"
+import (
+	"galgo/internal/replica/corruption"
+	"galgo/internal/shard"
+)
 
 // WatchShard adds a shard. read may wait for its loop; it returns false when the loop has ended.
-func (m *Metrics) WatchShard(name string, read func() (shard.Figures, bool)) {
+func (m *Metrics) WatchShard(name string, read func() (shard.Stats, bool)) {
 	m.watch(&source{name: "shard_" + name, loop: true, read: func(s *samples) {
 		if f, ok := read(); ok {
 			s.addShard(name, &f)
@@ -11,7 +14,7 @@ func (m *Metrics) WatchShard(name string, read func() (shard.Figures, bool)) {
 	}})
 }
 
-func (s *samples) addShard(name string, f *shard.Figures) {
+func (s *samples) addShard(name string, f *shard.Stats) {
 	var leading, unled, unreadable, behind, open, view, full float64
 	for i := range f.Groups {
 		g := &f.Groups[i]
@@ -38,9 +41,9 @@ func (s *samples) addShard(name string, f *shard.Figures) {
 	s.add(walBytes, float64(f.LogBytes), name)
 	s.add(walLive, float64(f.LogLive), name)
 	s.add(checkpointFailures, float64(f.CheckpointFailures), name)
-	s.add(damageWaiting, float64(len(f.Findings.Waiting)), name)
-	for i, kind := range shard.DamageKinds {
-		s.add(damageMended, float64(f.Findings.Mended[i]), name, string(kind))
+	s.add(damageWaiting, float64(len(f.Findings.Unrepaired)), name)
+	for i, kind := range corruption.Kinds {
+		s.add(damageMended, float64(f.Findings.Repaired[i]), name, string(kind))
 	}
 	if f.TailsLimit > 0 {
 		s.add(scrubEnded, float64(f.Scrub.Ended)/1e6, name)

@@ -1,0 +1,87 @@
+package replica
+
+import (
+	"fmt"
+
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Audit is a group of a node that was opened to be looked at, and is never driven.
+type Audit struct {
+	Group       vsr.GroupID
+	Incarnation uint64
+	State       vsr.State  // what the replica has promised
+	Base        vsr.Header // of the op that the checkpoint covers; op 0: there is none
+	Applied     vsr.Header // of the last op that is in the state
+
+	log    *wal.Log
+	rest   []*vsr.Prepare // above Applied, in order
+	redo   func(*vsr.Prepare)
+	encode func() []byte
+}
+
+// Audit opens the group for offline inspection. base is the header of the op that its checkpoint covers, and encode
+// serializes its state. The group must not be driven afterwards.
+func (g *Group[R]) Audit(base vsr.Header, encode func() []byte) *Audit {
+	a := &Audit{
+		Group: g.id, Incarnation: g.incarnation, State: g.Core().View(), Base: base,
+		log: g.log, rest: g.recovered, redo: func(p *vsr.Prepare) { g.machine.Apply(p) }, encode: encode,
+	}
+	a.Applied = a.headOf(g.Core().CommitMin())
+	return a
+}
+
+// headOf finds the header of an op at or above the checkpoint; only op and identity of
+// one that cannot be read any more.
+func (a *Audit) headOf(op vsr.Op) vsr.Header {
+	if op == a.Base.Op {
+		return a.Base
+	}
+	h, err := a.log.Header(a.Group, op)
+	if err != nil {
+		h.Op = op
+	}
+	return h
+}
+
+// First is the lowest op whose identity is known.
+func (a *Audit) First() vsr.Op {
+	first := a.log.First(a.Group)
+	if a.Base.Op > 0 {
+		first = min(first, a.Base.Op)
+	}
+	return first
+}
+
+// Head is the last op of the log, committed or not.
+func (a *Audit) Head() vsr.Op {
+	last, _ := a.log.Last(a.Group)
+	return max(last, a.Base.Op)
+}
+
+// Identity is that of an op from First to Head.
+func (a *Audit) Identity(op vsr.Op) (vsr.Identity, bool) {
+	if op == a.Base.Op && op > 0 {
+		return a.Base.Identity, true
+	}
+	return a.log.Identity(a.Group, op)
+}
+
+// Advance applies the next op of the log, which somebody else knows to be committed under
+// this identity; false if the log does not hold it.
+func (a *Audit) Advance(op vsr.Op, identity vsr.Identity) (bool, error) {
+	if len(a.rest) == 0 || a.rest[0].Op != op || a.rest[0].Identity != identity {
+		return false, nil
+	}
+	p := a.rest[0]
+	a.rest = a.rest[1:]
+	if err := redo(p, a.redo); err != nil {
+		return false, fmt.Errorf("%w: group %d op %d, operation %d: %w", ErrOperationUnknown, a.Group, op, p.Operation, err)
+	}
+	a.Applied = p.Header
+	return true, nil
+}
+
+// Encode gives the state in the form in which it is equal on all replicas at equal op.
+func (a *Audit) Encode() []byte { return a.encode() }

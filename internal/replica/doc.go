@@ -1,0 +1,17 @@
+// Package replica runs this node's replica of a consensus group.
+//
+// A [Group] connects a vsr.Core to the write-ahead log, the network and a [StateMachine]. It also transfers checkpoints
+// to and from peers, fills holes in its log, and compares its state with that of the other replicas. The groups of one
+// event loop share a [Host] and a [LogWriter], which commits their records together. The package knows nothing about
+// what the ops mean.
+//
+// A group guarantees the following:
+//
+//   - An op counts towards the quorum only after the log has completed its append.
+//   - A view is durable before any message reveals it.
+//   - The state machine gets committed ops only, in order, each exactly once.
+//   - A state that other replicas contradict is neither served nor offered as a checkpoint.
+//
+// A driver recovers a group with [ReplayLog], [NewGroup] and [Group.Start]. It then passes in proposals, messages and
+// ticks, calls [Group.Turn] whenever the group has asked for it, and flushes the log writer.
+package replica

@@ -1,0 +1,432 @@
+package replica
+
+import (
+	"fmt"
+
+	"galgo"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// StateMachine is what a group replicates. R is the result of applying one op. All methods run on the event loop.
+type StateMachine[R any] interface {
+	// Apply applies a committed op. Ops arrive in order, each exactly once.
+	Apply(p *vsr.Prepare) R
+	// Hash hashes the current state. It calls done on the loop, immediately or later.
+	Hash(done func(vsr.Identity))
+	// ProposeNoop proposes an op that changes nothing, so that the log advances.
+	ProposeNoop()
+	// Checkpoint calls done with the newest checkpoint. It takes a new one unless the newest covers an op after above.
+	// Nil parts mean that no checkpoint can be offered.
+	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
+	// Install replaces the state by the staged checkpoint. With reset, it must first restart the log after the
+	// checkpoint. It ends by calling Group.Installed or Transfer.Reject.
+	Install(o vsr.Offer, reset bool)
+}
+
+// Storage writes the records of one group to the log, in the order of the calls. Each done runs on the loop once the
+// record is written or, with sync, durable.
+type Storage interface {
+	AppendPrepare(p *vsr.Prepare, sync bool, done func())
+	Append(rec wal.Record, sync bool, done func())
+	// Persist makes the view state durable.
+	Persist(s vsr.State, done func())
+	// Rewrite overwrites the corrupt body of an op. It runs off the loop.
+	Rewrite(p *vsr.Prepare) error
+}
+
+// GroupConfig configures a Group.
+type GroupConfig struct {
+	ID          vsr.GroupID
+	Incarnation uint64
+	Members     Members
+
+	Log     *wal.Log // for reading
+	Storage Storage  // for writing
+	// Sync makes an op count towards the quorum only once it is synced, and not when it is written.
+	Sync bool
+	// Fatal reports whether an error of Storage.Rewrite must stop the node. It may be nil.
+	Fatal func(error) bool
+
+	// Wake asks the driver to call Turn soon.
+	Wake     func()
+	Transfer TransferHooks
+}
+
+// Group is this node's replica of one consensus group. It connects the vsr.Core, which does no I/O, to the log, the
+// state machine, the peers and the callers of Propose. All methods run on the event loop of its Host.
+type Group[R any] struct {
+	host        *Host
+	id          vsr.GroupID
+	incarnation uint64
+	members     Members
+	machine     StateMachine[R]
+	log         *wal.Log
+	storage     Storage
+	sync        bool
+	fatal       func(error) bool
+	wake        func()
+
+	rawCore  *vsr.Core // has not seen the ticks after coreTick, so use Core
+	coreTick uint64
+	dirty    bool // the core has had input since the last turn
+
+	waiting []waiter[R]  // proposers of ops that are not applied yet, by ascending op
+	answers []Applied[R] // result of the current turn; the array is reused
+	// recovered holds the prepares that were in the log at startup and are not applied yet, in order. The core has only
+	// their headers.
+	recovered []*vsr.Prepare
+	holes     *logHoles // nil unless a recovered prepare lacks its body
+	writing   int       // records given to the log and not yet completed
+	beginning bool      // the group neither sends nor receives yet; see begin
+	gone      bool      // the group was removed, and its core gets no more input
+
+	transfer Transfer
+	compare  comparer
+	reporter viewReporter
+}
+
+// NewGroup returns a group without a core. Until Start, only Append, Writing and Transfer may be called.
+func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R] {
+	g := &Group[R]{
+		host: h, id: cfg.ID, incarnation: cfg.Incarnation, members: cfg.Members, machine: machine,
+		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake, coreTick: h.now,
+		reporter: viewReporter{replica: cfg.Members.Self, note: h.cfg.Note, limit: &h.reports, events: &h.events},
+	}
+	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), compare: &g.compare}
+	return g
+}
+
+// Start creates the core. log is the result of ReplayLog, or empty for a new group. The caller sets State, Fresh and
+// Checkpoint of from.
+func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
+	cfg := &g.host.cfg
+	g.recovered = log.rest
+	g.reporter.startFrom(from.State)
+	g.rawCore = vsr.New(vsr.Config{
+		Cluster: cfg.Cluster, Group: g.id, Incarnation: g.incarnation, Replica: g.members.Self, Replicas: g.members.Count,
+		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing,
+	}, log.recovered(from))
+	if len(log.holes) > 0 {
+		g.holes = &logHoles{files: log.holes}
+		g.reportHoles()
+	}
+	g.compare.start(&g.host.comparing, g.id, g.members, g, g.machine)
+	if from.Fresh {
+		g.begin()
+	}
+	g.Touch()
+}
+
+// Members returns the membership of the group.
+func (g *Group[R]) Members() Members { return g.members }
+
+// Transfer returns the part of the group that sends and receives checkpoints.
+func (g *Group[R]) Transfer() *Transfer { return &g.transfer }
+
+// waiter is told the outcome of an op: done if it was applied, else lost, with the
+// code for the client.
+type waiter[R any] struct {
+	op       vsr.Op
+	identity vsr.Identity
+	done     func(*vsr.Prepare, R)
+	lost     func(galgo.Code)
+}
+
+// Applied is an applied op; done is nil where nobody here waits for it.
+type Applied[R any] struct {
+	done    func(*vsr.Prepare, R)
+	Prepare *vsr.Prepare
+	Result  R
+}
+
+// Respond passes the result to the caller of Propose, if the op was proposed on this node.
+func (a Applied[R]) Respond() {
+	if a.done != nil {
+		a.done(a.Prepare, a.Result)
+	}
+}
+
+// Propose puts the request into the log. done runs on the loop once it is committed
+// and applied; lost, if that will not be seen here. The errors are those of
+// Core.Propose.
+func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(galgo.Code)) error {
+	op, identity, err := g.Core().Propose(r)
+	if err != nil {
+		return err
+	}
+	g.waiting = append(g.waiting, waiter[R]{op, identity, done, lost})
+	g.Touch()
+	return nil
+}
+
+// Lagging reports whether other replicas may have applied ops that this primary has not, as
+// its own disk is slower. It must not refuse for good what depends on those.
+func (g *Group[R]) Lagging() bool {
+	return g.host.cfg.Network != nil && g.Core().CommitMin() < g.Core().CommitMax()
+}
+
+// begin starts a group that this disk has no record of. The primary of the first view writes
+// down that it has begun before it sends anything. An op that it sends need not be on its own
+// disk: without that record it would begin again after a crash, and give another op the same
+// place in the same view. A backup needs no record, as the first op in its log is one.
+func (g *Group[R]) begin() {
+	if g.host.cfg.Network == nil || g.Core().Primary() != g.members.Self {
+		return
+	}
+	g.beginning = true
+	g.writing++
+	g.storage.Persist(g.Core().View(), func() {
+		g.writing--
+		g.beginning = false
+		g.Touch()
+	})
+}
+
+// Valid reports whether a message is one that a correct replica could have sent. It reports any other message to
+// Replication.Refused, and the caller must drop it.
+func (g *Group[R]) Valid(m *vsr.Message) bool {
+	err := g.Core().Check(m)
+	if err != nil && g.host.cfg.Refused != nil {
+		g.host.cfg.Refused(m.From, err)
+	}
+	return err == nil
+}
+
+// LinkDown reports that the connection to a replica broke.
+func (g *Group[R]) LinkDown(replica uint8) {
+	g.Core().LinkDown(replica)
+	g.Touch()
+}
+
+// Step takes a message from another replica. Before the group has begun it drops messages:
+// the answers could not leave, and would pile up for as long as the disk is full.
+func (g *Group[R]) Step(m vsr.Message) {
+	if !g.beginning && !g.compare.step(&m) {
+		g.Core().Step(m)
+		g.Touch()
+	}
+}
+
+// Core is the consensus of the group as of now. A group that sleeps is not told of ticks:
+// those that it missed are applied here, on the next use.
+func (g *Group[R]) Core() *vsr.Core {
+	if now := g.host.now; now != g.coreTick {
+		if !g.beginning {
+			g.rawCore.Advance(now - g.coreTick)
+		}
+		g.coreTick = now
+	}
+	g.tellPauses()
+	return g.rawCore
+}
+
+// Tick has the group take a turn if something in its core is due. It need not be called for
+// the ticks that the core sleeps through.
+func (g *Group[R]) Tick() {
+	g.compare.tick()
+	if g.Core().Due() {
+		g.Touch()
+	}
+}
+
+// SleepUntil returns the tick at which Tick must be called again if the group gets no input. It returns 0 if the
+// group needs every tick.
+func (g *Group[R]) SleepUntil() uint64 {
+	idle := g.rawCore.IdleTicks()
+	if idle == 0 || g.compare.watchful() {
+		return 0
+	}
+	return g.coreTick + uint64(idle) + 1
+}
+
+// Touch notes that the core has had input, and asks the owner for a turn.
+func (g *Group[R]) Touch() {
+	g.dirty = true
+	g.wake()
+}
+
+// Turn does what the core wants done, and returns the ops that were applied. The caller makes
+// the new state visible, then answers them, and calls turn again until there are none.
+func (g *Group[R]) Turn() []Applied[R] {
+	clear(g.answers) // so that an idle group keeps no batch in memory
+	g.answers = g.answers[:0]
+	for g.dirty && !g.gone && !g.beginning {
+		g.dirty = false
+		r := g.Core().Ready()
+		g.store(&r)
+		for i := range r.Send {
+			g.host.cfg.Network.Send(r.Send[i])
+		}
+		for i := range r.Commit {
+			g.commit(&r.Commit[i])
+		}
+		for _, read := range r.Read {
+			g.read(read)
+		}
+		for _, t := range r.Transfer {
+			g.transfer.do(t)
+		}
+		g.Core().Reuse(&r)
+		g.reporter.report(g.id, g.Core())
+		g.reportHoles()
+	}
+	return g.answers
+}
+
+// store gives the log what has to be durable, in the order that the core asks for. The log
+// keeps that order.
+func (g *Group[R]) store(r *vsr.Ready) {
+	for _, p := range r.Repair {
+		g.mend(p)
+	}
+	if r.Truncate != nil {
+		if !r.Fits() {
+			g.Append(wal.Record{Kind: wal.KindTruncate, Group: g.id, Op: *r.Truncate}, true, g.Touch)
+		}
+		g.refuseAbove(*r.Truncate)
+	}
+	for _, p := range r.Append {
+		g.writing++
+		g.storage.AppendPrepare(p, g.sync, func() {
+			g.writing--
+			if !g.gone {
+				g.Core().AppendDone(p.Op, p.Identity)
+			}
+			g.Touch()
+		})
+	}
+	if r.Persist != nil {
+		s := *r.Persist
+		g.writing++
+		g.storage.Persist(s, func() {
+			g.writing--
+			if !g.gone {
+				g.Core().StateDurable(s)
+			}
+			g.Touch()
+		})
+	}
+}
+
+// Append writes a record of the group that the core has not requested, in order with the core's records. done runs
+// on the loop when the record is written or, with sync, durable.
+func (g *Group[R]) Append(rec wal.Record, sync bool, done func()) {
+	g.writing++
+	g.storage.Append(rec, sync, func() {
+		g.writing--
+		done()
+	})
+}
+
+// Writing reports whether the log has yet to complete a record of the group.
+func (g *Group[R]) Writing() bool { return g.writing > 0 }
+
+// refuseAbove answers whoever waits for an op above op, which was dropped here. The answer
+// leaves the outcome open: a later view may still find the op at another replica.
+func (g *Group[R]) refuseAbove(op vsr.Op) {
+	for len(g.recovered) > 0 && g.recovered[len(g.recovered)-1].Op > op {
+		g.recovered = g.recovered[:len(g.recovered)-1]
+	}
+	kept := len(g.waiting)
+	for kept > 0 && g.waiting[kept-1].op > op {
+		kept--
+	}
+	g.refuseWaiters(kept, len(g.waiting), galgo.CodeTransientNotCommitted)
+}
+
+// refuseWaiters removes the waiters from..to and answers them with code.
+func (g *Group[R]) refuseWaiters(from, to int, code galgo.Code) {
+	lost := append([]waiter[R](nil), g.waiting[from:to]...)
+	rest := append(g.waiting[:from], g.waiting[to:]...)
+	clear(g.waiting[len(rest):])
+	g.waiting = rest
+	for i := range lost {
+		if lost[i].lost != nil {
+			lost[i].lost(code)
+		}
+	}
+}
+
+func (g *Group[R]) commit(c *vsr.Committed) {
+	p := c.Prepare
+	if p == nil && len(g.recovered) > 0 {
+		p = g.recovered[0]
+	}
+	if p == nil || p.Op != c.Op || p.Identity != c.Identity {
+		panic(fmt.Sprintf("shard: group %d: commit of op %d names %v, which is not at hand", g.id, c.Op, c.Identity))
+	}
+	if len(g.recovered) > 0 && g.recovered[0].Op == c.Op {
+		g.recovered = g.recovered[1:]
+	}
+	result := g.machine.Apply(p)
+	g.Core().Applied(c.Op)
+	g.dirty = g.dirty || g.host.cfg.Network != nil // an applied op makes room for the repair of others
+	g.answers = append(g.answers, Applied[R]{g.waiterOf(p), p, result})
+	g.compare.applied(c.Op)
+}
+
+// waiterOf removes and returns who waits for the op. A waiter for another prepare in its
+// place was answered when that one was dropped.
+func (g *Group[R]) waiterOf(p *vsr.Prepare) func(*vsr.Prepare, R) {
+	if len(g.waiting) == 0 || g.waiting[0].op > p.Op {
+		return nil
+	}
+	w := g.waiting[0]
+	if w.op != p.Op || w.identity != p.Identity {
+		panic(fmt.Sprintf("shard: group %d: op %d is applied as %v, somebody waits for op %d, %v", g.id, p.Op, p.Identity, w.op, w.identity))
+	}
+	g.waiting[0] = waiter[R]{}
+	g.waiting = g.waiting[1:]
+	return w.done
+}
+
+// Installed resumes the group after StateMachine.Install has replaced the state. Proposers of the ops that the
+// checkpoint covers get an unknown outcome. With reset, so do the proposers of all later ops.
+func (g *Group[R]) Installed(o vsr.Offer, reset bool) {
+	for len(g.recovered) > 0 && (reset || g.recovered[0].Op <= o.Op) {
+		g.recovered = g.recovered[1:]
+	}
+	n := 0
+	for n < len(g.waiting) && (reset || g.waiting[n].op <= o.Op) {
+		n++
+	}
+	g.refuseWaiters(0, n, galgo.CodeTransientNotCommitted)
+	g.transfer.installed(o)
+}
+
+func (g *Group[R]) removed() bool { return g.gone }
+
+// Uncommitted shows the prepares that the log holds above the last applied op.
+func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
+	g.Core().Uncommitted(func(h *vsr.Header, p *vsr.Prepare) {
+		if p == nil {
+			p = g.recovered[h.Op-g.recovered[0].Op]
+		}
+		visit(p)
+	})
+}
+
+// Remove ends the group: it applies nothing any more, and whoever waits is answered with
+// code.
+func (g *Group[R]) Remove(code galgo.Code) {
+	g.gone = true
+	g.reportHoles()
+	g.compare.end()
+	g.refuseWaiters(0, len(g.waiting), code)
+}
+
+// tellPauses tells the core of pauses that it does not know of. A group that is made after one is told
+// too: the frames that it gets may be as old as the op that made it.
+func (g *Group[R]) tellPauses() {
+	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) {
+		g.Touch()
+	}
+}
+
+// Revalidating reports whether the group may lack what was committed during a pause.
+func (g *Group[R]) Revalidating() bool { return g.host.pauses.Overdue() || g.Core().Revalidating() }
+
+func (g *Group[R]) refuseWaiting() {
+	g.refuseWaiters(0, len(g.waiting), galgo.CodeTransientNotCommitted)
+}

@@ -1,0 +1,87 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// logHoles is the host's part in mending the ops of a group whose bodies the start has found damaged. The
+// core fetches them.
+type logHoles struct {
+	files   map[vsr.Op]string  // where each lies
+	told    corruption.Finding // what findings has
+	filled  int
+	refused int // writes that have failed
+}
+
+// mend writes a prepare that another replica has supplied.
+func (g *Group[R]) mend(p *vsr.Prepare) {
+	h := g.holes
+	g.writing++
+	g.host.cfg.Executor.Go(sched.QueueLog, func() error { return g.storage.Rewrite(p) }, func(err error) {
+		g.writing--
+		switch {
+		case errors.Is(err, wal.ErrPoisoned) || g.fatal != nil && g.fatal(err):
+			g.host.cfg.Fail(err)
+		case err == nil:
+			h.filled++
+		default:
+			if h.refused++; sched.ShouldLog(h.refused) {
+				g.host.cfg.Note("a damaged op was fetched and not written; it will be fetched again", "group", g.id, "op", p.Op, "err", err)
+			}
+		}
+		if !g.gone {
+			g.Core().RepairDone(p, err == nil)
+		}
+		g.Touch()
+	})
+}
+
+// reportHoles keeps the findings in step with the core.
+func (g *Group[R]) reportHoles() {
+	h := g.holes
+	if h == nil {
+		return
+	}
+	n, first := g.Core().Holes()
+	switch {
+	case g.gone:
+		g.host.findings.Forget(h.told.Same)
+	case n == 0:
+		h.told.Detail = fmt.Sprintf("damaged ops: %d; fetched from other nodes: %d; no longer needed: %d", len(h.files), h.filled, len(h.files)-h.filled)
+		g.host.findings.Repaired(h.told)
+		g.holes = nil
+	default:
+		f := corruption.Finding{Kind: corruption.InLog, Group: g.id, File: h.files[first], Detail: fmt.Sprintf(
+			"op %d is damaged; the group waits here until another node supplies it: start all nodes, and see docs/operations.md if it stays", first)}
+		if !f.Same(h.told) {
+			g.host.findings.Forget(h.told.Same)
+		}
+		if f != h.told {
+			h.told = f
+			g.host.findings.Found(f)
+		}
+	}
+}
+
+// CorruptLogFile returns the name of the log file in which reading an op found corruption. It returns "" for any
+// other error.
+func CorruptLogFile(err error) string {
+	if e, ok := errors.AsType[*wal.Error](err); ok && errors.Is(e, wal.ErrDamaged) {
+		return e.File
+	}
+	return ""
+}
+
+// RestoredHeaders describes the repairs that wal.Open has made by itself.
+func RestoredHeaders(r *wal.Recovered) (repaired []corruption.Finding) {
+	for _, file := range r.Restored {
+		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, File: file, Detail: "heads of records were restored from their copies"})
+	}
+	return repaired
+}

@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/vsr"
+)
+
+// Network takes messages to other replicas. It may lose, delay, repeat and re-order
+// them. Send does not block and is called on a loop; what the message refers to does
+// not change any more.
+type Network interface{ Send(m vsr.Message) }
+
+// Replication is what the groups of a node know of the other replicas.
+type Replication struct {
+	Replica  uint8
+	Replicas int
+	// Boot numbers the lives of this replica; see vsr.Config.
+	Boot    uint64
+	Network Network // nil for a single replica
+	Rand    vsr.Random
+	Timing  vsr.Timing
+	Pauses  sched.PauseLimits
+	// Refused is told of each message that no sane replica sends; nil where nobody asks.
+	Refused func(from uint8, err error)
+	// RepairLogs: a start goes on behind damage in a log that other replicas can mend.
+	RepairLogs bool
+	// CompareTicks is the longest time between two comparisons of a group's states; 0: there are none.
+	CompareTicks uint64
+}
+
+// Members returns the membership of a group that has a replica on every node of the cluster.
+func (r *Replication) Members() Members { return Members{Self: r.Replica, Count: r.Replicas} }
+
+// HostConfig configures a Host.
+type HostConfig struct {
+	Replication
+	Cluster  [16]byte
+	Pipeline int // maximum number of uncommitted ops in a group
+
+	Disk       disk.Disk
+	Vault      *cipher.Vault // encrypts staged checkpoints; nil means no encryption
+	VerdictDir string        // holds the verdict files of the groups
+	StagingDir string        // holds checkpoints while they are received
+
+	Executor sched.Executor
+	Note     func(msg string, args ...any) // logs an event for the operator
+	Fail     func(error)                   // stops the node
+}
+
+// Host is the environment that the groups of one event loop share: the tick counter, the pause detector, the retry
+// queue, the corruption findings and the rate limit of log lines.
+type Host struct {
+	cfg       HostConfig
+	now       uint64 // ticks since the start
+	pauses    *sched.PauseDetector
+	retries   sched.RetryQueue
+	findings  *corruption.Tracker
+	reports   reportLimit
+	events    Events
+	comparing comparing
+}
+
+// NewHost returns a host without groups. It does no I/O.
+func NewHost(cfg HostConfig) *Host {
+	h := &Host{cfg: cfg, pauses: sched.NewPauseDetector(cfg.Pauses), findings: corruption.NewTracker(cfg.Note)}
+	h.comparing = comparing{
+		now: &h.now, interval: cfg.CompareTicks, patience: uint64(cfg.Timing.Repair()), marks: markFiles{cfg.Disk, cfg.VerdictDir},
+		exec: cfg.Executor, retries: &h.retries, findings: h.findings, note: cfg.Note,
+	}
+	return h
+}
+
+// LoadVerdicts reads the verdicts that the groups had when the node stopped. Call it before starting a group.
+func (h *Host) LoadVerdicts() (err error) {
+	if h.cfg.Replicas > 1 {
+		h.comparing.found, err = h.comparing.marks.read()
+	}
+	return err
+}
+
+// LoadedVerdict returns the verdict that LoadVerdicts found for a group.
+func (h *Host) LoadedVerdict(id vsr.GroupID) Verdict { return h.comparing.found[id] }
+
+// Staging returns the files in which a group collects a checkpoint from a peer.
+func (h *Host) Staging(id vsr.GroupID) Staging {
+	return NewStaging(h.cfg.Disk, h.cfg.StagingDir, id, h.cfg.Vault)
+}
+
+// Tick advances the clock of all groups by one tick. A group catches up when it is next used.
+func (h *Host) Tick() {
+	h.reports.tick(h.cfg.Note)
+	h.now++
+}
+
+// Now returns the number of ticks since the start.
+func (h *Host) Now() uint64 { return h.now }
+
+// Pauses returns the pause detector of the loop. The driver calls its Observe before each turn and tick.
+func (h *Host) Pauses() *sched.PauseDetector { return h.pauses }
+
+// Retries returns the retry queue of the loop. The driver ticks it.
+func (h *Host) Retries() *sched.RetryQueue { return &h.retries }
+
+// Findings returns the corruption findings of the loop.
+func (h *Host) Findings() *corruption.Tracker { return h.findings }
+
+// Events returns the replication events of all groups since the start.
+func (h *Host) Events() Events { return h.events }

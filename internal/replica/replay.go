@@ -1,0 +1,138 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Replay is what a start found in the log of a group.
+type Replay struct {
+	Applied vsr.Header // of the last op that was applied, or of the checkpoint
+	Head    vsr.Header // of the last op
+	rest    []*vsr.Prepare
+	holes   map[vsr.Op]string // ops of rest without a body, and the files in which that is damaged
+}
+
+// recovered adds to what the core is told of a start: it goes on from the last op of the log.
+func (r *Replay) recovered(to vsr.Recovered) vsr.Recovered {
+	to.Head, to.HeadIdentity, to.HeadTimestamp, to.Commit = r.Head.Op, r.Head.Identity, r.Head.Timestamp, r.Applied.Op
+	for _, p := range r.rest {
+		to.Suffix = append(to.Suffix, p.Header)
+	}
+	to.Holes = slices.Sorted(maps.Keys(r.holes))
+	return to
+}
+
+// ReplayConfig says which ops ReplayLog applies.
+type ReplayConfig struct {
+	Log     *wal.Log
+	Dir     string // of the log, for error messages
+	Group   vsr.GroupID
+	Members Members
+	// Checkpoint is the header of the last op that the state already contains.
+	Checkpoint vsr.Header
+	// Committed is an op that the caller knows to be committed, or 0.
+	Committed vsr.Op
+	// KeepHoles turns an op with a corrupt body into a hole for peers to fill. Without it, such an op is an error.
+	KeepHoles bool
+	// CorruptFile returns the corrupt file that an error of Log.Read names, or "". See CorruptLogFile.
+	CorruptFile func(error) string
+}
+
+// read returns an op of the log, or only its header if the op becomes a hole.
+func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
+	p, err := cfg.Log.Read(cfg.Group, op)
+	if file := cfg.CorruptFile(err); file != "" && cfg.KeepHoles {
+		r.holes[op] = file
+		p.Header, err = cfg.Log.Header(cfg.Group, op)
+	}
+	return p, err
+}
+
+// ReplayLog applies the prepares of a group above its checkpoint, in order, after checking
+// that log and checkpoint belong together. A single replica is its own quorum: all that its
+// log holds is committed. Among several, an op is applied only if a prepare names it as
+// committed, or the caller knows it to be; the core decides on the rest.
+func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
+	log, dir, group, base, known := cfg.Log, cfg.Dir, cfg.Group, cfg.Checkpoint, cfg.Committed
+	r := Replay{Applied: base, Head: base, holes: map[vsr.Op]string{}}
+	last, err := checkReach(log, dir, group, base)
+	if err != nil || last == 0 {
+		return r, err
+	}
+	if cfg.Members.Single() {
+		known = last
+	} else if last > base.Op {
+		h, err := log.Header(group, last)
+		if err != nil {
+			return r, err
+		}
+		known = max(known, h.Commit)
+	}
+	for op := base.Op + 1; op <= last; op++ {
+		p, err := r.read(&cfg, op)
+		if err != nil {
+			return r, err
+		}
+		// An assertion: opening the log has compared each parent, and reading each identity.
+		if p.Parent != r.Head.Identity {
+			return r, fmt.Errorf("%w: %s: group %d op %d follows %v, but op %d is %v", ErrLogForks, dir, group, op, p.Parent, r.Head.Op, r.Head.Identity)
+		}
+		r.Head = p.Header
+		if op > known || len(r.holes) > 0 {
+			r.rest = append(r.rest, &p)
+			continue
+		}
+		if err := redo(&p, apply); err != nil {
+			return r, fmt.Errorf("%w: %s: group %d op %d, operation %d: %w", ErrOperationUnknown, dir, group, op, p.Operation, err)
+		}
+		r.Applied = p.Header
+	}
+	return r, nil
+}
+
+// checkReach refuses a log that does not go on where the checkpoint ends, and returns its
+// last op; 0 if it has none.
+func checkReach(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header) (vsr.Op, error) {
+	last, _ := log.Last(group)
+	first := log.First(group)
+	switch {
+	case last == 0:
+		return 0, nil
+	case last < base.Op:
+		return 0, fmt.Errorf("%w: %s: group %d ends at op %d, its checkpoint is at op %d; restore the log, or rebuild this replica from its peers", ErrLogShort, dir, group, last, base.Op)
+	case first > base.Op+1:
+		return 0, fmt.Errorf("%w: %s: group %d begins at op %d, its checkpoint ends at op %d; restore the checkpoint, or rebuild this replica from its peers", ErrLogGap, dir, group, first, base.Op)
+	}
+	if id, ok := log.Identity(group, base.Op); ok && base.Op > 0 && id != base.Identity {
+		return 0, fmt.Errorf("%w: %s: group %d op %d is %v in the log and %v in the checkpoint; one of them is from another node or time", ErrLogForks, dir, group, base.Op, id, base.Identity)
+	}
+	return last, nil
+}
+
+// redo applies a committed operation at start. A machine panics on a body that it cannot
+// read. As the checksums match, another version of galgo wrote it: at start, where nothing
+// has been served yet, that is a refusal for a person to read.
+func redo(p *vsr.Prepare, apply func(*vsr.Prepare)) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v; start the version of galgo that wrote it", r)
+		}
+	}()
+	apply(p)
+	return nil
+}
+
+// RecoveredGroup is what the log held of one group; empty if it did not know the group.
+func RecoveredGroup(r *wal.Recovered, id vsr.GroupID) wal.RecoveredGroup {
+	at, ok := slices.BinarySearchFunc(r.Groups, id, func(g wal.RecoveredGroup, id vsr.GroupID) int { return cmp.Compare(g.Group, id) })
+	if !ok {
+		return wal.RecoveredGroup{Group: id}
+	}
+	return r.Groups[at]
+}

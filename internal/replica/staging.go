@@ -1,0 +1,335 @@
+package replica
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/vsr"
+)
+
+// Staging is where the bytes of a checkpoint are collected that comes from another replica.
+// One file names the offer, one takes the bytes, and a third, with the offer again, says that
+// the bytes are complete, verified and synced. What a crash leaves of them serves the next
+// attempt, if that is for the same offer.
+//
+// The file of the offer:
+//
+//	off  size  field
+//	  0     8  magic      "GPOFFER1"
+//	  8     8  op
+//	 16    16  identity   of the prepare at op
+//	 32     8  timestamp  of it, µs
+//	 40    16  sum        XXH3-128 of all bytes
+//	 56     8  size       bytes
+//	 64     8  checksum   XXH3-64 of all before
+//
+// With a vault this file is sealed whole, and the bytes are in pieces of ChunkSize, each
+// sealed by itself. They travel in the clear. A piece that does not open counts as missing.
+type Staging struct {
+	disk  disk.Disk
+	dir   string
+	name  string
+	vault *cipher.Vault
+	group vsr.GroupID
+}
+
+const (
+	offerMagic = "GPOFFER1"
+	offerSize  = 72
+
+	// ChunkSize is what is asked for at a time, but for the end.
+	ChunkSize   = vsr.ChunkMax
+	sealedPiece = ChunkSize + cipher.Overhead
+)
+
+// ErrStaged: the staged bytes are not what was offered. They are removed, and asked for
+// again.
+var ErrStaged = errors.New("shard: the checkpoint that came from a peer is not the one it offered")
+
+func NewStaging(d disk.Disk, dir string, group vsr.GroupID, vault *cipher.Vault) Staging {
+	return Staging{disk: d, dir: dir, name: path.Join(dir, fmt.Sprintf("%020d", group)), vault: vault, group: group}
+}
+
+func (s Staging) OfferFile() string    { return s.name + ".offer" }
+func (s Staging) DataFile() string     { return s.name + ".part" }
+func (s Staging) finishedName() string { return s.name + ".sealed" }
+
+func appendOffer(b []byte, o vsr.Offer) []byte {
+	le := binary.LittleEndian
+	start := len(b)
+	b = append(b, offerMagic...)
+	b = le.AppendUint64(b, uint64(o.Op))
+	b = append(b, o.Identity[:]...)
+	b = le.AppendUint64(b, o.Timestamp)
+	b = append(b, o.Sum[:]...)
+	b = le.AppendUint64(b, o.Size)
+	return le.AppendUint64(b, xxh3.Hash(b[start:]))
+}
+
+func decodeOffer(b []byte) (o vsr.Offer, ok bool) {
+	le := binary.LittleEndian
+	if len(b) != offerSize || string(b[:8]) != offerMagic || xxh3.Hash(b[:offerSize-8]) != le.Uint64(b[offerSize-8:]) {
+		return vsr.Offer{}, false
+	}
+	o = vsr.Offer{Op: vsr.Op(le.Uint64(b[8:])), Timestamp: le.Uint64(b[32:]), Size: le.Uint64(b[56:])}
+	copy(o.Identity[:], b[16:])
+	copy(o.Sum[:], b[40:])
+	return o, true
+}
+
+// offer reads which offer is being staged; false if there is none that can be read.
+func (s Staging) offer() (vsr.Offer, bool, error) { return s.offerIn(s.OfferFile()) }
+
+func (s Staging) offerIn(name string) (vsr.Offer, bool, error) {
+	f, err := s.disk.Open(name)
+	if errors.Is(err, disk.ErrNotExist) {
+		return vsr.Offer{}, false, nil
+	}
+	if err != nil {
+		return vsr.Offer{}, false, err
+	}
+	defer f.Close()
+	var b [offerSize + cipher.Overhead + 1]byte
+	n, err := f.ReadAt(b[:], 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return vsr.Offer{}, false, err
+	}
+	o, ok := s.openOffer(b[:n])
+	return o, ok, nil
+}
+
+func (s Staging) openOffer(b []byte) (o vsr.Offer, ok bool) {
+	if s.vault != nil {
+		var err error
+		if b, err = s.vault.Decrypt(nil, b, cipher.KindOffer, uint64(s.group)); err != nil {
+			return o, false
+		}
+	}
+	return decodeOffer(b)
+}
+
+func (s Staging) sealOffer(o vsr.Offer) []byte {
+	b := appendOffer(nil, o)
+	if s.vault != nil {
+		b = s.vault.Encrypt(nil, b, cipher.KindOffer, uint64(s.group))
+	}
+	return b
+}
+
+// Begin prepares for an offer, and returns how many bytes of it are there already.
+func (s Staging) Begin(o vsr.Offer) (stored uint64, err error) {
+	if err := s.disk.MkdirAll(s.dir); err != nil {
+		return 0, err
+	}
+	if stored, there, err := s.resume(o); there || err != nil {
+		return stored, err
+	}
+	if err := s.Discard(); err != nil {
+		return 0, err
+	}
+	f, err := s.disk.Create(s.DataFile(), 0)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	if err := s.disk.SyncDir(s.dir); err != nil { // no offer names the file yet, so the next attempt makes it anew
+		return 0, err
+	}
+	return 0, s.record(s.OfferFile(), o)
+}
+
+// resume returns how many bytes of an offer are there already, and whether there is anything
+// to go on from. The offer is written anew, as the sync of its name may have failed before.
+// So may the sync of the bytes: if all are there, they count only if they were finished.
+func (s Staging) resume(o vsr.Offer) (stored uint64, there bool, err error) {
+	if found, ok, err := s.offer(); err != nil || !ok || found != o {
+		return 0, false, nil
+	}
+	f, err := s.disk.Open(s.DataFile())
+	if err != nil {
+		return 0, false, nil
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return 0, false, err
+	}
+	stored = s.stored(o, uint64(max(size, 0)))
+	if sealed, ok, err := s.offerIn(s.finishedName()); stored == o.Size && (err != nil || !ok || sealed != o) {
+		return 0, false, nil
+	}
+	return stored, true, s.record(s.OfferFile(), o)
+}
+
+// record writes an offer to a file, durably.
+func (s Staging) record(file string, o vsr.Offer) error {
+	return disk.Replace(s.disk, file, [][]byte{s.sealOffer(o)})
+}
+
+// stored is how much of an offer a file of size bytes has: whole pieces only, if they are
+// sealed.
+func (s Staging) stored(o vsr.Offer, size uint64) uint64 {
+	switch {
+	case s.vault == nil:
+		return min(size, o.Size)
+	case size >= s.sizeOf(o):
+		return o.Size
+	}
+	return min(size/sealedPiece*ChunkSize, o.Size)
+}
+
+// sizeOf is the size of the file that has all of an offer.
+func (s Staging) sizeOf(o vsr.Offer) uint64 {
+	const never = 1 << 62
+	if s.vault == nil || o.Size > never {
+		return o.Size
+	}
+	return o.Size + (o.Size+ChunkSize-1)/ChunkSize*cipher.Overhead
+}
+
+// fits reports whether data at off can be written: whole pieces only, if they are sealed. A
+// peer that sends less is asked again.
+func (s Staging) fits(o vsr.Offer, off uint64, data []byte) bool {
+	return s.vault == nil || off%ChunkSize == 0 && (len(data) == ChunkSize || off+uint64(len(data)) == o.Size && len(data) < ChunkSize)
+}
+
+// Write adds data at off. Nothing need be durable before finish.
+func (s Staging) Write(o vsr.Offer, off uint64, data []byte) error {
+	f, err := s.disk.Open(s.DataFile())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if s.vault != nil {
+		data = s.vault.Encrypt(make([]byte, 0, len(data)+cipher.Overhead), data, cipher.KindPiece, uint64(s.group), uint64(o.Op), off)
+		off = off / ChunkSize * sealedPiece
+	}
+	return f.WriteAt(data, int64(off))
+}
+
+// Finish checks that the staged bytes are what was offered, syncs them, and writes down that
+// they are complete.
+func (s Staging) Finish(o vsr.Offer) error {
+	f, err := s.disk.Open(s.DataFile())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if size, err := f.Size(); err != nil || uint64(size) != s.sizeOf(o) {
+		return errors.Join(err, fmt.Errorf("%w: %s has %d bytes of %d", ErrStaged, s.DataFile(), size, s.sizeOf(o)))
+	}
+	r := s.Open(o)
+	defer r.Close()
+	sum, err := Checksum(r, o.Size)
+	if err != nil {
+		return err
+	}
+	if sum != o.Sum {
+		return fmt.Errorf("%w: %s has checksum %x, want %x", ErrStaged, s.DataFile(), sum, o.Sum)
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return s.record(s.finishedName(), o)
+}
+
+// Finished reports whether a crash has left a whole checkpoint, and which. Only one that was
+// finished before counts: of any other the sync may have failed, and no later sync tells.
+func (s Staging) Finished() (o vsr.Offer, ok bool, err error) {
+	if o, ok, err = s.offer(); err != nil || !ok {
+		return o, false, err
+	}
+	if is, ok, err := s.offerIn(s.finishedName()); err != nil || !ok || is != o {
+		return o, false, err
+	}
+	err = s.Finish(o)
+	if errors.Is(err, ErrStaged) || errors.Is(err, disk.ErrNotExist) {
+		return o, false, nil
+	}
+	return o, err == nil, err
+}
+
+// Discard removes the staged bytes.
+func (s Staging) Discard() error {
+	for _, name := range []string{s.finishedName(), s.OfferFile(), s.DataFile()} {
+		if err := s.disk.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Covers reports whether a checkpoint up to this prepare is the one of the offer.
+func Covers(head *vsr.Header, o vsr.Offer) bool {
+	return head.Op == o.Op && head.Identity == o.Identity && head.Timestamp == o.Timestamp
+}
+
+// Open makes the staged bytes readable; the caller closes the reader.
+func (s Staging) Open(o vsr.Offer) *PartsReader {
+	p := Part{Name: s.DataFile(), Size: int64(o.Size)}
+	if s.vault != nil {
+		p.Reader = &piecesReader{staging: s, offer: o}
+	}
+	return Parts{p}.Open(s.disk)
+}
+
+// piecesReader opens sealed pieces. It keeps the last one open, as reads are seldom of whole
+// pieces.
+type piecesReader struct {
+	staging Staging
+	offer   vsr.Offer
+	at      int64  // of the last piece
+	piece   []byte // nil: none
+}
+
+// ReadAt implements io.ReaderAt; it is not for use by several at a time.
+func (r *piecesReader) ReadAt(b []byte, off int64) (n int, err error) {
+	f, err := r.staging.disk.Open(r.staging.DataFile())
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	for n < len(b) && off < int64(r.offer.Size) {
+		if at := off / ChunkSize * ChunkSize; r.piece == nil || at != r.at {
+			if err := r.load(f, at); err != nil {
+				return n, err
+			}
+		}
+		m := copy(b[n:], r.piece[off-r.at:])
+		n, off = n+m, off+int64(m)
+	}
+	if n < len(b) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+func (r *piecesReader) load(f disk.File, at int64) error {
+	sealed := make([]byte, min(ChunkSize, int64(r.offer.Size)-at)+cipher.Overhead)
+	r.piece = nil
+	if _, err := f.ReadAt(sealed, at/ChunkSize*sealedPiece); err != nil {
+		return err
+	}
+	piece, err := r.staging.vault.DecryptInPlace(sealed, cipher.KindPiece, uint64(r.staging.group), uint64(r.offer.Op), uint64(at))
+	if err != nil {
+		return fmt.Errorf("%w: %s at %d: %w", ErrStaged, r.staging.DataFile(), at, err)
+	}
+	r.at, r.piece = at, piece
+	return nil
+}
+
+// Bytes returns all staged bytes.
+func (s Staging) Bytes(o vsr.Offer) ([]byte, error) {
+	r := s.Open(o)
+	defer r.Close()
+	b := make([]byte, o.Size)
+	_, err := r.ReadAt(b, 0)
+	return b, err
+}

@@ -1,0 +1,303 @@
+package replica
+
+import (
+	"errors"
+
+	"galgo/internal/replica/sched"
+	"galgo/internal/storage/disk"
+	"galgo/internal/vsr"
+)
+
+// Transfer sends checkpoints of one group to other replicas and receives theirs,
+// off the loop, step by step as the core asks (vsr.TransferAction). Its owner supplies the
+// functions that know what a checkpoint of the group consists of.
+type Transfer struct {
+	host    *Host
+	of      owner
+	machine transferable
+	hooks   TransferHooks
+	staging Staging
+	compare *comparer
+
+	offered vsr.Offer // the last one, and what it consists of
+	parts   Parts
+	used    bool // something may be staged
+	// receiving is the offer that is being staged; resumed: a part of it was there before.
+	// If all of it was collected now and it still is not what was offered, what this replica
+	// has itself may be the cause: the next offer then comes from the peer alone (peerOnly).
+	receiving         vsr.Offer
+	resumed, peerOnly bool
+	failures          int // in a row, of what is tried again
+	// summing: a checkpoint is being compared, or read for its checksum. askers are the replicas that
+	// wait for the offer.
+	summing bool
+	askers  []uint8
+}
+
+// transferable is the part of a StateMachine that a Transfer uses.
+type transferable interface {
+	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
+	Install(o vsr.Offer, reset bool)
+}
+
+// TransferHooks let a driver take part in checkpoint transfers. Each may be nil.
+type TransferHooks struct {
+	// StagingInUse reports whether the previously staged checkpoint must be kept for now.
+	StagingInUse func() bool
+	// CopyLocal returns a job that extends the staged bytes from local files instead of fetching them. The job returns
+	// the new number of staged bytes. Such jobs run off the loop, one at a time.
+	CopyLocal func(o vsr.Offer, stored uint64) func() (more uint64, err error)
+	// Unreadable reports that the local checkpoint could not be read, so its files may be corrupt.
+	Unreadable func(Parts)
+	// Rejected reports that a peer's checkpoint failed verification, so the peer's files may be corrupt.
+	Rejected func()
+}
+
+// Staging returns the files in which the group collects a checkpoint from a peer.
+func (c *Transfer) Staging() Staging { return c.staging }
+
+// NoteStaged records that staged files were found at startup, so that DiscardStaged removes them.
+func (c *Transfer) NoteStaged() { c.used = true }
+
+// ForgetOffer drops the cached offer. Call it when the files of the checkpoint have changed or may be corrupt.
+func (c *Transfer) ForgetOffer() { c.offered = vsr.Offer{} }
+
+func (c *Transfer) do(t vsr.Transfer) {
+	switch t.Action {
+	case vsr.TransferOffer:
+		c.offer(t)
+	case vsr.TransferRead:
+		c.read(t)
+	case vsr.TransferBegin:
+		c.begin(t.Offer)
+	case vsr.TransferWrite:
+		c.write(t)
+	case vsr.TransferInstall:
+		c.compare.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
+	case vsr.TransferAbandon:
+		// The staged bytes may serve the next attempt.
+	}
+}
+
+// Run does a job for the core, and tells it the outcome unless the group is gone.
+func (c *Transfer) Run(job func() error, done func(error)) {
+	c.host.cfg.Executor.Go(sched.QueueTransfer, job, func(err error) {
+		if !c.of.removed() {
+			done(err)
+			c.of.Touch()
+		}
+	})
+}
+
+func (c *Transfer) offer(t vsr.Transfer) {
+	c.machine.Checkpoint(t.Offer.Op, func(head vsr.Header, p Parts) {
+		if c.of.removed() {
+			return
+		}
+		if p == nil || head.Op <= t.Offer.Op || !c.compare.sound() {
+			c.of.Core().Offered(t.To, vsr.Offer{})
+			c.of.Touch()
+			return
+		}
+		if c.offered.Op == head.Op && c.offered.Identity == head.Identity {
+			c.of.Core().Offered(t.To, c.offered)
+			c.of.Touch()
+			return
+		}
+		if c.askers = append(c.askers, t.To); !c.summing {
+			c.compareAndOffer(head, p)
+		}
+	})
+}
+
+// compareAndOffer offers a checkpoint unless other replicas contradict the state here.
+func (c *Transfer) compareAndOffer(head vsr.Header, p Parts) {
+	c.summing = true
+	c.compare.beforeOffer(func(ok bool) {
+		if ok {
+			c.readAndOffer(head, p)
+			return
+		}
+		c.answerAskers(vsr.Offer{})
+		c.of.Touch()
+	})
+}
+
+func (c *Transfer) answerAskers(o vsr.Offer) {
+	waiting := c.askers
+	c.summing, c.askers = false, nil
+	for _, to := range waiting {
+		c.of.Core().Offered(to, o)
+	}
+}
+
+// readAndOffer reads a whole checkpoint for its checksum, which may take long, and offers it
+// to all replicas that have asked meanwhile.
+func (c *Transfer) readAndOffer(head vsr.Header, p Parts) {
+	o := vsr.Offer{Op: head.Op, Identity: head.Identity, Timestamp: head.Timestamp, Size: p.Size()}
+	c.Run(func() (err error) {
+		r := p.Open(c.host.cfg.Disk)
+		defer r.Close()
+		o.Sum, err = Checksum(r, o.Size)
+		return err
+	}, func(err error) {
+		if err != nil {
+			c.readFailed(o, p, err)
+			o = vsr.Offer{}
+		} else {
+			c.offered, c.parts = o, p
+		}
+		c.answerAskers(o)
+	})
+}
+
+// read serves a piece of the last offer. A peer that asks for a piece of another one gets
+// nothing, and starts over.
+func (c *Transfer) read(t vsr.Transfer) {
+	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.compare.sound() {
+		c.of.Core().ChunkRead(t, nil)
+		c.of.Touch()
+		return
+	}
+	p := c.parts
+	data := make([]byte, min(uint64(t.Length), t.Offer.Size-t.Offset))
+	c.Run(func() error {
+		r := p.Open(c.host.cfg.Disk)
+		defer r.Close()
+		_, err := r.ReadAt(data, int64(t.Offset))
+		return err
+	}, func(err error) {
+		if err != nil {
+			c.readFailed(t.Offer, p, err)
+			data = nil
+		}
+		c.of.Core().ChunkRead(t, data)
+	})
+}
+
+func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
+	if !errors.Is(err, disk.ErrNotExist) { // mostly removed since by a purge
+		c.host.cfg.Note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
+	}
+	if c.hooks.Unreadable != nil {
+		c.hooks.Unreadable(p)
+	}
+}
+
+func (c *Transfer) begin(o vsr.Offer) {
+	if c.hooks.StagingInUse != nil && c.hooks.StagingInUse() {
+		c.postpone(func() { c.begin(o) })
+		return
+	}
+	var stored uint64
+	c.used, c.receiving = true, o
+	c.Run(func() (err error) {
+		stored, err = c.staging.Begin(o)
+		return err
+	}, func(err error) {
+		if err != nil {
+			c.Retry("no place for a checkpoint from a peer", err, func() { c.begin(o) })
+			return
+		}
+		c.failures, c.resumed = 0, stored > 0
+		c.continueFrom(o, stored)
+	})
+}
+
+// continueFrom goes on from the first stored bytes with what this replica has itself, and
+// then has the core ask the peer for what follows.
+func (c *Transfer) continueFrom(o vsr.Offer, stored uint64) {
+	if c.hooks.CopyLocal == nil || c.peerOnly || o != c.receiving || stored >= o.Size {
+		c.of.Core().TransferStored(o, stored)
+		return
+	}
+	var more uint64
+	job := c.hooks.CopyLocal(o, stored)
+	c.Run(func() (err error) {
+		more, err = job()
+		return err
+	}, func(err error) {
+		switch {
+		case err != nil:
+			c.Retry("a piece of a checkpoint was not written", err, func() { c.continueFrom(o, stored) })
+		case more > stored:
+			c.continueFrom(o, more)
+		default:
+			c.of.Core().TransferStored(o, stored)
+		}
+	})
+}
+
+func (c *Transfer) write(t vsr.Transfer) {
+	if !c.staging.fits(t.Offer, t.Offset, t.Data) {
+		c.of.Core().TransferStored(t.Offer, t.Offset)
+		c.of.Touch()
+		return
+	}
+	c.Run(func() error { return c.staging.Write(t.Offer, t.Offset, t.Data) }, func(err error) {
+		if err != nil {
+			c.Retry("a piece of a checkpoint from a peer was not written", err, func() { c.write(t) })
+			return
+		}
+		c.failures = 0
+		c.continueFrom(t.Offer, t.Offset+uint64(len(t.Data)))
+	})
+}
+
+// Retry runs f again after a pause, and notes the failure.
+func (c *Transfer) Retry(what string, err error, f func()) {
+	if c.failures++; sched.ShouldLog(c.failures) {
+		c.host.cfg.Note(what+"; it will be tried again", "group", c.staging.name, "attempt", c.failures, "err", err)
+	}
+	c.postpone(f)
+}
+
+// postpone runs f after a pause, unless the group is gone by then.
+func (c *Transfer) postpone(f func()) {
+	c.host.retries.Add(func() {
+		if !c.of.removed() {
+			f()
+		}
+	})
+}
+
+// finishAndInstall verifies the staged bytes and has them installed.
+func (c *Transfer) finishAndInstall(o vsr.Offer, reset bool) {
+	c.Run(func() error { return c.staging.Finish(o) }, func(err error) {
+		if err != nil {
+			c.Reject(o, err)
+			return
+		}
+		c.machine.Install(o, reset)
+	})
+}
+
+// DiscardStaged removes the staged bytes of a group that is gone.
+func (c *Transfer) DiscardStaged() {
+	if !c.used {
+		return
+	}
+	c.host.cfg.Executor.Go(sched.QueueTransfer, c.staging.Discard, func(err error) {
+		if err != nil {
+			c.host.cfg.Note("what a peer sent was not removed; the next start removes it", "group", c.staging.name, "err", err)
+		}
+	})
+}
+
+// Reject removes staged bytes that cannot be used. Nothing else was changed yet.
+func (c *Transfer) Reject(o vsr.Offer, why error) {
+	c.host.cfg.Note("a checkpoint from a peer cannot be used; another will be asked for", "group", c.staging.name, "op", o.Op, "err", why)
+	c.peerOnly = !c.resumed
+	if c.hooks.Rejected != nil {
+		c.hooks.Rejected()
+	}
+	c.Run(c.staging.Discard, func(error) { c.of.Core().TransferDone(o, false) })
+}
+
+// installed tells the core that the checkpoint is the state.
+func (c *Transfer) installed(o vsr.Offer) {
+	c.failures, c.peerOnly = 0, false
+	c.of.Core().TransferDone(o, true)
+	c.compare.installed()
+	c.of.Touch()
+}

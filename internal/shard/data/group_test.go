@@ -1,0 +1,54 @@
+package data
+
+import (
+	"reflect"
+	"testing"
+
+	"galgo/internal/replica"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// The first primary of a group cannot write down that it has begun, as the disk is full for
+// long. Questions of others are dropped meanwhile, or answers to them would pile up in
+// memory; then it answers. It also fails if ticks reach the core of a group that has not
+// begun.
+func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
+	net := &sent{}
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Replication = replica.Replication{Replicas: 3, Replica: 1, Boot: 1, Network: net}
+	})
+	d.Create(spec(1))
+	ask := vsr.Message{Kind: vsr.MessageRequestStartView, From: 2, To: 1, Group: 1, Boot: 1, View: 1, LogView: 0}
+	const questions = 1000
+	for range questions {
+		d.Deliver(ask)
+		d.Tick()
+	}
+	d.Turn()
+	if len(net.messages) != 0 {
+		t.Fatalf("%d messages have left before it is on the disk that the group has begun", len(net.messages))
+	}
+	drive(d, exec)
+	d.Deliver(ask)
+	drive(d, exec)
+	if n := len(net.messages); n == 0 || n > 10 {
+		t.Errorf("%d messages, want an answer or two", n)
+	}
+}
+
+// A group that has answered keeps no batch in memory.
+func TestAnsweredGroupKeepsNoBatch(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	for range 5 {
+		d.store(1, 10)
+	}
+	drive(d, exec)
+	applied := d.groups[1].group.Turn() // empty, but in the array that the group keeps
+	for i, a := range applied[:cap(applied)] {
+		if !reflect.ValueOf(a).IsZero() {
+			t.Errorf("answer %d of %d is still held", i, cap(applied))
+		}
+	}
+}

@@ -1,0 +1,34 @@
+package data
+
+import (
+	"testing"
+
+	"galgo"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// Partitions that are made, written to and deleted leave nothing in memory or in the log, and
+// whoever waits for one is answered.
+func TestRemovedGroupsAreForgotten(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	for id := vsr.GroupID(1); id <= 100; id++ {
+		d.Create(spec(id))
+		answer := d.store(id, 10)
+		if id%2 == 0 { // the other half is removed with the send under way
+			drive(d, exec)
+		} else {
+			d.Turn()
+		}
+		removed := false
+		d.Remove(id, func() { removed = true })
+		drive(d, exec)
+		if want := []galgo.Code{galgo.CodeResourceNotFound, galgo.CodeOK}[(id+1)%2]; !removed || *answer != want {
+			t.Fatalf("group %d: removed %v, answer %v, want %v", id, removed, *answer, want)
+		}
+	}
+	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.active) != 0 || d.log.Stats().Groups != 0 {
+		t.Errorf("%d groups hold %d bytes, %d are active, the log knows %d; want none",
+			d.memory.holders.Len(), d.memory.bytes, len(d.active), d.log.Stats().Groups)
+	}
+}

@@ -1,0 +1,329 @@
+package data
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+func transferDir(shard uint32) string { return layout.Shard(shard) + "/transfer" }
+
+// groupInstall is the installation of a checkpoint that came from a peer. Its steps have one
+// order:
+//
+//  1. the staged bytes are complete, verified and synced
+//  2. the log begins anew behind the checkpoint, unless it holds what follows
+//  3. the segment files are made and synced
+//  4. the machine begins at the checkpoint
+//
+// From step 2 on it can only go forward, as files of the older checkpoint may be gone. A
+// start that finds it unfinished goes on with the staged bytes (resumeInstall), so they stay
+// until a table has the checkpoint.
+type groupInstall struct {
+	active bool
+	ready  bool // the files can be made, once the group has no job under way
+	offer  vsr.Offer
+	reset  bool
+	row    tableRow
+	ckpt   *partition.Checkpoint
+	config partition.Config // of the new machine
+	files  int64            // where they begin in the staged bytes
+
+	unsaved vsr.Op // op of the installed checkpoint that is in no table yet; 0: none
+}
+
+func (d *Shard) transferHooks(g *dataGroup) replica.TransferHooks {
+	t := replica.TransferHooks{
+		StagingInUse: func() bool { return d.stagingInUse(g) },
+		Unreadable:   func(p replica.Parts) { d.offerUnreadable(g, p) },
+		Rejected:     func() { d.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) },
+	}
+	if d.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
+		local := localSegments{config: d.machineConfig(g.spec), spec: g.spec, staging: d.host.Staging(g.spec.ID)}
+		t.CopyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
+			generation, below := g.machine.Generation(), g.machine.WrittenBelow()
+			return func() (uint64, error) { return local.addNext(o, stored, generation, below) }
+		}
+	}
+	return t
+}
+
+// stagingInUse reports whether the checkpoint that was installed last still needs its staged
+// bytes. If so it asks for a checkpoint of the shard, after which they can go.
+func (d *Shard) stagingInUse(g *dataGroup) bool {
+	if g.install.unsaved == 0 {
+		return false
+	}
+	d.ckpt.wanted = true
+	return true
+}
+
+// newestCheckpoint finds the checkpoint to offer a peer, making a new one if there is none
+// above op.
+func (d *Shard) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
+	found := func() {
+		d.whenExamined(g, func(sound bool) {
+			var p replica.Parts
+			if sound && g.synced.head.Op > above {
+				p = partsOf(d.machineConfig(g.spec), g)
+			}
+			done(g.synced.head, p)
+		})
+	}
+	if g.synced.head.Op > above {
+		found()
+		return
+	}
+	d.Checkpoint(func(error) { found() })
+}
+
+// partsOf is the checkpoint of a group as it travels: in the clear, also if this disk is
+// sealed.
+func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
+	c, err := partition.DecodeCheckpoint(g.synced.blob)
+	if err != nil {
+		g.group.MarkCorrupt("its own checkpoint cannot be read: " + err.Error())
+		return nil
+	}
+	table := appendTable(make([]byte, 4), []tableRow{{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced}})
+	binary.LittleEndian.PutUint32(table, uint32(len(table)-4))
+	p := replica.Parts{{Bytes: table, Size: int64(len(table))}}
+	for _, f := range c.Files(partition.Dir(uint64(g.spec.ID))) {
+		opened, err := c.Decrypted(cfg, f)
+		if err != nil {
+			panic(fmt.Sprintf("shard: group %d: its own configuration: %v", g.spec.ID, err))
+		}
+		p = append(p, replica.Part{Name: f.Name, Size: f.Size, Reader: opened})
+	}
+	return p
+}
+
+// decodeTaken reads the staged bytes, up to the segment files. A checkpoint of a partition
+// group travels as one sequence of bytes:
+//
+//	off  size  field
+//	  0     4  length  n
+//	  4     n  table   with the one row of the group
+//	4+n        files   that its checkpoint names, each as long as that says: of each
+//	                   segment, oldest first, the log and then the index
+func decodeTaken(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, c *partition.Checkpoint, files int64, err error) {
+	bad := func(format string, args ...any) (tableRow, *partition.Checkpoint, int64, error) {
+		return tableRow{}, nil, 0, fmt.Errorf("%w: %s", replica.ErrStaged, fmt.Sprintf(format, args...))
+	}
+	var head [4]byte
+	if _, err := r.ReadAt(head[:], 0); err != nil {
+		return bad("it has no head: %v", err)
+	}
+	n := int64(binary.LittleEndian.Uint32(head[:]))
+	if uint64(n)+4 > o.Size || n > snapshot.SizeMax {
+		return bad("its head claims %d bytes of %d", n, o.Size)
+	}
+	table := make([]byte, n)
+	if _, err := r.ReadAt(table, 4); err != nil {
+		return tableRow{}, nil, 0, err
+	}
+	rows, err := decodeTable(table)
+	switch {
+	case err != nil:
+		return bad("%v", err)
+	case len(rows) != 1 || rows[0].id != s.ID || rows[0].incarnation != s.Incarnation:
+		return bad("it is of another group")
+	case !replica.Covers(&rows[0].head, o):
+		return bad("it covers op %d, %v", rows[0].head.Op, rows[0].head.Identity)
+	}
+	if c, err = partition.DecodeCheckpoint(rows[0].blob); err != nil {
+		return bad("%v", err)
+	}
+	total := 4 + n
+	for _, f := range c.Files("") {
+		total += f.Size
+	}
+	if uint64(total) != o.Size || c.Op != uint64(o.Op) {
+		return bad("op %d and %d bytes, its checkpoint says op %d and %d", o.Op, o.Size, c.Op, total)
+	}
+	return rows[0], c, 4 + n, nil
+}
+
+// beginInstall verifies the staged checkpoint. With reset, it then has the log begin anew
+// behind it.
+func (d *Shard) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
+	k := &g.install
+	*k = groupInstall{active: true, offer: o, reset: reset, unsaved: k.unsaved}
+	g.transfer.Run(func() (err error) {
+		r := g.transfer.Staging().Open(o)
+		defer r.Close()
+		if k.row, k.ckpt, k.files, err = decodeTaken(r, g.spec, o); err != nil {
+			return err
+		}
+		return partition.Verify(d.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, o))
+	}, func(err error) {
+		switch {
+		case err != nil:
+			g.install = groupInstall{unsaved: k.unsaved}
+			g.transfer.Reject(o, err)
+		case reset:
+			g.group.Append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
+				k.unsaved, k.ready = o.Op, true
+				d.activate(g)
+			})
+		default:
+			k.unsaved, k.ready = o.Op, true
+		}
+	})
+}
+
+// restoreWhenIdle goes on with an installation when neither a job of the group nor a
+// checkpoint of the shard is under way, and the log has all records of the group: it says
+// which placed batches have to stay.
+func (d *Shard) restoreWhenIdle(g *dataGroup) {
+	if g.install.ready && !g.gone && !d.ckpt.running && !g.group.Writing() && g.machine.Close() == nil {
+		g.install.ready, g.install.config = false, d.configAbove(g.spec, g.install.offer.Op)
+		d.restoreFiles(g)
+	}
+}
+
+// restoreFiles makes the segment files of the checkpoint, and a machine that begins at it.
+func (d *Shard) restoreFiles(g *dataGroup) {
+	k := &g.install
+	var machine *partition.Machine
+	d.cfg.Executor.Go(sched.QueueSegments, func() (err error) {
+		r := g.transfer.Staging().Open(k.offer)
+		defer r.Close()
+		machine, err = restoreAndOpen(k.config, k.ckpt, filesOf(r, k.files, k.offer))
+		return err
+	}, func(err error) {
+		switch {
+		case g.gone:
+			d.removeFiles(g)
+		case errors.Is(err, partition.ErrSync):
+			d.cfg.Fail(err)
+		case err != nil:
+			g.transfer.Retry("a checkpoint from a peer was not installed", err, func() { d.restoreFiles(g) })
+		default:
+			d.useCheckpoint(g, machine)
+		}
+	})
+}
+
+// restoreAndOpen makes the files of a staged checkpoint, and opens them.
+func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.ReaderAt) (*partition.Machine, error) {
+	if err := partition.Restore(cfg, c, files); err != nil {
+		return nil, err
+	}
+	return partition.Open(cfg, c, c.Op+1) // what lies beyond the checkpoint comes from the log again
+}
+
+// useCheckpoint is the last step: the group goes on from the state of the checkpoint.
+func (d *Shard) useCheckpoint(g *dataGroup, machine *partition.Machine) {
+	k := g.install
+	g.install = groupInstall{unsaved: k.unsaved}
+	machine.ContinueFrom(g.machine)
+	g.machine, g.ledView = machine, noView
+	g.sweeping = true // noteWritten has not seen the ops of the checkpoint
+	g.endWatches(true)
+	g.head, g.synced = k.row.head, k.row.groupCheckpoint
+	g.anchored = g.spec.Sync
+	d.countUnsynced(g, false)
+	d.memory.measure(g)
+	if d.cfg.Moved != nil {
+		d.cfg.Moved(g.spec.ID)
+	}
+	d.ckpt.wanted = true
+	g.group.Installed(k.offer, k.reset)
+	g.answerWaiting(false)
+}
+
+// discardSavedStaging removes the staged bytes once a table has the checkpoint.
+func (d *Shard) discardSavedStaging(g *dataGroup) {
+	if g.install.unsaved == 0 || g.saved.head.Op < g.install.unsaved {
+		return
+	}
+	g.install.unsaved = 0
+	g.transfer.Run(g.transfer.Staging().Discard, func(err error) {
+		if err != nil {
+			d.cfg.Note("what a peer sent was not removed; the next transfer or start removes it", "group", g.spec.ID, "err", err)
+		}
+	})
+}
+
+// resumeInstall completes, at start, an installation that was cut short, and reports whether
+// there was one: the staged checkpoint is complete, newer than the one in the table, and the
+// log has its op. row becomes that of the checkpoint.
+//
+// The bytes are verified first: they may have rotted at the peer, and the crash may have come
+// before anybody looked. Such bytes are removed. If the log begins behind them already,
+// nothing else has what they cover, and the start is refused.
+func (d *Shard) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error) {
+	place := d.host.Staging(s.ID)
+	o, ok, err := place.Finished()
+	if err != nil || !ok || o.Op <= row.head.Op {
+		return false, err
+	}
+	if id, known := d.log.Identity(s.ID, o.Op); !known || id != o.Identity {
+		return false, nil
+	}
+	r := place.Open(o)
+	defer r.Close()
+	cfg := d.configAbove(s, o.Op)
+	taken, c, files, err := decodeTaken(r, s, o)
+	if err == nil {
+		err = partition.Verify(cfg, c, filesOf(r, files, o))
+	}
+	switch {
+	case isDamage(err) || errors.Is(err, replica.ErrStaged):
+		if d.log.First(s.ID) > o.Op { // the log begins behind it
+			return false, fmt.Errorf("group %d: %w", s.ID, err)
+		}
+		d.cfg.Note("a checkpoint from a peer cannot be used; another will be asked for", "group", s.ID, "op", o.Op, "err", err)
+		return false, place.Discard()
+	case err != nil:
+		return false, fmt.Errorf("group %d: %w", s.ID, err)
+	}
+	*row = taken
+	return true, partition.RestoreByRename(cfg, c, filesOf(r, files, o))
+}
+
+// filesOf is the part of the staged bytes that holds the segment files.
+func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
+	return io.NewSectionReader(r, files, int64(o.Size)-files)
+}
+
+func isDamage(err error) bool {
+	_, damaged := errors.AsType[*partition.CorruptionError](err)
+	return damaged
+}
+
+// removeStaleStaging removes the staged bytes of groups that are gone, and returns which
+// groups still have some.
+func (d *Shard) removeStaleStaging(known map[vsr.GroupID]bool) (left map[vsr.GroupID]bool, err error) {
+	names, err := disk.Names(d.cfg.Disk, transferDir(d.cfg.Shard))
+	left = make(map[vsr.GroupID]bool)
+	for _, n := range names {
+		stem, _, _ := strings.Cut(n, ".")
+		id, bad := strconv.ParseUint(stem, 10, 64)
+		if bad != nil {
+			continue
+		}
+		if known[vsr.GroupID(id)] {
+			left[vsr.GroupID(id)] = true
+			continue
+		}
+		if err := d.cfg.Disk.Remove(transferDir(d.cfg.Shard) + "/" + n); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return left, err
+}

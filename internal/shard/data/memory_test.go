@@ -1,0 +1,59 @@
+package data
+
+import (
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/vsr"
+)
+
+// The partition that was written to longest ago gives its memory back first.
+func TestMemoryIsTakenFromTheIdle(t *testing.T) {
+	const size = 100 << 10
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) { c.TailsBytes = 3*size + size/2 })
+	for id := vsr.GroupID(1); id <= 4; id++ {
+		d.Create(spec(id))
+	}
+	for _, id := range []vsr.GroupID{1, 2, 3, 1, 4} { // 2 is the longest ago
+		d.store(id, size/2*map[bool]int{true: 1, false: 2}[id == 1])
+		drive(d, exec)
+	}
+	for id, held := range map[vsr.GroupID]bool{1: true, 2: false, 3: true, 4: true} {
+		if got := d.groups[id].memory.bytes > 0; got != held {
+			t.Errorf("group %d holds %d bytes in memory; want any: %v", id, d.groups[id].memory.bytes, held)
+		}
+	}
+}
+
+// While the disk refuses segments and memory is short, writes are tried again only after a
+// pause, and what waits in memory is bounded.
+func TestMemoryIsBoundedWhileSegmentsAreRefused(t *testing.T) {
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, func(c *Config) { c.TailsBytes, c.WALFileSize = 1<<20, 64<<20 })
+	isSegment := func(name string) bool { return strings.HasPrefix(name, layout.Groups+"/") }
+	disk.Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate | memdisk.OpMkdirAll, Times: memdisk.Forever, Match: isSegment})
+	const size = 4 << 20
+	accepted := 0
+	for id := vsr.GroupID(1); id <= 50; id++ {
+		d.Create(spec(id))
+		answer := d.store(id, size)
+		drive(d, exec) // ends
+		if *answer == galgo.CodeOK {
+			accepted++
+		}
+	}
+	if most := (unwrittenMax + 1<<20) / size; accepted > most+1 || accepted < most-1 {
+		t.Errorf("%d batches of %d bytes were taken, want about %d", accepted, size, most)
+	}
+	disk.ClearFaults()
+	for range segmentRetryTicks {
+		d.Tick()
+	}
+	drive(d, exec)
+	if d.memory.bytes > d.cfg.TailsBytes {
+		t.Errorf("%d bytes in memory with a disk that writes, the bound is %d", d.memory.bytes, d.cfg.TailsBytes)
+	}
+}

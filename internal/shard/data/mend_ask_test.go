@@ -1,0 +1,44 @@
+package data
+
+import (
+	"testing"
+
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// A replica that is away or of an earlier release costs one timeout. One that is back gets its whole time again.
+func TestWhoIsWaitedFor(t *testing.T) {
+	const whole = 500
+	var s questions
+	for i, step := range []struct {
+		kind vsr.MessageKind
+		boot uint64
+		want int
+	}{{vsr.MessageCommit, 1, whole}, {vsr.MessageCommit, 1, silentTicks}, {vsr.MessageCommit, 2, whole}, {vsr.MessageSum, 2, whole}, {vsr.MessageCommit, 2, whole}} {
+		s.heard(&vsr.Message{Kind: step.kind, From: 1, Boot: step.boot})
+		s.open = []*question{{missing: 1 << 1, ticks: whole, done: func([]vsr.Message, bool) {}}}
+		ticks := 0
+		for s.review(s.open[0]); len(s.open) > 0; s.tick() {
+			ticks++
+		}
+		if ticks != step.want {
+			t.Errorf("step %d: %d ticks, want %d", i, ticks, step.want)
+		}
+	}
+}
+
+func TestNoWaiterForASweepIsDropped(t *testing.T) {
+	g, refused := &dataGroup{mending: groupMending{sweep: &sweep{}}}, 0
+	for range 100 {
+		new(Shard).whenExamined(g, func(bool) { refused++ })
+	}
+	if waiting := len(g.mending.sweep.waiting); waiting != sweepWaitersMax || refused+waiting != 100 {
+		t.Errorf("%d wait, %d were refused", waiting, refused)
+	}
+}
+
+func TestShardWithoutItsGroupsDoesNotSayNothing(t *testing.T) {
+	d := &Shard{unrecovered: new(wal.Recovered)} // it has no network: an answer would panic
+	d.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
+}

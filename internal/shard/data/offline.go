@@ -1,0 +1,139 @@
+package data
+
+import (
+	"errors"
+	"fmt"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/overlay"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Stopped is the directory of a replica that does not run.
+type Stopped struct {
+	Disk     disk.Disk
+	Vault    *cipher.Vault
+	Identity superblock.Identity
+	Shards   int
+}
+
+// RepairLogs does to the logs of a stopped replica what its start and other replicas would do, and returns what
+// it has mended. It changes only logs that are damaged, and leaves alone those that a start would refuse.
+func RepairLogs(s Stopped, others []Stopped) (mended []corruption.Finding, err error) {
+	sources := logSources{replicas: others, open: map[[2]uint32]*stoppedLog{}}
+	defer sources.close()
+	for i := -1; i < s.Shards && err == nil; i++ {
+		var more []corruption.Finding
+		more, err = s.mendLog(uint32(i), &sources) // -1 is MetadataShard
+		mended = append(mended, more...)
+	}
+	return mended, err
+}
+
+// stoppedLog is a log with the segments that have its placed batches.
+type stoppedLog struct {
+	Shard
+	found *wal.Recovered
+}
+
+func (s Stopped) openLog(d disk.Disk, shard uint32) (_ *stoppedLog, err error) {
+	l := &stoppedLog{Shard: Shard{cfg: Config{Disk: d, Vault: s.Vault, Files: partition.NewFileCache(d, 1)}}}
+	l.log, l.found, err = wal.Open(d, datadir.LogDir(shard), wal.Options{
+		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Bodies: l.readPlaced, Repairable: true,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+// peekLog opens a log without changing its directory; nil if it is refused.
+func (s Stopped) peekLog(shard uint32) *stoppedLog {
+	l, _ := s.openLog(overlay.New(s.Disk), shard)
+	return l
+}
+
+func (l *stoppedLog) close() error {
+	l.cfg.Files.Close()
+	return l.log.Close()
+}
+
+// holes lists the damaged bodies, in the log and in segments. A batch whose file is gone may have been deleted.
+func (l *stoppedLog) holes() []wal.Hole {
+	holes := l.found.Holes
+	for _, g := range l.found.Groups {
+		for _, p := range l.log.DirectOpsAbove(g.Group, 0) {
+			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrCorrupt) {
+				id, _ := l.log.Identity(g.Group, p.Op)
+				holes = append(holes, wal.Hole{File: damagedFile(err), Group: g.Group, Op: p.Op, Identity: id})
+			}
+		}
+	}
+	return holes
+}
+
+func (s Stopped) mendLog(shard uint32, sources *logSources) (mended []corruption.Finding, err error) {
+	l := s.peekLog(shard)
+	if l == nil {
+		return nil, nil
+	}
+	holes := l.holes()
+	if err := l.close(); err != nil || len(holes)+len(l.found.Restored) == 0 {
+		return nil, err
+	}
+	if l, err = s.openLog(s.Disk, shard); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, l.close()) }()
+	mended = replica.RestoredHeaders(l.found)
+	for _, h := range holes {
+		p := sources.find(h)
+		if id, _ := l.log.Identity(h.Group, h.Op); p == nil || id != h.Identity || h.Op < l.log.First(h.Group) {
+			continue
+		}
+		if err := l.writeMended(p); err != nil {
+			return mended, err
+		}
+		mended = append(mended, corruption.Finding{Kind: corruption.InLog, Group: h.Group, File: h.File, Detail: fmt.Sprintf("op %d was taken from another directory", h.Op)})
+	}
+	return mended, nil
+}
+
+// logSources opens the logs of other replicas as they are needed.
+type logSources struct {
+	replicas []Stopped
+	open     map[[2]uint32]*stoppedLog // by replica and shard; nil if it is refused
+}
+
+func (s *logSources) find(h wal.Hole) *vsr.Prepare {
+	for i, r := range s.replicas {
+		key := [2]uint32{uint32(i), datadir.MetadataShard}
+		if h.Group != vsr.MetadataGroup {
+			key[1] = uint32(uint64(h.Group) % uint64(max(r.Shards, 1)))
+		}
+		if _, tried := s.open[key]; !tried {
+			s.open[key] = r.peekLog(key[1])
+		}
+		if l := s.open[key]; l != nil {
+			if p, err := l.log.Read(h.Group, h.Op); err == nil && p.Identity == h.Identity {
+				return &p
+			}
+		}
+	}
+	return nil
+}
+
+func (s *logSources) close() {
+	for _, l := range s.open { // order-free: nothing is written
+		if l != nil {
+			_ = l.close()
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package data
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+var firstSegment = partition.Dir(1) + "/00000000000000000000.log"
+
+// harmed returns copies of a disk with a flipped bit in the placed batch of an op, and with the file cut there, each
+// under the error that names it.
+func (p *placing) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
+	at, _ := p.log.BodyRefOf(1, op)
+	flipped, cut := d.Clone(), d.Clone()
+	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
+	cut.Put(firstSegment, d.Bytes(firstSegment)[:at.Position+bulk])
+	return map[error]*memdisk.Disk{partition.ErrCorrupt: flipped, partition.ErrMissing: cut}
+}
+
+// wantHarmRefused checks that a start does not take damage to the placed batch of an op for a torn write.
+func (p *placing) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
+	p.t.Helper()
+	for want, d := range p.harmed(d, op) {
+		if _, err := Open(dataConfig(p.t, d, &manual{}), p.specs, 1<<20); !errors.Is(err, want) || !strings.Contains(err.Error(), firstSegment) {
+			p.t.Errorf("start: %v, want %v in %s", err, want, firstSegment)
+		}
+	}
+}
+
+func TestDamageOfADurablePlacedBatchIsRefused(t *testing.T) {
+	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
+		p := newPlacing(t, s)
+		p.send(bulk)
+		p.ticks(placedSyncTicks)
+		p.wantHarmRefused(p.disk.Kill(), 2)
+	}
+}
+
+// As with all other damage, the operator finds the files as they were.
+func TestRefusalOfAPlacedBatchChangesNoSegment(t *testing.T) {
+	s := spec(1)
+	s.MessagesToSave = 1
+	p := newPlacing(t, s)
+	p.send(bulk, 10)
+	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
+	before := len(d.Bytes(firstSegment))
+	_, err := Open(dataConfig(t, d, &manual{}), p.specs, 1<<20)
+	if after := len(d.Bytes(firstSegment)); err == nil || after != before {
+		t.Errorf("the segment has %d of its %d bytes after: %v", after, before, err)
+	}
+}
+
+// A memory topic ends before its first torn batch, and the start vouches for those that it keeps.
+func TestTornPlacedBatchIsCut(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk, 10, bulk, 10, bulk)
+	for _, d := range p.harmed(p.disk.Kill(), 4) {
+		p.wantAfterStart(d, 3)
+		if size := len(d.Bytes(firstSegment)); size > 2*bulk {
+			t.Errorf("the segment keeps %d bytes", size)
+		}
+		d = d.PowerLoss(nil)
+		drive(reopened(t, d, p.specs...))
+		p.wantHarmRefused(d.Kill(), 2)
+	}
+}
+
+// New batches take the place of those that a start has cut, so the log drops their ops durably first.
+func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk)
+	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
+	reopened(t, d, p.specs...)
+	p.disk.Disk = d.PowerLoss(nil)
+	p.wantLog("placed truncate")
+}
+
+// Power is lost at each disk call of a start that cuts all that the log has above the checkpoint.
+func TestCrashWhileAPlacedBatchIsCut(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(1<<20, 1<<20) // the second goes through the log, into the next segment
+	files := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt].Files()
+	for k := 1; ; k++ {
+		rng := rand.New(rand.NewPCG(uint64(k), 0))
+		d := memdisk.CrashAt(k, rng)
+		for name, b := range files {
+			d.Put(name, b)
+		}
+		_, _ = Open(dataConfig(t, d, &manual{}), p.specs, 1<<20)
+		if p.wantAfterStart(d.PowerLoss(rng), 1); d.Calls() < k {
+			return
+		}
+	}
+}
+
+// A disk that fails to read says nothing about the batch.
+func TestUnreadPlacedBatchIsNotCut(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk)
+	d := p.disk.Kill()
+	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
+	if _, err := Open(dataConfig(t, d, &manual{}), p.specs, 1<<20); !errors.Is(err, memdisk.ErrIO) {
+		t.Errorf("start: %v, want %v", err, memdisk.ErrIO)
+	}
+	p.wantAfterStart(d.Kill(), 2)
+}
+
+// After a failed sync a second one proves nothing: the start writes the batch again before it vouches for it.
+func TestPlacedBatchInDoubtIsWrittenAgain(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.failSync()
+	p.wantAfterStart(p.disk.Kill(), 2)
+}
+
+func TestDurablePlacedBatchIsNotWrittenAgainAtAStart(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	p.send(bulk)
+	d := p.disk.Kill()
+	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpWrite, Match: isSegment})
+	again, exec := reopened(t, d, p.specs...)
+	if err := checkpointed(t, again, exec); err != nil || d.Fired() > 0 {
+		t.Errorf("%d writes of the segment, %v", d.Fired(), err)
+	}
+}
+
+// stagedAtTheHead has a peer's checkpoint staged, at the last op of its own log.
+func stagedAtTheHead(t *testing.T) (*placing, vsr.Offer) {
+	p, peer := newPlacing(t, spec(1)), newPlacing(t, spec(1))
+	p.send(bulk)
+	peer.send(bulk)
+	peer.save()
+	o, b := offerOf(t, peer.Shard, 1)
+	stage(t, p.disk, 1, o, b)
+	return p, o
+}
+
+func TestResumedInstallKeepsPlacedBatches(t *testing.T) {
+	p, o := stagedAtTheHead(t)
+	p.send(bulk)
+	again, _ := reopened(t, p.disk.PowerLoss(nil), p.specs...)
+	if wantMessages(t, again, 1, 3); again.groups[1].install.unsaved != o.Op {
+		t.Error("the checkpoint was not installed")
+	}
+}
+
+// An installation waits for the record of a batch that is being placed, keeps that batch, and lets no other be placed.
+func TestInstallWaitsForPlacedBatches(t *testing.T) {
+	p, o := stagedAtTheHead(t)
+	p.holds = func(l sched.Queue) bool { return placedSyncs(l) || l == sched.QueueSegments }
+	g := p.groups[1]
+	p.store(1, bulk)
+	p.drive()
+	p.beginInstall(g, o, false)
+	p.store(1, bulk)
+	p.drive()
+	if !g.install.ready {
+		t.Fatal("files are restored before the log has the batch")
+	}
+	p.held.run(0)
+	p.drive()
+	if p.wantLog("placed placed prepare"); len(g.install.config.DirectWrites) != 1 {
+		t.Errorf("files are restored around %v, want one batch", g.install.config.DirectWrites)
+	}
+}
+
+// What is committed of one generation says nothing about the batches that are placed in the files of another.
+func TestPlacedBatchesOfAnotherGenerationAreNotReused(t *testing.T) {
+	p, o := stagedAtTheHead(t)
+	for generation, want := range []bool{true, false} {
+		local := localSegments{config: p.machineConfig(spec(1)), spec: spec(1), staging: p.groups[1].transfer.Staging()}
+		stored := o.Size - bulk
+		if more, err := local.addNext(o, stored, uint64(generation), 2); err != nil || (more > stored) != want {
+			t.Errorf("generation %d: from %d to %d bytes, %v", generation, stored, more, err)
+		}
+	}
+}

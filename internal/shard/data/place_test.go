@@ -1,0 +1,334 @@
+package data
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// bulk is the size of a payload from which a placing shard places.
+const bulk = 4 << 10
+
+// holding is an Executor that sets the jobs of some lanes aside.
+type holding struct {
+	now, held manual
+	holds     func(sched.Queue) bool // nil: none
+}
+
+func (h *holding) Go(l sched.Queue, job func() error, done func(error)) {
+	if h.holds != nil && h.holds(l) {
+		h.held.Go(l, job, done)
+		return
+	}
+	h.now.Go(l, job, done)
+}
+
+func placedWrites(l sched.Queue) bool {
+	return l >= sched.QueueDirectWrite && l < sched.QueueDirectSync
+}
+func placedSyncs(l sched.Queue) bool { return l >= sched.QueueDirectSync }
+func isSegment(n string) bool        { return strings.HasSuffix(n, ".log") }
+
+// meter counts the bytes that are written to a disk.
+type meter struct {
+	*memdisk.Disk
+	written int
+}
+
+func (m *meter) Create(name string, size int64) (disk.File, error) {
+	f, err := m.Disk.Create(name, size)
+	return meteredFile{f, m}, err
+}
+
+func (m *meter) Open(name string) (disk.File, error) {
+	f, err := m.Disk.Open(name)
+	return meteredFile{f, m}, err
+}
+
+type meteredFile struct {
+	disk.File
+	m *meter
+}
+
+func (f meteredFile) WriteAt(b []byte, off int64) error { return f.WritevAt([][]byte{b}, off) }
+
+func (f meteredFile) WritevAt(bufs [][]byte, off int64) error {
+	for _, b := range bufs {
+		f.m.written += len(b)
+	}
+	return f.File.WritevAt(bufs, off)
+}
+
+// placing is a shard that places batches. Its groups begin with one small message in a checkpoint, so that their
+// segments are ready for it.
+type placing struct {
+	*Shard
+	holding
+	t     *testing.T
+	disk  *meter
+	specs []shard.GroupSpec
+}
+
+func newPlacing(t *testing.T, specs ...shard.GroupSpec) *placing {
+	p := &placing{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
+	p.Shard, _ = newData(t, p.disk.Disk, func(c *Config) { c.Disk, c.Executor, c.DirectFrom = p.disk, &p.holding, bulk })
+	for _, s := range specs {
+		p.Create(s)
+		stored(t, p.Shard, &p.now, s.ID, 10)
+	}
+	p.save()
+	return p
+}
+
+func memorySpec(id vsr.GroupID) shard.GroupSpec {
+	s := spec(id)
+	s.Sync = false
+	return s
+}
+
+func (p *placing) drive() { drive(p.Shard, &p.now) }
+
+// release lets all lanes run again.
+func (p *placing) release() {
+	p.holds = nil
+	p.held.runAll()
+	p.drive()
+}
+
+func (p *placing) ticks(n int) {
+	for ; n > 0 && p.Ticking(); n-- {
+		p.Tick()
+		p.drive()
+	}
+}
+
+// send stores batches in group 1, one after the other.
+func (p *placing) send(sizes ...int) {
+	p.t.Helper()
+	for _, size := range sizes {
+		stored(p.t, p.Shard, &p.now, 1, size)
+	}
+}
+
+func (p *placing) save() {
+	p.t.Helper()
+	if err := checkpointed(p.t, p.Shard, &p.now); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+// wantLog compares the kinds of the records of group 1 behind its first op.
+func (p *placing) wantLog(want string) {
+	p.t.Helper()
+	var kinds []string
+	err := wal.Inspect(p.disk, datadir.LogDir(0), testVault, func(i wal.Item) error {
+		if i.Group == 1 && (i.Op != 1 || i.Kind != wal.KindPrepare) {
+			kinds = append(kinds, i.Kind.String())
+		}
+		return i.Problem
+	})
+	if got := strings.Join(kinds, " "); err != nil || got != want {
+		p.t.Fatalf("the log has %q, %v; want %q", got, err, want)
+	}
+}
+
+// wantAfterStart starts from a disk and counts the messages of group 1, and again after a power loss.
+func (p *placing) wantAfterStart(d *memdisk.Disk, messages uint64) {
+	p.t.Helper()
+	for range 2 {
+		again, _ := reopened(p.t, d, p.specs...)
+		wantMessages(p.t, again, 1, messages)
+		d = d.PowerLoss(nil)
+	}
+}
+
+func TestPlacedBatchesAreWrittenOnce(t *testing.T) {
+	const size = 100 << 10
+	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
+		p := newPlacing(t, s)
+		p.disk.written = 0
+		p.send(size, 10, size, size)
+		if p.save(); p.disk.written/size != 3 {
+			t.Errorf("sync %v: %d bytes are written for three batches of %d", s.Sync, p.disk.written, size)
+		}
+		p.wantAfterStart(p.disk.PowerLoss(nil), 5)
+	}
+}
+
+// The record of a batch goes to the log after a sync that began when the batch was written. Other records of its
+// group wait behind it; those of other groups do not.
+func TestRecordsWaitForThePlacedBatch(t *testing.T) {
+	p := newPlacing(t, spec(1), spec(2))
+	p.holds = placedSyncs
+	first, _, last := p.store(1, bulk), p.store(1, 10), p.store(1, bulk)
+	p.drive()
+	p.groups[1].placer.Persist(vsr.State{}, func() {})
+	stored(t, p.Shard, &p.now, 2, 10)
+	p.wantLog("")
+	p.held.run(0)
+	p.drive()
+	if p.wantLog("placed prepare"); *first != galgo.CodeOK || *last == galgo.CodeOK {
+		t.Errorf("answers %v and %v, want only the first", *first, *last)
+	}
+	p.release()
+	p.wantLog("placed prepare placed state")
+	p.wantAfterStart(p.disk.PowerLoss(nil), 4)
+}
+
+func TestNothingIsPlacedBehindAPurgeInFlight(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	p.Purge(1, 1, func() {})
+	p.send(bulk)
+	p.wantLog("prepare prepare")
+}
+
+// The core may have replaced a prepare by the time it is appended. Then nothing says where its batch belongs.
+func TestPrepareThatTheCoreLacksIsNotPlaced(t *testing.T) {
+	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Operation: partition.OpSend}, Body: record(bulk)}
+	if newPlacing(t, spec(1)).groups[1].placer.placeFor(replaced) != nil {
+		t.Error("it is placed")
+	}
+}
+
+// Batches in flight count towards the end of the segment.
+func TestNothingIsPlacedBehindTheEndOfASegment(t *testing.T) {
+	s := spec(1)
+	s.SegmentSize = 2 * bulk
+	p := newPlacing(t, s)
+	p.store(1, bulk)
+	p.store(1, bulk)
+	p.send(bulk)
+	p.wantLog("placed placed prepare")
+	p.wantAfterStart(p.disk.PowerLoss(nil), 4)
+}
+
+func TestBatchThatCannotBePlacedGoesThroughTheLog(t *testing.T) {
+	p := newPlacing(t, spec(1))
+	p.disk.Inject(memdisk.Fault{Class: memdisk.NoSpace, Match: isSegment, Keep: 100})
+	p.store(1, bulk)
+	p.send(bulk)
+	p.wantLog("prepare placed")
+	p.wantAfterStart(p.disk.PowerLoss(nil), 3)
+}
+
+// After a failed sync the log never says that the batch is durable, not even when the node stops.
+func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
+	for log, s := range map[string]shard.GroupSpec{"": spec(1), "placed": memorySpec(1)} {
+		p := newPlacing(t, s)
+		p.failSync()
+		if err := p.Close(); !errors.Is(err, partition.ErrSync) {
+			t.Errorf("close: %v, want %v", err, partition.ErrSync)
+		}
+		p.wantLog(log)
+	}
+}
+
+// failSync places a batch that can be read and never reaches the device. The shard must give up.
+func (p *placing) failSync() {
+	p.t.Helper()
+	var failure error
+	p.cfg.Fail = func(err error) { failure = err }
+	p.disk.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: isSegment, KeepCache: true})
+	p.store(1, bulk)
+	p.drive()
+	if p.ticks(placedSyncTicks); !errors.Is(failure, partition.ErrSync) {
+		p.t.Fatalf("the shard ends with %v, want %v", failure, partition.ErrSync)
+	}
+}
+
+// Groups beyond placersMax go through the log until the others are done. Those that place already go on.
+func TestPlacersAreBounded(t *testing.T) {
+	var specs []shard.GroupSpec
+	for id := range vsr.GroupID(placersMax + 1) {
+		specs = append(specs, spec(id+1))
+	}
+	p := newPlacing(t, specs...)
+	p.holds = placedSyncs
+	for _, s := range specs[1:] {
+		p.store(s.ID, bulk)
+	}
+	p.send(bulk)
+	p.store(2, bulk)
+	p.drive()
+	p.release()
+	p.send(bulk)
+	p.wantLog("prepare placed")
+	if placed := p.log.DirectOpsAbove(2, 0); len(placed) != 2 {
+		t.Errorf("group 2 has placed %v, want both batches", placed)
+	}
+}
+
+func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
+	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
+		p := newPlacing(t, s)
+		p.holds = placedWrites
+		p.store(1, bulk)
+		p.drive()
+		p.Remove(1, func() {})
+		p.release()
+		p.ticks(placedSyncTicks)
+		p.wantLog("placed")
+		if last, _ := p.log.Last(1); last != 0 || len(p.placers) != 0 || slices.ContainsFunc(p.disk.Names(), isSegment) {
+			t.Errorf("sync %v: left are op %d, %d placers and %v", s.Sync, last, len(p.placers), p.disk.Names())
+		}
+	}
+}
+
+// A memory topic is answered without any sync. One begins in time although batches keep coming, and the vouch
+// follows it and covers no more.
+func TestPlacedBatchesOfAMemoryTopicAreSyncedLater(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.holds = func(l sched.Queue) bool { return placedSyncs(l) || l == sched.QueueSync }
+	calls := len(p.disk.Trace())
+	for range 2 {
+		if p.send(bulk); slices.ContainsFunc(p.disk.Trace()[calls:], func(c memdisk.Call) bool { return c.Op == memdisk.OpSync }) {
+			t.Fatalf("a sync before the answer: %v", p.disk.Trace()[calls:])
+		}
+		p.ticks(placedSyncTicks / 2)
+	}
+	p.send(bulk)
+	p.wantLog("placed placed placed")
+	p.release()
+	if placed := p.log.DirectOpsAbove(1, 0); !placed[1].Synced || placed[2].Synced {
+		t.Errorf("%+v, want a vouch for the first two", placed)
+	}
+	p.send(bulk)
+	if p.ticks(3 * replica.SyncAfterTicks); p.Ticking() {
+		t.Error("the shard does not come to rest")
+	}
+	p.wantAfterStart(p.disk.PowerLoss(nil), 5)
+}
+
+// Time passes for a placed batch even if the log needs none.
+func TestPlacedBatchAsksForTicks(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk)
+	for p.writer.Ticking() {
+		p.writer.Tick()
+		p.now.runAll()
+	}
+	p.ticks(placedSyncTicks)
+	p.wantLog("placed vouch")
+}
+
+func TestCloseSyncsPlacedBatches(t *testing.T) {
+	p := newPlacing(t, memorySpec(1))
+	p.send(bulk)
+	if err := p.Close(); err != nil {
+		t.Fatal(err)
+	}
+	p.wantLog("placed vouch")
+	p.wantAfterStart(p.disk.PowerLoss(nil), 2)
+}

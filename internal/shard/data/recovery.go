@@ -1,0 +1,235 @@
+package data
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Open recovers the partition groups of a shard: those that the metadata names, each from
+// its checkpoint and the log above it. issued is the highest group id that the metadata has
+// ever given out. A group up to that which the metadata does not name was deleted, and leaves
+// the log; one above it is refused, as the metadata must then be older than the partitions.
+func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
+	d, err := OpenLog(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Recover(specs, issued); err != nil {
+		return nil, errors.Join(err, d.log.Close())
+	}
+	return d, nil
+}
+
+// OpenLog is the first half of Open. The shard can be driven, but until Recover has succeeded it has
+// no groups, makes none, and takes no checkpoint.
+func OpenLog(cfg Config) (*Shard, error) {
+	host := replica.NewHost(replica.HostConfig{
+		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
+		VerdictDir: replica.VerdictDir(cfg.Shard), StagingDir: transferDir(cfg.Shard), Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
+	})
+	d := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings(), groups: make(map[vsr.GroupID]*dataGroup)}
+	if err := host.LoadVerdicts(); err != nil {
+		return nil, err
+	}
+	dir := datadir.LogDir(cfg.Shard)
+	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
+		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
+		Bodies: d.readPlaced, Repairable: cfg.RepairLogs,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if d.unrecoveredRows, err = d.readPairedTable(recovered); err != nil { // now, as the start has just mended it
+		return nil, errors.Join(err, log.Close())
+	}
+	d.log = log
+	d.writer = replica.NewLogWriter(log, replica.LogWriterConfig{Executor: cfg.Executor, FileSize: cfg.WALFileSize, SyncApart: cfg.SyncApart, Note: cfg.Note, Fail: cfg.Fail})
+	d.unrecovered, d.scrub.files = recovered, d.newFileScrubber(recovered)
+	for _, f := range replica.RestoredHeaders(recovered) {
+		d.findings.Repaired(f)
+	}
+	return d, nil
+}
+
+// Recover is the second half of Open. It reads and writes files, also when it is called on the loop.
+// After an error the node must stop.
+func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
+	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.unrecovered, vsr.GroupID(issued)); err != nil {
+		clear(d.groups) // the last one may be half made
+		d.sorted, d.active, d.placing, d.schedule = nil, nil, nil, tickSchedule{}
+		return err
+	}
+	d.unrecovered, d.unrecoveredRows = nil, nil
+	return nil
+}
+
+func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Recovered, issued vsr.GroupID) error {
+	rows := d.unrecoveredRows
+	known := make(map[vsr.GroupID]bool, len(specs))
+	for _, s := range specs {
+		known[s.ID] = true
+	}
+	for _, id := range slices.Sorted(maps.Keys(rows)) { // what the log forgets is written in this order
+		if err := d.forgetDeleted(dir, id, known, issued); err != nil {
+			return err
+		}
+	}
+	for _, g := range recovered.Groups {
+		if err := d.forgetDeleted(dir, g.Group, known, issued); err != nil {
+			return err
+		}
+	}
+	staged, err := d.removeStaleStaging(known)
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(specs, func(a, b shard.GroupSpec) int { return int(int64(a.ID) - int64(b.ID)) })
+	for _, s := range specs {
+		if err := d.recoverGroup(dir, s, rows[s.ID], replica.RecoveredGroup(recovered, s.ID), staged[s.ID]); err != nil {
+			return err
+		}
+	}
+	d.loadScrub()
+	return nil
+}
+
+// readPairedTable reads the table of checkpoints that the log names, by group.
+func (d *Shard) readPairedTable(recovered *wal.Recovered) (map[vsr.GroupID]tableRow, error) {
+	i := slices.IndexFunc(recovered.Groups, func(g wal.RecoveredGroup) bool { return g.Group == pairingGroup })
+	if i < 0 || recovered.Groups[i].State == nil {
+		return nil, nil
+	}
+	p, err := decodePairing(recovered.Groups[i].State)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := readTable(d.cfg, p)
+	if err != nil {
+		return nil, err
+	}
+	d.ckpt.number = p.number
+	byGroup := make(map[vsr.GroupID]tableRow, len(rows))
+	for _, r := range rows {
+		byGroup[r.id] = r
+	}
+	return byGroup, nil
+}
+
+// forgetDeleted has the log forget a group that the metadata has deleted, and refuses one
+// that the metadata has never given out.
+func (d *Shard) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.GroupID]bool, issued vsr.GroupID) error {
+	switch {
+	case known[id] || id == pairingGroup:
+		return nil
+	case id > issued:
+		return fmt.Errorf("%w: %s holds group %d, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, dir, id, issued)
+	}
+	d.log.Forget(id)
+	return nil
+}
+
+func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wal.RecoveredGroup, staged bool) (err error) {
+	taken := false
+	if staged {
+		if taken, err = d.resumeInstall(s, &row); err != nil {
+			return err
+		}
+	}
+	var ckpt *partition.Checkpoint
+	if row.head.Op > 0 {
+		if ckpt, err = partition.DecodeCheckpoint(row.blob); err != nil {
+			return fmt.Errorf("group %d: %w", s.ID, err)
+		}
+	}
+	machine, err := d.openMachine(s, ckpt, row.head.Op)
+	if err != nil {
+		return err
+	}
+	g := d.addGroup(s, machine, row.groupCheckpoint)
+	if staged {
+		g.transfer.NoteStaged()
+	}
+	g.placer.resume(row.head.Op)
+	if taken {
+		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
+		d.ckpt.wanted = true
+	}
+	r, err := replica.ReplayLog(replica.ReplayConfig{
+		Log: d.log, Dir: dir, Group: s.ID, Members: g.group.Members(), Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: damagedFile,
+	}, func(p *vsr.Prepare) { d.apply(g, p) })
+	if err != nil {
+		return err
+	}
+	promised, err := promiseOf(dir, log)
+	if err != nil {
+		return err
+	}
+	machine.Recovered()
+	d.startCore(g, &r, promised)
+	g.anchored = s.Sync || r.Head.Op > row.head.Op // what was recovered is durable
+	return nil
+}
+
+// promiseOf reads what the replica has recorded of its views in a group; nil if there is no
+// record.
+func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
+	if log.State == nil {
+		return nil, nil
+	}
+	p, err := replica.DecodePromise(log.State)
+	if err != nil {
+		return nil, fmt.Errorf("%s: group %d: %w", dir, log.Group, err)
+	}
+	return &p, nil
+}
+
+// logFrom is the lowest op of a group that the log holds, 0 if it holds none above
+// the checkpoint.
+func (d *Shard) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
+	if last, _ := d.log.Last(id); last <= checkpoint {
+		return 0
+	}
+	return uint64(d.log.First(id))
+}
+
+// RemoveDeletedGroups removes the directories of groups that the metadata has deleted. It refuses a
+// group that the metadata has never given out, and reports files that no partition makes. It
+// runs once, at start, before the shards are driven.
+func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint64, note func(string, ...any)) error {
+	entries, err := d.List(layout.Groups)
+	if errors.Is(err, disk.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("list %s: %w", layout.Groups, err)
+	}
+	for _, e := range entries {
+		id, err := strconv.ParseUint(e.Name, 10, 64)
+		if err != nil || !e.Dir || partition.Dir(id) != layout.Groups+"/"+e.Name {
+			note("left alone: no partition makes a file of this name", "name", layout.Groups+"/"+e.Name)
+			continue
+		}
+		if named(vsr.GroupID(id)) {
+			continue
+		}
+		if id > issued {
+			return fmt.Errorf("%w: %s/%s exists, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
+		}
+		if err := partition.RemoveDir(d, partition.Dir(id)); err != nil {
+			note("files of a deleted partition were not removed", "group", id, "err", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,248 @@
+package data
+
+import (
+	"fmt"
+
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// dataCall is a request that waits for room in its group's pipeline.
+type dataCall struct {
+	// admit checks the request against the present state and, if it may run,
+	// fills in what only the primary may decide.
+	admit func(ts uint64) (vsr.Request, bool)
+	done  func(*vsr.Prepare, partition.Result)
+	// refuse answers if no outcome will be seen here.
+	refuse func(galgo.Code)
+}
+
+// numberedSum marks the header of a numbered send, so that a replay of the log
+// treats it as the primary did.
+var numberedSum = [16]byte{1}
+
+// Send stores a batch in a group. done is called once, on the loop.
+func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	refuse := func(code galgo.Code) { done(partition.SendReply{Code: code}) }
+	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
+	if !ok {
+		return
+	}
+	if req.Idempotent && partition.ProducerOf(req.Client).Sequenced() {
+		d.sendSequenced(g, req, done, refuse)
+		return
+	}
+	if req.Idempotent && d.recognised(g, req, done) {
+		return
+	}
+	d.enqueue(g, dataCall{
+		admit: func(ts uint64) (vsr.Request, bool) {
+			if req.Idempotent && d.recognised(g, req, done) {
+				return vsr.Request{}, false
+			}
+			if req.Idempotent && !d.admitsProducer(g, req.Client, ts) {
+				refuse(galgo.CodeTransientNotAccepted)
+				return vsr.Request{}, false
+			}
+			if req.Gate != nil && !req.Gate.Admit() {
+				refuse(galgo.CodeTransientNotAccepted)
+				return vsr.Request{}, false
+			}
+			return g.stamp(req, ts), true
+		},
+		done: func(p *vsr.Prepare, r partition.Result) {
+			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
+		},
+		refuse: refuse,
+	})
+}
+
+// stamp gives a batch its offsets, and makes the op that stores it.
+func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
+	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
+	r.Offset = g.machine.Stamp(req.Batch, ts)
+	if req.Idempotent {
+		r.RequestSum = numberedSum
+		g.machine.NoteInFlight(req.Client, req.Request)
+	}
+	return r
+}
+
+// recognised answers a numbered send that was stored before, or is under way, instead of
+// storing it again.
+func (d *Shard) recognised(g *dataGroup, req partition.SendRequest, done func(partition.SendReply)) bool {
+	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
+	case partition.Duplicate:
+		done(partition.SendReply{Base: base, Op: uint64(g.group.Core().CommitMin())})
+	case partition.InFlight:
+		done(partition.SendReply{Code: galgo.CodeTransientNotCommitted})
+	case partition.Reused:
+		done(partition.SendReply{Code: partition.KeyReused})
+	case partition.TooOld:
+		done(partition.SendReply{Code: galgo.CodeRequestAlreadyApplied})
+	default:
+		return false
+	}
+	return true
+}
+
+// Allowed says, on the loop and just before an offset goes into the log, whether the client may still
+// write it; nil: it may.
+type Allowed func() galgo.Code
+
+// StoreOffset writes a consumer's offset through the group's log.
+func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	check := func(g *dataGroup) galgo.Code {
+		if g.purgedSince(&req) {
+			return galgo.CodeInvalidOffset
+		}
+		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
+	}
+	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
+	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
+}
+
+// purgedSince reports whether the offset of a request is that of a message which a purge in the log deletes.
+func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
+	return req.HasGeneration && req.Generation < g.machine.StampedGeneration()
+}
+
+// DeleteOffset removes a consumer's offset through the group's log.
+func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	check := func(g *dataGroup) galgo.Code { return g.machine.CheckDelete(req.Kind, req.Key) }
+	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
+}
+
+// Fence records that a member of a consumer group has the partition from now on. Offsets from
+// the member that had it before are refused behind that op.
+func (d *Shard) Fence(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	check := func(*dataGroup) galgo.Code { return galgo.CodeOK }
+	d.writeOffset(req, allowed, partition.OpFence, partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
+}
+
+func (d *Shard) writeOffset(
+	req partition.OffsetRequest, allowed Allowed, op uint8, body []byte, check func(*dataGroup) galgo.Code, done func(partition.OffsetReply),
+) {
+	refuse := func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }
+	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
+	if !ok {
+		return
+	}
+	d.enqueue(g, dataCall{
+		admit: func(ts uint64) (vsr.Request, bool) {
+			if allowed != nil {
+				if code := allowed(); code != galgo.CodeOK {
+					refuse(code)
+					return vsr.Request{}, false
+				}
+			}
+			if req.Gate != nil && !req.Gate.Admit() {
+				refuse(galgo.CodeTransientNotAccepted)
+				return vsr.Request{}, false
+			}
+			if code := check(g); code != galgo.CodeOK {
+				if g.group.Lagging() {
+					code = galgo.CodeTransientNotAccepted
+				}
+				refuse(code)
+				return vsr.Request{}, false
+			}
+			if op == partition.OpStoreOffset {
+				g.machine.NoteStore(req.Offset)
+			}
+			return vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: op, Timestamp: ts, Body: body}, true
+		},
+		done: func(p *vsr.Prepare, r partition.Result) {
+			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
+		},
+		refuse: refuse,
+	})
+}
+
+// ready finds a group that takes requests. Otherwise it refuses with a code that has the
+// client try again.
+func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
+	g := d.groups[id]
+	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.tooFarBehind(g) && d.failing() || !g.group.Core().Serving() {
+		refuse(galgo.CodeTransientNotAccepted)
+		return nil, false
+	}
+	g.takeOver()
+	return g, true
+}
+
+// noView is a view in which no group is ever led.
+const noView = ^vsr.View(0)
+
+// takeOver tells the machine, once in each view that this replica leads, which ops of the log
+// are not applied yet: new offsets continue behind them, and repeated sends are recognised.
+func (g *dataGroup) takeOver() {
+	view := g.group.Core().View().View
+	if g.ledView == view {
+		return
+	}
+	g.ledView, g.purged, g.truncated, g.offsetDeletions = view, 0, 0, 0
+	g.machine.ResetFrontier()
+	g.group.Uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
+}
+
+// queueFactor bounds the requests of a group that wait for room in its pipeline, as a
+// multiple of the pipeline's depth.
+const queueFactor = 2
+
+// enqueue puts a request behind those that wait; a full queue refuses it.
+func (d *Shard) enqueue(g *dataGroup, call dataCall) {
+	if len(g.queue) >= queueFactor*d.cfg.Pipeline {
+		call.refuse(galgo.CodeTransientNotAccepted)
+		return
+	}
+	g.queue = append(g.queue, call)
+	d.activate(g)
+}
+
+// propose moves waiting requests into the pipeline while there is room.
+func (d *Shard) propose(g *dataGroup) {
+	d.purge(g)
+	d.truncate(g)
+	d.sweepOffsets(g)
+	if len(g.queue) > 0 && !g.group.Core().Serving() {
+		d.refuseQueue(g, galgo.CodeTransientNotAccepted)
+	}
+	now := uint64(0)
+	for len(g.queue) > 0 && g.group.Core().Room() > 0 && !d.blocked(g) {
+		if now == 0 {
+			now = d.cfg.Clock.Now() // once a turn: a clock read costs as much as a small message
+		}
+		if d.proposeFirst(g, now) {
+			continue
+		}
+		call := g.queue[0]
+		g.queue[0] = dataCall{}
+		g.queue = g.queue[1:]
+		req, ok := call.admit(g.group.Core().NextTimestamp(now))
+		if !ok {
+			continue
+		}
+		d.mustPropose(g, req, call.done, call.refuse)
+	}
+	if len(g.queue) > 0 && !g.inBlocked && d.blocked(g) {
+		g.inBlocked = true
+		d.blockedGroups = append(d.blockedGroups, g)
+	}
+}
+
+func (d *Shard) mustPropose(g *dataGroup, req vsr.Request, done func(*vsr.Prepare, partition.Result), lost func(galgo.Code)) {
+	if err := g.group.Propose(req, done, lost); err != nil {
+		panic(fmt.Sprintf("shard: group %d has room but refuses: %v", g.spec.ID, err))
+	}
+}
+
+// refuseQueue refuses all requests that wait for room in the pipeline.
+func (d *Shard) refuseQueue(g *dataGroup, code galgo.Code) {
+	queue := g.queue
+	g.queue = nil
+	for _, call := range queue {
+		call.refuse(code)
+	}
+}

@@ -1,0 +1,122 @@
+package data
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+)
+
+// While the log has no room, requests are refused at once; what was taken before is complete
+// when there is room again.
+//
+// It fails without any of these:
+//
+//   - a write that found no room is no completion
+//   - nothing new is taken while the log is full
+//   - a full disk is tried again only after a pause
+func TestNothingIsTakenWhileTheLogIsFull(t *testing.T) {
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, nil)
+	d.Create(spec(1))
+	d.Create(spec(2))
+	disk.Inject(memdisk.Fault{Class: memdisk.NoSpace, Times: memdisk.Forever, Match: func(n string) bool { return strings.HasPrefix(n, "shards/") }})
+	large := d.store(1, 70<<10) // needs a file of its own
+	drive(d, exec)
+	if small := d.store(2, 10); *small != galgo.CodeTransientNotAccepted {
+		t.Errorf("a send to another group is answered %v at once, want %v", *small, galgo.CodeTransientNotAccepted)
+	}
+	disk.ClearFaults()
+	for range replica.RetryTicksMax {
+		d.Tick()
+		drive(d, exec)
+	}
+	if *large != galgo.CodeOK {
+		t.Errorf("what was taken before is answered %v", *large)
+	}
+	stored(t, d, exec, 2, 10)
+}
+
+// The same numbered send comes twice before the first is in the log: one is stored, and the
+// other is told to ask again.
+//
+// It fails without any of these:
+//
+//   - a numbered send that is under way is recognised
+//   - it is looked up again just before it gets its op
+//   - the log makes one write at a time
+//   - an op counts as held only when its write has ended
+func TestNumberedSendTwiceInFlight(t *testing.T) {
+	for _, turn := range []bool{false, true} { // both wait for the turn, or one is in the pipeline
+		d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+		d.Create(spec(1))
+		var codes []galgo.Code
+		for range 2 {
+			d.Send(partition.SendRequest{Group: 1, Batch: record(10), Client: galgo.ClientID{1}, Request: 9, Idempotent: true},
+				func(r partition.SendReply) { codes = append(codes, r.Code) })
+			if turn {
+				d.Turn()
+			}
+		}
+		drive(d, exec)
+		if !slices.Equal(codes, []galgo.Code{galgo.CodeTransientNotCommitted, galgo.CodeOK}) || d.groups[1].machine.NextOffset() != 1 {
+			t.Errorf("turn between them %v: answers %v, %d messages; want one stored", turn, codes, d.groups[1].machine.NextOffset())
+		}
+	}
+}
+
+// Sends before and after a purge, all in one pipeline: a purge that is under way already lets
+// offsets begin anew. It also fails if the group does not have its ops synced.
+func TestSendsAroundAPurgeInFlight(t *testing.T) {
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, nil)
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	var bases []uint64
+	send := func() {
+		d.Send(partition.SendRequest{Group: 1, Batch: record(10)}, func(r partition.SendReply) { bases = append(bases, r.Base) })
+	}
+	send()
+	d.Purge(1, 1, func() {})
+	send()
+	send()
+	drive(d, exec)
+	if !slices.Equal(bases, []uint64{1, 0, 1}) {
+		t.Errorf("offsets %v, want 1 before the purge, then 0 and 1", bases)
+	}
+	again, _ := reopened(t, disk.PowerLoss(nil), shard.GroupSpec{ID: 1, SegmentSize: 1 << 20, Sync: true, PurgeGeneration: 1})
+	wantMessages(t, again, 1, 2)
+}
+
+// The requests that wait for room in a pipeline are bounded: one more is refused at once, and
+// all that were taken are answered.
+func TestFullQueueRefuses(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	const room = 32 + queueFactor*32
+	var answers []*galgo.Code
+	for range 32 {
+		answers = append(answers, d.store(1, 10))
+	}
+	d.Turn() // these have their ops
+	for len(answers) < room+1 {
+		answers = append(answers, d.store(1, 10))
+	}
+	if got := *answers[room]; got != galgo.CodeTransientNotAccepted {
+		t.Errorf("one more than there is room for is answered %v", got)
+	}
+	if got := *answers[room-1]; got != galgo.Code(^uint32(0)) {
+		t.Errorf("the last that has room is answered %v before anything is done", got)
+	}
+	drive(d, exec)
+	for i, a := range answers[:room] {
+		if *a != galgo.CodeOK {
+			t.Errorf("send %d is answered %v", i, *a)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package data
+
+import (
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// Limits tells a shard the retention of its partitions between the passes, so that size limits hold however fast
+// producers are. Its methods run on the loop.
+type Limits interface {
+	// Revision changes whenever the result of Rule may have changed.
+	Revision() uint64
+	// Rule returns the retention of a partition, without Unread.
+	Rule(id vsr.GroupID) partition.Retention
+	// Unread returns partition.Retention.Unread at a time, and how many consumer groups it had to look at.
+	Unread(id vsr.GroupID, now uint64) (offset uint64, groups int)
+}
+
+// heldRecheckBytes is how much a partition takes in before it looks again whether its consumers still hold it above
+// its size limit.
+const heldRecheckBytes = 64 << 10
+
+// recheckBytesPerGroup spaces the checks of the size limit in a topic with many consumer groups, since each check looks
+// at all of them. Up to fewGroups that takes no time worth saving.
+const (
+	recheckBytesPerGroup = 1 << 10
+	fewGroups            = 64
+)
+
+// dropCheckpointTicks is how long the files of dropped segments wait for a checkpoint that comes anyway, two seconds.
+// The wait also keeps a shard that drops segments all the time from taking one checkpoint after the other.
+const dropCheckpointTicks = 200
+
+// groupLimits is what a group remembers of Limits.
+type groupLimits struct {
+	rule      partition.Retention
+	revision  uint64 // of the rule; 0: there is none yet
+	recheckAt uint64 // see heldRecheckBytes; compared with Machine.Arrived
+	sealing   bool   // sealEarly has queued a seal that is not applied yet
+}
+
+// Retain is one pass of retention. All partitions note how far they have come. Those that this
+// node leads apply their rule, except where a truncation is still under way.
+func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) {
+	for _, id := range d.Groups() {
+		g, r := d.groups[id], rule(id)
+		g.machine.Observe(r.Uptime)
+		d.findUnread(g, &r)
+		g.machine.MeasureHeld(r)
+		d.noteDropped(g) // an earlier checkpoint may have left this group out
+		if d.mayRetain(g) {
+			d.dispose(g, r)
+			d.sealEarly(g, r)
+			d.raiseForConsumers(g, r)
+		}
+	}
+}
+
+// Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It reports false if the group is not
+// here or may not be read now.
+func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention, others []partition.Consumer) ([]partition.Consumer, bool) {
+	g := d.groups[id]
+	if g == nil || !g.readable() {
+		return nil, false
+	}
+	d.findUnread(g, &r)
+	g.machine.MeasureHeld(r)
+	return g.machine.Consumers(r, others), true
+}
+
+// findUnread fills in r.Unread, but only if there are segments that consumers could hold. It returns how many
+// consumer groups it has looked at.
+func (d *Shard) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
+	if d.cfg.Limits != nil && g.machine.HasOverdue(*r) {
+		r.Unread, groups = d.cfg.Limits.Unread(g.spec.ID, r.Now)
+	}
+	return groups
+}
+
+// limitsOf returns the rule of a group, without Unread.
+func (d *Shard) limitsOf(g *dataGroup) *partition.Retention {
+	if l := d.cfg.Limits; l != nil && g.limits.revision != l.Revision() {
+		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID)
+	}
+	return &g.limits.rule
+}
+
+// enforceLimits drops, without waiting for a pass, what is beyond the size limit or trimmed.
+func (d *Shard) enforceLimits(g *dataGroup) {
+	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(d.limitsOf(g)) || d.cfg.Limits == nil {
+		return
+	}
+	r := d.cfg.Limits.Rule(g.spec.ID)
+	pause := uint64(max(d.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
+	g.machine.MeasureHeld(r)
+	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
+	if d.mayRetain(g) {
+		d.dispose(g, r)
+		d.sealEarly(g, r)
+	}
+	if g.truncated == 0 && !g.limits.sealing {
+		pause = max(pause, heldRecheckBytes)
+	}
+	g.limits.recheckAt = g.machine.Arrived() + pause
+}
+
+func (d *Shard) mayRetain(g *dataGroup) bool {
+	return g.truncated == 0 && !g.gone && g.group.Core().Serving() && !d.writer.Full()
+}
+
+// dispose queues the removal of the sealed segments that the rule lets go.
+func (d *Shard) dispose(g *dataGroup, r partition.Retention) {
+	if below, forced := g.machine.Disposable(r); below > 0 {
+		g.takeOver()
+		d.queueTruncation(g, g.machine.Generation(), below, forced, r.Now)
+		d.activate(g)
+	}
+}
+
+// sealEarly queues the end of the open segment, if it is due. A seal deletes nothing, so it does no
+// harm behind a send or a purge. Whether the segment can go is decided when the seal is applied.
+func (d *Shard) sealEarly(g *dataGroup, r partition.Retention) {
+	base, due := g.machine.Sealable(r)
+	if !due || g.limits.sealing {
+		return
+	}
+	g.takeOver()
+	g.limits.sealing = true
+	g.queue = append(g.queue, dataCall{
+		admit: func(ts uint64) (vsr.Request, bool) { return g.seal(base, ts), true },
+		done: func(*vsr.Prepare, partition.Result) {
+			g.limits.sealing = false
+			if d.mayRetain(g) {
+				d.dispose(g, r)
+			}
+		},
+		refuse: func(galgo.Code) { g.limits.sealing = false }, // the next pass tries again
+	})
+	d.activate(g)
+}
+
+func (g *dataGroup) seal(base, ts uint64) vsr.Request {
+	g.machine.NoteSeal(base)
+	return vsr.Request{Operation: partition.OpSeal, Timestamp: ts, Body: partition.AppendSeal(nil, base)}
+}
+
+func (g *dataGroup) raise(ts uint64) vsr.Request {
+	g.machine.NoteRaise()
+	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
+}
+
+// raiseForConsumers queues partition.OpRaise where offsets of single consumers can hold messages, so that they expire.
+func (d *Shard) raiseForConsumers(g *dataGroup, r partition.Retention) {
+	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
+		return
+	}
+	g.takeOver()
+	if g.machine.ConsumersNeedRaise() {
+		d.enqueue(g, dataCall{
+			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
+			refuse: func(galgo.Code) {}, // the next pass tries again
+		})
+	}
+}
+
+// proposeFirst puts an op into the log that has to go before the next request, and reports whether there was one.
+func (d *Shard) proposeFirst(g *dataGroup, now uint64) bool {
+	r := d.limitsOf(g)
+	var req vsr.Request
+	switch base, roll := g.machine.Roll(r); {
+	case roll:
+		req = g.seal(base, g.group.Core().NextTimestamp(now))
+	case r.Raise && g.machine.ProducersNeedRaise():
+		req = g.raise(g.group.Core().NextTimestamp(now))
+	default:
+		return false
+	}
+	d.mustPropose(g, req, nil, func(galgo.Code) {})
+	return true
+}
+
+// noteDropped has a checkpoint follow soon if the files of dropped segments wait for one.
+func (d *Shard) noteDropped(g *dataGroup) {
+	if d.ckpt.dueIn == 0 && g.machine.AwaitsCheckpoint() {
+		d.ckpt.dueIn = dropCheckpointTicks
+	}
+}

@@ -1,0 +1,153 @@
+package data
+
+import (
+	"path"
+	"slices"
+	"time"
+
+	"galgo/internal/replica"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/wal"
+)
+
+// scrubSaveEvery bounds how much of a round a restart makes the scrub do again.
+const scrubSaveEvery = time.Minute
+
+// scrub goes round the segments of a shard, by the numbers of the groups.
+type scrub struct {
+	scrubPlace
+	files   *shard.FileScrubber
+	credit  shard.ScrubBudget
+	bytes   uint64
+	reading bool
+
+	loaded  bool // the groups are recovered, and the file was read
+	filing  bool // it is being written
+	saved   scrubPlace
+	unsaved time.Duration
+}
+
+// Scrub is called about once a second, also if the scrub is off.
+func (d *Shard) Scrub(step shard.ScrubStep) {
+	s := &d.scrub
+	d.resumeMending(step.Elapsed)
+	if !s.loaded {
+		return
+	}
+	s.files.Step(step)
+	if step.Period > 0 {
+		d.paceScrub(step)
+	}
+	s.unsaved += step.Elapsed
+	d.saveScrub(min(step.Period/16, scrubSaveEvery))
+}
+
+func (d *Shard) paceScrub(step shard.ScrubStep) {
+	s, now := &d.scrub, d.cfg.Clock.Now()
+	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // not if the clock went back
+		return
+	}
+	total := uint64(0)
+	for _, g := range d.sorted {
+		segments, size := g.machine.Size()
+		total += size + uint64(segments)*fileCost
+	}
+	if s.group == 0 {
+		if total == 0 && s.began == 0 { // the first round waits for the first message
+			return
+		}
+		s.began, s.group, s.cursor = now, 1, cursor{}
+	}
+	s.credit.Earn(step, total)
+	d.scrubOn()
+}
+
+func (d *Shard) scrubOn() {
+	for s := &d.scrub; !s.reading && s.credit > 0 && s.group > 0; {
+		at := d.schedule.index(s.group)
+		if at == len(d.sorted) {
+			s.group, s.ended = 0, d.cfg.Clock.Now()
+			return
+		}
+		g := d.sorted[at]
+		if g.spec.ID != s.group || s.cursor == (cursor{}) {
+			s.group, s.cursor = g.spec.ID, g.firstCursor()
+		}
+		s.reading = d.checkNext(g, &s.cursor, scrubBytes, func(cost uint64) {
+			s.reading, s.credit, s.bytes = false, s.credit-shard.ScrubBudget(cost), s.bytes+cost
+			d.scrubOn()
+		})
+		if !s.reading {
+			s.group, s.cursor = s.group+1, cursor{}
+		}
+	}
+}
+
+// loadScrub reads where the last life has left off, and opens its wounds again. Without a sound file a round begins.
+func (d *Shard) loadScrub() {
+	s := &d.scrub
+	s.loaded, s.scrubPlace = true, readScrubPlace(d.cfg.Disk, d.cfg.Shard)
+	s.saved = s.scrubPlace
+	for _, old := range s.wounds {
+		if w := d.suspect(d.groups[old.group], old.at); w != nil && old.disputed {
+			w.dispute()
+		}
+	}
+	for _, g := range d.sorted {
+		for _, at := range g.machine.Missing() {
+			d.suspect(g, at)
+		}
+	}
+}
+
+// saveScrub writes the place from time to time, and at once when a round has ended or the wounds are others.
+func (d *Shard) saveScrub(every time.Duration) {
+	s := &d.scrub
+	s.wounds = d.mender.lasting()
+	moved := s.group != s.saved.group || s.cursor != s.saved.cursor
+	due := moved && s.unsaved >= every || s.ended != s.saved.ended || !slices.Equal(s.wounds, s.saved.wounds)
+	if !due || s.filing {
+		return
+	}
+	place := s.scrubPlace
+	s.filing, s.unsaved = true, 0
+	d.cfg.Executor.Go(sched.QueueScrub, func() error {
+		return disk.Replace(d.cfg.Disk, layout.ShardScrub(d.cfg.Shard), [][]byte{place.append(nil)})
+	}, func(err error) {
+		if s.filing = false; err == nil { // else the next step tries again; nothing depends on the file
+			s.saved = place
+		}
+	})
+}
+
+// lasting lists the wounds that an attempt has not closed, or that an earlier life has left.
+func (m *mender) lasting() (all []savedWound) {
+	for _, w := range m.wounds {
+		if w.attempts > 0 || w.disputed {
+			all = append(all, savedWound{w.g.spec.ID, w.from, w.disputed})
+		}
+	}
+	return all
+}
+
+func (d *Shard) newFileScrubber(recovered *wal.Recovered) *shard.FileScrubber {
+	dir := layout.ShardCheckpoints(d.cfg.Shard)
+	return shard.NewFileScrubber(shard.FileScrubConfig{
+		Disk: d.cfg.Disk, Log: d.log, Writer: d.writer, Executor: d.cfg.Executor, Findings: d.findings,
+		HasHoles: func() bool {
+			return slices.ContainsFunc(d.Statuses(), func(s replica.Status) bool { return s.Holes > 0 })
+		},
+		Owns: func(name string) bool { return path.Dir(name) == dir },
+		Required: func() []string {
+			if d.ckpt.number == 0 {
+				return nil
+			}
+			return []string{tablesOf(d.cfg).Name(d.ckpt.number)}
+		},
+		Rewrite: func(corruption.Finding) { d.ckpt.wanted, d.ckpt.bytes = true, d.ckpt.bytes+1 }, // as if the log had grown
+	}, recovered)
+}

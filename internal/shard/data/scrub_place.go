@@ -1,0 +1,84 @@
+package data
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/vsr"
+)
+
+// scrubPlace is what the scrub of a shard keeps over a restart. The file has numbers of 8 bytes: the magic, began,
+// ended; then group, generation, base, position, offset and one more, first for the cursor (below) and then for each
+// wound (1 if disputed); at last the XXH3-64 of all before.
+type scrubPlace struct {
+	began, ended uint64      // µs, of the last rounds that did
+	group        vsr.GroupID // 0: between rounds
+	cursor       cursor
+	wounds       []savedWound
+}
+
+type savedWound struct {
+	group    vsr.GroupID
+	at       partition.Position
+	disputed bool
+}
+
+const (
+	scrubMagic = "GALGOSC1"
+	scrubHead  = 24
+	scrubRow   = 48
+)
+
+func (p *scrubPlace) append(b []byte) []byte {
+	le, start := binary.LittleEndian, len(b)
+	row := func(group vsr.GroupID, at partition.Position, more uint64) {
+		for _, v := range [...]uint64{uint64(group), at.Generation, at.Base, at.Pos, at.Offset, more} {
+			b = le.AppendUint64(b, v)
+		}
+	}
+	b = le.AppendUint64(le.AppendUint64(append(b, scrubMagic...), p.began), p.ended)
+	row(p.group, p.cursor.Position, p.cursor.below)
+	for _, w := range p.wounds {
+		if w.disputed {
+			row(w.group, w.at, 1)
+		} else {
+			row(w.group, w.at, 0)
+		}
+	}
+	return le.AppendUint64(b, xxh3.Hash(b[start:]))
+}
+
+// decodeScrubPlace returns the zero place for bytes that append did not make.
+func decodeScrubPlace(b []byte) (p scrubPlace) {
+	le, end := binary.LittleEndian, len(b)-8
+	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
+		return p
+	}
+	row := func(at int) (vsr.GroupID, partition.Position, uint64) {
+		n := func(i int) uint64 { return le.Uint64(b[at+8*i:]) }
+		return vsr.GroupID(n(0)), partition.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
+	}
+	p.began, p.ended = le.Uint64(b[8:]), le.Uint64(b[16:])
+	p.group, p.cursor.Position, p.cursor.below = row(scrubHead)
+	for at := scrubHead + scrubRow; at < end; at += scrubRow {
+		group, spot, disputed := row(at)
+		p.wounds = append(p.wounds, savedWound{group, spot, disputed != 0})
+	}
+	return p
+}
+
+func readScrubPlace(d disk.Disk, shard uint32) scrubPlace {
+	f, err := d.Open(layout.ShardScrub(shard))
+	if err != nil {
+		return scrubPlace{}
+	}
+	defer f.Close()
+	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+woundsMax)*scrubRow+8)) // a part does not decode
+	return decodeScrubPlace(b)
+}

@@ -1,0 +1,16 @@
+package data
+
+import "testing"
+
+func TestFiguresWakeNoGroup(t *testing.T) {
+	d, _ := sleeping(t, 4)
+	d.Tick()
+	if f := d.Stats(); len(f.Groups) != 4 {
+		t.Fatalf("%+v", f)
+	}
+	for _, g := range d.sorted {
+		if !g.sleeps || g.active || g.group.SleepUntil() == 0 {
+			t.Errorf("group %d is awake", g.spec.ID)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package data
+
+import (
+	"fmt"
+
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/vsr"
+)
+
+// rereadFailuresMax is after how many failed reads in a row the log counts as damaged too.
+const rereadFailuresMax = 8
+
+// rereading counts the reads of the log for batches that have changed in memory.
+type rereading struct{ underWay, failures int }
+
+// mendTail replaces batches that have changed in memory, if a reader or a write has met one.
+func (d *Shard) mendTail(g *dataGroup) {
+	if g.rereading.underWay > 0 {
+		return
+	}
+	dropped, ops := g.machine.CheckTail()
+	if dropped > 0 {
+		d.tailMended(g, fmt.Sprintf("batches that had changed are read from their segments again: %d", dropped))
+		d.memory.measure(g)
+	}
+	for _, op := range ops {
+		d.reread(g, vsr.Op(op))
+	}
+}
+
+func (d *Shard) tailMended(g *dataGroup, how string) {
+	d.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
+}
+
+// reread takes a batch from the log again. After a failure the next write or poll comes back here.
+func (d *Shard) reread(g *dataGroup, op vsr.Op) {
+	var p vsr.Prepare
+	id := g.spec.ID
+	g.rereading.underWay++
+	d.cfg.Executor.Go(sched.QueueTransfer, func() (err error) {
+		p, err = d.log.Read(id, op)
+		return err
+	}, func(err error) {
+		g.rereading.underWay--
+		switch {
+		case g.gone:
+		case err != nil:
+			if g.rereading.failures++; g.rereading.failures >= rereadFailuresMax {
+				g.group.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
+			}
+		default:
+			g.machine.Refresh(entryOf(&p))
+			g.rereading.failures = 0
+			d.tailMended(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
+		}
+	})
+}

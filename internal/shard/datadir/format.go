@@ -1,0 +1,335 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo/internal/replica"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Config says whose a data directory is to be and how its logs are made.
+type Config struct {
+	Identity    superblock.Identity
+	Shards      int
+	WALFileSize int64
+	Salt        uint64
+	// Ring has the keys that the directory is sealed under; nil: it is in the clear.
+	Ring *cipher.Ring
+	// Replace: the disk of this replica is lost, and this one takes its place.
+	Replace bool
+}
+
+// Format makes an empty data directory one of this node, or checks that it is one. FORMAT is
+// written last. Where it exists, the superblock and the logs were durable before it, so one
+// that is missing was lost. Where it does not exist nothing was ever acknowledged, and
+// formatting begins or goes on; but not where the directory holds anything that a node has
+// done.
+func Format(d disk.Disk, cfg Config) error {
+	id, err := superblock.ReadIdentity(d)
+	switch {
+	case errors.Is(err, superblock.ErrIdentityAbsent):
+		return format(d, cfg)
+	case err != nil:
+		return err
+	}
+	if err := checkOwner(cfg, &id); err != nil {
+		return err
+	}
+	if err := checkFormatted(d, cfg); err != nil {
+		return err
+	}
+	return writeCurrentKey(d, cfg, id)
+}
+
+// VaultOf returns what seals the data of a formatted directory; nil for one in the clear.
+func VaultOf(d disk.Disk, ring *cipher.Ring) (*cipher.Vault, error) {
+	if ring == nil {
+		return nil, nil
+	}
+	id, err := superblock.ReadIdentity(d)
+	return ring.Vault(id.Node), err
+}
+
+// checkOwner refuses the directory of another node, or of other keys.
+func checkOwner(cfg Config, id *superblock.Identity) error {
+	if err := id.Check(cfg.Identity.Cluster, cfg.Identity.Replica, cfg.Identity.ReplicaCount); err != nil {
+		return err
+	}
+	return checkKey(cfg.Ring, id)
+}
+
+// checkKey refuses a directory that the configured keys are not for.
+func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
+	err := ring.Admit(cipher.ID(id.Key))
+	next := ""
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, cipher.ErrKeyMissing):
+		next = "set system.encryption.enabled to true, and system.encryption.key or key_file to that key"
+	case errors.Is(err, cipher.ErrKeyUnknown):
+		next = "set system.encryption.key to that key, or add it to system.encryption.older_keys"
+	case errors.Is(err, cipher.ErrNotEncrypted):
+		next = "a directory is sealed from its first start on or never: set system.encryption.enabled to false, or copy the data into an empty directory through a client"
+	}
+	return fmt.Errorf("%s: %w; %s", superblock.IdentityName, err, next)
+}
+
+// writeCurrentKey has FORMAT name the key that is used from now on. FORMAT is written in any
+// case: if the sync of the directory failed in the process before, its name may be gone after
+// a power loss, and no later sync tells. Where there is no room the next start writes it, as
+// the key that FORMAT names is still in the ring. That holds only for a directory that a node
+// has used: of any other, no FORMAT is known to be durable.
+func writeCurrentKey(d disk.Disk, cfg Config, id superblock.Identity) error {
+	id.Key = cfg.Ring.Current()
+	err := superblock.ReplaceIdentity(d, id)
+	if !errors.Is(err, disk.ErrNoSpace) {
+		return err
+	}
+	if untouched, unknown := Unused(d, cfg); !untouched {
+		return unknown
+	}
+	return err
+}
+
+// format lays out the directory. An attempt that was cut short may have done any of the
+// steps.
+func format(d disk.Disk, cfg Config) error {
+	if err := checkUnused(d, cfg); err != nil {
+		return err
+	}
+	dirs := []string{layout.Metadata, layout.MetadataLog, layout.MetadataSnapshots, layout.Groups}
+	for i := range cfg.Shards {
+		dirs = append(dirs, LogDir(uint32(i)), layout.ShardCheckpoints(uint32(i)))
+	}
+	for _, dir := range dirs {
+		if err := d.MkdirAll(dir); err != nil {
+			return fmt.Errorf("format: %w", err)
+		}
+	}
+	if err := writeFirstSuperblock(d, cfg.Identity); err != nil {
+		return fmt.Errorf("format: %w", err)
+	}
+	shards := []uint32{MetadataShard}
+	for i := range cfg.Shards {
+		shards = append(shards, uint32(i))
+	}
+	for _, s := range shards {
+		if err := createLog(d, cfg, s); err != nil {
+			return fmt.Errorf("format: %w", err)
+		}
+	}
+	if cfg.Replace {
+		if err := writeDoubt(d, cfg); err != nil {
+			return fmt.Errorf("format: %w", err)
+		}
+	}
+	cfg.Identity.Key = cfg.Ring.Current()
+	if err := superblock.WriteIdentity(d, cfg.Identity); err != nil {
+		return fmt.Errorf("format: %w", err)
+	}
+	return nil
+}
+
+// writeDoubt has the metadata log say that this disk does not know what the replica has
+// promised before.
+func writeDoubt(d disk.Disk, cfg Config) error {
+	log, _, err := wal.Open(d, layout.MetadataLog, wal.Options{
+		FileSize: cfg.WALFileSize, Salt: cfg.Salt, Cluster: cfg.Identity.Cluster, Replica: cfg.Identity.Replica, Shard: MetadataShard,
+	})
+	if err != nil {
+		return err
+	}
+	doubt := replica.Promise{State: vsr.State{Doubt: vsr.DoubtAll}}
+	return errors.Join(log.Write([]wal.Record{doubt.Record(vsr.MetadataGroup)}, true), log.Close())
+}
+
+func LogDir(shard uint32) string {
+	if shard == MetadataShard {
+		return layout.MetadataLog
+	}
+	return layout.ShardLog(shard)
+}
+
+func writeFirstSuperblock(d disk.Disk, id superblock.Identity) error {
+	store, err := superblock.Open(WithCopies(d, int(id.ReplicaCount)), layout.Metadata)
+	if err != nil {
+		return err
+	}
+	if outcome := store.Latest(); outcome.Kind == superblock.Unreadable {
+		return outcome.Err(layout.Metadata)
+	}
+	// Also over one that an earlier attempt has left: the sync of its name may have failed.
+	first := superblock.State{Cluster: id.Cluster, Replica: id.Replica, ReplicaCount: id.ReplicaCount}
+	return store.Write(first.Append(nil))
+}
+
+// createLog makes the first file of a log, so that a log without files is known to be lost.
+func createLog(d disk.Disk, cfg Config, shard uint32) error {
+	log, _, err := wal.Open(d, LogDir(shard), wal.Options{
+		FileSize: cfg.WALFileSize, Salt: cfg.Salt, Cluster: cfg.Identity.Cluster, Replica: cfg.Identity.Replica, Shard: shard,
+	})
+	if err != nil {
+		return err
+	}
+	return log.Close()
+}
+
+// Unused reports whether a directory holds nothing that a node has done: formatted or
+// not, its replica has promised nothing.
+func Unused(d disk.Disk, cfg Config) (bool, error) {
+	err := checkUnused(d, cfg)
+	if errors.Is(err, ErrFormatLost) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// checkUnused refuses to format a directory that holds what a node has done.
+func checkUnused(d disk.Disk, cfg Config) error {
+	lost := func(what string) error {
+		return fmt.Errorf("%w: %s; restore FORMAT from a copy of this directory, or use an empty directory", ErrFormatLost, what)
+	}
+	for _, dir := range []string{layout.MetadataSnapshots, layout.Groups} {
+		names, err := disk.Names(d, dir)
+		if err != nil {
+			return err
+		}
+		if len(names) > 0 {
+			return lost(dir + "/" + names[0] + " exists")
+		}
+	}
+	if err := checkUnusedSuperblock(d, cfg.Identity, lost); err != nil {
+		return err
+	}
+	return checkUnusedLogs(d, cfg, lost)
+}
+
+// checkUnusedSuperblock refuses a superblock other than the first one: a node has run with
+// it.
+func checkUnusedSuperblock(d disk.Disk, id superblock.Identity, lost func(string) error) error {
+	if _, err := d.List(layout.Metadata); errors.Is(err, disk.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("list %s: %w", layout.Metadata, err)
+	}
+	store, err := superblock.Open(d, layout.Metadata)
+	if err != nil {
+		return err
+	}
+	outcome := store.Latest()
+	if outcome.Kind == superblock.Present {
+		first := superblock.State{Cluster: id.Cluster, Replica: id.Replica, ReplicaCount: id.ReplicaCount}
+		if string(outcome.Payload) != string(first.Append(nil)) {
+			return lost("the superblock is not that of a new node")
+		}
+	}
+	return outcome.Err(layout.Metadata)
+}
+
+// checkUnusedLogs refuses logs with records: a node has run with them.
+func checkUnusedLogs(d disk.Disk, cfg Config, lost func(string) error) error {
+	dirs, err := logDirs(d)
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		records := 0
+		err := wal.Inspect(d, dir, nil, func(i wal.Item) error {
+			if i.Record && i.Kind != 0 && i.Kind != wal.KindMark && !isDoubt(i) {
+				records++
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return err
+		}
+		if records > 0 {
+			return lost(dir + " holds records")
+		}
+	}
+	return nil
+}
+
+// isDoubt reports whether a record is the one that formatting writes for a replaced disk.
+func isDoubt(i wal.Item) bool {
+	p, err := replica.DecodePromise(i.State)
+	return i.Kind == wal.KindState && i.Group == vsr.MetadataGroup && err == nil && p == replica.Promise{State: vsr.State{Doubt: vsr.DoubtAll}}
+}
+
+// logDirs lists the log directories that exist.
+func logDirs(d disk.Disk) ([]string, error) {
+	dirs := []string{layout.MetadataLog}
+	names, err := disk.Names(d, layout.Shards)
+	for _, n := range names {
+		dirs = append(dirs, layout.Shards+"/"+n+"/wal")
+	}
+	return dirs, err
+}
+
+// checkFormatted refuses a formatted directory from which something is missing.
+func checkFormatted(d disk.Disk, cfg Config) error {
+	names, err := disk.Names(d, layout.Shards)
+	if err != nil {
+		return err
+	}
+	found := 0
+	for _, n := range names {
+		if _, err := strconv.ParseUint(n, 10, 32); err == nil {
+			found++
+		}
+	}
+	if found != cfg.Shards {
+		return fmt.Errorf("%w: the data directory has %d, the configuration says %d; set system.shards to %d", ErrShardsChanged, found, cfg.Shards, found)
+	}
+	dirs := []string{layout.MetadataLog}
+	for i := range cfg.Shards {
+		dirs = append(dirs, LogDir(uint32(i)))
+	}
+	for _, dir := range dirs {
+		names, err := disk.Names(d, dir)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(names, isLogFile) {
+			return fmt.Errorf("%w: %s has no files; restore it, or rebuild this replica from its peers", ErrLogLost, dir)
+		}
+	}
+	return nil
+}
+
+// isLogFile tells a file of a log from one that was being made when the node stopped.
+func isLogFile(name string) bool { return strings.HasSuffix(name, ".wal") }
+
+// MetadataShard is the number that the files of the metadata log carry.
+const MetadataShard = ^uint32(0)
+
+// OpenSuperblock opens the superblock and reads what the node has promised. An empty one is
+// refused: formatting writes the first record before it writes FORMAT.
+func OpenSuperblock(d disk.Disk, cluster [16]byte, replica uint8, replicas int) (superblock.Store, superblock.State, error) {
+	store, err := superblock.Open(WithCopies(d, replicas), layout.Metadata)
+	if err != nil {
+		return nil, superblock.State{}, err
+	}
+	outcome := store.Latest()
+	switch outcome.Kind {
+	case superblock.Unreadable:
+		return nil, superblock.State{}, outcome.Err(layout.Metadata)
+	case superblock.Empty:
+		return nil, superblock.State{}, fmt.Errorf("%w: %s/superblock.a and .b: the node may have forgotten a view it voted in; restore them, or rebuild this replica from its peers", ErrSuperblockLost, layout.Metadata)
+	}
+	state, err := superblock.DecodeState(outcome.Payload)
+	if err != nil {
+		return nil, superblock.State{}, fmt.Errorf("%s: %w", layout.Metadata, err)
+	}
+	return store, state, state.CheckNode(layout.Metadata, cluster, replica, uint8(replicas))
+}

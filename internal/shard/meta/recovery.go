@@ -1,0 +1,173 @@
+package meta
+
+import (
+	"errors"
+	"fmt"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/replica"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// Open recovers the metadata group: the newest snapshot, after it was verified and
+// compared with the superblock, then the log above it, through the same code as live commits.
+// What does not fit together is refused by name.
+func Open(cfg Config) (*Shard, error) {
+	host := replica.NewHost(replica.HostConfig{
+		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
+		VerdictDir: replica.MetadataVerdictDir, StagingDir: metadataStagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
+	})
+	m := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings(), busy: make(map[galgo.ClientID]struct{})}
+	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, cfg.Replica, cfg.Replicas)
+	if err != nil {
+		return nil, err
+	}
+	base, err := m.loadSnapshot(state)
+	if err != nil {
+		return nil, err
+	}
+	recovered, err := m.openLog()
+	if err != nil {
+		return nil, err
+	}
+	if err := m.recover(store, state, base, recovered); err != nil {
+		return nil, errors.Join(err, m.log.Close())
+	}
+	return m, nil
+}
+
+func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr.Header, recovered wal.RecoveredGroup) error {
+	taken, err := m.resumeInstall(base.Op, recovered)
+	if err == nil && taken {
+		base, err = m.loadSnapshot(state)
+	}
+	if err == nil && !taken {
+		err = m.renewUnpairedSnapshot(base.Op, state, recovered)
+	}
+	if err != nil {
+		return err
+	}
+	promised, err := m.recoverPromise(state, recovered)
+	if err != nil {
+		return err
+	}
+	m.promise = promised
+	m.persistReplaced(base.Op)
+	replay, err := m.replay(base, state)
+	if err != nil {
+		return err
+	}
+	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.Replicas); err != nil {
+		return err
+	}
+	m.super = superblockWriter{store: store, exec: m.cfg.Executor, state: state}
+	m.ckpt.op = base.Op
+	m.groupsAt = vsr.Op(state.CommitMax)
+	m.behindGroups = replay.Applied.Op < m.groupsAt
+	return m.startGroup(&replay, vsr.Recovered{Fresh: recovered.State == nil && replay.Head.Op == 0, State: promised.State, Checkpoint: base.Op})
+}
+
+// noteCommitted has the superblock know which ops the start has applied, as groups are about
+// to be made of them. The start knows them as committed from a later prepare, and a view may
+// drop that one (see announceChanges).
+//
+// The superblock is written in any case. If the sync of its directory failed in the process
+// before, its newest record can be read, but may be gone after a power loss, and no later
+// sync tells.
+func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, replicas int) (superblock.State, error) {
+	if replicas == 1 {
+		return state, nil
+	}
+	state.CommitMax = max(state.CommitMax, uint64(applied))
+	if err := store.Write(state.Append(nil)); err != nil {
+		return state, fmt.Errorf("superblock: %w", err)
+	}
+	return state, nil
+}
+
+// recoverPromise reads what this replica has promised. The log has each promise first: if the
+// superblock knows a later one, the end of the log is lost.
+func (m *Shard) recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (replica.Promise, error) {
+	var p replica.Promise
+	if recovered.State != nil {
+		var err error
+		if p, err = replica.DecodePromise(recovered.State); err != nil {
+			return p, fmt.Errorf("%s: %w", layout.MetadataLog, err)
+		}
+	}
+	if state.View > uint32(p.View) || state.LogView > uint32(p.LogView) {
+		return p, fmt.Errorf("%w: %s knows view %d and log_view %d, the superblock knows view %d and log_view %d; restore the log, or rebuild this replica from its peers",
+			replica.ErrLogShort, layout.MetadataLog, p.View, p.LogView, state.View, state.LogView)
+	}
+	return p, nil
+}
+
+// loadSnapshot makes the machine from the newest snapshot, if there is one, and returns the
+// header of the op that it covers. The snapshot must be the one that the superblock names, or
+// a newer one.
+func (m *Shard) loadSnapshot(state superblock.State) (vsr.Header, error) {
+	generations, err := snapshotsOf(&m.cfg).List()
+	if err != nil {
+		return vsr.Header{}, err
+	}
+	if len(generations) == 0 {
+		m.machine = metadata.New()
+		return vsr.Header{}, state.CheckPairing(0, [16]byte{})
+	}
+	newest := generations[0]
+	s, err := snapshotsOf(&m.cfg).Read(newest.Number)
+	if err != nil {
+		return vsr.Header{}, err
+	}
+	if err := s.CheckOwner(m.cfg.Cluster, uint64(vsr.MetadataGroup)); err != nil {
+		return vsr.Header{}, err
+	}
+	if err := state.CheckPairing(s.Header.Op, s.Sum); err != nil {
+		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
+	}
+	var head vsr.Header
+	m.machine, head, err = decodeMetadataSnapshot(s)
+	if err != nil {
+		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
+	}
+	return head, nil
+}
+
+func (m *Shard) openLog() (wal.RecoveredGroup, error) {
+	log, recovered, err := wal.Open(m.cfg.Disk, layout.MetadataLog, wal.Options{
+		FileSize: m.cfg.WALFileSize, FilesSpare: m.cfg.WALSpare, Salt: m.cfg.Salt, Vault: m.cfg.Vault, Cluster: m.cfg.Cluster, Replica: m.cfg.Replica, Shard: datadir.MetadataShard,
+		Repairable: m.cfg.RepairLogs,
+	})
+	if err != nil {
+		return wal.RecoveredGroup{}, err
+	}
+	m.log = log
+	for _, f := range replica.RestoredHeaders(recovered) {
+		m.findings.Repaired(f)
+	}
+	m.writer = replica.NewLogWriter(log, replica.LogWriterConfig{Executor: m.cfg.Executor, FileSize: m.cfg.WALFileSize, SyncApart: m.cfg.SyncApart, Note: m.cfg.Note, Fail: m.cfg.Fail})
+	m.scrub = m.newScrubber(recovered)
+	return replica.RecoveredGroup(recovered, vsr.MetadataGroup), nil
+}
+
+// replay applies what the log holds above the snapshot and is known to be committed.
+func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay, error) {
+	m.ckpt.head = base
+	known := vsr.Op(state.CommitMax)
+	r, err := replica.ReplayLog(replica.ReplayConfig{
+		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Members: m.cfg.Members(), Checkpoint: base, Committed: known,
+		KeepHoles: m.cfg.RepairLogs, CorruptFile: replica.CorruptLogFile,
+	}, func(p *vsr.Prepare) { m.apply(p) })
+	if err != nil {
+		return r, err
+	}
+	if known > r.Head.Op {
+		return r, fmt.Errorf("%w: %s ends at op %d, the superblock knows op %d as committed; restore the log, or rebuild this replica from its peers", replica.ErrLogShort, layout.MetadataLog, r.Head.Op, state.CommitMax)
+	}
+	return r, nil
+}

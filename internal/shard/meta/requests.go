@@ -1,0 +1,235 @@
+package meta
+
+import (
+	"errors"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
+)
+
+// Bounds of the requests that wait for room in the pipeline. A client has one at a time, so
+// the queue has room for thousands of clients at once. A client that is refused comes again
+// after a pause, which costs more than its place in the queue.
+const (
+	metadataQueueMax   = 4096
+	metadataQueueBytes = 16 << 20 // of bodies
+)
+
+type metadataCall struct {
+	req  metadata.Request
+	done func(metadata.Response)
+}
+
+// Submit runs a request. done is called once, on the loop.
+func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
+	if m.pauses.Overdue() || !m.group.Core().Serving() {
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+		return
+	}
+	req, refusal, refused := m.preflight(req)
+	_, busy := m.busy[req.Client]
+	busy = busy && !req.Client.IsZero()
+	// The table may repeat the answer to an op whose changes this node has still to make.
+	if refused && refusal.Outcome == metadata.OutcomeReply && m.held.has(&refusal) {
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		return
+	}
+	if refused && !(busy && refusal.Outcome == metadata.OutcomeReply) {
+		done(m.refusal(req, refusal))
+		return
+	}
+	if busy {
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		return
+	}
+	if m.queueFull(len(req.Body)) || m.writer.Full() {
+		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+		return
+	}
+	m.busy[req.Client] = struct{}{}
+	m.queue = append(m.queue, metadataCall{req, done})
+	m.queued += len(req.Body)
+}
+
+// queueFull reports whether the queue has no room for a request with a body of size bytes. It
+// is bounded in requests and in bytes; one request alone always fits.
+func (m *Shard) queueFull(size int) bool {
+	return len(m.queue) >= metadataQueueMax || len(m.queue) > 0 && m.queued+size > metadataQueueBytes
+}
+
+// refusal is the answer that the present state gives, unless the client may know a later
+// state: others have applied more than this replica, or the op of the client's login, or of
+// what it signs in with, is not applied here. The client is then told to try again. A primary
+// that was deposed and has not noticed yet refuses nobody for good.
+func (m *Shard) refusal(req metadata.Request, r metadata.Response) metadata.Response {
+	behind := m.group.Lagging() || seenOp(&req) > uint64(m.group.Core().CommitMin()) && m.cfg.Replicas > 1
+	if behind && r.Outcome != metadata.OutcomeReply {
+		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted}
+	}
+	return r
+}
+
+// seenOp is the last op of which the client is known to have seen the outcome.
+func seenOp(req *metadata.Request) uint64 {
+	if req.Operation == schema.OperationRegister {
+		if by, err := metadata.DecodeCredential(req.Body); err == nil {
+			return by.Op
+		}
+	}
+	return req.Session
+}
+
+// preflight makes the checks that come before the log: first the bounds of the request
+// itself, then the client table, which knows requests that were run before.
+func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Response, bool) {
+	view := m.machine.View()
+	switch req.Operation {
+	case schema.OperationRegister:
+		by, err := metadata.DecodeCredential(req.Body)
+		if err != nil {
+			return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, true
+		}
+		reply, refused := answerOfLogin(view.CheckRegister(req.Client, req.User, by))
+		return req, reply, refused
+	case schema.OperationLogout, schema.OperationDetach:
+		req.Body = nil
+		return req, metadata.Response{}, false
+	case schema.OperationGroupWrite, schema.OperationMemberCommit:
+		refusal := metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
+		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
+	case schema.OperationRaiseLevel:
+		// A node of a later release may pass on a level that this one would stop at.
+		_, err := metadata.DecodeRaiseLevel(req.Body)
+		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, err != nil
+	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
+		return req, metadata.Response{}, false
+	}
+	op, body, err := metadata.Admit(view, req.Operation, req.Body)
+	if err != nil {
+		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: codeOf(err)}, true
+	}
+	reply, final := answerOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
+	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
+		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)
+	}
+	req.Operation, req.Body = op, body
+	return req, m.recall(&req, reply), final
+}
+
+// answerOfLogin turns what the client table says of a login into its refusal.
+func answerOfLogin(l metadata.Login) (metadata.Response, bool) {
+	switch l {
+	case metadata.LoginAccepted:
+		return metadata.Response{}, false
+	case metadata.LoginOtherUser:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndOtherUser}, true
+	case metadata.LoginNoToken:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidToken}, true
+	case metadata.LoginInactive:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUserInactive}, true
+	default:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndInvalidCredentials}, true
+	}
+}
+
+func codeOf(err error) galgo.Code {
+	if e, ok := errors.AsType[*galgo.Error](err); ok {
+		return e.Code
+	}
+	return galgo.CodeInvalidCommand
+}
+
+// answerOf turns what the client table says into the answer; false: the request is to be run.
+func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool) {
+	switch v.Kind {
+	case metadata.VerdictNew:
+		return metadata.Response{}, false
+	case metadata.VerdictNoSession:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndUnknown}, true
+	case metadata.VerdictFenced:
+		return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: schema.EndReplaced}, true
+	case metadata.VerdictDuplicate:
+		return metadata.Response{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}, true
+	case metadata.VerdictAlreadyApplied:
+		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: op, Code: galgo.CodeRequestAlreadyApplied}, true
+	default: // EpochAhead, ChecksumMismatch: no honest client gets here
+		return metadata.Response{Outcome: metadata.OutcomeDrop}, true
+	}
+}
+
+// propose moves waiting requests into the pipeline while there is room.
+func (m *Shard) propose() {
+	for len(m.queue) > 0 && (m.group.Core().Room() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() {
+		call := m.queue[0]
+		m.queue[0] = metadataCall{}
+		m.queue = m.queue[1:]
+		m.queued -= len(call.req.Body)
+		if !m.group.Verdict().Sound() {
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			continue
+		}
+		// Checked again, as a request before it in the queue may have changed the state.
+		if reply, final := m.recheck(call.req); final {
+			m.finish(call, m.refusal(call.req, reply))
+			continue
+		}
+		if !m.admitPartitions(&call.req) {
+			m.finish(call, m.refusal(call.req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: call.req.Operation, Code: galgo.CodeTooManyPartitions}))
+			continue
+		}
+		err := m.group.Propose(vsr.Request{
+			Client: call.req.Client, RequestSum: call.req.RequestSum, Session: call.req.Session, Request: call.req.Request,
+			User: call.req.User, Operation: uint8(call.req.Operation), Body: call.req.Body,
+			Timestamp: m.group.Core().NextTimestamp(m.cfg.Clock.Now()),
+		}, func(p *vsr.Prepare, out metadata.Output) {
+			m.finish(call, committedReply(p, out))
+		}, func(code galgo.Code) {
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: code})
+		})
+		if err != nil {
+			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+		}
+	}
+}
+
+// admitPartitions comes after the client table, so that a request that has run gets its first answer again.
+func (m *Shard) admitPartitions(req *metadata.Request) (ok bool) {
+	if m.cfg.PartitionsMax == 0 {
+		return true
+	}
+	req.Body, ok = m.machine.View().AdmitPartitions(req.Operation, req.Body, m.cfg.PartitionsMax)
+	return ok
+}
+
+func (m *Shard) recheck(req metadata.Request) (metadata.Response, bool) {
+	if !req.Operation.InSession() || req.Client.IsZero() {
+		return metadata.Response{}, false
+	}
+	return answerOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
+}
+
+func (m *Shard) finish(call metadataCall, reply metadata.Response) {
+	delete(m.busy, call.req.Client)
+	call.done(reply)
+}
+
+func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
+	op := schema.Operation(p.Operation)
+	reply := metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: uint64(p.Op), Born: out.Born, Timestamp: p.Timestamp}
+	var refusal metadata.Response
+	var refused bool
+	switch op {
+	case schema.OperationRegister:
+		refusal, refused = answerOfLogin(out.Login)
+	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
+		schema.OperationRaiseLevel:
+	default:
+		refusal, refused = answerOf(out.Verdict, op)
+	}
+	if refused {
+		return refusal
+	}
+	return reply
+}

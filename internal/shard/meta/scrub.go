@@ -1,0 +1,104 @@
+package meta
+
+import (
+	"errors"
+	"strings"
+
+	"galgo/internal/replica/corruption"
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/superblock"
+	"galgo/internal/storage/wal"
+)
+
+// checkSnapshot has the scrub look at the small files now. It writes a snapshot anew only if file and copy are
+// proven damaged: a sealed one gets another checksum, which a crash could keep from the superblock.
+func (m *Shard) checkSnapshot() {
+	if m.scrub.Idle() { // else the peer asks again
+		m.scrub.CheckSmallFiles()
+	}
+}
+
+// Scrub is as Data.Scrub.
+func (m *Shard) Scrub(step shard.ScrubStep) {
+	s := m.scrub
+	if m.identity == nil && s.Idle() {
+		var id superblock.Identity
+		s.Run(sched.QueueCheckpoint, func() (err error) {
+			id, err = datadir.ReadIdentity(m.cfg.Disk)
+			return err
+		}, func(err error) {
+			if err == nil {
+				m.identity = &id
+			}
+			s.Step(step)
+		})
+		return
+	}
+	s.Step(step)
+}
+
+func (m *Shard) snapshotName() string { return snapshotsOf(&m.cfg).Name(uint64(m.ckpt.op)) }
+
+// renew ignores errors: the scrub looks at the file again.
+func (m *Shard) renew(f corruption.Finding) {
+	ignore := func(error) {}
+	switch k := &m.ckpt; {
+	case f.File == layout.Identity:
+		if id := m.identity; id != nil {
+			m.cfg.Executor.Go(sched.QueueCheckpoint, func() error { return superblock.ReplaceIdentity(m.cfg.Disk, *id) }, ignore)
+		}
+	case f.Kind == corruption.InSuperblock:
+		for range superblock.Names(layout.Metadata) {
+			m.super.update(func(*superblock.State) {}, ignore)
+		}
+	case k.running || m.install.active:
+	case f.Kind == corruption.InLog && m.CommitMin() == k.op:
+		k.running = true
+		m.log.KeepFloor(k.head)
+		m.release(k.op, ignore)
+	case f.Kind == corruption.InLog:
+		m.Checkpoint(ignore)
+	case f.File < m.snapshotName(): // of an earlier generation
+		m.cfg.Executor.Go(sched.QueueCheckpoint, func() error {
+			return errors.Join(m.cfg.Disk.Remove(f.File), m.cfg.Disk.Remove(f.File+disk.CopySuffix))
+		}, ignore)
+	default:
+		k.written, k.lost = writtenSnapshot{}, f.File == m.snapshotName()
+		m.transfer.ForgetOffer()
+		m.Checkpoint(ignore)
+	}
+}
+
+// NoteRepaired adds what the node has mended outside of the shards.
+func (m *Shard) NoteRepaired(f corruption.Finding) { m.findings.Repaired(f) }
+
+// KeepCopies is the last step of a start; see datadir.RenewCopies. repaired is the result of
+// datadir.RepairFromCopies, which is added to the statistics.
+func (m *Shard) KeepCopies(repaired []corruption.Finding) error {
+	if m.cfg.Replicas == 1 {
+		return nil
+	}
+	for _, f := range repaired {
+		m.findings.Count(f)
+	}
+	return datadir.RenewCopies(m.cfg.Disk, m.findings, m.cfg.Note)
+}
+
+func (m *Shard) newScrubber(recovered *wal.Recovered) *shard.FileScrubber {
+	return shard.NewFileScrubber(shard.FileScrubConfig{
+		Disk: m.cfg.Disk, Log: m.log, Writer: m.writer, Executor: m.cfg.Executor, Findings: m.findings,
+		HasHoles: func() bool { return m.Status().Holes > 0 },
+		Owns:     func(name string) bool { return strings.HasPrefix(name, layout.Metadata+"/") },
+		Required: func() []string {
+			if m.ckpt.op == 0 {
+				return []string{layout.Identity}
+			}
+			return []string{layout.Identity, m.snapshotName()}
+		},
+		Rewrite: m.renew,
+	}, recovered)
+}

@@ -1,0 +1,75 @@
+package meta
+
+import (
+	"errors"
+	"fmt"
+
+	"galgo/internal/metadata"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/vsr"
+)
+
+// snapshotsKept is the number of checkpoint generations left on disk.
+const snapshotsKept = 2
+
+// Sections of a metadata snapshot.
+const (
+	sectionHead    = 1 // the header of the op that the snapshot covers
+	sectionState   = 2
+	sectionClients = 3
+)
+
+const sectionVersion = 1
+
+func snapshotsOf(cfg *Config) *snapshot.Store {
+	return snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
+}
+
+func writeMetadataSnapshot(cfg Config, head vsr.Header, view *metadata.View) ([16]byte, error) {
+	h := snapshot.Header{Cluster: cfg.Cluster, Group: uint64(vsr.MetadataGroup), Op: uint64(head.Op), CreatedAt: head.Timestamp}
+	return snapshotsOf(&cfg).Write(uint64(head.Op), h, metadataSections(head, view))
+}
+
+func metadataSections(head vsr.Header, view *metadata.View) []snapshot.Section {
+	section := func(kind uint32, data []byte) snapshot.Section {
+		return snapshot.Section{Kind: kind, Version: sectionVersion, Data: [][]byte{data}}
+	}
+	return []snapshot.Section{
+		section(sectionHead, head.AppendHeader(nil)),
+		section(sectionState, view.EncodeState()),
+		section(sectionClients, view.EncodeClients()),
+	}
+}
+
+// snapshotHead reads the header of the op that a snapshot covers.
+func snapshotHead(s *snapshot.Snapshot) (vsr.Header, error) {
+	b, err := s.Section(sectionHead, sectionVersion)
+	if err != nil {
+		return vsr.Header{}, err
+	}
+	head, err := vsr.DecodeHeader(b)
+	if err != nil {
+		return vsr.Header{}, err
+	}
+	if uint64(head.Op) != s.Header.Op {
+		return vsr.Header{}, fmt.Errorf("%w: head section is of op %d, the file of op %d", snapshot.ErrMalformed, head.Op, s.Header.Op)
+	}
+	return head, nil
+}
+
+func decodeMetadataSnapshot(s *snapshot.Snapshot) (*metadata.Machine, vsr.Header, error) {
+	head, err1 := snapshotHead(s)
+	state, err2 := s.Section(sectionState, sectionVersion)
+	clients, err3 := s.Section(sectionClients, sectionVersion)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, vsr.Header{}, err
+	}
+	machine, err := metadata.Decode(state, clients)
+	return machine, head, err
+}
+
+func pruneMetadataSnapshots(cfg Config) error {
+	return snapshotsOf(&cfg).Prune(snapshotsKept)
+}

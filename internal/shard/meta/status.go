@@ -1,0 +1,40 @@
+package meta
+
+import (
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+)
+
+// Stats describes the metadata as they are now. Call it on the loop.
+func (m *Shard) Stats() shard.Stats {
+	f := shard.Stats{Events: m.host.Events(), Findings: m.findings.Snapshot(), Groups: []replica.Status{m.Status()}, CheckpointFailures: m.ckpt.backoff.Failures()}
+	f.LogBytes, f.LogLive = m.log.Usage()
+	return f
+}
+
+// StepDown gives up the primaryship of the metadata group, to the replica that is
+// returned. Call it on the loop. The errors are vsr.ErrNotPrimary and vsr.ErrNoSuccessor.
+func (m *Shard) StepDown() (uint8, error) {
+	to, err := m.group.StepDown()
+	if err == nil {
+		m.cfg.Note("this node gives up the metadata group, as it was asked to", "to replica", to, "view", m.group.Core().View().View)
+	}
+	return to, err
+}
+
+// Status describes the metadata group.
+func (m *Shard) Status() replica.Status {
+	s := m.group.Status()
+	s.DiskFull = m.writer.DiskFull()
+	return s
+}
+
+// Audit opens the metadata group for offline inspection. Call it at most once.
+func (m *Shard) Audit() *shard.Audit {
+	a := m.group.Audit(m.ckpt.head, func() []byte {
+		v := m.machine.View()
+		return append(v.EncodeState(), v.EncodeClients()...)
+	})
+	a.State = m.promise.State
+	return &shard.Audit{Audit: a}
+}
