@@ -51,7 +51,7 @@ func TestBundlesWhileNodesFail(t *testing.T) {
 			v.down(i, (*memdisk.Disk).Kill)
 		}
 		v.start(0)
-		v.start(1) // neither meets the third, and the bundle in flight is answered all the same
+		v.start(1) // the third node stays down, and the bundle in flight still gets its response
 		stop.Store(true)
 		workers.Wait()
 

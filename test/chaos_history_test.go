@@ -37,7 +37,7 @@ type metaInput struct {
 	count         uint32
 }
 
-// metaOutput is the answer to a change (done, refused or unknown), or the state that was read.
+// metaOutput is the result of a change (done, refused or unknown), or the state that was read.
 type metaOutput struct {
 	ok, unknown bool
 	state       metaState

@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// Numbered producers send to the first chaosPartitions partitions. Raw producers, whose
-	// messages have no numbers, send to chaosRaw.
+	// Idempotent producers send to the first chaosPartitions partitions. Raw producers, which
+	// are not idempotent, send to chaosRaw.
 	chaosPartitions = 7
 	chaosRaw        = chaosPartitions
 )
 
-// chaosLoad runs the clients of TestChaos, and records what they were told.
+// chaosLoad runs the clients of TestChaos, and records their acknowledgements.
 type chaosLoad struct {
 	t       *testing.T
 	seed    uint64
@@ -43,7 +43,7 @@ type chaosLoad struct {
 	owed [3][chaosPartitions + 1]atomic.Int64
 
 	mu        sync.Mutex
-	acked     [][chaosPartitions]int // numbered messages of each producer
+	acked     [][chaosPartitions]int // messages of each idempotent producer
 	raw       map[string]uint64      // payload to offset
 	uncertain map[string]bool
 	seen      [chaosPartitions + 1]map[uint64]uint64 // offset to a checksum of the payload, from any reader
@@ -113,7 +113,7 @@ func payload(rng *rand.Rand, word string) []byte {
 	return append([]byte(word), strings.Repeat(".", size)...)
 }
 
-// produce sends numbered batches to random partitions, one at a time.
+// produce sends idempotent batches to random partitions, one at a time.
 func (l *chaosLoad) produce(c *client.Client, producer int) {
 	rng := rand.New(rand.NewPCG(l.seed, 100+uint64(producer)))
 	var next [chaosPartitions]int
@@ -136,8 +136,8 @@ func (l *chaosLoad) produce(c *client.Client, producer int) {
 	}
 }
 
-// produceRaw sends messages without numbers to one node. The log cannot recognise them, so it never
-// repeats one.
+// produceRaw sends non-idempotent messages to one node. The server cannot deduplicate them, so it never
+// retries.
 func (l *chaosLoad) produceRaw(s *server, producer int) {
 	var c *rawClient
 	for n := 0; !l.stopped(); n++ {
@@ -274,7 +274,7 @@ func (l *chaosLoad) watch(c *client.Client, at int) {
 			}
 			stored[p] = now
 		}
-		time.Sleep(5 * time.Millisecond) // leave processor time for the others
+		time.Sleep(5 * time.Millisecond) // leave CPU time for the other clients
 	}
 }
 
@@ -438,7 +438,7 @@ func (l *chaosLoad) await(what string, wg *sync.WaitGroup) {
 	})
 }
 
-// verify compares the data of a node with all that clients were told.
+// verify compares the data of a node with everything that was acknowledged to clients.
 func (l *chaosLoad) verify(c *client.Client, at int) {
 	l.t.Helper()
 	ctx := context.Background()

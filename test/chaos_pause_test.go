@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// chaosPauseMin is a pause that a node has to notice: half of its election timeout.
+// chaosPauseMin is the shortest pause that a node must detect: half of its election timeout.
 const chaosPauseMin = time.Second
 
-// freeze has a node stand still until the fault is mended.
+// freeze pauses a node until the fault is healed.
 func (c *chaos) freeze(i int) *fault {
 	cmd := c.f[i].cmd
 	if cmd == nil {
@@ -35,8 +35,8 @@ func (c *chaos) freeze(i int) *fault {
 	}}
 }
 
-// freezeLong has one, two or all nodes stand still for longer than an election takes, and often
-// until their links count as broken. Each goes on by itself.
+// freezeLong pauses one, two or all nodes for longer than an election takes, and often
+// until their links time out. Each node is resumed independently.
 func (c *chaos) freezeLong(first int) *fault {
 	for k := range []int{1, 1, 2, 3}[c.rng.IntN(4)] {
 		if i := (first + k) % 3; c.healthy(i) {
@@ -59,7 +59,7 @@ func (c *chaos) halt(cmd *exec.Cmd) {
 	})
 }
 
-// owes notes that a node must not show less than what is acknowledged now.
+// owes records that a node must serve at least the messages that are acknowledged now.
 func (l *chaosLoad) owes(node int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +68,7 @@ func (l *chaosLoad) owes(node int) {
 	}
 }
 
-// forgive ends that with the process: the next one may follow a primary that is cut off, for a while.
+// forgive lifts that obligation when the process ends: after a restart the node may briefly follow an isolated primary.
 func (l *chaosLoad) forgive(node int) {
 	for p := range l.owed[node] {
 		l.owed[node][p].Store(0)

@@ -56,24 +56,24 @@ type chaos struct {
 	peak       int // KiB
 	logs       []*bytes.Buffer
 
-	clients     *chaosLoad
-	frozen      [3]*exec.Cmd   // processes that stand still
-	pauses      int            // long ones
-	rottedUnder [3]bool        // the disk has rotted while this process ran
-	spots       []spot         // that have rotted, and may not be mended yet
-	rotted      map[string]int // by kind
+	clients        *chaosLoad
+	frozen         [3]*exec.Cmd   // paused processes
+	pauses         int            // long ones
+	corruptedUnder [3]bool        // the disk was corrupted while this process ran
+	spots          []spot         // corrupt ranges that may not be repaired yet
+	corrupted      map[string]int // by kind
 }
 
-// fault is a fault that lasts until mend is called.
+// fault is a fault that lasts until heal is called.
 type fault struct {
 	what string
 	node int // -1: all
-	mend func()
+	heal func()
 }
 
 // Clients lose nothing that was acknowledged, whatever faults a cluster has: nodes lose power, alone or
-// all at once, and freeze; links are cut and slow; disks are full, slow, failing, rotten or replaced. At
-// the end all faults stop, the nodes mend the rot, and every node is compared with what clients were told.
+// all at once, and freeze; links are cut and slow; disks are full, slow, failing, corrupt or replaced. At
+// the end all faults stop, the nodes repair the corruption, and every node is compared with the acknowledgements.
 func TestChaos(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -93,7 +93,7 @@ func TestChaos(t *testing.T) {
 	for loaded := time.Now(); time.Since(loaded) < duration && !t.Failed(); {
 		c.step()
 	}
-	c.mendAll()
+	c.healAll()
 	c.end(l)
 }
 
@@ -120,7 +120,7 @@ func chaosInput(t *testing.T) (seed uint64, duration time.Duration, clients int)
 }
 
 func newChaos(t *testing.T, seed uint64) *chaos {
-	c := &chaos{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now(), replaced: -1, rotted: map[string]int{}}
+	c := &chaos{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now(), replaced: -1, corrupted: map[string]int{}}
 	env := []string{
 		"GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s", "GALGO_CLUSTER_VIEW_CHANGE_STATUS_TIMEOUT=2s",
 		"GALGO_CONSUMER_GROUP_REBALANCING_TIMEOUT=2s", "GALGO_HEARTBEAT_INTERVAL=3s", "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=10s",
@@ -210,14 +210,14 @@ func (c *chaos) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(c.rng.Int64N(int64(most-least)))
 }
 
-// step begins or mends a fault, and lets some time pass.
+// step begins or heals a fault, and lets some time pass.
 func (c *chaos) step() {
 	if len(c.active) > c.rng.IntN(3) {
 		c.mendOne(c.rng.IntN(len(c.active)))
 	} else {
 		c.begin(c.newFault())
 	}
-	c.rot()
+	c.corrupt()
 	longest := []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second}[c.rng.IntN(3)]
 	time.Sleep(c.between(20*time.Millisecond, longest)) // how long the fault lasts; there is no event to wait for
 	c.checkAlive()
@@ -236,10 +236,10 @@ func (c *chaos) mendOne(at int) {
 	f := c.active[at]
 	c.active = append(c.active[:at:at], c.active[at+1:]...)
 	c.say("mended: %s", f.what)
-	f.mend()
+	f.heal()
 }
 
-func (c *chaos) mendAll() {
+func (c *chaos) healAll() {
 	for len(c.active) > 0 {
 		c.mendOne(c.rng.IntN(len(c.active)))
 	}
@@ -351,7 +351,7 @@ func (c *chaos) faultDisk(i int, what string) *fault {
 // replaceDisk gives a node an empty disk. One node at a time: the next may lose its disk only when
 // this one has all data again.
 func (c *chaos) replaceDisk(i int) *fault {
-	if c.replaced >= 0 || len(c.active) > 0 || len(c.stillRotten()) > 0 {
+	if c.replaced >= 0 || len(c.active) > 0 || len(c.stillCorrupt()) > 0 {
 		return nil
 	}
 	c.before = [chaosPartitions]int{}
@@ -441,14 +441,14 @@ func (c *chaos) down(i int) {
 // up starts a node unless its disk is unfit: a start has to write to it.
 func (c *chaos) up(i int) {
 	if c.f[i].cmd == nil && !c.diskUnfit[i] {
-		c.diskFaulty[i], c.rottedUnder[i] = false, false
+		c.diskFaulty[i], c.corruptedUnder[i] = false, false
 		c.clients.forgive(i)
 		c.f[i].launch()
 	}
 }
 
 // checkAlive fails the test if a node has ended by itself, unless its disk was the reason. Such a node
-// is started again when its disk is mended.
+// is started again when its disk fault is healed.
 func (c *chaos) checkAlive() {
 	for i, s := range c.f {
 		if s.cmd == nil {
@@ -458,7 +458,7 @@ func (c *chaos) checkAlive() {
 		select {
 		case err := <-s.exited:
 			s.cmd = nil
-			if excused := c.diskFaulty[i] && endedForDisk(err, s.output.String()) || c.rottedUnder[i] && refusedToStart(err, s.output.String()); !excused {
+			if excused := c.diskFaulty[i] && endedForDisk(err, s.output.String()) || c.corruptedUnder[i] && refusedToStart(err, s.output.String()); !excused {
 				c.t.Errorf("node %d ended by itself: %v\n%s", i, err, s.output)
 				continue
 			}
@@ -526,7 +526,7 @@ func (c *chaos) end(l *chaosLoad) {
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
-	c.awaitMended()
+	c.awaitRepaired()
 	for i, s := range c.f {
 		l.verify(c.pinned(i), i)
 		c.measure(s)

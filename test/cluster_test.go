@@ -110,7 +110,7 @@ func until(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	for start := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Since(start) > 2*time.Minute {
-			t.Fatalf("it never came to this: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -182,7 +182,7 @@ func (f fleet) killAndVerify(t *testing.T) {
 		}
 		args = append(args, s.dir)
 	}
-	out, status := run(t, f[0].environment(), args...) // with the key of sealed directories
+	out, status := run(t, f[0].environment(), args...) // with the key of encrypted directories
 	if status != 0 || !strings.Contains(out, `"sound":true`) {
 		t.Errorf("galgo verify: status %d\n%s", status, out)
 	}

@@ -80,7 +80,7 @@ func (f *filesystem) backUp(dir string) {
 	}
 }
 
-// fill takes all free blocks, until makeRoom.
+// fill takes all free blocks, until freeSpace.
 func (f *filesystem) fill() {
 	f.t.Helper()
 	filler, err := os.OpenFile(filepath.Join(f.dir, "filler"), os.O_WRONLY|os.O_CREATE, 0o600)
@@ -98,7 +98,7 @@ func (f *filesystem) fill() {
 	}
 }
 
-func (f *filesystem) makeRoom() {
+func (f *filesystem) freeSpace() {
 	f.t.Helper()
 	f.must(os.Remove(filepath.Join(f.dir, "filler")))
 }

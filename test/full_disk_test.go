@@ -30,7 +30,7 @@ func (f *filesystem) host(s *server) crampedServer {
 	return crampedServer{s, f, admin}
 }
 
-// readiness returns the answer of /readyz, if there is one. The process must not have ended.
+// readiness returns the response of /readyz, if there is one. The process must not have ended.
 func (s crampedServer) readiness() string {
 	s.t.Helper()
 	s.mustRun()
@@ -52,7 +52,7 @@ func (s *server) mustRun() {
 	}
 }
 
-// awaitFull keeps the disk full, whatever the server frees, until the server says so.
+// awaitFull keeps the disk full, whatever the server frees, until the server reports it.
 func (s crampedServer) awaitFull() {
 	s.t.Helper()
 	until(s.fs.t, "the server says that the disk is full", func() bool {
@@ -61,17 +61,17 @@ func (s crampedServer) awaitFull() {
 	})
 }
 
-// awaitWell makes room, and waits until the server has noticed.
+// awaitWell frees disk space, and waits until the server has noticed.
 func (s crampedServer) awaitWell() {
 	s.t.Helper()
-	s.fs.makeRoom()
+	s.fs.freeSpace()
 	until(s.fs.t, "the server is ready and warns of nothing", func() bool {
 		said := s.readiness()
 		return strings.Contains(said, `"ok":true`) && !strings.Contains(said, "is full")
 	})
 }
 
-// sendBulk sends messages that are large enough to be placed, and returns how many were acknowledged.
+// sendBulk sends messages that are large enough for direct writes, and returns how many were acknowledged.
 func sendBulk(ctx context.Context, c *client.Client, n int) int {
 	for i := range n {
 		if _, err := c.SendMessages(ctx, loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: bulkPayload(i)}}); err != nil {
@@ -84,7 +84,7 @@ func sendBulk(ctx context.Context, c *client.Client, n int) int {
 func bulkPayload(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 300<<10) }
 
 // The disk fills under a server whose files share their blocks with a backup. The server stays, or
-// is stopped or killed and started on the full disk. It goes on when there is room, and has every
+// is stopped or killed and started on the full disk. It resumes when there is disk space, and has every
 // message once.
 func TestFullFilesystem(t *testing.T) {
 	t.Parallel()
@@ -142,7 +142,7 @@ func (s crampedServer) startFull() {
 	})
 }
 
-// A node of a cluster waits for room: for its directory at the first start, and for the number of its life at a
+// A node of a cluster waits for disk space: to create its directory at the first start, and to store its boot number at a
 // later one. The others serve meanwhile.
 func TestNodeStartsOnAFullFilesystem(t *testing.T) {
 	t.Parallel()

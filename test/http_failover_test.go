@@ -20,7 +20,7 @@ type httpFleet struct {
 	token     string
 }
 
-// ask returns status 0 if there is no answer.
+// ask returns status 0 if there is no response.
 func (h *httpFleet) ask(node int, method, path, key, body string) (int, []byte) {
 	request, _ := http.NewRequest(method, "http://"+h.addresses[node%len(h.addresses)]+path, strings.NewReader(body))
 	request.Header = http.Header{"Authorization": {"Bearer " + h.token}, "Content-Type": {"application/json"}}
@@ -37,7 +37,7 @@ func (h *httpFleet) ask(node int, method, path, key, body string) (int, []byte) 
 }
 
 // Nodes are killed in turn under sends over HTTP. A send with a key goes from node to node until two have acknowledged it; one
-// without is not repeated. No message is stored twice, and none that was acknowledged is missing.
+// without is not retried. No message is stored twice, and none that was acknowledged is missing.
 func TestSendsOverHTTPWhileNodesAreKilled(t *testing.T) {
 	t.Parallel()
 	const topic, producers, each = "/v1/streams/s/topics/t", 8, 60 // fewer keys a round than a partition remembers

@@ -22,7 +22,7 @@ import (
 )
 
 // These benchmarks compare the HTTP API of Apache Iggy with TCP at one server, in turns. They measure the server: on both
-// sides a client has its request ready and one in flight, and reads the answer without decoding it.
+// sides a client has its request ready and one in flight, and reads the response without decoding it.
 // Run: go test ./test -run '^$' -bench HTTPAgainstTCP -benchtime 1x
 
 // 32 producers send durable batches of 100 messages to one partition.
@@ -68,7 +68,7 @@ func BenchmarkHTTPAgainstTCPPoll(b *testing.B) {
 	}
 }
 
-// exchange sends a request and returns the length of the answer's body.
+// exchange sends a request and returns the length of the response body.
 type exchange func() (int64, error)
 
 type httpBench struct {
@@ -142,7 +142,7 @@ func (s *httpBench) over(conn net.Conn, request []byte, readHead func(*bufio.Rea
 		if err != nil {
 			return 0, err
 		}
-		n, err := io.ReadFull(body, buffer) // a client has the whole answer in memory
+		n, err := io.ReadFull(body, buffer) // a client has the whole response in memory
 		if err == io.ErrUnexpectedEOF {
 			err = nil
 		}
@@ -150,7 +150,7 @@ func (s *httpBench) over(conn net.Conn, request []byte, readHead func(*bufio.Rea
 	}
 }
 
-// compare reports medians of the pairs: requests a second, the server's processor time for a request, and their ratios.
+// compare reports medians of the pairs: requests a second, the server's CPU time for a request, and their ratios.
 func (s *httpBench) compare(overHTTP, overTCP []exchange, rounds int, answerMin int64) {
 	defer s.kill()
 	figures := map[string][]float64{}
@@ -175,7 +175,7 @@ func (s *httpBench) compare(overHTTP, overTCP []exchange, rounds int, answerMin 
 
 func (s *httpBench) measure(clients []exchange, rounds int, answerMin int64) (perSecond, cpuMicroseconds float64) {
 	var wg sync.WaitGroup
-	before, start := processorTime(s.b, s.cmd), time.Now()
+	before, start := cpuTime(s.b, s.cmd), time.Now()
 	for _, ask := range clients {
 		wg.Go(func() {
 			for range rounds {
@@ -188,5 +188,5 @@ func (s *httpBench) measure(clients []exchange, rounds int, answerMin int64) (pe
 	}
 	wg.Wait()
 	requests := float64(rounds * len(clients))
-	return requests / time.Since(start).Seconds(), float64((processorTime(s.b, s.cmd) - before).Microseconds()) / requests
+	return requests / time.Since(start).Seconds(), float64((cpuTime(s.b, s.cmd) - before).Microseconds()) / requests
 }

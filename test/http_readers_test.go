@@ -49,9 +49,9 @@ func TestIdleReadersOfEvents(t *testing.T) {
 	}
 	if measured {
 		const idle = 100 * time.Second
-		begun := processorTimeOf(t, pid)
+		begun := cpuTimeOf(t, pid)
 		time.Sleep(idle)
-		percent, peak := 100*float64(processorTimeOf(t, pid)-begun)/float64(idle), peakMemory(pid)
+		percent, peak := 100*float64(cpuTimeOf(t, pid)-begun)/float64(idle), peakMemory(pid)
 		t.Logf("%d readers: %.2f %% of a core; at most %d MB resident, %d MB before them", count, percent, peak/1e6, before/1e6)
 		if percent >= 2 || peak >= 300e6 {
 			t.Error("want under 2 % and 300 MB")
@@ -97,8 +97,8 @@ func awaitLineWith(t *testing.T, r *bufio.Reader, text string) *bufio.Reader {
 	}
 }
 
-// processorTimeOf is utime and stime of proc(5), which count in hundredths of a second.
-func processorTimeOf(t *testing.T, pid int) time.Duration {
+// cpuTimeOf returns utime and stime of proc(5), which count in hundredths of a second.
+func cpuTimeOf(t *testing.T, pid int) time.Duration {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		t.Fatal(err)

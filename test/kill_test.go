@@ -17,9 +17,9 @@ import (
 
 const kills = 20
 
-// The server is killed under load, 20 times. galgo's own clients number their messages and see no
-// error: each message is stored exactly once, in order. A message of a stock client, which has no
-// number, is there exactly once and at the acknowledged offset if it was acknowledged, and at most
+// The server is killed under load, 20 times. galgo's own clients are idempotent and see no
+// error: each message is stored exactly once, in order. A message of a stock client, which is not
+// idempotent, is stored exactly once and at the acknowledged offset if it was acknowledged, and at most
 // once if not.
 func TestKilledAgainAndAgain(t *testing.T) {
 	t.Parallel()
@@ -59,7 +59,7 @@ func TestKilledAgainAndAgain(t *testing.T) {
 	l.verifyStreams(ctx, admin)
 }
 
-// load runs producers, and records what they were told.
+// load runs producers, and records their acknowledgements.
 type load struct {
 	t    *testing.T
 	s    *server
@@ -69,10 +69,10 @@ type load struct {
 	total atomic.Int64 // acknowledged messages, of both kinds
 
 	mu        sync.Mutex
-	numbers   [3]int            // acknowledged messages of each numbered producer
+	numbers   [3]int            // acknowledged messages of each idempotent producer
 	streams   int               // created one after the other
 	acked     map[string]uint64 // raw: payload to offset
-	uncertain map[string]bool   // raw: no answer came
+	uncertain map[string]bool   // raw: the outcome is unknown
 }
 
 // loadStream and loadTopic are where the producers send to. The topic needs two partitions.
@@ -105,7 +105,7 @@ func (l *load) awaitMore(n int64) {
 	}
 }
 
-// produce sends batches with galgo's client, which numbers and repeats them.
+// produce sends batches with galgo's client, which retries them idempotently.
 func (l *load) produce(c *client.Client, producer int) {
 	for next := 0; !l.stopped(); {
 		batch := make([]galgo.Message, 1+next%7)
@@ -124,8 +124,8 @@ func (l *load) produce(c *client.Client, producer int) {
 	}
 }
 
-// createStreams creates one stream after the other. A request that is repeated after a restart gets its
-// first answer. If it ran twice, it would fail, as the name is taken.
+// createStreams creates one stream after the other. A request that is retried after a restart gets its
+// first response. If it ran twice, it would fail, as the name is taken.
 func (l *load) createStreams(c *client.Client) {
 	for n := 0; !l.stopped(); n++ {
 		if _, err := c.CreateStream(context.Background(), fmt.Sprint("created ", n)); err != nil {
@@ -138,7 +138,7 @@ func (l *load) createStreams(c *client.Client) {
 	}
 }
 
-// produceRaw sends single messages as a stock client does, and never repeats one.
+// produceRaw sends single messages as a stock client does, and never retries.
 func (l *load) produceRaw(producer int) {
 	var c *rawClient
 	for next := 0; !l.stopped(); {

@@ -89,7 +89,7 @@ func startAPIServer(t *testing.T, network *namespace) kubeTools {
 		--tls-cert-file=tls.crt --tls-private-key-file=tls.key --service-account-issuer=https://localhost
 		--service-account-key-file=tls.crt --service-account-signing-key-file=tls.key`)
 	until(t, "the API server is ready", func() bool {
-		time.Sleep(time.Second) // kubectl takes the processor from the server
+		time.Sleep(time.Second) // frequent kubectl calls would take the CPU from the server
 		etcd.mustRun(t)
 		api.mustRun(t)
 		_, err := network.output(k.command("kubectl get --raw /readyz"))

@@ -158,7 +158,7 @@ func TestPollersThatDoNotReadInLittleMemory(t *testing.T) {
 	s.mustHaveSurvived(polling.Wait())
 }
 
-// pollAllUnread polls a whole partition, and reads only the header of the answer.
+// pollAllUnread polls a whole partition, and reads only the header of the response.
 func (c *rawClient) pollAllUnread() error {
 	h := wire.RequestHeader{Client: c.id, Operation: wire.OperationNonReplicated, Command: wire.CommandPollMessages, Session: c.session}
 	frame := h.AppendFrame(nil, wire.PollMessagesRequest{

@@ -12,9 +12,9 @@ import (
 	"galgo/client"
 )
 
-// A node stands still while the others elect and go on. It leads some of the groups and follows in the
-// others. Questions wait in its sockets, beside old frames of its peers, when it goes on.
-func TestNoAnswerFromThePastAfterAPause(t *testing.T) {
+// A node is paused while the others elect a new primary and continue. It leads some of the groups and follows in
+// the others. When it resumes, its sockets hold new read requests and stale messages of its peers.
+func TestNoStaleReadAfterAPause(t *testing.T) {
 	t.Parallel()
 	const partitions = 3
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s")

@@ -55,7 +55,7 @@ func report(b *testing.B, ours, bare []float64, unit string) {
 }
 
 // Durable sends of 1 KiB messages in batches of 1000, with some batches in flight, against sequential
-// writes to a preallocated file with a sync after each MiB. The clients share the processors with the
+// writes to a preallocated file with a sync after each MiB. The clients share the CPUs with the
 // server. The first kind of clients encodes batches while it sends. The second has them ready, so that
 // it measures the server alone.
 func BenchmarkRatioDurableSend(b *testing.B) {
@@ -100,7 +100,7 @@ func BenchmarkRatioPoll(b *testing.B) {
 	}
 }
 
-// The processor time of an idle server with 1,000 partitions, in percent of a core.
+// The CPU time of an idle server with 1,000 partitions, in percent of a core.
 func BenchmarkIdleWithThousandPartitions(b *testing.B) {
 	for b.Loop() {
 		s := benchServer(b)
@@ -142,18 +142,18 @@ func fillThousandPartitions(b *testing.B, c *client.Client) {
 	c.Close()
 }
 
-// idle is the processor time of processes without requests, in percent of a core.
+// idle is the CPU time of processes without requests, in percent of a core.
 func idle(b *testing.B, processes ...*exec.Cmd) []float64 {
 	b.Helper()
 	const settling, span = 3 * time.Second, 20 * time.Second
 	time.Sleep(settling) // what the load left behind is done
 	before, used := make([]time.Duration, len(processes)), make([]float64, len(processes))
 	for i, p := range processes {
-		before[i] = processorTime(b, p)
+		before[i] = cpuTime(b, p)
 	}
 	time.Sleep(span)
 	for i, p := range processes {
-		used[i] = (processorTime(b, p) - before[i]).Seconds() / span.Seconds() * 100
+		used[i] = (cpuTime(b, p) - before[i]).Seconds() / span.Seconds() * 100
 	}
 	return used
 }
@@ -207,8 +207,8 @@ func (s *benchProcess) connect(b *testing.B) *client.Client {
 	return c
 }
 
-// processorTime is the user and system time of a process.
-func processorTime(b *testing.B, process *exec.Cmd) time.Duration {
+// cpuTime is the user and system time of a process.
+func cpuTime(b *testing.B, process *exec.Cmd) time.Duration {
 	b.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", process.Process.Pid))
 	if err != nil {

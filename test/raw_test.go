@@ -14,8 +14,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// rawClient speaks the protocol as a stock client does: one request at a time, and sends without
-// numbers, so the log cannot recognise a repeated one.
+// rawClient speaks the protocol as a stock client does: one request at a time, and without
+// idempotence, so the server cannot deduplicate a retry.
 type rawClient struct {
 	conn    net.Conn
 	id      galgo.ClientID

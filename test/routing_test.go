@@ -15,7 +15,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// ask sends a command that is not replicated, and returns the answer.
+// ask sends a command that is not replicated, and returns the response.
 func (c *rawClient) ask(command wire.Command, body schema.Body) ([]byte, error) {
 	h := wire.RequestHeader{Client: c.id, Operation: wire.OperationNonReplicated, Command: command, Session: c.session, Request: c.request}
 	return c.exchange(wire.OperationNonReplicated, h.AppendFrame(nil, body.Append(nil)))

@@ -19,7 +19,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// No file, log line or answer contains a password or a token, except the answer that creates the
+// No file, log line or response contains a password or a token, except the response that creates the
 // token. None contains the checksum of a request with a password either: guessing from that
 // would be faster than from an Argon2 hash. Logins still work after a restart.
 func TestNoSecretIsKept(t *testing.T) {
@@ -155,7 +155,7 @@ func (c *recorded) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// received returns all answers.
+// received returns all responses.
 func (r *recorder) received() (all []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -64,7 +64,7 @@ func (r *release) kafkaAs(user, password string, options ...kgo.Opt) *kgo.Client
 	return c
 }
 
-var placedPayload = strings.Repeat("p", 300_000)
+var directPayload = strings.Repeat("p", 300_000)
 
 // fill stores one of each thing that level 2 has added, in a stream of this name.
 func (r *release) fill(name string) {
@@ -86,7 +86,7 @@ func (r *release) fill(name string) {
 	}
 	send("purged")
 	r.check(c.PurgeTopic(ctx, stream, galgo.NamedID("bulk")))
-	send(placedPayload)
+	send(directPayload)
 	send("small")
 
 	// The user keeps a right on the id of a deleted topic.
@@ -161,7 +161,7 @@ func (r *release) wantFilled(name string) {
 	for m := range bulk.Messages() {
 		got = append(got, fmt.Sprintf("%d %s", m.Offset, m.Payload))
 	}
-	want := []string{"1 key=one", "2 key=two", "commit 2, retention.bytes 1073741824, 4 topics", "0 " + placedPayload, "1 small"}
+	want := []string{"1 key=one", "2 key=two", "commit 2, retention.bytes 1073741824, 4 topics", "0 " + directPayload, "1 small"}
 	if !slices.Equal(got, want) {
 		r.t.Errorf("stream %s has %.50q, want %.50q", name, got, want)
 	}
@@ -255,7 +255,7 @@ func TestRollingUpgrade(t *testing.T) {
 	roll := func(change func(int), after func(int)) {
 		for i, s := range r.fleet {
 			load.awaitMore(100)
-			if i == 1 { // the way back does not depend on an orderly stop
+			if i == 1 { // the downgrade does not depend on an orderly stop
 				s.kill()
 			} else if status := s.stop(); status != 0 {
 				t.Fatalf("node %d ends with status %d\n%s", i, status, s.output)

@@ -37,7 +37,7 @@ import (
 // testdata/data-3/quiet is of the first release that seals quiet segments: one server, killed, with a seal in its log. A
 // consumer's offset holds the expired messages.
 //
-// Whoever changes a format adds a directory of the release before the change.
+// A change of a format must add a directory that the release before the change wrote.
 func TestDataOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	synced := map[string][]string{"synced/0": {"one", "two", "three"}, "synced/1": {"four"}}
@@ -142,7 +142,7 @@ func readerAndGroup(t *testing.T, s *server) {
 	}
 }
 
-// singleServer checks what only the directories of one server in the clear have.
+// singleServer checks what only the directories of one unencrypted server have.
 func singleServer(t *testing.T, s *server) {
 	t.Helper()
 	readerAndGroup(t, s)

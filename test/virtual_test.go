@@ -107,7 +107,7 @@ func (v *virtual) serves(i int) {
 	}
 }
 
-// down ends a node at once. The next start finds what next makes of its disk as it is now.
+// down ends a node at once. The function next turns the current disk into the disk of the next start.
 func (v *virtual) down(i int, next func(*memdisk.Disk) *memdisk.Disk) {
 	n := v.nodes[i]
 	n.host.Down()
@@ -156,7 +156,7 @@ func (v *virtual) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(v.rng.Int64N(int64(most-least)))
 }
 
-// trouble causes one fault, and mends it.
+// trouble injects one fault, and heals it.
 func (v *virtual) trouble() {
 	i := v.rng.IntN(len(v.nodes))
 	j := (i + 1 + v.rng.IntN(max(1, len(v.nodes)-1))) % len(v.nodes)

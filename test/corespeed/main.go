@@ -2,7 +2,7 @@
 
 // Command corespeed measures the consensus core alone: three replicas in one process
 // with a state machine that does nothing, in memory or with synced write-ahead logs.
-// It prints one line with the rate, latencies and the processor time of an op.
+// It prints one line with the rate, latencies and the CPU time of an op.
 package main
 
 import (
@@ -48,7 +48,7 @@ type replica struct {
 	bodies chan []byte
 	out    [replicas][]vsr.Message
 	recs   []wal.Record
-	queue  [][]byte // bodies that wait for room in the pipeline
+	queue  [][]byte // bodies that wait for a slot in the pipeline
 	freed  vsr.Op
 	tally  *tally
 }
@@ -94,7 +94,7 @@ func newReplica(i int) (*replica, error) {
 	return r, r.log.EnsureSpare(2)
 }
 
-// take proposes waiting bodies while the pipeline has room.
+// take proposes waiting bodies while the pipeline has free slots.
 func (r *replica) take() error {
 	for len(r.queue) < *maxBatch && len(r.bodies) > 0 {
 		r.queue = append(r.queue, <-r.bodies)

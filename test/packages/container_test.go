@@ -96,7 +96,7 @@ func (c *container) start(ready ...string) {
 
 func (c *container) await(ready []string) {
 	c.t.Helper()
-	for giveUp := time.After(patience); ; {
+	for giveUp := time.After(hangTimeout); ; {
 		_, err := try(c.command(ready...)...)
 		if err == nil {
 			return
@@ -118,7 +118,7 @@ func (c *container) stop() {
 	select {
 	case <-c.ended:
 		check(c.t, c.exit)
-	case <-time.After(patience):
+	case <-time.After(hangTimeout):
 		c.t.Fatal("SIGTERM does not end the container")
 	}
 }

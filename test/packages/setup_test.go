@@ -17,8 +17,8 @@ import (
 // What make test-packages has built.
 var version, commit = os.Getenv("TEST_VERSION"), os.Getenv("TEST_COMMIT")
 
-// patience only ends a test that hangs.
-const patience = 10 * time.Minute
+// hangTimeout is a timeout that only a hanging test reaches.
+const hangTimeout = 10 * time.Minute
 
 // need skips the test outside make test-packages, or if a tool is missing.
 func need(t *testing.T, tools ...string) {
@@ -75,7 +75,7 @@ func write(t *testing.T, name, text string) {
 
 // try runs a program and returns its standard output. The error has all that it printed.
 func try(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), hangTimeout)
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)

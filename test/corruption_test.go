@@ -17,8 +17,8 @@ import (
 
 func markedPayload(i int) string { return fmt.Sprintf("marked message %03d", i) }
 
-// spoil changes the newest file of a stopped server that fits a pattern and holds a text.
-func (s *server) spoil(pattern, text string, change func(content []byte, at int)) {
+// corruptNewest corrupts the newest file of a stopped server that fits a pattern and holds a text.
+func (s *server) corruptNewest(pattern, text string, change func(content []byte, at int)) {
 	s.t.Helper()
 	names, _ := filepath.Glob(filepath.Join(s.dir, pattern))
 	for i := range names {
@@ -67,9 +67,9 @@ func (f fleet) sendMarked(t *testing.T, from, to int) {
 	}
 }
 
-// Each node has damage of its own in both logs, in a segment and in its checkpoints. The cluster starts, serves
-// everything, and its directories are sound and equal afterwards.
-func TestRottenFilesOnEachNode(t *testing.T) {
+// Each node has different corruption in both logs, in a segment and in its checkpoints. The cluster starts, serves
+// everything, and its directories are intact and equal afterwards.
+func TestCorruptFilesOnEachNode(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3, "GALGO_WAL_FILE_SIZE=1MiB")
 	f.start()
@@ -91,12 +91,12 @@ func TestRottenFilesOnEachNode(t *testing.T) {
 		s.kill()
 	}
 	for i, s := range f {
-		s.spoil("groups/*/*.log", markedPayload(2+i), flip)
-		s.spoil("shards/*/wal/*.wal", markedPayload(12+i), flip)
-		s.spoil("shards/*/wal/*.wal", markedPayload(50+30*i), func(b []byte, at int) { clear(b[at&^4095:][:4096]) })
-		s.spoil("metadata/wal/*.wal", fmt.Sprint("marked-stream-", i), flip)
-		s.spoil("metadata/snapshot/*.snap", "iggy", flip)
-		s.spoil("shards/*/checkpoint/*.ckpt", "", flip)
+		s.corruptNewest("groups/*/*.log", markedPayload(2+i), flip)
+		s.corruptNewest("shards/*/wal/*.wal", markedPayload(12+i), flip)
+		s.corruptNewest("shards/*/wal/*.wal", markedPayload(50+30*i), func(b []byte, at int) { clear(b[at&^4095:][:4096]) })
+		s.corruptNewest("metadata/wal/*.wal", fmt.Sprint("marked-stream-", i), flip)
+		s.corruptNewest("metadata/snapshot/*.snap", "iggy", flip)
+		s.corruptNewest("shards/*/checkpoint/*.ckpt", "", flip)
 	}
 	f.start()
 	f.sendMarked(t, 150, 160)

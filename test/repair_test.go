@@ -12,9 +12,9 @@ import (
 	"galgo/client"
 )
 
-// The same segment is damaged on each node, at another message. Polls and the scrub mend that, and
+// The same segment is corrupted on each node, at a different message. Polls and the scrub repair it, and
 // galgo verify --repair does when the nodes are stopped.
-func TestRottenSegmentOnEachNode(t *testing.T) {
+func TestCorruptSegmentOnEachNode(t *testing.T) {
 	t.Parallel()
 	const messages = 50
 	f := newFleet(t, 3)
@@ -30,13 +30,13 @@ func TestRottenSegmentOnEachNode(t *testing.T) {
 		at := s.dial()
 		until(t, "the node has all messages", func() bool { return count(t, at, stream, topic, 0) == messages })
 	}
-	rot := func(from int) {
+	corrupt := func(from int) {
 		for i, s := range f {
 			s.stop()
 			flipByte(t, filepath.Join(s.dir, "groups/00000000000000000001/00000000000000000000.log"), from+10_000*i)
 		}
 	}
-	rot(5_000)
+	corrupt(5_000)
 	f[1].env = append(f[1].env, "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=2s")
 	f.start()
 	b, err := f[0].dial().Poll(t.Context(), client.PollRequest{
@@ -56,7 +56,7 @@ func TestRottenSegmentOnEachNode(t *testing.T) {
 			return err == nil && d.Mended >= want && len(d.Waiting) == 0 && (i != 1 || !d.Scrubbed.IsZero())
 		})
 	}
-	rot(35_000)
+	corrupt(35_000)
 	if out, status := run(t, nil, "verify", "--repair", f[0].dir, f[1].dir, f[2].dir); status != 0 || strings.Count(out, "Mended:") != 3 {
 		t.Errorf("status %d:\n%s", status, out)
 	}

@@ -22,8 +22,8 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// The disks of TestChaos rot, and always leave a good copy. For that the nodes have roles in each group:
-// the segments of its keeper never rot, and only at its victim may a batch rot that just two nodes have.
+// TestChaos corrupts disks but always leaves an intact copy. To ensure that, each group has a keeper, whose
+// segments are never corrupted, and a victim, the only node that may lose a batch that just two nodes have.
 func keeperOf(group uint64) int { return int(group % 3) }
 func victimOf(group uint64) int { return int((group + 1) % 3) }
 
@@ -31,11 +31,11 @@ const (
 	rotSector = 512
 	// chaosBatchMax bounds a batch of the load, unless it has three of the rare long messages.
 	chaosBatchMax = 820_000
-	// rotSeason is for how long disks rot. Then they rest for half as long, so that one can be replaced.
-	rotSeason = 40 * time.Second
+	// corruptionPeriod is how long corruption is injected. A break of half that time follows, so that a disk can be replaced.
+	corruptionPeriod = 40 * time.Second
 )
 
-// spot is a part of a file that may rot, or has.
+// spot is a range of a file that can be corrupted, or has been.
 type spot struct {
 	kind     string
 	node     int
@@ -48,9 +48,9 @@ func (s spot) String() string {
 	return fmt.Sprintf("%s of node %d: bytes %d to %d of %s", s.kind, s.node, s.from, s.to, s.name)
 }
 
-// rot damages the disk of one node or of all, whether they run or not.
-func (c *chaos) rot() {
-	if c.replaced >= 0 || time.Since(c.began)%(rotSeason*3/2) > rotSeason {
+// corrupt corrupts the disk of one node or of all, whether they are running or not.
+func (c *chaos) corrupt() {
+	if c.replaced >= 0 || time.Since(c.began)%(corruptionPeriod*3/2) > corruptionPeriod {
 		return
 	}
 	for _, i := range c.rng.Perm(3)[:[]int{0, 1, 1, 3}[c.rng.IntN(4)]] {
@@ -59,13 +59,13 @@ func (c *chaos) rot() {
 }
 
 func (c *chaos) rotNode(i int) {
-	if cmd := c.f[i].cmd; cmd != nil && cmd != c.frozen[i] { // or a file may change between the look and the damage
+	if cmd := c.f[i].cmd; cmd != nil && cmd != c.frozen[i] { // or a file may change between the read and the corruption
 		c.halt(cmd)
 		defer cmd.Process.Signal(syscall.SIGCONT)
 	}
 	finders := []func(int) spot{c.inSegment, c.inSegment, c.inIndex, c.inLog, c.inLog, c.inCheckpoint}
 	s := finders[c.rng.IntN(len(finders))](i)
-	if s.from >= s.to || slices.ContainsFunc(c.stillRotten(), func(o spot) bool { return o.node == i && o.name == s.name }) {
+	if s.from >= s.to || slices.ContainsFunc(c.stillCorrupt(), func(o spot) bool { return o.node == i && o.name == s.name }) {
 		return
 	}
 	sector := (s.from + c.rng.Int64N(s.to-s.from)) / rotSector * rotSector
@@ -83,13 +83,13 @@ func (c *chaos) rotNode(i int) {
 	_, err = f.WriteAt(s.rotten, s.from)
 	c.must(err)
 	c.spots = append(c.spots, s)
-	c.rotted[s.kind]++
-	c.rottedUnder[i] = true
+	c.corrupted[s.kind]++
+	c.corruptedUnder[i] = true
 	c.say("rot in a %v; one bit: %v, running: %v", s, flips, c.f[i].cmd != nil)
 }
 
-// refusedToStart reports whether a process has ended with an error before it served. It may if a file rots
-// between two readings of one start. The next start has to mend that.
+// refusedToStart reports whether a process has ended with an error before it served. That is allowed if a file is
+// corrupted between two reads of one start. The next start must repair it.
 func refusedToStart(err error, said string) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	return ok && exit.ExitCode() == int(cli.ExitError) && !strings.Contains(said, "msg=listening")
@@ -152,7 +152,7 @@ func (c *chaos) inCheckpoint(i int) spot {
 
 // inLog finds the body of a record, or a head whose copy has reached the disk.
 func (c *chaos) inLog(i int) spot {
-	records := c.witnessed(i, c.anyName(i, "metadata/wal", "shards/*/wal"))
+	records := c.markedSynced(i, c.anyName(i, "metadata/wal", "shards/*/wal"))
 	for range min(len(records), 8) {
 		r := records[len(records)-1-c.rng.IntN(min(len(records), []int{20, len(records)}[c.rng.IntN(2)]))]
 		body := r.At.Offset + r.Head
@@ -166,9 +166,9 @@ func (c *chaos) inLog(i int) spot {
 	return spot{}
 }
 
-// witnessed returns the records of a sound log that a later one says were synced. Damage to others looks
+// markedSynced returns the records of an intact log that a later record marks as synced. Corruption of the others looks
 // like a torn write.
-func (c *chaos) witnessed(i int, dir string) (records []wal.Item) {
+func (c *chaos) markedSynced(i int, dir string) (records []wal.Item) {
 	image := memdisk.New(memdisk.Options{}) // the node has locked the directory
 	for _, name := range c.names(i, path.Join(dir, "*.wal")) {
 		image.Put(name, c.file(i, name))
@@ -184,8 +184,8 @@ func (c *chaos) witnessed(i int, dir string) (records []wal.Item) {
 	return slices.DeleteFunc(records, func(r wal.Item) bool { return err != nil || !r.At.Less(synced) })
 }
 
-// stillRotten forgets the spots that were mended or deleted, and returns the others.
-func (c *chaos) stillRotten() []spot {
+// stillCorrupt forgets the ranges that were repaired or deleted, and returns the others.
+func (c *chaos) stillCorrupt() []spot {
 	c.spots = slices.DeleteFunc(c.spots, func(s spot) bool {
 		b := c.file(s.node, s.name)
 		return int64(len(b)) < s.to || !bytes.Equal(b[s.from:s.to], s.rotten)
@@ -193,11 +193,11 @@ func (c *chaos) stillRotten() []spot {
 	return c.spots
 }
 
-// awaitMended waits until the nodes have found and mended all rot by themselves.
-func (c *chaos) awaitMended() {
-	defer func() { c.t.Logf("%d long pauses; rot: %v; not mended: %v", c.pauses, c.rotted, c.spots) }()
+// awaitRepaired waits until the nodes have detected and repaired all corruption.
+func (c *chaos) awaitRepaired() {
+	defer func() { c.t.Logf("%d long pauses; rot: %v; not mended: %v", c.pauses, c.corrupted, c.spots) }()
 	until(c.t, "all rot is mended", func() bool {
 		c.checkAlive()
-		return len(c.stillRotten()) == 0 || c.t.Failed()
+		return len(c.stillCorrupt()) == 0 || c.t.Failed()
 	})
 }
