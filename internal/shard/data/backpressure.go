@@ -12,37 +12,61 @@ const unwrittenMax = 8 << 20
 // checkpoint that is slow or fails must not let the log fill the disk.
 const logLimitFactor = 4
 
+// throttle holds requests back while the disk is behind, so that clients slow down to its pace. It refuses them if the
+// disk is failing.
+type throttle struct {
+	*env
+	segments *segmentWriter
+	memory   *memoryUse
+	ckpt     *checkpointer
+
+	blocked []*dataGroup // groups whose queued requests are held back
+}
+
 // tooFarBehind reports whether the segments of a group, or the checkpoints, are too far
 // behind the log. Requests to the group then wait, so that clients go at the pace of the
 // disk.
-func (d *Shard) tooFarBehind(g *dataGroup) bool {
-	return d.ckpt.bytes > logLimitFactor*d.cfg.WALLimit || g.machine.Unwritten() > unwrittenMax || d.memory.bytes > d.cfg.TailsBytes+unwrittenMax
+func (t *throttle) tooFarBehind(g *dataGroup) bool {
+	return t.ckpt.overdue() || g.machine.Unwritten() > unwrittenMax || t.memory.bytes > t.memory.limit+unwrittenMax
 }
 
 // failing reports whether segments or checkpoints cannot be written now, for nobody knows how
 // long.
-func (d *Shard) failing() bool { return len(d.paused) > 0 || d.ckpt.backoff.Failures() > 0 }
+func (t *throttle) failing() bool { return t.segments.failing() || t.ckpt.failing() }
 
-// blocked reports whether requests to the group may not go into the log now.
-func (d *Shard) blocked(g *dataGroup) bool {
-	return d.writer.Full() || d.tooFarBehind(g) || g.placer.late() || !g.sync && d.writer.SyncOverdue()
+// blocks reports whether requests to the group may not go into the log now.
+func (t *throttle) blocks(g *dataGroup) bool {
+	return t.writer.Full() || t.tooFarBehind(g) || g.placer.late() || !g.sync && t.writer.SyncOverdue()
+}
+
+// diskFull reports whether a group refuses writes because segments or checkpoints have run out of disk space.
+func (t *throttle) diskFull(g *dataGroup) bool {
+	return t.segments.noRoom && t.failing() && t.tooFarBehind(g)
+}
+
+// watch remembers a group whose queued requests are held back, so that unblock resumes it.
+func (t *throttle) watch(g *dataGroup) {
+	if len(g.queue) > 0 && !g.inBlocked && t.blocks(g) {
+		g.inBlocked = true
+		t.blocked = append(t.blocked, g)
+	}
 }
 
 // unblock looks at the blocked groups again, as no other event need ever come to them.
 // Requests that wait for writes that fail are refused: another node may take them.
-func (d *Shard) unblock() {
-	kept := d.blockedGroups[:0]
-	for _, g := range d.blockedGroups {
+func (t *throttle) unblock() {
+	kept := t.blocked[:0]
+	for _, g := range t.blocked {
 		switch {
-		case g.gone || !d.blocked(g):
+		case g.gone || !t.blocks(g):
 			g.inBlocked = false
-			d.activate(g)
+			t.groups.activate(g)
 			continue
-		case d.tooFarBehind(g) && d.failing():
-			d.refuseQueue(g, galgo.CodeTransientNotAccepted)
+		case t.tooFarBehind(g) && t.failing():
+			g.refuseQueue(galgo.CodeTransientNotAccepted)
 		}
 		kept = append(kept, g)
 	}
-	clear(d.blockedGroups[len(kept):])
-	d.blockedGroups = kept
+	clear(t.blocked[len(kept):])
+	t.blocked = kept
 }

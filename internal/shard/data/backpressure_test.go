@@ -40,8 +40,8 @@ func TestSendsWaitForSegmentsThatAreBehind(t *testing.T) {
 	if *answer != galgo.CodeOK {
 		t.Errorf("answer %v once the segments are written", *answer)
 	}
-	if len(d.blockedGroups) != 0 {
-		t.Errorf("%d groups still wait", len(d.blockedGroups))
+	if len(d.throttle.blocked) != 0 {
+		t.Errorf("%d groups still wait", len(d.throttle.blocked))
 	}
 }
 
@@ -68,7 +68,7 @@ func TestRemovedGroupWaitsForNothing(t *testing.T) {
 	answer := lag(t, d, exec)
 	d.Remove(1, func() {})
 	drive(d, &exec.now)
-	if *answer != galgo.CodeResourceNotFound || len(d.blockedGroups) != 0 {
-		t.Errorf("answer %v, %d groups wait; want the partition gone and none", *answer, len(d.blockedGroups))
+	if *answer != galgo.CodeResourceNotFound || len(d.throttle.blocked) != 0 {
+		t.Errorf("answer %v, %d groups wait; want the partition gone and none", *answer, len(d.throttle.blocked))
 	}
 }

@@ -29,7 +29,7 @@ func TestSendsWhileSegmentsAreSynced(t *testing.T) {
 	stored(t, d, exec, 1, 10)
 	exec.jobs = append(exec.jobs, syncing...)
 	drive(d, exec)
-	if got := d.groups[1].saved.head.Op; got != 1 {
+	if got := d.groups.byID[1].saved.head.Op; got != 1 {
 		t.Errorf("the checkpoint covers op %d, its segments were synced at op 1", got)
 	}
 	again, _ := reopened(t, disk.PowerLoss(nil), spec(1))
@@ -61,8 +61,8 @@ func TestCheckpointThatFails(t *testing.T) {
 			if err := checkpointed(t, d, exec); err == nil || disk.Fired() != 1 {
 				t.Fatalf("checkpoint ended with %v, %d faults", err, disk.Fired())
 			}
-			if d.groups[1].saved.head.Op != 0 || d.log.First(1) != 1 {
-				t.Errorf("the checkpoint that failed covers op %d, the log begins at op %d", d.groups[1].saved.head.Op, d.log.First(1))
+			if d.groups.byID[1].saved.head.Op != 0 || d.log.First(1) != 1 {
+				t.Errorf("the checkpoint that failed covers op %d, the log begins at op %d", d.groups.byID[1].saved.head.Op, d.log.First(1))
 			}
 			again, _ := reopened(t, disk.Clone().PowerLoss(nil), spec(1))
 			wantMessages(t, again, 1, 1)
@@ -259,8 +259,8 @@ func TestUnsyncedGroupsAreBounded(t *testing.T) {
 			t.Fatalf("%d segment files in use after %d groups, the bound is %d groups", inUse, id, most)
 		}
 	}
-	if d.unsynced > most || d.ckpt.number == 0 {
-		t.Errorf("%d groups unsynced after checkpoint %d", d.unsynced, d.ckpt.number)
+	if d.segments.unsynced > most || d.ckpt.number == 0 {
+		t.Errorf("%d groups unsynced after checkpoint %d", d.segments.unsynced, d.ckpt.number)
 	}
 }
 

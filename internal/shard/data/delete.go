@@ -6,9 +6,12 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Purges, truncations and the offsets of deleted consumer groups: deletions within a
-// partition that stays. The metadata decides them. The primary of the partition's group,
-// whichever node that is or becomes, puts them into the group's log.
+// deleter carries out the deletions within a partition: purges, truncations, and the removal of the offsets of deleted
+// consumer groups. The metadata decides them, and whichever node is the partition's primary proposes them.
+type deleter struct {
+	groupDeleted  func(partition vsr.GroupID, group uint32) bool // see Config
+	metadataSound func() bool
+}
 
 // deletions is what a group has to delete, or is deleting.
 type deletions struct {
@@ -18,8 +21,8 @@ type deletions struct {
 }
 
 // mayDelete reports whether this node may put into a group's log what its metadata has decided.
-func (d *Shard) mayDelete(g *dataGroup) bool {
-	return g.group.Core().Serving() && (d.cfg.MetadataSound == nil || d.cfg.MetadataSound())
+func (dl *deleter) mayDelete(g *dataGroup) bool {
+	return g.group.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
 }
 
 // Truncate drops the segments of a partition that the bound names, except those that a
@@ -27,7 +30,7 @@ func (d *Shard) mayDelete(g *dataGroup) bool {
 // generation, which counts the purges of the partition: after a later purge none of these
 // segments is left.
 func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Bound, done func()) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.gone || generation < g.spec.PurgeGeneration {
 		done()
 		return
@@ -45,22 +48,22 @@ func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Boun
 
 // truncate queues the last truncation that the metadata has decided, if this node leads the
 // group and there is something to drop. It is queued also where the queue is full.
-func (d *Shard) truncate(g *dataGroup) {
+func (dl *deleter) truncate(g *dataGroup) {
 	if g.spec.Deleted == (partition.Bound{}) {
 		return // the usual case, which has to be cheap
 	}
 	below, generation := g.machine.Bounded(g.spec.Deleted), g.spec.PurgeGeneration
-	if below <= g.truncated || g.machine.Generation() != generation || !d.mayDelete(g) {
+	if below <= g.truncated || g.machine.Generation() != generation || !dl.mayDelete(g) {
 		return
 	}
 	g.takeOver()
-	d.queueTruncation(g, generation, below, 0, 0)
+	g.queueTruncation(generation, below, 0, 0)
 }
 
 // queueTruncation queues the removal of the segments below an offset. From forced on, segments
 // stay to which a consumer has gone back before the truncation gets its place in the log: see
 // partition.Machine.Droppable.
-func (d *Shard) queueTruncation(g *dataGroup, generation, below, forced, now uint64) {
+func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 	g.truncated = below
 	over := func() { g.truncated = 0 }
 	g.queue = append(g.queue, dataCall{
@@ -84,7 +87,7 @@ func (d *Shard) queueTruncation(g *dataGroup, generation, below, forced, now uin
 // Oldest says which the n oldest segments of a partition are now, and in which generation.
 // False if the group is not here or may not be read now.
 func (d *Shard) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bound, ok bool) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
 		return 0, partition.Bound{}, false
 	}
@@ -94,7 +97,7 @@ func (d *Shard) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bo
 // ForgetGroup removes the offsets of a consumer group that the metadata has deleted; done
 // runs when that is applied here.
 func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.gone {
 		done()
 		return
@@ -106,33 +109,33 @@ func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
 // Sweep has every group look for offsets of deleted consumer groups. It is for deletions that
 // this node did not hear of one by one, as its metadata came whole from a peer.
 func (d *Shard) Sweep() {
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		g.sweeping = true
-		d.activate(g)
+		d.groups.activate(g)
 	}
 }
 
 // sweepOffsets queues the deletion of all that deleted consumer groups have left in a group,
 // if this node leads it. A crash, another primary, or a store that was under way during the
 // deletion may have left something. Numbers of consumer groups are not used again.
-func (d *Shard) sweepOffsets(g *dataGroup) {
-	if !g.sweeping || g.offsetDeletions > 0 || !d.mayDelete(g) {
+func (dl *deleter) sweepOffsets(g *dataGroup) {
+	if !g.sweeping || g.offsetDeletions > 0 || !dl.mayDelete(g) {
 		return
 	}
 	g.sweeping = false
 	for _, key := range g.machine.KnownGroups() {
-		if d.consumerGroupDeleted(g, key) {
+		if dl.consumerGroupDeleted(g, key) {
 			g.takeOver()
-			d.queueOffsetDeletion(g, key)
+			g.queueOffsetDeletion(key)
 		}
 	}
 }
 
-func (d *Shard) consumerGroupDeleted(g *dataGroup, key uint32) bool {
-	return d.cfg.GroupDeleted != nil && d.cfg.GroupDeleted(g.spec.ID, key)
+func (dl *deleter) consumerGroupDeleted(g *dataGroup, key uint32) bool {
+	return dl.groupDeleted != nil && dl.groupDeleted(g.spec.ID, key)
 }
 
-func (d *Shard) queueOffsetDeletion(g *dataGroup, key uint32) {
+func (g *dataGroup) queueOffsetDeletion(key uint32) {
 	g.offsetDeletions++
 	over := func() {
 		g.offsetDeletions = max(0, g.offsetDeletions-1)
@@ -150,8 +153,8 @@ func (d *Shard) queueOffsetDeletion(g *dataGroup, key uint32) {
 
 // noteWritten has the group swept if the op that was just applied may have left something of
 // a consumer group that is deleted by now. An op that was refused may have: its claim stays.
-func (d *Shard) noteWritten(g *dataGroup, p *vsr.Prepare) {
-	if key, ok := groupOf(p); ok && d.consumerGroupDeleted(g, key) {
+func (dl *deleter) noteWritten(g *dataGroup, p *vsr.Prepare) {
+	if key, ok := groupOf(p); ok && dl.consumerGroupDeleted(g, key) {
 		g.sweeping = true
 	}
 }
@@ -175,7 +178,7 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 // Purge empties a partition; done runs when that is applied here, or at once if it was
 // before.
 func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.gone {
 		done()
 		return
@@ -184,15 +187,15 @@ func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
 		g.spec.PurgeGeneration, g.spec.Deleted = generation, partition.Bound{}
 	}
 	d.await(g, func() bool { return g.machine.Generation() >= generation }, done)
-	d.purge(g)
+	d.deleter.purge(g)
 }
 
 // purge queues the last purge that the metadata has decided, if this node leads the group. It
 // goes behind the requests that came before it, and is queued also where the queue is full. A
 // purge that a crash has kept out of the log is made up for here.
-func (d *Shard) purge(g *dataGroup) {
+func (dl *deleter) purge(g *dataGroup) {
 	generation := g.spec.PurgeGeneration
-	if generation <= g.machine.Generation() || generation <= g.purged || !d.mayDelete(g) {
+	if generation <= g.machine.Generation() || generation <= g.purged || !dl.mayDelete(g) {
 		return
 	}
 	g.takeOver()
@@ -222,7 +225,7 @@ func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
 		return
 	}
 	g.waiting = append(g.waiting, waitingCall{happened, done})
-	d.activate(g)
+	d.groups.activate(g)
 }
 
 // answerWaiting runs the calls whose condition holds, or all of them when the group is

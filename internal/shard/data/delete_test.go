@@ -12,7 +12,7 @@ import (
 // also if it was refused: its claim may have been taken.
 func TestWhatMayLeaveSomethingOfADeletedGroup(t *testing.T) {
 	const deleted, kept = 1, 2
-	d := &Shard{cfg: Config{GroupDeleted: func(_ vsr.GroupID, key uint32) bool { return key == deleted }}}
+	d := &deleter{groupDeleted: func(_ vsr.GroupID, key uint32) bool { return key == deleted }}
 	store := func(kind galgo.ConsumerKind, key uint32) []byte {
 		return partition.StoreOffset{Kind: kind, Key: key}.Append(nil)
 	}

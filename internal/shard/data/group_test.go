@@ -45,7 +45,7 @@ func TestAnsweredGroupKeepsNoBatch(t *testing.T) {
 		d.store(1, 10)
 	}
 	drive(d, exec)
-	applied := d.groups[1].group.Turn() // empty, but in the array that the group keeps
+	applied := d.groups.byID[1].group.Turn() // empty, but in the array that the group keeps
 	for i, a := range applied[:cap(applied)] {
 		if !reflect.ValueOf(a).IsZero() {
 			t.Errorf("answer %d of %d is still held", i, cap(applied))

@@ -3,13 +3,11 @@ package data
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
-	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
 )
@@ -17,10 +15,10 @@ import (
 // Create makes the group of a new partition. A group that is there already is left alone:
 // after a restart part of the metadata log is applied again.
 func (d *Shard) Create(s shard.GroupSpec) {
-	if _, ok := d.groups[s.ID]; ok || d.unrecovered != nil {
+	if _, ok := d.groups.byID[s.ID]; ok || d.groups.recovering {
 		return
 	}
-	machine, err := partition.New(d.machineConfig(s))
+	machine, err := partition.New(d.cfg.machineConfig(s))
 	if err != nil {
 		panic(fmt.Sprintf("shard: the metadata let pass what makes no partition: group %d: %v", s.ID, err))
 	}
@@ -31,16 +29,15 @@ func (d *Shard) Create(s shard.GroupSpec) {
 // addGroup adds a group to those that are served; the caller then makes its core.
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
-	g.placer = placer{d: d, g: g}
+	g.placer = placer{dw: d.direct, g: g}
 	g.sync = s.Sync || d.cfg.Replicas > 1
 	g.group = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
 		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.placer, Sync: g.sync,
 		Fatal: func(err error) bool { return errors.Is(err, partition.ErrSync) },
-		Wake:  func() { d.activate(g) }, Transfer: d.transferHooks(g),
+		Wake:  func() { d.groups.activate(g) }, Transfer: d.transfers.hooks(g),
 	}, stateMachine{d, g})
 	g.transfer = g.group.Transfer()
-	d.groups[s.ID] = g
-	d.sorted = slices.Insert(d.sorted, d.schedule.insert(s.ID), g)
+	d.groups.add(g)
 	return g
 }
 
@@ -66,29 +63,17 @@ func (d *Shard) firstState(id vsr.GroupID) vsr.State {
 	return vsr.State{View: v, LogView: v}
 }
 
-// machineConfig is what the machine of a partition needs to know.
-func (d *Shard) machineConfig(s shard.GroupSpec) partition.Config {
-	return partition.Config{
-		Group: uint64(s.ID), Incarnation: s.Incarnation, Stream: s.Stream, Topic: s.Topic, Partition: s.Partition,
-		Disk: d.cfg.Disk, Files: d.cfg.Files, Vault: d.cfg.Vault, TailBytes: d.cfg.TailBytes, DirectWriteMin: d.cfg.DirectFrom, Producers: d.cfg.Producers,
-		SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
-	}
-}
-
 // Remove stops serving a group whose partition was deleted, and removes its files. Requests
 // that wait, in the queue or for the log, are told that the partition is not there: a new one
 // of the same name is another group. done runs when the group no longer serves.
 func (d *Shard) Remove(id vsr.GroupID, done func()) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil {
 		done()
 		return
 	}
-	g.gone, g.sleeps = true, false
-	delete(d.groups, id)
-	at := d.schedule.delete(id)
-	d.sorted = slices.Delete(d.sorted, at, at+1)
-	d.refuseQueue(g, galgo.CodeResourceNotFound)
+	d.groups.remove(g)
+	g.refuseQueue(galgo.CodeResourceNotFound)
 	g.group.Remove(galgo.CodeResourceNotFound)
 	g.answerWaiting(true)
 	g.readers.RunApplied(g.toldOp)
@@ -96,9 +81,9 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	d.memory.remove(g)
 	d.surplus.measure(&g.surplus, 0)
 	d.findings.Forget(func(f corruption.Finding) bool { return f.Group == id })
-	d.countUnsynced(g, false)
+	d.segments.countUnsynced(g, false)
 	d.forgetInLog(g)
-	d.removeFiles(g)
+	g.removeFiles(d.env)
 	g.transfer.DiscardStaged()
 	done()
 }
@@ -109,45 +94,4 @@ func (d *Shard) forgetInLog(g *dataGroup) {
 	if !g.group.Writing() {
 		d.log.Forget(g.spec.ID)
 	}
-}
-
-// removeFiles removes the directory of a deleted group. If a job of the group is under way,
-// the completion of that job comes back here.
-func (d *Shard) removeFiles(g *dataGroup) {
-	j := g.machine.Remove()
-	if j == nil {
-		return
-	}
-	d.cfg.Executor.Go(sched.QueueSegments, j.Run, func(err error) {
-		g.machine.RemoveDone(j, err)
-		if errors.Is(err, partition.ErrSync) {
-			d.cfg.Fail(err)
-		} else if err != nil {
-			d.cfg.Note("files of a deleted partition were not removed; the next start removes them", "group", g.spec.ID, "err", err)
-		}
-	})
-}
-
-// stateMachine implements replica.StateMachine for one partition.
-type stateMachine struct {
-	d *Shard
-	g *dataGroup
-}
-
-func (s stateMachine) Apply(p *vsr.Prepare) partition.Result { return s.d.apply(s.g, p) }
-func (s stateMachine) Hash(done func(vsr.Identity))          { done(s.g.machine.Hash()) }
-func (s stateMachine) Install(o vsr.Offer, reset bool)       { s.d.beginInstall(s.g, o, reset) }
-
-func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Parts)) {
-	s.d.newestCheckpoint(s.g, above, done)
-}
-
-func (s stateMachine) ProposeNoop() {
-	s.g.takeOver()
-	s.d.enqueue(s.g, dataCall{
-		admit: func(ts uint64) (vsr.Request, bool) {
-			return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
-		},
-		refuse: func(galgo.Code) {}, // the peer repeats its request
-	})
 }

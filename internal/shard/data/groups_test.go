@@ -27,8 +27,8 @@ func TestRemovedGroupsAreForgotten(t *testing.T) {
 			t.Fatalf("group %d: removed %v, answer %v, want %v", id, removed, *answer, want)
 		}
 	}
-	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.active) != 0 || d.log.Stats().Groups != 0 {
+	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.groups.active) != 0 || d.log.Stats().Groups != 0 {
 		t.Errorf("%d groups hold %d bytes, %d are active, the log knows %d; want none",
-			d.memory.holders.Len(), d.memory.bytes, len(d.active), d.log.Stats().Groups)
+			d.memory.holders.Len(), d.memory.bytes, len(d.groups.active), d.log.Stats().Groups)
 	}
 }

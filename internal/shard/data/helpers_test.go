@@ -145,7 +145,7 @@ func checkpointed(t *testing.T, d *Shard, exec *manual) error {
 
 func wantMessages(t *testing.T, d *Shard, id vsr.GroupID, want uint64) {
 	t.Helper()
-	if g := d.groups[id]; g == nil || g.machine.NextOffset() != want {
+	if g := d.groups.byID[id]; g == nil || g.machine.NextOffset() != want {
 		t.Errorf("group %d ends at another offset than %d after a restart", id, want)
 	}
 }

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
+	"path"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
-	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/wal"
@@ -45,14 +43,27 @@ type groupInstall struct {
 	unsaved vsr.Op // op of the installed checkpoint that is in no table yet; 0: none
 }
 
-func (d *Shard) transferHooks(g *dataGroup) replica.TransferHooks {
+// transfers offers the checkpoints of partitions to peers and installs theirs. replica.Transfer moves the bytes.
+type transfers struct {
+	*env
+	cfg      *Config
+	bodies   *bodyStore
+	segments *segmentWriter
+	memory   *memoryUse
+	ckpt     *checkpointer
+	peers    *questions
+	sweeper  *sweeper
+	moved    func(vsr.GroupID) // see Config
+}
+
+func (tr *transfers) hooks(g *dataGroup) replica.TransferHooks {
 	t := replica.TransferHooks{
-		StagingInUse: func() bool { return d.stagingInUse(g) },
-		Unreadable:   func(p replica.Parts) { d.offerUnreadable(g, p) },
-		Rejected:     func() { d.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) },
+		StagingInUse: func() bool { return tr.stagingInUse(g) },
+		Unreadable:   func(p replica.Parts) { tr.offerUnreadable(g, p) },
+		Rejected:     func() { tr.peers.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) },
 	}
-	if d.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
-		local := localSegments{config: d.machineConfig(g.spec), spec: g.spec, staging: d.host.Staging(g.spec.ID)}
+	if tr.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
+		local := localSegments{config: tr.cfg.machineConfig(g.spec), spec: g.spec, staging: tr.host.Staging(g.spec.ID)}
 		t.CopyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
 			generation, below := g.machine.Generation(), g.machine.WrittenBelow()
 			return func() (uint64, error) { return local.addNext(o, stored, generation, below) }
@@ -63,22 +74,22 @@ func (d *Shard) transferHooks(g *dataGroup) replica.TransferHooks {
 
 // stagingInUse reports whether the checkpoint that was installed last still needs its staged
 // bytes. If so it asks for a checkpoint of the shard, after which they can go.
-func (d *Shard) stagingInUse(g *dataGroup) bool {
+func (tr *transfers) stagingInUse(g *dataGroup) bool {
 	if g.install.unsaved == 0 {
 		return false
 	}
-	d.ckpt.wanted = true
+	tr.ckpt.request()
 	return true
 }
 
 // newestCheckpoint finds the checkpoint to offer a peer, making a new one if there is none
 // above op.
-func (d *Shard) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
+func (tr *transfers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	found := func() {
-		d.whenExamined(g, func(sound bool) {
+		tr.sweeper.whenExamined(g, func(sound bool) {
 			var p replica.Parts
 			if sound && g.synced.head.Op > above {
-				p = partsOf(d.machineConfig(g.spec), g)
+				p = partsOf(tr.cfg.machineConfig(g.spec), g)
 			}
 			done(g.synced.head, p)
 		})
@@ -87,7 +98,20 @@ func (d *Shard) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Heade
 		found()
 		return
 	}
-	d.Checkpoint(func(error) { found() })
+	tr.ckpt.start(func(error) { found() })
+}
+
+// offerUnreadable is distrust, unless a purge or retention explains why a file of a checkpoint cannot be read.
+func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
+	if len(p) < 2 {
+		return
+	}
+	oldest, _ := partition.ParseSegmentName(path.Base(p[1].Name))
+	if g.examine(partition.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+		tr.ckpt.shedDropped(g)
+		return
+	}
+	tr.sweeper.distrust(g)
 }
 
 // partsOf is the checkpoint of a group as it travels: in the clear, also if this disk is
@@ -159,7 +183,7 @@ func decodeTaken(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, c
 
 // beginInstall verifies the staged checkpoint. With reset, it then has the log begin anew
 // behind it.
-func (d *Shard) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
+func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 	k := &g.install
 	*k = groupInstall{active: true, offer: o, reset: reset, unsaved: k.unsaved}
 	g.transfer.Run(func() (err error) {
@@ -168,7 +192,7 @@ func (d *Shard) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 		if k.row, k.ckpt, k.files, err = decodeTaken(r, g.spec, o); err != nil {
 			return err
 		}
-		return partition.Verify(d.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, o))
+		return partition.Verify(tr.cfg.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, o))
 	}, func(err error) {
 		switch {
 		case err != nil:
@@ -177,7 +201,7 @@ func (d *Shard) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 		case reset:
 			g.group.Append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
 				k.unsaved, k.ready = o.Op, true
-				d.activate(g)
+				tr.groups.activate(g)
 			})
 		default:
 			k.unsaved, k.ready = o.Op, true
@@ -188,18 +212,18 @@ func (d *Shard) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 // restoreWhenIdle goes on with an installation when neither a job of the group nor a
 // checkpoint of the shard is under way, and the log has all records of the group: it says
 // which placed batches have to stay.
-func (d *Shard) restoreWhenIdle(g *dataGroup) {
-	if g.install.ready && !g.gone && !d.ckpt.running && !g.group.Writing() && g.machine.Close() == nil {
-		g.install.ready, g.install.config = false, d.configAbove(g.spec, g.install.offer.Op)
-		d.restoreFiles(g)
+func (tr *transfers) restoreWhenIdle(g *dataGroup) {
+	if g.install.ready && !g.gone && !tr.ckpt.running && !g.group.Writing() && g.machine.Close() == nil {
+		g.install.ready, g.install.config = false, tr.bodies.configAbove(g.spec, g.install.offer.Op)
+		tr.restoreFiles(g)
 	}
 }
 
 // restoreFiles makes the segment files of the checkpoint, and a machine that begins at it.
-func (d *Shard) restoreFiles(g *dataGroup) {
+func (tr *transfers) restoreFiles(g *dataGroup) {
 	k := &g.install
 	var machine *partition.Machine
-	d.cfg.Executor.Go(sched.QueueSegments, func() (err error) {
+	tr.exec.Go(sched.QueueSegments, func() (err error) {
 		r := g.transfer.Staging().Open(k.offer)
 		defer r.Close()
 		machine, err = restoreAndOpen(k.config, k.ckpt, filesOf(r, k.files, k.offer))
@@ -207,13 +231,13 @@ func (d *Shard) restoreFiles(g *dataGroup) {
 	}, func(err error) {
 		switch {
 		case g.gone:
-			d.removeFiles(g)
+			g.removeFiles(tr.env)
 		case errors.Is(err, partition.ErrSync):
-			d.cfg.Fail(err)
+			tr.fail(err)
 		case err != nil:
-			g.transfer.Retry("a checkpoint from a peer was not installed", err, func() { d.restoreFiles(g) })
+			g.transfer.Retry("a checkpoint from a peer was not installed", err, func() { tr.restoreFiles(g) })
 		default:
-			d.useCheckpoint(g, machine)
+			tr.useCheckpoint(g, machine)
 		}
 	})
 }
@@ -227,7 +251,7 @@ func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.Read
 }
 
 // useCheckpoint is the last step: the group goes on from the state of the checkpoint.
-func (d *Shard) useCheckpoint(g *dataGroup, machine *partition.Machine) {
+func (tr *transfers) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	k := g.install
 	g.install = groupInstall{unsaved: k.unsaved}
 	machine.ContinueFrom(g.machine)
@@ -236,64 +260,27 @@ func (d *Shard) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.endWatches(true)
 	g.head, g.synced = k.row.head, k.row.groupCheckpoint
 	g.anchored = g.spec.Sync
-	d.countUnsynced(g, false)
-	d.memory.measure(g)
-	if d.cfg.Moved != nil {
-		d.cfg.Moved(g.spec.ID)
+	tr.segments.countUnsynced(g, false)
+	tr.memory.measure(g)
+	if tr.moved != nil {
+		tr.moved(g.spec.ID)
 	}
-	d.ckpt.wanted = true
+	tr.ckpt.request()
 	g.group.Installed(k.offer, k.reset)
 	g.answerWaiting(false)
 }
 
 // discardSavedStaging removes the staged bytes once a table has the checkpoint.
-func (d *Shard) discardSavedStaging(g *dataGroup) {
+func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	if g.install.unsaved == 0 || g.saved.head.Op < g.install.unsaved {
 		return
 	}
 	g.install.unsaved = 0
 	g.transfer.Run(g.transfer.Staging().Discard, func(err error) {
 		if err != nil {
-			d.cfg.Note("what a peer sent was not removed; the next transfer or start removes it", "group", g.spec.ID, "err", err)
+			note("what a peer sent was not removed; the next transfer or start removes it", "group", g.spec.ID, "err", err)
 		}
 	})
-}
-
-// resumeInstall completes, at start, an installation that was cut short, and reports whether
-// there was one: the staged checkpoint is complete, newer than the one in the table, and the
-// log has its op. row becomes that of the checkpoint.
-//
-// The bytes are verified first: they may have rotted at the peer, and the crash may have come
-// before anybody looked. Such bytes are removed. If the log begins behind them already,
-// nothing else has what they cover, and the start is refused.
-func (d *Shard) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error) {
-	place := d.host.Staging(s.ID)
-	o, ok, err := place.Finished()
-	if err != nil || !ok || o.Op <= row.head.Op {
-		return false, err
-	}
-	if id, known := d.log.Identity(s.ID, o.Op); !known || id != o.Identity {
-		return false, nil
-	}
-	r := place.Open(o)
-	defer r.Close()
-	cfg := d.configAbove(s, o.Op)
-	taken, c, files, err := decodeTaken(r, s, o)
-	if err == nil {
-		err = partition.Verify(cfg, c, filesOf(r, files, o))
-	}
-	switch {
-	case isDamage(err) || errors.Is(err, replica.ErrStaged):
-		if d.log.First(s.ID) > o.Op { // the log begins behind it
-			return false, fmt.Errorf("group %d: %w", s.ID, err)
-		}
-		d.cfg.Note("a checkpoint from a peer cannot be used; another will be asked for", "group", s.ID, "op", o.Op, "err", err)
-		return false, place.Discard()
-	case err != nil:
-		return false, fmt.Errorf("group %d: %w", s.ID, err)
-	}
-	*row = taken
-	return true, partition.RestoreByRename(cfg, c, filesOf(r, files, o))
 }
 
 // filesOf is the part of the staged bytes that holds the segment files.
@@ -304,26 +291,4 @@ func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
 func isDamage(err error) bool {
 	_, damaged := errors.AsType[*partition.CorruptionError](err)
 	return damaged
-}
-
-// removeStaleStaging removes the staged bytes of groups that are gone, and returns which
-// groups still have some.
-func (d *Shard) removeStaleStaging(known map[vsr.GroupID]bool) (left map[vsr.GroupID]bool, err error) {
-	names, err := disk.Names(d.cfg.Disk, transferDir(d.cfg.Shard))
-	left = make(map[vsr.GroupID]bool)
-	for _, n := range names {
-		stem, _, _ := strings.Cut(n, ".")
-		id, bad := strconv.ParseUint(stem, 10, 64)
-		if bad != nil {
-			continue
-		}
-		if known[vsr.GroupID(id)] {
-			left[vsr.GroupID(id)] = true
-			continue
-		}
-		if err := d.cfg.Disk.Remove(transferDir(d.cfg.Shard) + "/" + n); err != nil && !errors.Is(err, disk.ErrNotExist) {
-			return nil, err
-		}
-	}
-	return left, err
 }

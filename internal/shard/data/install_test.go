@@ -20,8 +20,8 @@ import (
 // offerOf is the newest checkpoint of a group as a peer is offered it.
 func offerOf(t *testing.T, d *Shard, id vsr.GroupID) (vsr.Offer, []byte) {
 	t.Helper()
-	g := d.groups[id]
-	p := partsOf(d.machineConfig(g.spec), g)
+	g := d.groups.byID[id]
+	p := partsOf(d.cfg.machineConfig(g.spec), g)
 	b := make([]byte, p.Size())
 	r := p.Open(d.cfg.Disk)
 	defer r.Close()
@@ -81,7 +81,7 @@ func TestStartAfterACheckpointInsideTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := d.machineConfig(spec(1))
+	cfg := d.cfg.machineConfig(spec(1))
 	cfg.Disk = receiver
 	if _, err := restoreAndOpen(cfg, c, io.NewSectionReader(place.Open(o), files, int64(o.Size)-files)); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestStartWithARottenCheckpointOfAPeer(t *testing.T) {
 	})
 	again, exec := reopened(t, after, spec(1))
 	wantMessages(t, again, 1, 2)
-	if again.groups[1].install.unsaved != 0 {
+	if again.groups.byID[1].install.unsaved != 0 {
 		t.Error("it counts as taken")
 	}
 	if err := checkpointed(t, again, exec); err != nil {
@@ -142,7 +142,7 @@ func TestStartWithARottenCheckpointOfAPeer(t *testing.T) {
 	}
 	offered, sent := offerOf(t, again, 1)
 	c, b := files(sent, offered)
-	if err := partition.Verify(again.machineConfig(spec(1)), c, bytes.NewReader(b)); err != nil {
+	if err := partition.Verify(again.cfg.machineConfig(spec(1)), c, bytes.NewReader(b)); err != nil {
 		t.Errorf("what it has now: %v", err)
 	}
 	if left := after.Bytes(replica.NewStaging(after, transferDir(0), 1, testVault).OfferFile()); left != nil {
@@ -356,12 +356,12 @@ func restoreAfterAFailedSync(t *testing.T, f memdisk.Fault) {
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
 	}
-	if d.groups[1].install.unsaved != 0 {
+	if d.groups.byID[1].install.unsaved != 0 {
 		t.Fatal("what the peer sent is kept")
 	}
 	again, _ := reopened(t, disk.PowerLoss(nil), spec(1))
 	wantMessages(t, again, 1, 2)
-	p := partsOf(again.machineConfig(spec(1)), again.groups[1])
+	p := partsOf(again.cfg.machineConfig(spec(1)), again.groups.byID[1])
 	if _, err := replica.Checksum(p.Open(again.cfg.Disk), p.Size()); err != nil {
 		t.Error(err)
 	}

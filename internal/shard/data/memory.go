@@ -6,6 +6,10 @@ import "container/list"
 // batches for readers; over thousands of partitions that adds up, so the shard has a
 // bound for all of them: see Data.limitMemory.
 type memoryUse struct {
+	*env
+	segments *segmentWriter
+	limit    int64 // Config.TailsBytes
+
 	bytes   int64     // of batches, of all groups
 	holders list.List // *dataGroup that hold any, the one written to longest ago first
 }
@@ -41,20 +45,20 @@ func (u *memoryUse) remove(g *dataGroup) {
 	g.memory = memoryShare{}
 }
 
-// limitMemory has groups drop their batches while all together hold too much, beginning
+// evict has groups drop their batches while all together hold too much, beginning
 // with the one that was written to longest ago. A batch that is in no segment yet is
 // written first; its group comes by here again when that is done. No more groups are
 // asked than are needed, counting those whose writes are under way.
-func (d *Shard) limitMemory() {
+func (u *memoryUse) evict() {
 	leaving := int64(0)
-	for e := d.memory.holders.Front(); e != nil && d.memory.bytes-leaving > d.cfg.TailsBytes; {
+	for e := u.holders.Front(); e != nil && u.bytes-leaving > u.limit; {
 		g := e.Value.(*dataGroup)
 		e = e.Next()
 		if g.pause == 0 {
-			d.writeSegments(g, true)
+			u.segments.write(g, true)
 		}
 		g.machine.Evict(0)
-		d.memory.measure(g)
+		u.measure(g)
 		if g.pause == 0 {
 			leaving += g.memory.bytes
 		}

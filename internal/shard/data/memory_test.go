@@ -22,8 +22,8 @@ func TestMemoryIsTakenFromTheIdle(t *testing.T) {
 		drive(d, exec)
 	}
 	for id, held := range map[vsr.GroupID]bool{1: true, 2: false, 3: true, 4: true} {
-		if got := d.groups[id].memory.bytes > 0; got != held {
-			t.Errorf("group %d holds %d bytes in memory; want any: %v", id, d.groups[id].memory.bytes, held)
+		if got := d.groups.byID[id].memory.bytes > 0; got != held {
+			t.Errorf("group %d holds %d bytes in memory; want any: %v", id, d.groups.byID[id].memory.bytes, held)
 		}
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
-	"galgo/internal/shard"
-	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
 )
 
@@ -32,14 +30,16 @@ const (
 
 // mender is what a shard knows of damage in its segments. It treats one wound at a time, for one round of copies.
 type mender struct {
-	wounds    []*wound
-	treating  bool
-	due       bool // a wound may be ready, or a file whole
-	sick      []sickFile
-	patching  []*dataGroup // with patches to write
-	questions questions
-	sweeps    []*dataGroup // whose sweep waits for its turn
-	sweeping  int          // stretches of sweeps under way
+	*env
+	peers      *questions
+	replicated bool
+
+	wounds   []*wound
+	treating bool
+	due      bool // a wound may be ready, or a file whole
+	sick     []sickFile
+	patching []*dataGroup // with patches to write
+	serving  int          // requests of peers that wait for this disk
 }
 
 // groupMending is the part of that which belongs to one group.
@@ -89,7 +89,7 @@ type sickFile struct {
 // Repair is for a poll that has failed at a spot. done runs on the loop when a new plan can read the batch there, or
 // with false if that cannot be had now.
 func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(mended bool)) {
-	w := d.suspect(d.groups[id], at)
+	w := d.mender.suspect(d.groups.byID[id], at)
 	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.unheard {
 		done(false)
 		return
@@ -98,8 +98,7 @@ func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(mended b
 }
 
 // suspect returns the wound that has a spot, a new one if need be; nil if there can be none.
-func (d *Shard) suspect(g *dataGroup, at partition.Position) *wound {
-	m := &d.mender
+func (m *mender) suspect(g *dataGroup, at partition.Position) *wound {
 	m.due = true
 	for _, w := range m.wounds {
 		if w.g == g && w.from.SameSegment(at) && w.from.Pos <= at.Pos && at.Pos < w.until {
@@ -116,8 +115,8 @@ func (d *Shard) suspect(g *dataGroup, at partition.Position) *wound {
 }
 
 // contest is suspect for a range in which another replica has other batches.
-func (d *Shard) contest(g *dataGroup, from partition.Position, until uint64) *wound {
-	w := d.suspect(g, from)
+func (m *mender) contest(g *dataGroup, from partition.Position, until uint64) *wound {
+	w := m.suspect(g, from)
 	if w != nil {
 		w.contested, w.until = true, max(w.until, until)
 	}
@@ -130,7 +129,6 @@ func (m *mender) wounded(g *dataGroup, at partition.Position) bool {
 }
 
 func (m *mender) tick() {
-	m.questions.tick()
 	for _, w := range m.wounds {
 		if w.pause > 0 {
 			w.pause--
@@ -139,19 +137,19 @@ func (m *mender) tick() {
 	}
 }
 
-// tend does what is due for wounds, once in a turn.
-func (d *Shard) tend() {
-	for m := &d.mender; m.due && !m.treating; {
+// turn does what is due for wounds, once in a turn.
+func (m *mender) turn() {
+	for m.due && !m.treating {
 		m.due = false
 		for _, w := range slices.Clone(m.wounds) {
 			if w.g.examine(w.from) == nil {
-				d.closeWound(w)
+				m.closeWound(w)
 			}
 		}
-		m.sick = slices.DeleteFunc(m.sick, d.discharge)
+		m.sick = slices.DeleteFunc(m.sick, m.discharge)
 		if w := m.next(); w != nil {
 			m.treating = true
-			d.treat(w)
+			m.treat(w)
 		}
 	}
 }
@@ -180,60 +178,60 @@ func (m *mender) next() (next *wound) {
 }
 
 // discharge reports whether a file waits no longer, and tells Findings why.
-func (d *Shard) discharge(s sickFile) bool {
+func (m *mender) discharge(s sickFile) bool {
 	switch x := s.g.examine(s.at); {
 	case x == nil:
-		d.findings.Forget(s.Same)
-	case x.Patched() || d.mender.wounded(s.g, s.at):
+		m.findings.Forget(s.Same)
+	case x.Patched() || m.wounded(s.g, s.at):
 		return false
 	default:
-		d.findings.Repaired(s.Finding)
+		m.findings.Repaired(s.Finding)
 	}
 	return true
 }
 
 // onWound runs a job on the segment of a wound, and goes on with then.
-func (d *Shard) onWound(w *wound, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
+func (m *mender) onWound(w *wound, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
 	x, machine := w.g.examine(w.from), w.g.machine
 	if x == nil {
-		d.postponeWound(w)
+		m.postponeWound(w)
 		return
 	}
-	d.cfg.Executor.Go(sched.QueueScrub, func() error { return job(x) }, func(err error) {
+	m.exec.Go(sched.QueueScrub, func() error { return job(x) }, func(err error) {
 		if err == nil && w.g.machine == machine {
 			then(x)
 			return
 		}
 		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
-			d.reportWound(w, x, err.Error(), "; check the device, and the rights of the file")
+			m.reportWound(w, x, err.Error(), "; check the device, and the rights of the file")
 		}
 		w.unheard = true
-		d.postponeWound(w)
+		m.postponeWound(w)
 	})
 }
 
 // treat is one round: it asks for copies, and judges.
-func (d *Shard) treat(w *wound) {
+func (m *mender) treat(w *wound) {
 	if w.at == nil {
 		pos, at := w.from.Pos, new(partition.Position)
-		d.onWound(w, func(x *partition.Scanner) (err error) {
+		m.onWound(w, func(x *partition.Scanner) (err error) {
 			*at, err = x.BatchStart(pos)
 			return err
 		}, func(*partition.Scanner) {
 			w.attempt = attempt{at: at}
-			d.treat(w)
+			m.treat(w)
 		})
 		return
 	}
-	d.ask(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &question{
-		g: w.g, wanted: vsr.MessageCopy, ticks: d.cfg.Timing.Election(),
+	m.peers.ask(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &question{
+		g: w.g, wanted: vsr.MessageCopy,
 		hurried: func() bool { return len(w.polls) > 0 && !w.contested },
-		done:    func(answers []vsr.Message, all bool) { d.judge(w, answers, all) },
+		done:    func(answers []vsr.Message, all bool) { m.judge(w, answers, all) },
 	})
 }
 
-func (d *Shard) judge(w *wound, answers []vsr.Message, all bool) {
-	h := partition.VoteInput{From: *w.at, Replicas: d.cfg.Replicas}
+func (m *mender) judge(w *wound, answers []vsr.Message, all bool) {
+	h := partition.VoteInput{From: *w.at, Replicas: w.g.group.Members().Count}
 	for i := range answers {
 		if a := &answers[i]; len(a.Data) > 0 && spotOf(a.Range).SameSegment(h.From) {
 			h.Copies = append(h.Copies, partition.Copy{Replica: a.From, From: spotOf(a.Range), Batches: a.Data})
@@ -243,38 +241,38 @@ func (d *Shard) judge(w *wound, answers []vsr.Message, all bool) {
 		h.Contested = w.until
 	}
 	var j partition.VoteResult
-	d.onWound(w, func(x *partition.Scanner) (err error) {
+	m.onWound(w, func(x *partition.Scanner) (err error) {
 		j, err = x.Vote(h)
 		return err
 	}, func(x *partition.Scanner) {
-		d.tellDissent(w, x, &j)
-		d.takeJudgement(w, x, &j)
-		d.advanceWound(w, x, &j)
+		m.tellDissent(w, x, &j)
+		m.takeJudgement(w, x, &j)
+		m.advanceWound(w, x, &j)
 	})
 }
 
-func (d *Shard) tellDissent(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+func (m *mender) tellDissent(w *wound, x *partition.Scanner, j *partition.VoteResult) {
 	for _, replica := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
-			d.cfg.Note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
+			m.note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
 		}
-		d.sendRange(w.g, replica, vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
+		m.peers.sendRange(w.g, replica, vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
 	}
 }
 
 // takeJudgement gives the patches to the machine, and tells operator and polls.
-func (d *Shard) takeJudgement(w *wound, x *partition.Scanner, j *partition.VoteResult) {
-	d.patch(w.g, j.Patches)
+func (m *mender) takeJudgement(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+	m.patch(w.g, j.Patches)
 	switch {
 	case j.Disputed:
 		w.dispute()
-		d.reportWound(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
+		m.reportWound(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
 	case j.Undecided != nil && j.KeyUnknown:
-		d.reportWound(w, x, j.Fault, "; add that key to system.encryption.older_keys")
+		m.reportWound(w, x, j.Fault, "; add that key to system.encryption.older_keys")
 	case j.Undecided != nil && w.open == nil:
-		d.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
+		m.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
-		d.reportWound(w, x, j.Fault, "")
+		m.reportWound(w, x, j.Fault, "")
 	}
 	if j.Undecided != nil {
 		w.answer(j.Undecided.Pos, w.open == nil)
@@ -283,32 +281,32 @@ func (d *Shard) takeJudgement(w *wound, x *partition.Scanner, j *partition.VoteR
 	w.answer(j.Next.Pos, w.open == nil)
 }
 
-func (d *Shard) advanceWound(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+func (m *mender) advanceWound(w *wound, x *partition.Scanner, j *partition.VoteResult) {
 	switch {
 	case !j.Disputed && j.Next.Pos > w.at.Pos && j.Next.Pos < x.End() && (j.More || j.Next.Pos < w.until):
 		w.at = new(j.Next)
-		d.mender.treating, d.mender.due = false, true
+		m.treating, m.due = false, true
 	case w.open != nil:
 		if w.from = *w.open; !j.Disputed && !w.unheard {
 			w.endDispute()
 		}
-		d.postponeWound(w)
-		d.mergeWound(w)
+		m.postponeWound(w)
+		m.mergeWound(w)
 	default:
-		d.closeWound(w)
-		d.mender.treating, d.mender.due = false, true
+		m.closeWound(w)
+		m.treating, m.due = false, true
 	}
 }
 
 // reportWound has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
-func (d *Shard) reportWound(w *wound, x *partition.Scanner, fault, advice string) {
-	m, f := &d.mender, corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
+func (m *mender) reportWound(w *wound, x *partition.Scanner, fault, advice string) {
+	f := corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
 	known := slices.ContainsFunc(m.sick, func(s sickFile) bool { return s.Same(f) })
 	if !known {
 		m.sick = append(m.sick, sickFile{w.g, w.from, f})
 	}
 	if f.Detail += advice; !known || advice != "" && sched.ShouldLog(w.attempts) {
-		d.findings.Found(f)
+		m.findings.Found(f)
 	}
 	w.g.transfer.ForgetOffer() // its checksum may cover the wrong bytes
 }
@@ -334,28 +332,28 @@ func (w *wound) answer(before uint64, mended bool) {
 }
 
 // postponeWound ends an attempt that has failed.
-func (d *Shard) postponeWound(w *wound) {
+func (m *mender) postponeWound(w *wound) {
 	w.at, w.pause = nil, min(woundPauseMin<<min(w.attempts, 8), woundPauseMax)
 	w.attempts++
 	w.answer(w.until, false)
-	d.mender.treating, d.mender.due = false, true
+	m.treating, m.due = false, true
 }
 
 // mergeWound closes a wound that has turned out to begin where another one does.
-func (d *Shard) mergeWound(w *wound) {
-	for _, o := range d.mender.wounds {
+func (m *mender) mergeWound(w *wound) {
+	for _, o := range m.wounds {
 		if o != w && o.g == w.g && o.from == w.from {
 			if o.until, o.contested = max(o.until, w.until), o.contested || w.contested; w.disputed {
 				o.dispute()
 			}
-			d.closeWound(w)
+			m.closeWound(w)
 			return
 		}
 	}
 }
 
-func (d *Shard) closeWound(w *wound) {
-	d.mender.wounds = slices.DeleteFunc(d.mender.wounds, func(o *wound) bool { return o == w })
+func (m *mender) closeWound(w *wound) {
+	m.wounds = slices.DeleteFunc(m.wounds, func(o *wound) bool { return o == w })
 	w.g.mending.wounds--
 	w.endDispute()
 	w.answer(w.until, true)
@@ -368,19 +366,19 @@ func (w *wound) endDispute() {
 	}
 }
 
-func (d *Shard) patch(g *dataGroup, patches []partition.Patch) {
+func (m *mender) patch(g *dataGroup, patches []partition.Patch) {
 	if len(patches) == 0 {
 		return
 	}
 	g.machine.Patch(patches)
 	if !g.mending.patching {
-		g.mending.patching, d.mender.patching = true, append(d.mender.patching, g)
+		g.mending.patching, m.patching = true, append(m.patching, g)
 	}
-	d.activate(g)
+	m.groups.activate(g)
 }
 
 // writePatches starts the next job that writes patches of a group. Its failure does not hold up other writes.
-func (d *Shard) writePatches(g *dataGroup) {
+func (m *mender) writePatches(g *dataGroup) {
 	if !g.mending.patching || g.mending.paused || g.gone || g.install.active {
 		return
 	}
@@ -388,57 +386,46 @@ func (d *Shard) writePatches(g *dataGroup) {
 	if j == nil {
 		return
 	}
-	d.cfg.Executor.Go(sched.QueueSegments, j.Run, func(err error) {
+	m.exec.Go(sched.QueueSegments, j.Run, func(err error) {
 		g.machine.RepairDone(j, err)
-		d.patchesWritten(g, j, err)
-		if d.mender.due = true; g.gone {
-			d.removeFiles(g)
+		m.patchesWritten(g, j, err)
+		if m.due = true; g.gone {
+			g.removeFiles(m.env)
 		} else {
-			d.activate(g)
+			m.groups.activate(g)
 		}
 	})
 }
 
-func (d *Shard) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
+func (m *mender) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
 	switch k := &g.mending; {
 	case errors.Is(err, partition.ErrSync):
-		d.cfg.Fail(err)
+		m.fail(err)
 	case err != nil:
 		if k.paused, k.failures = true, k.failures+1; sched.ShouldLog(k.failures) {
-			d.cfg.Note("a damaged file was not written; polls get the right messages from memory, and it will be tried again", "group", g.spec.ID, "err", err)
+			m.note("a damaged file was not written; polls get the right messages from memory, and it will be tried again", "group", g.spec.ID, "err", err)
 		}
 	default:
 		k.failures = 0
 		g.transfer.ForgetOffer()
 		if j.Index {
-			d.findings.Repaired(corruption.Finding{Kind: corruption.InIndex, Group: g.spec.ID, File: j.File, Detail: "made anew from its segment"})
+			m.findings.Repaired(corruption.Finding{Kind: corruption.InIndex, Group: g.spec.ID, File: j.File, Detail: "made anew from its segment"})
 		}
 	}
 }
 
-// resumeMending lets time pass for what no tick reaches: a single node has none while it is idle.
-func (d *Shard) resumeMending(elapsed time.Duration) {
-	m := &d.mender
+// resume lets time pass for what no tick reaches: a single node has none while it is idle.
+func (m *mender) resume(elapsed time.Duration) {
 	m.due = len(m.wounds)+len(m.sick)+len(m.patching) > 0
 	for _, g := range m.patching {
 		if g.mending.paused {
 			g.mending.paused = false
-			d.activate(g)
+			m.groups.activate(g)
 		}
 	}
-	if d.cfg.Replicas == 1 {
+	if !m.replicated {
 		for _, w := range m.wounds {
 			w.pause = max(0, w.pause-int(elapsed/(10*time.Millisecond)))
 		}
 	}
-}
-
-// mayLackSegments is partition.Config.Mending. A single node without the whole directory is refused: that is a
-// restore or a mount that went wrong, and new messages would stand in the way of the old ones.
-func (d *Shard) mayLackSegments(s shard.GroupSpec, c *partition.Checkpoint) bool {
-	if d.cfg.Replicas > 1 || c == nil {
-		return true
-	}
-	_, err := d.cfg.Disk.List(partition.Dir(uint64(s.ID)))
-	return !errors.Is(err, disk.ErrNotExist)
 }

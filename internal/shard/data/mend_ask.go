@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/partition"
+	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
 )
@@ -32,11 +33,15 @@ type question struct {
 
 // questions are those that a shard has asked, and those that it answers.
 type questions struct {
-	open    []*question
-	asked   uint32
-	silent  uint8 // a bit for each replica
-	serving int
-	peers   [vsr.ReplicasMax]struct {
+	network replica.Network
+	self    uint8
+	boot    uint64
+	timeout int // of a request, in ticks
+
+	open   []*question
+	asked  uint32
+	silent uint8 // a bit for each replica
+	nodes  [vsr.ReplicasMax]struct {
 		boot    uint64
 		answers bool // that life is not of an earlier release
 	}
@@ -50,29 +55,27 @@ func spotOf(r vsr.Range) partition.Position {
 	return partition.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
 }
 
-func (d *Shard) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {
-	d.cfg.Network.Send(vsr.Message{
-		Kind: kind, From: d.cfg.Replica, To: to, Group: g.spec.ID, Incarnation: g.spec.Incarnation, Boot: d.cfg.Boot, Rest: &vsr.Rest{Range: r},
+func (s *questions) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {
+	s.network.Send(vsr.Message{
+		Kind: kind, From: s.self, To: to, Group: g.spec.ID, Incarnation: g.spec.Incarnation, Boot: s.boot, Rest: &vsr.Rest{Range: r},
 	})
 }
 
 // sendRangeToAll returns a bit for each other replica.
-func (d *Shard) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) (others uint8) {
-	for to := range uint8(d.cfg.Replicas) {
-		if to != d.cfg.Replica {
-			others |= 1 << to
-			d.sendRange(g, to, kind, r)
-		}
+func (s *questions) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) (others uint8) {
+	for to := range g.group.Members().Others() {
+		others |= 1 << to
+		s.sendRange(g, to, kind, r)
 	}
 	return others
 }
 
-func (d *Shard) ask(kind vsr.MessageKind, r vsr.Range, q *question) {
-	s := &d.mender.questions
+func (s *questions) ask(kind vsr.MessageKind, r vsr.Range, q *question) {
 	s.asked++
-	q.id = d.cfg.Boot<<32 | uint64(s.asked)
+	q.ticks = s.timeout
+	q.id = s.boot<<32 | uint64(s.asked)
 	r.Question = q.id
-	q.missing = d.sendRangeToAll(q.g, kind, r)
+	q.missing = s.sendRangeToAll(q.g, kind, r)
 	s.open = append(s.open, q)
 	s.review(q)
 }
@@ -93,10 +96,10 @@ func (s *questions) review(q *question) {
 
 // heard takes any message. It ends the silence of a replica that knows questions, or has begun another life.
 func (s *questions) heard(m *vsr.Message) {
-	if int(m.From) >= len(s.peers) {
+	if int(m.From) >= len(s.nodes) {
 		return
 	}
-	p := &s.peers[m.From]
+	p := &s.nodes[m.From]
 	reborn := m.Boot > p.boot
 	p.boot, p.answers = max(p.boot, m.Boot), m.Kind.AboutRange() || p.answers && !reborn
 	if reborn || p.answers {
@@ -124,60 +127,60 @@ func (s *questions) answered(m *vsr.Message) {
 
 // deliverRange takes a message about a range of a segment.
 func (d *Shard) deliverRange(m vsr.Message) {
-	if int(m.From) >= d.cfg.Replicas || m.From == d.cfg.Replica {
+	if !d.cfg.Members().IsPeer(m.From) {
 		return
 	}
-	g := d.groups[m.Group]
+	g := d.groups.byID[m.Group]
 	if g != nil && g.spec.Incarnation != m.Incarnation {
 		g = nil
 	}
 	switch {
 	case m.Kind == vsr.MessageCopy || m.Kind == vsr.MessageSum:
-		d.mender.questions.answered(&m)
+		d.peers.answered(&m)
 	case m.Kind != vsr.MessageRecheck:
-		d.serveRange(g, &m)
+		d.mender.serveRange(g, &m)
 	case g == nil:
 	case m.Range.End == 0:
-		d.distrust(g)
+		d.sweeper.distrust(g)
 	default:
-		d.contest(g, spotOf(m.Range), m.Range.End)
+		d.mender.contest(g, spotOf(m.Range), m.Range.End)
 	}
 }
 
 // serveRange answers request_copy and request_sum; with nothing if the range is not here.
-func (d *Shard) serveRange(g *dataGroup, m *vsr.Message) {
-	if d.unrecovered != nil || g != nil && g.install.active {
+func (m *mender) serveRange(g *dataGroup, req *vsr.Message) {
+	if m.groups.recovering || g != nil && g.install.active {
 		return // it may be here, and "nothing" could end a dispute
 	}
 	answer := vsr.Message{
-		Kind: vsr.MessageCopy, From: d.cfg.Replica, To: m.From, Group: m.Group, Incarnation: m.Incarnation, Boot: d.cfg.Boot,
-		Rest: &vsr.Rest{Range: vsr.Range{Question: m.Range.Question}},
+		Kind: vsr.MessageCopy, From: m.peers.self, To: req.From, Group: req.Group, Incarnation: req.Incarnation, Boot: m.peers.boot,
+		Rest: &vsr.Rest{Range: vsr.Range{Question: req.Range.Question}},
 	}
 	read := readCopy
-	if m.Kind == vsr.MessageRequestSum {
+	if req.Kind == vsr.MessageRequestSum {
 		answer.Kind, read = vsr.MessageSum, readSum
 	}
-	s, x := &d.mender.questions, g.examine(spotOf(m.Range))
+	x := g.examine(spotOf(req.Range))
 	if x == nil {
-		d.cfg.Network.Send(answer)
+		m.peers.network.Send(answer)
 		return
 	}
-	if s.serving >= servingMax {
+	if m.serving >= servingMax {
 		return
 	}
-	s.serving++
+	m.serving++
 	var damaged *partition.Position
-	d.cfg.Executor.Go(sched.QueueScrub, func() (err error) {
-		*answer.Rest, damaged, err = read(x, m.Range)
+	m.exec.Go(sched.QueueScrub, func() (err error) {
+		*answer.Rest, damaged, err = read(x, req.Range)
 		return err
 	}, func(err error) {
-		if s.serving--; err != nil {
+		if m.serving--; err != nil {
 			return
 		}
-		answer.Range.Question = m.Range.Question
-		d.cfg.Network.Send(answer)
-		if damaged != nil && !d.mender.wounded(g, *damaged) { // or two replicas would alarm each other for ever
-			d.suspect(g, *damaged)
+		answer.Range.Question = req.Range.Question
+		m.peers.network.Send(answer)
+		if damaged != nil && !m.wounded(g, *damaged) { // or two replicas would alarm each other for ever
+			m.suspect(g, *damaged)
 		}
 	})
 }

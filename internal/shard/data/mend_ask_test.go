@@ -3,7 +3,6 @@ package data
 import (
 	"testing"
 
-	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
 
@@ -31,7 +30,7 @@ func TestWhoIsWaitedFor(t *testing.T) {
 func TestNoWaiterForASweepIsDropped(t *testing.T) {
 	g, refused := &dataGroup{mending: groupMending{sweep: &sweep{}}}, 0
 	for range 100 {
-		new(Shard).whenExamined(g, func(bool) { refused++ })
+		new(sweeper).whenExamined(g, func(bool) { refused++ })
 	}
 	if waiting := len(g.mending.sweep.waiting); waiting != sweepWaitersMax || refused+waiting != 100 {
 		t.Errorf("%d wait, %d were refused", waiting, refused)
@@ -39,6 +38,6 @@ func TestNoWaiterForASweepIsDropped(t *testing.T) {
 }
 
 func TestShardWithoutItsGroupsDoesNotSayNothing(t *testing.T) {
-	d := &Shard{unrecovered: new(wal.Recovered)} // it has no network: an answer would panic
-	d.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
+	m := &mender{env: &env{groups: &groupSet{recovering: true}}} // it has no network: an answer would panic
+	m.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
 }

@@ -39,19 +39,19 @@ func RepairLogs(s Stopped, others []Stopped) (mended []corruption.Finding, err e
 
 // stoppedLog is a log with the segments that have its placed batches.
 type stoppedLog struct {
-	Shard
+	*bodyStore
 	found *wal.Recovered
 }
 
-func (s Stopped) openLog(d disk.Disk, shard uint32) (_ *stoppedLog, err error) {
-	l := &stoppedLog{Shard: Shard{cfg: Config{Disk: d, Vault: s.Vault, Files: partition.NewFileCache(d, 1)}}}
-	l.log, l.found, err = wal.Open(d, datadir.LogDir(shard), wal.Options{
-		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Bodies: l.readPlaced, Repairable: true,
+func (s Stopped) openLog(d disk.Disk, shard uint32) (*stoppedLog, error) {
+	cfg := &Config{Disk: d, Vault: s.Vault, Files: partition.NewFileCache(d, 1)}
+	bodies, found, err := openBodyStore(cfg, datadir.LogDir(shard), wal.Options{
+		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Repairable: true,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return l, nil
+	return &stoppedLog{bodies, found}, nil
 }
 
 // peekLog opens a log without changing its directory; nil if it is refused.

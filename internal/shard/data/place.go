@@ -1,6 +1,7 @@
 package data
 
 import (
+	"errors"
 	"slices"
 
 	"galgo/internal/partition"
@@ -18,6 +19,35 @@ const placersMax = 32
 // less than the log waits, as the sync has more to write.
 const placedSyncTicks = replica.SyncAfterTicks / 2
 
+// directWrites coordinates the direct writes of all groups of a shard.
+type directWrites struct {
+	*env
+	bodies *bodyStore
+
+	placers []*placer    // writers with direct writes that are not synced yet
+	placing []*dataGroup // groups that have made a direct write recently
+	backlog backlog
+}
+
+// tick starts the syncs that are due. diskTrouble says that the disk may be full.
+func (dw *directWrites) tick(diskTrouble bool) {
+	for _, p := range dw.placers {
+		p.tick()
+	}
+	dw.backlog.tick()
+	dw.tickPlacing(diskTrouble)
+}
+
+func (dw *directWrites) ticking() bool { return len(dw.placers) > 0 || len(dw.placing) > 0 }
+
+// close syncs all direct writes when the node stops.
+func (dw *directWrites) close() (err error) {
+	for _, p := range dw.placers {
+		err = errors.Join(err, p.close())
+	}
+	return err
+}
+
 // placer stands between a partition group and the log, so that a large batch is written once:
 // to its segment, while the log gets the header and the place. It keeps two rules.
 //
@@ -29,8 +59,8 @@ const placedSyncTicks = replica.SyncAfterTicks / 2
 // In a memory topic the record follows the write. The sync comes later, and then a record that
 // vouches for the batches: only those behind it may be cut at a start.
 type placer struct {
-	d *Shard
-	g *dataGroup
+	dw *directWrites
+	g  *dataGroup
 
 	line     []*linedJob // records that wait for their batch, or for one before them
 	writing  int         // batches
@@ -57,7 +87,7 @@ type linedJob struct {
 
 func (p *placer) Append(rec wal.Record, sync bool, done func()) {
 	if len(p.line) == 0 {
-		p.d.writer.Append(rec, sync, done)
+		p.dw.writer.Append(rec, sync, done)
 		return
 	}
 	p.line = append(p.line, &linedJob{logRecord: logRecord{rec, sync, done}})
@@ -70,28 +100,28 @@ func (p *placer) AppendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
 		return
 	}
 	if p.idle() {
-		p.lane = p.d.freeLane()
-		p.d.placers = append(p.d.placers, p)
+		p.lane = p.dw.freeLane()
+		p.dw.placers = append(p.dw.placers, p)
 	}
 	j := &linedJob{logRecord{replica.PrepareRecord(prepare), sync, done}, prepare.Op, place, true}
 	p.line, p.highest = append(p.line, j), max(p.highest, prepare.Op)
 	p.writing++
-	p.d.notePlacing(p.g)
-	p.d.cfg.Executor.Go(sched.QueueDirectWrite+p.lane, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
+	p.dw.notePlacing(p.g)
+	p.dw.exec.Go(sched.QueueDirectWrite+p.lane, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
 }
 
 func (p *placer) Persist(s vsr.State, done func()) {
 	p.Append(replica.Promise{State: s}.Record(p.g.spec.ID), true, done)
 }
 
-func (p *placer) Rewrite(prepare *vsr.Prepare) error { return p.d.writeMended(prepare) }
+func (p *placer) Rewrite(prepare *vsr.Prepare) error { return p.dw.bodies.writeMended(prepare) }
 
 func (p *placer) idle() bool { return p.writing == 0 && len(p.unsynced) == 0 }
 
 // freeLane returns the lane, counted from the first of DirectQueues, that the fewest groups use.
-func (d *Shard) freeLane() sched.Queue {
+func (dw *directWrites) freeLane() sched.Queue {
 	var users [sched.DirectQueues]int
-	for _, p := range d.placers {
+	for _, p := range dw.placers {
 		users[p.lane]++
 	}
 	return sched.Queue(slices.Index(users[:], slices.Min(users[:])))
@@ -100,7 +130,7 @@ func (d *Shard) freeLane() sched.Queue {
 // placeFor returns the job that places the batch of a prepare; nil if it goes through the log.
 func (p *placer) placeFor(prepare *vsr.Prepare) *partition.DirectWriteJob {
 	g := p.g
-	if prepare.Operation != partition.OpSend || !g.machine.WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.d.placers) >= placersMax {
+	if prepare.Operation != partition.OpSend || !g.machine.WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.placers) >= placersMax {
 		return nil
 	}
 	if !g.group.Verdict().Sound() { // it may be wrong about where batches belong
@@ -129,14 +159,14 @@ func (p *placer) written(j *linedJob, err error) {
 	p.writing--
 	p.g.machine.DirectWriteDone(j.place)
 	if p.g.gone {
-		p.d.removeFiles(p.g)
+		p.g.removeFiles(p.dw.env)
 	}
 	if err == nil {
 		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
 		j.rec.BodyRef = &wal.BodyRef{Generation: j.place.Generation, Base: j.place.Base, Position: j.place.Pos, Synced: j.sync}
 		p.unsynced = append(p.unsynced, j)
 		if !j.sync {
-			p.d.backlog.bytes += int64(j.place.Size)
+			p.dw.backlog.bytes += int64(j.place.Size)
 		}
 	}
 	j.waits = err == nil && j.sync
@@ -148,13 +178,13 @@ func (p *placer) advance() {
 	n := 0
 	for ; n < len(p.line) && !p.line[n].waits; n++ {
 		j := p.line[n]
-		p.d.writer.Append(j.rec, j.sync, j.done)
+		p.dw.writer.Append(j.rec, j.sync, j.done)
 		j.logRecord = logRecord{} // or the batch would stay in memory until its sync
 	}
 	p.line = slices.Delete(p.line, 0, n)
 	if p.idle() {
 		p.ticks = 0
-		p.d.placers = slices.DeleteFunc(p.d.placers, func(q *placer) bool { return q == p })
+		p.dw.placers = slices.DeleteFunc(p.dw.placers, func(q *placer) bool { return q == p })
 	}
 	p.maybeSync()
 }
@@ -162,7 +192,7 @@ func (p *placer) advance() {
 // late reports whether a memory topic has to wait for the disk, as its batches would not be
 // synced in time any more.
 func (p *placer) late() bool {
-	return !p.g.sync && len(p.unsynced) > 0 && (p.d.backlog.full() || p.ticks > replica.SyncAfterTicks)
+	return !p.g.sync && len(p.unsynced) > 0 && (p.dw.backlog.full() || p.ticks > replica.SyncAfterTicks)
 }
 
 func (p *placer) tick() {
@@ -172,17 +202,17 @@ func (p *placer) tick() {
 
 // maybeSync syncs the batches that are written by now, beside the writes of the next.
 func (p *placer) maybeSync() {
-	if p.syncing || len(p.unsynced) == 0 || !p.g.sync && p.ticks < placedSyncTicks && !p.d.backlog.pressing() {
+	if p.syncing || len(p.unsynced) == 0 || !p.g.sync && p.ticks < placedSyncTicks && !p.dw.backlog.pressing() {
 		return
 	}
 	jobs := p.unsyncedJobs()
 	p.syncing, p.ticks = true, 0
 	if !p.g.sync {
-		p.d.backlog.syncs++
+		p.dw.backlog.syncs++
 	}
-	p.d.cfg.Executor.Go(sched.QueueDirectSync+p.lane, func() error { return partition.SyncDirectWrites(jobs) }, func(err error) {
+	p.dw.exec.Go(sched.QueueDirectSync+p.lane, func() error { return partition.SyncDirectWrites(jobs) }, func(err error) {
 		if err != nil {
-			p.d.cfg.Fail(err)
+			p.dw.fail(err)
 			return
 		}
 		p.synced(len(jobs))
@@ -205,7 +235,7 @@ func (p *placer) synced(n int) {
 		bytes += int64(j.place.Size)
 	}
 	if !p.g.sync {
-		p.d.backlog.synced(bytes)
+		p.dw.backlog.synced(bytes)
 	}
 	if !p.g.sync && !p.g.gone {
 		p.vouch(p.unsynced[n-1].op)
@@ -229,7 +259,7 @@ func (p *placer) close() error {
 	if err := partition.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
 		return err
 	}
-	if err := p.d.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {
+	if err := p.dw.log.Write([]wal.Record{vouchRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {
 		return err
 	}
 	return nil // the next start verifies the batches, as after a crash

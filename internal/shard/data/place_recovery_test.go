@@ -146,7 +146,7 @@ func TestResumedInstallKeepsPlacedBatches(t *testing.T) {
 	p, o := stagedAtTheHead(t)
 	p.send(bulk)
 	again, _ := reopened(t, p.disk.PowerLoss(nil), p.specs...)
-	if wantMessages(t, again, 1, 3); again.groups[1].install.unsaved != o.Op {
+	if wantMessages(t, again, 1, 3); again.groups.byID[1].install.unsaved != o.Op {
 		t.Error("the checkpoint was not installed")
 	}
 }
@@ -155,10 +155,10 @@ func TestResumedInstallKeepsPlacedBatches(t *testing.T) {
 func TestInstallWaitsForPlacedBatches(t *testing.T) {
 	p, o := stagedAtTheHead(t)
 	p.holds = func(l sched.Queue) bool { return placedSyncs(l) || l == sched.QueueSegments }
-	g := p.groups[1]
+	g := p.groups.byID[1]
 	p.store(1, bulk)
 	p.drive()
-	p.beginInstall(g, o, false)
+	p.transfers.beginInstall(g, o, false)
 	p.store(1, bulk)
 	p.drive()
 	if !g.install.ready {
@@ -175,7 +175,7 @@ func TestInstallWaitsForPlacedBatches(t *testing.T) {
 func TestPlacedBatchesOfAnotherGenerationAreNotReused(t *testing.T) {
 	p, o := stagedAtTheHead(t)
 	for generation, want := range []bool{true, false} {
-		local := localSegments{config: p.machineConfig(spec(1)), spec: spec(1), staging: p.groups[1].transfer.Staging()}
+		local := localSegments{config: p.cfg.machineConfig(spec(1)), spec: spec(1), staging: p.groups.byID[1].transfer.Staging()}
 		stored := o.Size - bulk
 		if more, err := local.addNext(o, stored, uint64(generation), 2); err != nil || (more > stored) != want {
 			t.Errorf("generation %d: from %d to %d bytes, %v", generation, stored, more, err)

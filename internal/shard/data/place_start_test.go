@@ -28,7 +28,7 @@ func TestStartOnADiskThatPlacedBatchesHaveFilled(t *testing.T) {
 	data, exec := newData(t, d, smallBulk)
 	s := spec(1)
 	s.MessagesToSave = 1
-	for data.Create(s); len(data.paused) == 0; {
+	for data.Create(s); len(data.segments.paused) == 0; {
 		stored(t, data, exec, 1, 7<<10)
 	}
 	if _, _, err := startWithBulk(t, d.Kill(), s); err != nil {
@@ -100,7 +100,7 @@ func TestStartsThatFailLeaveASoundDirectory(t *testing.T) {
 			for range rng.IntN(10) {
 				stored(t, data, exec, 1, []int{10, 2000, 3000}[rng.IntN(3)])
 				if rng.IntN(6) == 0 && checkpointed(t, data, exec) == nil || s.Sync {
-					durable = data.groups[1].machine.NextOffset()
+					durable = data.groups.byID[1].machine.NextOffset()
 				}
 			}
 			crash()
@@ -112,7 +112,7 @@ func TestStartsThatFailLeaveASoundDirectory(t *testing.T) {
 			if data, exec, err = startWithBulk(t, d, s); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
-			m := data.groups[1].machine
+			m := data.groups.byID[1].machine
 			if n, err := readableBatches(t, m); err != nil || n < durable || n != m.NextOffset() {
 				t.Fatalf("seed %d: %d of %d messages can be read, %d were durable: %v", seed, n, m.NextOffset(), durable, err)
 			}

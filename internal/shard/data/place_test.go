@@ -174,7 +174,7 @@ func TestRecordsWaitForThePlacedBatch(t *testing.T) {
 	p.holds = placedSyncs
 	first, _, last := p.store(1, bulk), p.store(1, 10), p.store(1, bulk)
 	p.drive()
-	p.groups[1].placer.Persist(vsr.State{}, func() {})
+	p.groups.byID[1].placer.Persist(vsr.State{}, func() {})
 	stored(t, p.Shard, &p.now, 2, 10)
 	p.wantLog("")
 	p.held.run(0)
@@ -197,7 +197,7 @@ func TestNothingIsPlacedBehindAPurgeInFlight(t *testing.T) {
 // The core may have replaced a prepare by the time it is appended. Then nothing says where its batch belongs.
 func TestPrepareThatTheCoreLacksIsNotPlaced(t *testing.T) {
 	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Operation: partition.OpSend}, Body: record(bulk)}
-	if newPlacing(t, spec(1)).groups[1].placer.placeFor(replaced) != nil {
+	if newPlacing(t, spec(1)).groups.byID[1].placer.placeFor(replaced) != nil {
 		t.Error("it is placed")
 	}
 }
@@ -239,7 +239,7 @@ func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
 func (p *placing) failSync() {
 	p.t.Helper()
 	var failure error
-	p.cfg.Fail = func(err error) { failure = err }
+	p.fail = func(err error) { failure = err }
 	p.disk.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: isSegment, KeepCache: true})
 	p.store(1, bulk)
 	p.drive()
@@ -280,8 +280,8 @@ func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 		p.release()
 		p.ticks(placedSyncTicks)
 		p.wantLog("placed")
-		if last, _ := p.log.Last(1); last != 0 || len(p.placers) != 0 || slices.ContainsFunc(p.disk.Names(), isSegment) {
-			t.Errorf("sync %v: left are op %d, %d placers and %v", s.Sync, last, len(p.placers), p.disk.Names())
+		if last, _ := p.log.Last(1); last != 0 || len(p.direct.placers) != 0 || slices.ContainsFunc(p.disk.Names(), isSegment) {
+			t.Errorf("sync %v: left are op %d, %d placers and %v", s.Sync, last, len(p.direct.placers), p.disk.Names())
 		}
 	}
 }

@@ -11,20 +11,20 @@ var ErrNoGroup = errors.New("shard: no such group on this node")
 
 // StepDown is the same for a group of partitions; also ErrNoGroup.
 func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.gone {
 		return 0, ErrNoGroup
 	}
 	to, err := g.group.StepDown()
 	if err == nil {
-		d.cfg.Note("this node gives up a partition group, as it was asked to", "group", id, "to replica", to, "view", g.group.Core().View().View)
+		d.note("this node gives up a partition group, as it was asked to", "group", id, "to replica", to, "view", g.group.Core().View().View)
 	}
 	return to, err
 }
 
 // Led lists the groups that this node leads.
 func (d *Shard) Led() (ids []vsr.GroupID) {
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		if g.group.Core().IsPrimary() {
 			ids = append(ids, g.spec.ID)
 		}
@@ -37,7 +37,7 @@ func (d *Shard) Led() (ids []vsr.GroupID) {
 // up, so that nothing waits for the move. MoveToPreferred returns how many have moved. Call it on the
 // loop.
 func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		to, ok := g.group.CanMoveToPreferred(settled)
 		if !ok {
 			continue
@@ -47,7 +47,7 @@ func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 		}
 		if c := g.group.Core(); c.StepDown(to) == nil {
 			moved++
-			d.cfg.Note("a partition group goes back to where it belongs", "group", g.spec.ID, "to replica", to, "view", c.View().View)
+			d.note("a partition group goes back to where it belongs", "group", g.spec.ID, "to replica", to, "view", c.View().View)
 			g.group.Touch()
 		}
 	}

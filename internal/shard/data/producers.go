@@ -21,6 +21,8 @@ const (
 
 // surplusProducers bounds the sum of partition.Machine.Surplus over the groups of a shard.
 type surplusProducers struct {
+	*env
+
 	count    atomic.Int64 // only the loop changes it
 	lookedAt uint64
 	refusals int
@@ -37,14 +39,13 @@ func (s *surplusProducers) measure(share *int, now int) {
 // SurplusProducers returns the sum of partition.Machine.Surplus. Any goroutine may call it.
 func (d *Shard) SurplusProducers() uint64 { return uint64(d.surplus.count.Load()) }
 
-// forgetProducers queues partition.OpForget in the groups that this node leads and that have something to forget.
-func (d *Shard) forgetProducers() {
-	s := &d.surplus
+// forget queues partition.OpForget in the groups that this node leads and that have something to forget.
+func (s *surplusProducers) forget() {
 	count := s.count.Load()
 	if count == 0 {
 		return
 	}
-	now := d.cfg.Clock.Now()
+	now := s.clock.Now()
 	before := func(µs uint64) uint64 { return now - min(now, µs) }
 	interval, forget := uint64(forgetInterval), partition.Forget{Clients: before(surplusKept), Guests: before(surplusKept)}
 	if count >= partition.SurplusMax/4*3 {
@@ -55,11 +56,11 @@ func (d *Shard) forgetProducers() {
 		return
 	}
 	s.lookedAt = now
-	for _, g := range d.sorted {
+	for _, g := range s.groups.sorted {
 		if !g.machine.WouldForget(forget) || !g.group.Core().Serving() {
 			continue
 		}
-		if len(g.queue) > queueFactor*d.cfg.Pipeline { // an earlier one still waits
+		if len(g.queue) > s.groups.queueMax { // an earlier one still waits
 			continue
 		}
 		g.takeOver()
@@ -69,19 +70,18 @@ func (d *Shard) forgetProducers() {
 			},
 			refuse: func(galgo.Code) {}, // the next look tries again
 		})
-		d.activate(g)
+		s.groups.activate(g)
 	}
 }
 
-// admitsProducer reports whether there is room to remember the sends of a client.
-func (d *Shard) admitsProducer(g *dataGroup, client galgo.ClientID, now uint64) bool {
-	s := &d.surplus
+// admits reports whether there is room to remember the sends of a client.
+func (s *surplusProducers) admits(g *dataGroup, client galgo.ClientID, now uint64) bool {
 	if g.machine.AdmitsProducer(client, now, s.count.Load() >= partition.SurplusMax) {
 		return true
 	}
 	s.refusals++
 	if sched.ShouldLog(s.refusals) {
-		d.cfg.Note("new producers wait: there were too many in the last two minutes; use one producer for many sends",
+		s.note("new producers wait: there were too many in the last two minutes; use one producer for many sends",
 			"limit", "recent_producers", "group", g.spec.ID, "refusals", s.refusals)
 	}
 	return false

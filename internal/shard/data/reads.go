@@ -13,7 +13,7 @@ func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 // watchPauses is called before each turn and tick.
 func (d *Shard) watchPauses(ticks int64) {
 	if d.pauses.Observe(ticks) > 0 {
-		for _, g := range d.sorted {
+		for _, g := range d.groups.sorted {
 			g.machine.Stats().Revalidating.Store(true)
 			g.group.Touch()
 		}
@@ -35,7 +35,7 @@ func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 // NoteReported notes that a client of this node was told the outcome of an op that another node
 // decided: reads here must include it from then on.
 func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
-	if g := d.groups[id]; g != nil {
+	if g := d.groups.byID[id]; g != nil {
 		g.toldOp = max(g.toldOp, op)
 	}
 }
@@ -43,18 +43,18 @@ func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 // WhenReadable runs f on the loop once the group holds what clients of this node were
 // told of and what was committed during a pause, or after some time with false.
 func (d *Shard) WhenReadable(id vsr.GroupID, f func(there bool)) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.toldOp <= g.group.Core().CommitMin() && !g.group.Revalidating() {
 		f(true)
 		return
 	}
 	g.readers.Add(g.toldOp, f)
-	d.wake(g)
+	d.groups.wake(g)
 }
 
 // Primary is the same for a group of partitions.
 func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || d.pauses.Overdue() {
 		return 0, false
 	}
@@ -63,11 +63,11 @@ func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 
 // Poll plans a poll against what is committed; the plan is read off the loop.
 func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.Plan) galgo.Code {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || !g.readable() || g.mending.disputed > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
-	if d.mendTail(g); g.rereading.underWay > 0 {
+	if d.memory.repair(g); g.rereading.underWay > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
 	return g.machine.Poll(req, plan)
@@ -75,7 +75,7 @@ func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.
 
 // Offset reads a committed consumer offset and the partition's current one.
 func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (stored, current uint64, found bool, code galgo.Code) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
 		return 0, 0, false, galgo.CodeTransientNotAccepted
 	}

@@ -32,66 +32,77 @@ func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 	return d, nil
 }
 
-// OpenLog is the first half of Open. The shard can be driven, but until Recover has succeeded it has
-// no groups, makes none, and takes no checkpoint.
+// OpenLog is the first half of Open. The shard can be driven, but until Recover has succeeded it has no groups,
+// creates none, and takes no checkpoint.
 func OpenLog(cfg Config) (*Shard, error) {
 	host := replica.NewHost(replica.HostConfig{
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
 		VerdictDir: replica.VerdictDir(cfg.Shard), StagingDir: transferDir(cfg.Shard), Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
-	d := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings(), groups: make(map[vsr.GroupID]*dataGroup)}
 	if err := host.LoadVerdicts(); err != nil {
 		return nil, err
 	}
-	dir := datadir.LogDir(cfg.Shard)
-	log, recovered, err := wal.Open(cfg.Disk, dir, wal.Options{
+	bodies, recovered, err := openBodyStore(&cfg, datadir.LogDir(cfg.Shard), wal.Options{
 		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
-		Bodies: d.readPlaced, Repairable: cfg.RepairLogs,
+		Repairable: cfg.RepairLogs,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if d.unrecoveredRows, err = d.readPairedTable(recovered); err != nil { // now, as the start has just mended it
-		return nil, errors.Join(err, log.Close())
+	// Read the table now, and not in Recover, because the start has just repaired it from its copy.
+	number, rows, err := tablesOf(cfg).readPaired(recovered)
+	if err != nil {
+		return nil, errors.Join(err, bodies.log.Close())
 	}
-	d.log = log
-	d.writer = replica.NewLogWriter(log, replica.LogWriterConfig{Executor: cfg.Executor, FileSize: cfg.WALFileSize, SyncApart: cfg.SyncApart, Note: cfg.Note, Fail: cfg.Fail})
-	d.unrecovered, d.scrub.files = recovered, d.newFileScrubber(recovered)
+	d := newShard(&cfg, host, bodies)
+	d.ckpt.number = number
+	d.scrub.files = d.newFileScrubber(recovered)
+	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows}
 	for _, f := range replica.RestoredHeaders(recovered) {
 		d.findings.Repaired(f)
 	}
 	return d, nil
 }
 
+// recovery holds what the log and the checkpoint table contained at startup, and prepares the files of each group.
+// The shard drops it once the groups are recovered.
+type recovery struct {
+	*env
+	cfg    *Config
+	bodies *bodyStore
+	found  *wal.Recovered
+	rows   map[vsr.GroupID]tableRow
+}
+
 // Recover is the second half of Open. It reads and writes files, also when it is called on the loop.
 // After an error the node must stop.
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
-	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.unrecovered, vsr.GroupID(issued)); err != nil {
-		clear(d.groups) // the last one may be half made
-		d.sorted, d.active, d.placing, d.schedule = nil, nil, nil, tickSchedule{}
+	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
+		d.groups.clear() // the last one may be half made
+		d.direct.placing = nil
 		return err
 	}
-	d.unrecovered, d.unrecoveredRows = nil, nil
+	d.recovery, d.groups.recovering = nil, false
 	return nil
 }
 
 func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Recovered, issued vsr.GroupID) error {
-	rows := d.unrecoveredRows
+	rows := d.recovery.rows
 	known := make(map[vsr.GroupID]bool, len(specs))
 	for _, s := range specs {
 		known[s.ID] = true
 	}
 	for _, id := range slices.Sorted(maps.Keys(rows)) { // what the log forgets is written in this order
-		if err := d.forgetDeleted(dir, id, known, issued); err != nil {
+		if err := d.recovery.forgetDeleted(dir, id, known, issued); err != nil {
 			return err
 		}
 	}
 	for _, g := range recovered.Groups {
-		if err := d.forgetDeleted(dir, g.Group, known, issued); err != nil {
+		if err := d.recovery.forgetDeleted(dir, g.Group, known, issued); err != nil {
 			return err
 		}
 	}
-	staged, err := d.removeStaleStaging(known)
+	staged, err := d.recovery.removeStaleStaging(known)
 	if err != nil {
 		return err
 	}
@@ -101,49 +112,27 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 			return err
 		}
 	}
-	d.loadScrub()
+	d.scrub.load()
 	return nil
-}
-
-// readPairedTable reads the table of checkpoints that the log names, by group.
-func (d *Shard) readPairedTable(recovered *wal.Recovered) (map[vsr.GroupID]tableRow, error) {
-	i := slices.IndexFunc(recovered.Groups, func(g wal.RecoveredGroup) bool { return g.Group == pairingGroup })
-	if i < 0 || recovered.Groups[i].State == nil {
-		return nil, nil
-	}
-	p, err := decodePairing(recovered.Groups[i].State)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := readTable(d.cfg, p)
-	if err != nil {
-		return nil, err
-	}
-	d.ckpt.number = p.number
-	byGroup := make(map[vsr.GroupID]tableRow, len(rows))
-	for _, r := range rows {
-		byGroup[r.id] = r
-	}
-	return byGroup, nil
 }
 
 // forgetDeleted has the log forget a group that the metadata has deleted, and refuses one
 // that the metadata has never given out.
-func (d *Shard) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.GroupID]bool, issued vsr.GroupID) error {
+func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.GroupID]bool, issued vsr.GroupID) error {
 	switch {
 	case known[id] || id == pairingGroup:
 		return nil
 	case id > issued:
 		return fmt.Errorf("%w: %s holds group %d, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, dir, id, issued)
 	}
-	d.log.Forget(id)
+	rc.log.Forget(id)
 	return nil
 }
 
 func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wal.RecoveredGroup, staged bool) (err error) {
 	taken := false
 	if staged {
-		if taken, err = d.resumeInstall(s, &row); err != nil {
+		if taken, err = d.recovery.resumeInstall(s, &row); err != nil {
 			return err
 		}
 	}
@@ -153,7 +142,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 			return fmt.Errorf("group %d: %w", s.ID, err)
 		}
 	}
-	machine, err := d.openMachine(s, ckpt, row.head.Op)
+	machine, err := d.recovery.openMachine(s, ckpt, row.head.Op)
 	if err != nil {
 		return err
 	}
@@ -164,7 +153,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	g.placer.resume(row.head.Op)
 	if taken {
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
-		d.ckpt.wanted = true
+		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
 		Log: d.log, Dir: dir, Group: s.ID, Members: g.group.Members(), Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: damagedFile,
@@ -197,11 +186,11 @@ func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
 
 // logFrom is the lowest op of a group that the log holds, 0 if it holds none above
 // the checkpoint.
-func (d *Shard) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
-	if last, _ := d.log.Last(id); last <= checkpoint {
+func (rc *recovery) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
+	if last, _ := rc.log.Last(id); last <= checkpoint {
 		return 0
 	}
-	return uint64(d.log.First(id))
+	return uint64(rc.log.First(id))
 }
 
 // RemoveDeletedGroups removes the directories of groups that the metadata has deleted. It refuses a

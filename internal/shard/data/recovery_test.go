@@ -39,7 +39,7 @@ func TestGroupsThatTheMetadataDoesNotName(t *testing.T) {
 func TestTableNamesAGroupThatWasNeverGivenOut(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})
 	d, exec := newData(t, disk, nil)
-	sum, err := writeTable(d.cfg, 1, []tableRow{row(5, 7, "")})
+	sum, err := tablesOf(*d.cfg).write(1, []tableRow{row(5, 7, "")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,15 +33,15 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		d.sendSequenced(g, req, done, refuse)
 		return
 	}
-	if req.Idempotent && d.recognised(g, req, done) {
+	if req.Idempotent && g.recognised(req, done) {
 		return
 	}
-	d.enqueue(g, dataCall{
+	d.groups.enqueue(g, dataCall{
 		admit: func(ts uint64) (vsr.Request, bool) {
-			if req.Idempotent && d.recognised(g, req, done) {
+			if req.Idempotent && g.recognised(req, done) {
 				return vsr.Request{}, false
 			}
-			if req.Idempotent && !d.admitsProducer(g, req.Client, ts) {
+			if req.Idempotent && !d.surplus.admits(g, req.Client, ts) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}
@@ -71,7 +71,7 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 
 // recognised answers a numbered send that was stored before, or is under way, instead of
 // storing it again.
-func (d *Shard) recognised(g *dataGroup, req partition.SendRequest, done func(partition.SendReply)) bool {
+func (g *dataGroup) recognised(req partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
 	case partition.Duplicate:
 		done(partition.SendReply{Base: base, Op: uint64(g.group.Core().CommitMin())})
@@ -129,7 +129,7 @@ func (d *Shard) writeOffset(
 	if !ok {
 		return
 	}
-	d.enqueue(g, dataCall{
+	d.groups.enqueue(g, dataCall{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if allowed != nil {
 				if code := allowed(); code != galgo.CodeOK {
@@ -163,8 +163,8 @@ func (d *Shard) writeOffset(
 // ready finds a group that takes requests. Otherwise it refuses with a code that has the
 // client try again.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
-	g := d.groups[id]
-	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.tooFarBehind(g) && d.failing() || !g.group.Core().Serving() {
+	g := d.groups.byID[id]
+	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.group.Core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
 	}
@@ -187,34 +187,20 @@ func (g *dataGroup) takeOver() {
 	g.group.Uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
 }
 
-// queueFactor bounds the requests of a group that wait for room in its pipeline, as a
-// multiple of the pipeline's depth.
-const queueFactor = 2
-
-// enqueue puts a request behind those that wait; a full queue refuses it.
-func (d *Shard) enqueue(g *dataGroup, call dataCall) {
-	if len(g.queue) >= queueFactor*d.cfg.Pipeline {
-		call.refuse(galgo.CodeTransientNotAccepted)
-		return
-	}
-	g.queue = append(g.queue, call)
-	d.activate(g)
-}
-
 // propose moves waiting requests into the pipeline while there is room.
 func (d *Shard) propose(g *dataGroup) {
-	d.purge(g)
-	d.truncate(g)
-	d.sweepOffsets(g)
+	d.deleter.purge(g)
+	d.deleter.truncate(g)
+	d.deleter.sweepOffsets(g)
 	if len(g.queue) > 0 && !g.group.Core().Serving() {
-		d.refuseQueue(g, galgo.CodeTransientNotAccepted)
+		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.group.Core().Room() > 0 && !d.blocked(g) {
+	for len(g.queue) > 0 && g.group.Core().Room() > 0 && !d.throttle.blocks(g) {
 		if now == 0 {
-			now = d.cfg.Clock.Now() // once a turn: a clock read costs as much as a small message
+			now = d.clock.Now() // once a turn: a clock read costs as much as a small message
 		}
-		if d.proposeFirst(g, now) {
+		if d.retention.proposeFirst(g, now) {
 			continue
 		}
 		call := g.queue[0]
@@ -224,25 +210,44 @@ func (d *Shard) propose(g *dataGroup) {
 		if !ok {
 			continue
 		}
-		d.mustPropose(g, req, call.done, call.refuse)
+		g.mustPropose(req, call.done, call.refuse)
 	}
-	if len(g.queue) > 0 && !g.inBlocked && d.blocked(g) {
-		g.inBlocked = true
-		d.blockedGroups = append(d.blockedGroups, g)
-	}
+	d.throttle.watch(g)
 }
 
-func (d *Shard) mustPropose(g *dataGroup, req vsr.Request, done func(*vsr.Prepare, partition.Result), lost func(galgo.Code)) {
+func (g *dataGroup) mustPropose(req vsr.Request, done func(*vsr.Prepare, partition.Result), lost func(galgo.Code)) {
 	if err := g.group.Propose(req, done, lost); err != nil {
 		panic(fmt.Sprintf("shard: group %d has room but refuses: %v", g.spec.ID, err))
 	}
 }
 
 // refuseQueue refuses all requests that wait for room in the pipeline.
-func (d *Shard) refuseQueue(g *dataGroup, code galgo.Code) {
+func (g *dataGroup) refuseQueue(code galgo.Code) {
 	queue := g.queue
 	g.queue = nil
 	for _, call := range queue {
 		call.refuse(code)
 	}
 }
+
+// DeleteRecords deletes the messages below req.Offset through the group's log.
+func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	check := func(g *dataGroup) galgo.Code {
+		if g.purgedSince(&req) {
+			return galgo.CodeInvalidOffset
+		}
+		return galgo.CodeOK
+	}
+	d.writeOffset(req, allowed, partition.OpDeleteRecords, partition.AppendDeleteRecords(nil, req.Offset), check, done)
+}
+
+// Confirm commits an empty op. Who has applied it has all that any replica had shown before.
+func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	if d.cfg.Replicas == 1 {
+		done(partition.OffsetReply{})
+		return
+	}
+	d.writeOffset(req, allowed, partition.OpNone, nil, noCheck, done)
+}
+
+func noCheck(*dataGroup) galgo.Code { return galgo.CodeOK }

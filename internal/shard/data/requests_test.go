@@ -64,8 +64,8 @@ func TestNumberedSendTwiceInFlight(t *testing.T) {
 			}
 		}
 		drive(d, exec)
-		if !slices.Equal(codes, []galgo.Code{galgo.CodeTransientNotCommitted, galgo.CodeOK}) || d.groups[1].machine.NextOffset() != 1 {
-			t.Errorf("turn between them %v: answers %v, %d messages; want one stored", turn, codes, d.groups[1].machine.NextOffset())
+		if !slices.Equal(codes, []galgo.Code{galgo.CodeTransientNotCommitted, galgo.CodeOK}) || d.groups.byID[1].machine.NextOffset() != 1 {
+			t.Errorf("turn between them %v: answers %v, %d messages; want one stored", turn, codes, d.groups.byID[1].machine.NextOffset())
 		}
 	}
 }

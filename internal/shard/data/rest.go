@@ -19,20 +19,20 @@ type placingRun struct {
 
 // notePlacing is called for each batch that a group places. A memory topic reuses no files: to
 // write a part of a block that is not in memory, the system has to read it first.
-func (d *Shard) notePlacing(g *dataGroup) {
+func (dw *directWrites) notePlacing(g *dataGroup) {
 	if g.sync {
 		g.machine.KeepSpares()
 	}
 	if !g.run.listed {
-		d.placing = append(d.placing, g)
+		dw.placing = append(dw.placing, g)
 	}
 	g.run.listed, g.run.quiet = true, 0
 }
 
 // tickPlacing lets groups rest that place nothing any more. All give up their spares when the
 // disk may be full.
-func (d *Shard) tickPlacing() {
-	d.placing = slices.DeleteFunc(d.placing, func(g *dataGroup) bool {
+func (dw *directWrites) tickPlacing(diskTrouble bool) {
+	dw.placing = slices.DeleteFunc(dw.placing, func(g *dataGroup) bool {
 		g.run.quiet, g.run.age = g.run.quiet+1, g.run.age+1
 		switch {
 		case g.gone:
@@ -40,10 +40,10 @@ func (d *Shard) tickPlacing() {
 		case (g.run.quiet >= restTicks || g.run.age >= spareTicks) && g.placer.settled():
 			g.machine.Quiesce()
 			g.run = placingRun{}
-			d.activate(g)
-		case g.run.age%spareTicks == 0 || d.failing() || d.writer.Full():
+			dw.groups.activate(g)
+		case g.run.age%spareTicks == 0 || diskTrouble:
 			g.machine.DropSpares()
-			d.activate(g)
+			dw.groups.activate(g)
 		}
 		return !g.run.listed
 	})
@@ -55,5 +55,5 @@ func (p *placer) settled() bool {
 	if g.install.active || p.writing > 0 {
 		return false
 	}
-	return p.highest <= g.head.Op || !g.group.Writing() && len(p.d.log.DirectOpsAbove(g.spec.ID, g.head.Op)) == 0
+	return p.highest <= g.head.Op || !g.group.Writing() && len(p.dw.log.DirectOpsAbove(g.spec.ID, g.head.Op)) == 0
 }

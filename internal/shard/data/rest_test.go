@@ -116,7 +116,7 @@ func TestReusedFilesOutliveCrashes(t *testing.T) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 			for step := range 600 {
-				if m := data.groups[1].machine; step%20 == 0 {
+				if m := data.groups.byID[1].machine; step%20 == 0 {
 					if n, err := readableBatches(t, m); err != nil || m.NextOffset() < acknowledged || n != m.Stats().Snapshot().Messages {
 						t.Fatalf("seed %d: %d messages up to offset %d, %d were acknowledged: %v", seed, n, m.NextOffset(), acknowledged, err)
 					}
@@ -166,9 +166,9 @@ func (a *anyLane) runOne(rng *rand.Rand) {
 func TestCheckpointSyncsWhatARestHasCut(t *testing.T) {
 	data, exec, _, _ := steadyShard(t, steadySpec(), 5)
 	passTicks(data, exec, restTicks+1)
-	cut := data.unsynced
-	if err := checkpointed(t, data, exec); err != nil || cut != 1 || data.unsynced != 0 {
-		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, data.unsynced, err)
+	cut := data.segments.unsynced
+	if err := checkpointed(t, data, exec); err != nil || cut != 1 || data.segments.unsynced != 0 {
+		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, data.segments.unsynced, err)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
 	for range 200 {
 		stored(t, data, exec, 1, 2000)
 	}
-	data.groups[1].machine.Evict(0)
+	data.groups.byID[1].machine.Evict(0)
 	var plan partition.Plan
 	data.Poll(1, partition.PollRequest{Strategy: galgo.FromFirst(), Count: 1}, &plan)
 	retainOneSegment(data, exec)
@@ -194,8 +194,8 @@ func TestAWriteWithoutANewOpAnchorsNothing(t *testing.T) {
 	s := steadySpec()
 	s.Sync = false
 	data, exec, _, _ := steadyShard(t, s, 1)
-	g := data.groups[1]
-	data.runAnchored(g, func() error { return nil }, func(error) {})
+	g := data.groups.byID[1]
+	data.segments.runAnchored(g, func() error { return nil }, func(error) {})
 	if drive(data, exec); g.anchored {
 		t.Error("the group is anchored without an op above its checkpoint")
 	}

@@ -28,9 +28,12 @@ const (
 	fewGroups            = 64
 )
 
-// dropCheckpointTicks is how long the files of dropped segments wait for a checkpoint that comes anyway, two seconds.
-// The wait also keeps a shard that drops segments all the time from taking one checkpoint after the other.
-const dropCheckpointTicks = 200
+// retention applies the retention rules: all of them in periodic passes, and size limits after every turn of a group.
+type retention struct {
+	*env
+	ckpt   *checkpointer
+	limits Limits // may be nil
+}
 
 // groupLimits is what a group remembers of Limits.
 type groupLimits struct {
@@ -42,17 +45,19 @@ type groupLimits struct {
 
 // Retain is one pass of retention. All partitions note how far they have come. Those that this
 // node leads apply their rule, except where a truncation is still under way.
-func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) {
-	for _, id := range d.Groups() {
-		g, r := d.groups[id], rule(id)
+func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) { d.retention.pass(rule) }
+
+func (rt *retention) pass(rule func(vsr.GroupID) partition.Retention) {
+	for _, id := range rt.groups.ids() {
+		g, r := rt.groups.byID[id], rule(id)
 		g.machine.Observe(r.Uptime)
-		d.findUnread(g, &r)
+		rt.findUnread(g, &r)
 		g.machine.MeasureHeld(r)
-		d.noteDropped(g) // an earlier checkpoint may have left this group out
-		if d.mayRetain(g) {
-			d.dispose(g, r)
-			d.sealEarly(g, r)
-			d.raiseForConsumers(g, r)
+		rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
+		if rt.mayRetain(g) {
+			rt.dispose(g, r)
+			rt.sealEarly(g, r)
+			rt.raiseForConsumers(g, r)
 		}
 	}
 }
@@ -60,44 +65,44 @@ func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) {
 // Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It reports false if the group is not
 // here or may not be read now.
 func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention, others []partition.Consumer) ([]partition.Consumer, bool) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
 		return nil, false
 	}
-	d.findUnread(g, &r)
+	d.retention.findUnread(g, &r)
 	g.machine.MeasureHeld(r)
 	return g.machine.Consumers(r, others), true
 }
 
 // findUnread fills in r.Unread, but only if there are segments that consumers could hold. It returns how many
 // consumer groups it has looked at.
-func (d *Shard) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
-	if d.cfg.Limits != nil && g.machine.HasOverdue(*r) {
-		r.Unread, groups = d.cfg.Limits.Unread(g.spec.ID, r.Now)
+func (rt *retention) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
+	if rt.limits != nil && g.machine.HasOverdue(*r) {
+		r.Unread, groups = rt.limits.Unread(g.spec.ID, r.Now)
 	}
 	return groups
 }
 
 // limitsOf returns the rule of a group, without Unread.
-func (d *Shard) limitsOf(g *dataGroup) *partition.Retention {
-	if l := d.cfg.Limits; l != nil && g.limits.revision != l.Revision() {
+func (rt *retention) limitsOf(g *dataGroup) *partition.Retention {
+	if l := rt.limits; l != nil && g.limits.revision != l.Revision() {
 		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID)
 	}
 	return &g.limits.rule
 }
 
 // enforceLimits drops, without waiting for a pass, what is beyond the size limit or trimmed.
-func (d *Shard) enforceLimits(g *dataGroup) {
-	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(d.limitsOf(g)) || d.cfg.Limits == nil {
+func (rt *retention) enforceLimits(g *dataGroup) {
+	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(rt.limitsOf(g)) || rt.limits == nil {
 		return
 	}
-	r := d.cfg.Limits.Rule(g.spec.ID)
-	pause := uint64(max(d.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
+	r := rt.limits.Rule(g.spec.ID)
+	pause := uint64(max(rt.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
 	g.machine.MeasureHeld(r)
 	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
-	if d.mayRetain(g) {
-		d.dispose(g, r)
-		d.sealEarly(g, r)
+	if rt.mayRetain(g) {
+		rt.dispose(g, r)
+		rt.sealEarly(g, r)
 	}
 	if g.truncated == 0 && !g.limits.sealing {
 		pause = max(pause, heldRecheckBytes)
@@ -105,22 +110,22 @@ func (d *Shard) enforceLimits(g *dataGroup) {
 	g.limits.recheckAt = g.machine.Arrived() + pause
 }
 
-func (d *Shard) mayRetain(g *dataGroup) bool {
-	return g.truncated == 0 && !g.gone && g.group.Core().Serving() && !d.writer.Full()
+func (rt *retention) mayRetain(g *dataGroup) bool {
+	return g.truncated == 0 && !g.gone && g.group.Core().Serving() && !rt.writer.Full()
 }
 
 // dispose queues the removal of the sealed segments that the rule lets go.
-func (d *Shard) dispose(g *dataGroup, r partition.Retention) {
+func (rt *retention) dispose(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
 		g.takeOver()
-		d.queueTruncation(g, g.machine.Generation(), below, forced, r.Now)
-		d.activate(g)
+		g.queueTruncation(g.machine.Generation(), below, forced, r.Now)
+		rt.groups.activate(g)
 	}
 }
 
 // sealEarly queues the end of the open segment, if it is due. A seal deletes nothing, so it does no
 // harm behind a send or a purge. Whether the segment can go is decided when the seal is applied.
-func (d *Shard) sealEarly(g *dataGroup, r partition.Retention) {
+func (rt *retention) sealEarly(g *dataGroup, r partition.Retention) {
 	base, due := g.machine.Sealable(r)
 	if !due || g.limits.sealing {
 		return
@@ -131,13 +136,13 @@ func (d *Shard) sealEarly(g *dataGroup, r partition.Retention) {
 		admit: func(ts uint64) (vsr.Request, bool) { return g.seal(base, ts), true },
 		done: func(*vsr.Prepare, partition.Result) {
 			g.limits.sealing = false
-			if d.mayRetain(g) {
-				d.dispose(g, r)
+			if rt.mayRetain(g) {
+				rt.dispose(g, r)
 			}
 		},
 		refuse: func(galgo.Code) { g.limits.sealing = false }, // the next pass tries again
 	})
-	d.activate(g)
+	rt.groups.activate(g)
 }
 
 func (g *dataGroup) seal(base, ts uint64) vsr.Request {
@@ -151,13 +156,13 @@ func (g *dataGroup) raise(ts uint64) vsr.Request {
 }
 
 // raiseForConsumers queues partition.OpRaise where offsets of single consumers can hold messages, so that they expire.
-func (d *Shard) raiseForConsumers(g *dataGroup, r partition.Retention) {
+func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
 	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
 		return
 	}
 	g.takeOver()
 	if g.machine.ConsumersNeedRaise() {
-		d.enqueue(g, dataCall{
+		rt.groups.enqueue(g, dataCall{
 			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
 			refuse: func(galgo.Code) {}, // the next pass tries again
 		})
@@ -165,8 +170,8 @@ func (d *Shard) raiseForConsumers(g *dataGroup, r partition.Retention) {
 }
 
 // proposeFirst puts an op into the log that has to go before the next request, and reports whether there was one.
-func (d *Shard) proposeFirst(g *dataGroup, now uint64) bool {
-	r := d.limitsOf(g)
+func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
+	r := rt.limitsOf(g)
 	var req vsr.Request
 	switch base, roll := g.machine.Roll(r); {
 	case roll:
@@ -176,13 +181,6 @@ func (d *Shard) proposeFirst(g *dataGroup, now uint64) bool {
 	default:
 		return false
 	}
-	d.mustPropose(g, req, nil, func(galgo.Code) {})
+	g.mustPropose(req, nil, func(galgo.Code) {})
 	return true
-}
-
-// noteDropped has a checkpoint follow soon if the files of dropped segments wait for one.
-func (d *Shard) noteDropped(g *dataGroup) {
-	if d.ckpt.dueIn == 0 && g.machine.AwaitsCheckpoint() {
-		d.ckpt.dueIn = dropCheckpointTicks
-	}
 }

@@ -35,7 +35,7 @@ func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
 	p.store(1, bulk)
 	retainAt(p.Shard, 10)
 	p.drive()
-	if s := p.groups[1].machine.Segments(); len(s) != 1 || !s[0].Sealed || s[0].Last != 1 {
+	if s := p.groups.byID[1].machine.Segments(); len(s) != 1 || !s[0].Sealed || s[0].Last != 1 {
 		t.Errorf("segments %+v, want a sealed one with both messages", s)
 	}
 }

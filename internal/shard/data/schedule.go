@@ -3,8 +3,70 @@ package data
 import (
 	"slices"
 
+	"galgo"
 	"galgo/internal/vsr"
 )
+
+// groupSet holds the groups of a shard, and tracks which of them need a turn or a tick.
+type groupSet struct {
+	byID     map[vsr.GroupID]*dataGroup
+	sorted   []*dataGroup // by ascending id
+	schedule tickSchedule // in the order of sorted
+	// active lists the groups that have had input since their last turn. A turn visits only these, so idle groups cost
+	// nothing.
+	active     []*dataGroup
+	queueMax   int  // of the requests that wait in one group
+	recovering bool // the groups on disk are not in the set yet
+}
+
+func (gs *groupSet) add(g *dataGroup) {
+	gs.byID[g.spec.ID] = g
+	gs.sorted = slices.Insert(gs.sorted, gs.schedule.insert(g.spec.ID), g)
+}
+
+// remove marks a group as gone and takes it out of the set. Its pending jobs may still activate it.
+func (gs *groupSet) remove(g *dataGroup) {
+	g.gone, g.sleeps = true, false
+	delete(gs.byID, g.spec.ID)
+	at := gs.schedule.delete(g.spec.ID)
+	gs.sorted = slices.Delete(gs.sorted, at, at+1)
+}
+
+func (gs *groupSet) clear() {
+	clear(gs.byID)
+	gs.sorted, gs.active, gs.schedule = nil, nil, tickSchedule{}
+}
+
+func (gs *groupSet) ids() []vsr.GroupID { return append([]vsr.GroupID{}, gs.schedule.ids...) }
+
+// takeActive returns the active groups and starts a new list.
+func (gs *groupSet) takeActive() []*dataGroup {
+	batch := gs.active
+	gs.active = nil
+	return batch
+}
+
+func (gs *groupSet) activate(g *dataGroup) {
+	gs.wake(g)
+	if !g.active {
+		g.active = true
+		gs.active = append(gs.active, g)
+	}
+}
+
+// queueFactor bounds the requests of a group that wait for room in its pipeline, as a
+// multiple of the pipeline's depth.
+const queueFactor = 2
+
+// enqueue puts a request behind those that wait; a full queue refuses it.
+func (gs *groupSet) enqueue(g *dataGroup, call dataCall) {
+	if len(g.queue) >= gs.queueMax {
+		call.refuse(galgo.CodeTransientNotAccepted)
+		return
+	}
+	g.queue = append(g.queue, call)
+	gs.activate(g)
+}
 
 // tickSchedule says at which tick each group of a shard is looked at next. Most of
 // thousands of groups have nothing to do most of the time: a tick reads this table alone,
@@ -36,19 +98,19 @@ func (s *tickSchedule) delete(id vsr.GroupID) int {
 
 // sleep leaves a group alone for as many ticks as its core needs none, unless something
 // wakes it before. A group with input or with readers that wait stays awake.
-func (d *Shard) sleep(g *dataGroup) {
+func (gs *groupSet) sleep(g *dataGroup) {
 	until := g.group.SleepUntil()
 	if until == 0 || g.gone || g.active || len(g.readers) > 0 {
 		return
 	}
 	g.sleeps = true
-	d.schedule.due[d.schedule.index(g.spec.ID)] = until
+	gs.schedule.due[gs.schedule.index(g.spec.ID)] = until
 }
 
 // wake has a group looked at with each tick.
-func (d *Shard) wake(g *dataGroup) {
+func (gs *groupSet) wake(g *dataGroup) {
 	if g.sleeps {
 		g.sleeps = false
-		d.schedule.due[d.schedule.index(g.spec.ID)] = 0
+		gs.schedule.due[gs.schedule.index(g.spec.ID)] = 0
 	}
 }

@@ -114,17 +114,17 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 		dozing, awake := newTrio(t, seed), newTrio(t, seed)
 		for tick := range 1500 {
 			for _, d := range awake.shards {
-				for _, g := range d.sorted {
-					d.wake(g)
+				for _, g := range d.groups.sorted {
+					d.groups.wake(g)
 				}
 			}
 			for _, d := range dozing.shards {
-				for at, g := range d.sorted {
+				for at, g := range d.groups.sorted {
 					switch {
 					case !g.sleeps:
 						looked++
-					case g.group.SleepUntil() < d.schedule.due[at]:
-						t.Fatalf("group %d is left alone until tick %d; it may sleep until tick %d", g.spec.ID, d.schedule.due[at], g.group.SleepUntil())
+					case g.group.SleepUntil() < d.groups.schedule.due[at]:
+						t.Fatalf("group %d is left alone until tick %d; it may sleep until tick %d", g.spec.ID, d.groups.schedule.due[at], g.group.SleepUntil())
 					default:
 						alone++
 					}
@@ -158,7 +158,7 @@ func sleeping(t *testing.T, groups vsr.GroupID) (*Shard, *manual) {
 		d.Tick()
 		drive(d, exec)
 	}
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		if !g.sleeps {
 			t.Fatalf("group %d is awake", g.spec.ID)
 		}
@@ -177,7 +177,7 @@ func TestRemovedGroupIsNotWoken(t *testing.T) {
 	d.Tick()
 	d.Turn()
 	d.Tick()
-	if g := d.groups[6]; !g.sleeps || !g.group.Writing() {
+	if g := d.groups.byID[6]; !g.sleeps || !g.group.Writing() {
 		t.Fatalf("dozes %v, writing %v", g.sleeps, g.group.Writing())
 	}
 	d.Remove(6, func() {})
@@ -192,14 +192,14 @@ func TestGroupsBehindARemovedOneStayInTime(t *testing.T) {
 	gone := false
 	d.WhenReadable(3, func(bool) { gone = true; d.Remove(3, func() {}) })
 	for range replica.ReaderTicksMax {
-		d.wake(d.groups[6])
+		d.groups.wake(d.groups.byID[6])
 		d.Tick()
 	}
-	if !gone || !slices.Equal(d.schedule.ids, []vsr.GroupID{6}) || len(d.schedule.due) != 1 {
-		t.Fatalf("gone %v, left are %v, due %v", gone, d.schedule.ids, d.schedule.due)
+	if !gone || !slices.Equal(d.groups.schedule.ids, []vsr.GroupID{6}) || len(d.groups.schedule.due) != 1 {
+		t.Fatalf("gone %v, left are %v, due %v", gone, d.groups.schedule.ids, d.groups.schedule.due)
 	}
-	if g := d.groups[6]; !g.sleeps && d.schedule.due[0] > d.host.Now() {
-		t.Errorf("group 6 is awake and not looked at before tick %d, now is %d", d.schedule.due[0], d.host.Now())
+	if g := d.groups.byID[6]; !g.sleeps && d.groups.schedule.due[0] > d.host.Now() {
+		t.Errorf("group 6 is awake and not looked at before tick %d, now is %d", d.groups.schedule.due[0], d.host.Now())
 	}
 }
 
@@ -212,7 +212,7 @@ func TestGroupIsAsOldAsItIs(t *testing.T) {
 	}
 	d.Create(spec(6))
 	drive(d, exec)
-	if age := d.groups[6].group.Core().ViewAge(); age > 1 {
+	if age := d.groups.byID[6].group.Core().ViewAge(); age > 1 {
 		t.Errorf("a new group is in its view for %d ticks", age)
 	}
 }

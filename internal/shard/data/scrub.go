@@ -19,6 +19,12 @@ const scrubSaveEvery = time.Minute
 
 // scrub goes round the segments of a shard, by the numbers of the groups.
 type scrub struct {
+	*env
+	checker *rangeChecker
+	mender  *mender
+	disk    disk.Disk
+	shard   uint32
+
 	scrubPlace
 	files   *shard.FileScrubber
 	credit  shard.ScrubBudget
@@ -33,26 +39,29 @@ type scrub struct {
 
 // Scrub is called about once a second, also if the scrub is off.
 func (d *Shard) Scrub(step shard.ScrubStep) {
-	s := &d.scrub
-	d.resumeMending(step.Elapsed)
+	d.mender.resume(step.Elapsed)
+	d.scrub.step(step)
+}
+
+func (s *scrub) step(step shard.ScrubStep) {
 	if !s.loaded {
 		return
 	}
 	s.files.Step(step)
 	if step.Period > 0 {
-		d.paceScrub(step)
+		s.pace(step)
 	}
 	s.unsaved += step.Elapsed
-	d.saveScrub(min(step.Period/16, scrubSaveEvery))
+	s.save(min(step.Period/16, scrubSaveEvery))
 }
 
-func (d *Shard) paceScrub(step shard.ScrubStep) {
-	s, now := &d.scrub, d.cfg.Clock.Now()
+func (s *scrub) pace(step shard.ScrubStep) {
+	now := s.clock.Now()
 	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // not if the clock went back
 		return
 	}
 	total := uint64(0)
-	for _, g := range d.sorted {
+	for _, g := range s.groups.sorted {
 		segments, size := g.machine.Size()
 		total += size + uint64(segments)*fileCost
 	}
@@ -63,23 +72,23 @@ func (d *Shard) paceScrub(step shard.ScrubStep) {
 		s.began, s.group, s.cursor = now, 1, cursor{}
 	}
 	s.credit.Earn(step, total)
-	d.scrubOn()
+	s.advance()
 }
 
-func (d *Shard) scrubOn() {
-	for s := &d.scrub; !s.reading && s.credit > 0 && s.group > 0; {
-		at := d.schedule.index(s.group)
-		if at == len(d.sorted) {
-			s.group, s.ended = 0, d.cfg.Clock.Now()
+func (s *scrub) advance() {
+	for !s.reading && s.credit > 0 && s.group > 0 {
+		at := s.groups.schedule.index(s.group)
+		if at == len(s.groups.sorted) {
+			s.group, s.ended = 0, s.clock.Now()
 			return
 		}
-		g := d.sorted[at]
+		g := s.groups.sorted[at]
 		if g.spec.ID != s.group || s.cursor == (cursor{}) {
 			s.group, s.cursor = g.spec.ID, g.firstCursor()
 		}
-		s.reading = d.checkNext(g, &s.cursor, scrubBytes, func(cost uint64) {
+		s.reading = s.checker.checkNext(g, &s.cursor, scrubBytes, func(cost uint64) {
 			s.reading, s.credit, s.bytes = false, s.credit-shard.ScrubBudget(cost), s.bytes+cost
-			d.scrubOn()
+			s.advance()
 		})
 		if !s.reading {
 			s.group, s.cursor = s.group+1, cursor{}
@@ -87,27 +96,25 @@ func (d *Shard) scrubOn() {
 	}
 }
 
-// loadScrub reads where the last life has left off, and opens its wounds again. Without a sound file a round begins.
-func (d *Shard) loadScrub() {
-	s := &d.scrub
-	s.loaded, s.scrubPlace = true, readScrubPlace(d.cfg.Disk, d.cfg.Shard)
+// load reads where the last life has left off, and opens its wounds again. Without a sound file a round begins.
+func (s *scrub) load() {
+	s.loaded, s.scrubPlace = true, readScrubPlace(s.disk, s.shard)
 	s.saved = s.scrubPlace
 	for _, old := range s.wounds {
-		if w := d.suspect(d.groups[old.group], old.at); w != nil && old.disputed {
+		if w := s.mender.suspect(s.groups.byID[old.group], old.at); w != nil && old.disputed {
 			w.dispute()
 		}
 	}
-	for _, g := range d.sorted {
+	for _, g := range s.groups.sorted {
 		for _, at := range g.machine.Missing() {
-			d.suspect(g, at)
+			s.mender.suspect(g, at)
 		}
 	}
 }
 
-// saveScrub writes the place from time to time, and at once when a round has ended or the wounds are others.
-func (d *Shard) saveScrub(every time.Duration) {
-	s := &d.scrub
-	s.wounds = d.mender.lasting()
+// save writes the place from time to time, and at once when a round has ended or the wounds are others.
+func (s *scrub) save(every time.Duration) {
+	s.wounds = s.mender.lasting()
 	moved := s.group != s.saved.group || s.cursor != s.saved.cursor
 	due := moved && s.unsaved >= every || s.ended != s.saved.ended || !slices.Equal(s.wounds, s.saved.wounds)
 	if !due || s.filing {
@@ -115,8 +122,8 @@ func (d *Shard) saveScrub(every time.Duration) {
 	}
 	place := s.scrubPlace
 	s.filing, s.unsaved = true, 0
-	d.cfg.Executor.Go(sched.QueueScrub, func() error {
-		return disk.Replace(d.cfg.Disk, layout.ShardScrub(d.cfg.Shard), [][]byte{place.append(nil)})
+	s.exec.Go(sched.QueueScrub, func() error {
+		return disk.Replace(s.disk, layout.ShardScrub(s.shard), [][]byte{place.append(nil)})
 	}, func(err error) {
 		if s.filing = false; err == nil { // else the next step tries again; nothing depends on the file
 			s.saved = place
@@ -137,17 +144,12 @@ func (m *mender) lasting() (all []savedWound) {
 func (d *Shard) newFileScrubber(recovered *wal.Recovered) *shard.FileScrubber {
 	dir := layout.ShardCheckpoints(d.cfg.Shard)
 	return shard.NewFileScrubber(shard.FileScrubConfig{
-		Disk: d.cfg.Disk, Log: d.log, Writer: d.writer, Executor: d.cfg.Executor, Findings: d.findings,
+		Disk: d.cfg.Disk, Log: d.log, Writer: d.writer, Executor: d.exec, Findings: d.findings,
 		HasHoles: func() bool {
 			return slices.ContainsFunc(d.Statuses(), func(s replica.Status) bool { return s.Holes > 0 })
 		},
-		Owns: func(name string) bool { return path.Dir(name) == dir },
-		Required: func() []string {
-			if d.ckpt.number == 0 {
-				return nil
-			}
-			return []string{tablesOf(d.cfg).Name(d.ckpt.number)}
-		},
-		Rewrite: func(corruption.Finding) { d.ckpt.wanted, d.ckpt.bytes = true, d.ckpt.bytes+1 }, // as if the log had grown
+		Owns:     func(name string) bool { return path.Dir(name) == dir },
+		Required: d.ckpt.requiredFiles,
+		Rewrite:  func(corruption.Finding) { d.ckpt.force() },
 	}, recovered)
 }

@@ -12,20 +12,38 @@ import (
 // has the batches.
 const segmentRetryTicks = 50
 
-// startSegmentJob starts what is due on the files of a group: a removal, and a write. The removal
+// segmentWriter runs the jobs that write, sync and remove the segment files of the groups. A group whose job fails is
+// paused and retried.
+type segmentWriter struct {
+	*env
+	onIdle    func()           // a job has succeeded, so its group is free for a checkpoint's sync
+	onMissing func(*dataGroup) // a segment file of the group has disappeared
+
+	paused   []*dataGroup // groups whose last job failed
+	unsynced int          // number of groups with segment writes since their last sync
+	noRoom   bool         // the last failure of a segment job or a checkpoint was a full disk
+}
+
+// failing reports whether a group is paused after a failed job.
+func (sw *segmentWriter) failing() bool { return len(sw.paused) > 0 }
+
+// noteFailure records whether a failed segment job or checkpoint ran out of disk space.
+func (sw *segmentWriter) noteFailure(err error) { sw.noRoom = errors.Is(err, disk.ErrNoSpace) }
+
+// startDue starts what is due on the files of a group: a removal, and a write. The removal
 // comes first: it makes room, and a busy group has a write due at all times.
-func (d *Shard) startSegmentJob(g *dataGroup) {
+func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 	if g.gone || g.pause > 0 || g.install.active {
 		return
 	}
 	if j := g.machine.NextRemove(); j != nil {
-		d.runSegmentJob(g, j.Run, func(err error) { g.machine.RemoveDone(j, err) })
+		sw.run(g, j.Run, func(err error) { g.machine.RemoveDone(j, err) })
 	}
-	d.writeSegments(g, d.tooFarBehind(g))
+	sw.write(g, force)
 }
 
-// writeSegments starts the next write of a group, if one is due or forced.
-func (d *Shard) writeSegments(g *dataGroup, force bool) {
+// write starts the next write of a group, if one is due or forced.
+func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	if g.group.Verdict().NeedsReplacement() { // it may be wrong about where batches belong
 		return
 	}
@@ -33,17 +51,17 @@ func (d *Shard) writeSegments(g *dataGroup, force bool) {
 	if j == nil {
 		return
 	}
-	d.countUnsynced(g, true)
-	d.runAnchored(g, j.Run, func(err error) { g.machine.WriteDone(j, err) })
+	sw.countUnsynced(g, true)
+	sw.runAnchored(g, j.Run, func(err error) { g.machine.WriteDone(j, err) })
 }
 
 // countUnsynced counts the groups whose segment files stay open until they are synced.
-func (d *Shard) countUnsynced(g *dataGroup, unsynced bool) {
+func (sw *segmentWriter) countUnsynced(g *dataGroup, unsynced bool) {
 	switch {
 	case unsynced && !g.unsynced:
-		d.unsynced++
+		sw.unsynced++
 	case !unsynced && g.unsynced:
-		d.unsynced--
+		sw.unsynced--
 	}
 	g.unsynced = unsynced
 }
@@ -54,63 +72,64 @@ func (d *Shard) countUnsynced(g *dataGroup, unsynced bool) {
 // needs that op to tell messages that a power loss took out of the log from a checkpoint that
 // is not the newest. No other write of the group begins meanwhile, as the machine has one at
 // a time.
-func (d *Shard) runAnchored(g *dataGroup, job func() error, done func(error)) {
+func (sw *segmentWriter) runAnchored(g *dataGroup, job func() error, done func(error)) {
 	if g.anchored {
-		d.runSegmentJob(g, job, done)
+		sw.run(g, job, done)
 		return
 	}
 	g.anchored = g.head.Op > g.synced.head.Op // a job that only cuts a file may come before that op
-	d.writer.WhenSynced(func() { d.runSegmentJob(g, job, done) })
+	sw.writer.WhenSynced(func() { sw.run(g, job, done) })
 }
 
-// runSegmentJob runs a job on the files of a group, on their lane. done takes its outcome on
+// run runs a job on the files of a group, on their lane. done takes its outcome on
 // the loop, before anything else of the group happens.
-func (d *Shard) runSegmentJob(g *dataGroup, job func() error, done func(error)) {
-	d.cfg.Executor.Go(sched.QueueSegments, job, func(err error) {
+func (sw *segmentWriter) run(g *dataGroup, job func() error, done func(error)) {
+	sw.exec.Go(sched.QueueSegments, job, func(err error) {
 		done(err)
-		d.jobFailed(g, err)
+		sw.jobFailed(g, err)
 		if g.gone {
-			d.removeFiles(g)
+			g.removeFiles(sw.env)
 			return
 		}
 		if err == nil {
-			d.syncNext() // before the group's turn: a busy one starts its next write there, and a checkpoint would wait for ever
+			sw.onIdle() // before the group's turn: a busy one starts its next write there, and a checkpoint would wait for ever
 		}
-		d.activate(g)
+		sw.groups.activate(g)
 	})
 }
 
-func (d *Shard) jobFailed(g *dataGroup, err error) {
+func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 	switch {
 	case err == nil:
 		g.failures = 0
 	case errors.Is(err, partition.ErrSync):
-		d.cfg.Fail(err)
+		sw.fail(err)
 	default:
 		if g.pause == 0 {
-			d.paused = append(d.paused, g)
+			sw.paused = append(sw.paused, g)
 		}
-		g.pause, d.noRoom = segmentRetryTicks, errors.Is(err, disk.ErrNoSpace)
+		g.pause = segmentRetryTicks
+		sw.noteFailure(err)
 		if g.failures++; !sched.ShouldLog(g.failures) {
 			return
 		}
 		if errors.Is(err, disk.ErrNotExist) {
-			d.distrust(g)
+			sw.onMissing(g)
 		}
-		d.cfg.Note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", d.noRoom, "err", err)
+		sw.note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", sw.noRoom, "err", err)
 	}
 }
 
-// resumePaused counts down the pauses of groups whose segment writes failed, and has them try
+// tick counts down the pauses of groups whose segment writes failed, and has them try
 // again.
-func (d *Shard) resumePaused() {
-	kept := d.paused[:0]
-	for _, g := range d.paused {
+func (sw *segmentWriter) tick() {
+	kept := sw.paused[:0]
+	for _, g := range sw.paused {
 		if g.pause--; g.pause > 0 {
 			kept = append(kept, g)
 			continue
 		}
-		d.activate(g)
+		sw.groups.activate(g)
 	}
-	d.paused = kept
+	sw.paused = kept
 }

@@ -8,7 +8,7 @@ func TestFiguresWakeNoGroup(t *testing.T) {
 	if f := d.Stats(); len(f.Groups) != 4 {
 		t.Fatalf("%+v", f)
 	}
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		if !g.sleeps || g.active || g.group.SleepUntil() == 0 {
 			t.Errorf("group %d is awake", g.spec.ID)
 		}

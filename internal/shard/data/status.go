@@ -20,7 +20,7 @@ func (d *Shard) Stats() shard.Stats {
 // Machine returns the machine of a group, nil if it is not here. It is for the simulator, which
 // damages memory.
 func (d *Shard) Machine(id vsr.GroupID) *partition.Machine {
-	if g := d.groups[id]; g != nil {
+	if g := d.groups.byID[id]; g != nil {
 		return g.machine
 	}
 	return nil
@@ -28,12 +28,12 @@ func (d *Shard) Machine(id vsr.GroupID) *partition.Machine {
 
 // Statuses describes the groups that are served, in order. Call it on the loop.
 func (d *Shard) Statuses() []replica.Status {
-	return d.AppendStatuses(make([]replica.Status, 0, len(d.sorted)))
+	return d.AppendStatuses(make([]replica.Status, 0, len(d.groups.sorted)))
 }
 
 // AppendStatuses appends the same to all.
 func (d *Shard) AppendStatuses(all []replica.Status) []replica.Status {
-	for _, g := range d.sorted {
+	for _, g := range d.groups.sorted {
 		all = append(all, d.status(g))
 	}
 	return all
@@ -41,8 +41,8 @@ func (d *Shard) AppendStatuses(all []replica.Status) []replica.Status {
 
 // Status describes one group; false if it is not served. Call it on the loop.
 func (d *Shard) Status(id vsr.GroupID) (replica.Status, bool) {
-	if at := d.schedule.index(id); at < len(d.sorted) && d.sorted[at].spec.ID == id {
-		return d.status(d.sorted[at]), true
+	if at := d.groups.schedule.index(id); at < len(d.groups.sorted) && d.groups.sorted[at].spec.ID == id {
+		return d.status(d.groups.sorted[at]), true
 	}
 	return replica.Status{}, false
 }
@@ -52,14 +52,14 @@ func (d *Shard) status(g *dataGroup) replica.Status {
 	s.Leader, s.Led = d.Primary(g.spec.ID)
 	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
-	s.DiskFull = d.writer.DiskFull() || d.noRoom && d.failing() && d.tooFarBehind(g)
+	s.DiskFull = d.writer.DiskFull() || d.throttle.diskFull(g)
 	return s
 }
 
 // Audit opens the groups for offline inspection, in the order of their ids. Call it at most once.
 func (d *Shard) Audit() ([]*shard.Audit, error) {
-	all := make([]*shard.Audit, 0, len(d.sorted))
-	for _, g := range d.sorted {
+	all := make([]*shard.Audit, 0, len(d.groups.sorted))
+	for _, g := range d.groups.sorted {
 		a := &shard.Audit{Audit: g.group.Audit(g.synced.head, func() []byte { return g.machine.State().Append(nil) }), Machine: g.machine}
 		a.Applied = g.head
 		if len(g.synced.blob) > 0 {

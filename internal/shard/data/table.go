@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 
+	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/snapshot"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
 
@@ -112,31 +114,39 @@ func decodePairing(b []byte) (pairing, error) {
 	return p, nil
 }
 
-func tablesOf(cfg Config) *snapshot.Store {
-	return snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
+// tableStore holds the checkpoint tables of one shard.
+type tableStore struct {
+	*snapshot.Store
+	cluster [16]byte
+	shard   uint32
 }
 
-func writeTable(cfg Config, number uint64, rows []tableRow) (snapshot.Sum, error) {
+func tablesOf(cfg Config) tableStore {
+	store := snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
+	return tableStore{store, cfg.Cluster, cfg.Shard}
+}
+
+func (t tableStore) write(number uint64, rows []tableRow) (snapshot.Sum, error) {
 	// The time of the newest op, not of the clock: equal input, equal file.
-	h := snapshot.Header{Cluster: cfg.Cluster, Group: uint64(cfg.Shard), Op: number}
+	h := snapshot.Header{Cluster: t.cluster, Group: uint64(t.shard), Op: number}
 	for i := range rows {
 		h.CreatedAt = max(h.CreatedAt, rows[i].head.Timestamp)
 	}
 	section := snapshot.Section{Kind: sectionTable, Version: sectionVersion, Data: [][]byte{appendTable(nil, rows)}}
-	return tablesOf(cfg).Write(number, h, []snapshot.Section{section})
+	return t.Write(number, h, []snapshot.Section{section})
 }
 
-// readTable reads the table that the log names.
-func readTable(cfg Config, p pairing) ([]tableRow, error) {
-	name := tablesOf(cfg).Name(p.number)
-	s, err := tablesOf(cfg).Read(p.number)
+// read reads the table that the log names.
+func (t tableStore) read(p pairing) ([]tableRow, error) {
+	name := t.Name(p.number)
+	s, err := t.Read(p.number)
 	if errors.Is(err, disk.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s is not there; restore it, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := s.CheckOwner(cfg.Cluster, uint64(cfg.Shard)); err != nil {
+	if err := s.CheckOwner(t.cluster, uint64(t.shard)); err != nil {
 		return nil, err
 	}
 	if s.Sum != p.sum {
@@ -154,3 +164,25 @@ func readTable(cfg Config, p pairing) ([]tableRow, error) {
 }
 
 const sectionVersion = 1
+
+// readPaired reads the table that the log names, and returns its number and its rows. The number is 0 if the log
+// names no table.
+func (t tableStore) readPaired(recovered *wal.Recovered) (uint64, map[vsr.GroupID]tableRow, error) {
+	record := replica.RecoveredGroup(recovered, pairingGroup).State
+	if record == nil {
+		return 0, nil, nil
+	}
+	p, err := decodePairing(record)
+	if err != nil {
+		return 0, nil, err
+	}
+	rows, err := t.read(p)
+	if err != nil {
+		return 0, nil, err
+	}
+	byGroup := make(map[vsr.GroupID]tableRow, len(rows))
+	for _, r := range rows {
+		byGroup[r.id] = r
+	}
+	return p.number, byGroup, nil
+}

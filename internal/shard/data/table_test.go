@@ -96,7 +96,7 @@ func TestTableThatWasNotPaired(t *testing.T) {
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
 	}
-	first := d.groups[1].saved
+	first := d.groups.byID[1].saved
 	stored(t, d, exec, 1, 70<<10)
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func TestTableThatWasNotPaired(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What the first checkpoint said, under a number that is newer than both.
-	if _, err := writeTable(d.cfg, 3, []tableRow{{id: 1, incarnation: 0, groupCheckpoint: first}}); err != nil {
+	if _, err := tablesOf(*d.cfg).write(3, []tableRow{{id: 1, incarnation: 0, groupCheckpoint: first}}); err != nil {
 		t.Fatal(err)
 	}
 	again, exec := reopened(t, disk.PowerLoss(nil), spec(1))
@@ -124,33 +124,33 @@ func TestTableThatWasNotPaired(t *testing.T) {
 func TestTableMustBeTheOneNamed(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})
 	d, _ := newData(t, disk, nil)
-	sum, err := writeTable(d.cfg, 7, []tableRow{row(1, 7, "one")})
+	sum, err := tablesOf(*d.cfg).write(7, []tableRow{row(1, 7, "one")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if rows, err := readTable(d.cfg, pairing{7, sum}); err != nil || len(rows) != 1 {
+	if rows, err := tablesOf(*d.cfg).read(pairing{7, sum}); err != nil || len(rows) != 1 {
 		t.Fatalf("%d rows, %v", len(rows), err)
 	}
 	other := sum
 	other[0] ^= 1
-	foreignCluster, foreignShard := d.cfg, d.cfg
+	foreignCluster, foreignShard := *d.cfg, *d.cfg
 	foreignCluster.Cluster[0] ^= 1
 	foreignShard.Shard = 1
 	if err := disk.MkdirAll("shards/1/checkpoint"); err != nil {
 		t.Fatal(err)
 	}
-	disk.Put(tablesOf(foreignShard).Name(7), disk.Bytes(tablesOf(d.cfg).Name(7)))
+	disk.Put(tablesOf(foreignShard).Name(7), disk.Bytes(tablesOf(*d.cfg).Name(7)))
 	for name, c := range map[string]struct {
 		cfg  Config
 		p    pairing
 		want error
 	}{
-		"no such file":     {d.cfg, pairing{8, sum}, datadir.ErrCheckpointLost},
-		"another checksum": {d.cfg, pairing{7, other}, datadir.ErrCheckpointLost},
+		"no such file":     {*d.cfg, pairing{8, sum}, datadir.ErrCheckpointLost},
+		"another checksum": {*d.cfg, pairing{7, other}, datadir.ErrCheckpointLost},
 		"another cluster":  {foreignCluster, pairing{7, sum}, snapshot.ErrForeign},
 		"another shard":    {foreignShard, pairing{7, sum}, snapshot.ErrForeign},
 	} {
-		if _, err := readTable(c.cfg, c.p); !errors.Is(err, c.want) || !strings.Contains(err.Error(), ".ckpt") {
+		if _, err := tablesOf(c.cfg).read(c.p); !errors.Is(err, c.want) || !strings.Contains(err.Error(), ".ckpt") {
 			t.Errorf("%s: %v, want %v with the file", name, err, c.want)
 		}
 	}

@@ -14,32 +14,32 @@ const rereadFailuresMax = 8
 // rereading counts the reads of the log for batches that have changed in memory.
 type rereading struct{ underWay, failures int }
 
-// mendTail replaces batches that have changed in memory, if a reader or a write has met one.
-func (d *Shard) mendTail(g *dataGroup) {
+// repair replaces batches that have changed in memory, if a reader or a write has met one.
+func (u *memoryUse) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return
 	}
 	dropped, ops := g.machine.CheckTail()
 	if dropped > 0 {
-		d.tailMended(g, fmt.Sprintf("batches that had changed are read from their segments again: %d", dropped))
-		d.memory.measure(g)
+		u.repaired(g, fmt.Sprintf("batches that had changed are read from their segments again: %d", dropped))
+		u.measure(g)
 	}
 	for _, op := range ops {
-		d.reread(g, vsr.Op(op))
+		u.reread(g, vsr.Op(op))
 	}
 }
 
-func (d *Shard) tailMended(g *dataGroup, how string) {
-	d.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
+func (u *memoryUse) repaired(g *dataGroup, how string) {
+	u.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
 }
 
 // reread takes a batch from the log again. After a failure the next write or poll comes back here.
-func (d *Shard) reread(g *dataGroup, op vsr.Op) {
+func (u *memoryUse) reread(g *dataGroup, op vsr.Op) {
 	var p vsr.Prepare
 	id := g.spec.ID
 	g.rereading.underWay++
-	d.cfg.Executor.Go(sched.QueueTransfer, func() (err error) {
-		p, err = d.log.Read(id, op)
+	u.exec.Go(sched.QueueTransfer, func() (err error) {
+		p, err = u.log.Read(id, op)
 		return err
 	}, func(err error) {
 		g.rereading.underWay--
@@ -52,7 +52,7 @@ func (d *Shard) reread(g *dataGroup, op vsr.Op) {
 		default:
 			g.machine.Refresh(entryOf(&p))
 			g.rereading.failures = 0
-			d.tailMended(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
+			u.repaired(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
 		}
 	})
 }

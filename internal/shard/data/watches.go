@@ -11,7 +11,7 @@ type watch struct {
 // Watch calls wake on the loop, once: when as many bytes of messages have arrived in the group as arrived says, or
 // when the group is gone or begins anew from a checkpoint. A watch costs nothing while nothing arrives.
 func (d *Shard) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func()) {
-	g := d.groups[id]
+	g := d.groups.byID[id]
 	if g == nil || g.machine.Stats().Snapshot().Arrived >= arrived {
 		wake()
 		return func() {}

@@ -46,12 +46,12 @@ func (m *Shard) announceChanges() {
 		m.unannounced = m.unannounced[1:]
 		m.cfg.Changed(o.changes, o.done)
 	}
-	if len(m.unannounced) == 0 || m.super.busy || m.superblockBackoff.Waiting() {
+	if len(m.unannounced) == 0 || m.super.busy || m.super.backoff.Waiting() {
 		return // the next tick comes back here
 	}
 	op := uint64(m.group.Core().CommitMin())
 	m.super.update(func(s *superblock.State) { s.CommitMax = max(s.CommitMax, op) }, func(err error) {
-		if m.superblockWritten(err) {
+		if m.super.noteResult(err) {
 			m.announceChanges()
 		}
 	})

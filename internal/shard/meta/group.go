@@ -32,8 +32,10 @@ type storage struct {
 	m *Shard
 }
 
-func (s storage) Persist(state vsr.State, done func()) { s.m.persist(state, done) }
-func (s storage) Rewrite(p *vsr.Prepare) error         { return s.m.log.Repair(p) }
+func (s storage) Persist(state vsr.State, done func()) {
+	s.m.promises.persist(state, s.m.group.Core(), done)
+}
+func (s storage) Rewrite(p *vsr.Prepare) error { return s.m.log.Repair(p) }
 
 // stateMachine implements replica.StateMachine, so that its methods stay out of the API of the shard.
 type stateMachine struct{ m *Shard }

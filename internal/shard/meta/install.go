@@ -212,7 +212,7 @@ func (m *Shard) pairSnapshot() {
 		s.CommitMax = max(s.CommitMax, uint64(k.head.Op))
 		s.CheckpointOp, s.CheckpointSum = uint64(k.head.Op), k.sum
 	}, func(err error) {
-		if m.superblockWritten(err) {
+		if m.super.noteResult(err) {
 			m.useSnapshot()
 			return
 		}
@@ -226,7 +226,7 @@ func (m *Shard) useSnapshot() {
 	k := m.install
 	m.install = metadataInstall{}
 	m.machine = k.machine
-	m.persistReplaced(k.head.Op)
+	m.promises.persistReplaced(k.head.Op)
 	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost = k.head, k.head.Op, 0, false
 	m.log.Release(vsr.MetadataGroup, k.head.Op)
 	m.group.Installed(k.offer, k.reset)

@@ -3,7 +3,6 @@ package meta
 import (
 	"sync/atomic"
 
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
@@ -82,32 +81,26 @@ type Shard struct {
 	group   *replica.Group[metadata.Output]
 	host    *replica.Host
 	pauses  *sched.PauseDetector
-	queue   []metadataCall
-	queued  int // bytes of bodies in the queue
-	// busy holds the clients with a request in the pipeline or the queue: each
-	// may have one, so that numbers commit in order.
-	busy    map[galgo.ClientID]struct{}
+	queue   requestQueue
 	refused refusedRequests
 	ckpt    metadataCheckpoint
 
-	super             superblockWriter
-	superblockBackoff sched.Backoff   // of the superblock's writes
-	promise           replica.Promise // as last given to the log
-	unsavedPromises   []unsavedPromise
-	unannounced       []groupChanges
-	groupsAt          vsr.Op // the groups on this disk are those of this op at the latest, as of the start
-	behindGroups      bool
-	held              heldAnswers
-	transfer          *replica.Transfer
-	install           metadataInstall
-	retries           *sched.RetryQueue
-	scrub             *shard.FileScrubber
-	identity          *superblock.Identity // for the scrub; nil until that has read it
-	findings          *corruption.Tracker
-	handOversPending  int // hand-overs under way
-	liveness          liveness
-	readers           replica.Readers
-	unsound           atomic.Bool // see Sound
+	super            superblockWriter
+	promises         promiseKeeper
+	unannounced      []groupChanges
+	groupsAt         vsr.Op // the groups on this disk are those of this op at the latest, as of the start
+	behindGroups     bool
+	held             heldAnswers
+	transfer         *replica.Transfer
+	install          metadataInstall
+	retries          *sched.RetryQueue
+	scrub            *shard.FileScrubber
+	identity         *superblock.Identity // for the scrub; nil until that has read it
+	findings         *corruption.Tracker
+	handOversPending int // hand-overs under way
+	liveness         liveness
+	readers          replica.Readers
+	unsound          atomic.Bool // see Sound
 }
 
 // Turn does what the inputs since the last turn made due. The owner of the loop
@@ -148,8 +141,8 @@ func (m *Shard) apply(p *vsr.Prepare) metadata.Output {
 		Op: uint64(p.Op), Timestamp: p.Timestamp, Operation: schema.Operation(p.Operation), Client: p.Client,
 		Session: p.Session, Request: p.Request, RequestSum: p.RequestSum, User: p.User, Body: p.Body,
 	})
-	m.noteRefused(p, &out)
-	m.persistReplaced(p.Op)
+	m.refused.note(m.machine.View(), p, &out)
+	m.promises.persistReplaced(p.Op)
 	m.catchUp(p.Op)
 	return out
 }
@@ -166,8 +159,8 @@ func (m *Shard) Tick() {
 	m.proposeDeparture()
 	m.retries.Tick()
 	m.readers.Tick()
-	m.superblockBackoff.Tick()
-	m.savePromise()
+	m.super.backoff.Tick()
+	m.promises.savePromise()
 	m.announceChanges()
 	m.host.Tick()
 	m.group.Tick()

@@ -43,16 +43,16 @@ func TestAnswersOfTheClientTable(t *testing.T) {
 // Requests on metadata that wait for the pipeline are bounded in number and in bytes. A large
 // one is taken if it is alone.
 func TestMetadataQueueIsBoundedInBytes(t *testing.T) {
-	m := &Shard{}
-	if m.queueFull(metadataQueueBytes + 1) {
+	m := &requestQueue{}
+	if m.full(metadataQueueBytes + 1) {
 		t.Error("a large request is refused although none waits")
 	}
-	m.queue, m.queued = make([]metadataCall, 1), metadataQueueBytes-10
-	if m.queueFull(10) || !m.queueFull(11) {
-		t.Errorf("10 bytes of room: 10 are refused (%v), or 11 are not (%v)", m.queueFull(10), m.queueFull(11))
+	m.calls, m.bytes = make([]metadataCall, 1), metadataQueueBytes-10
+	if m.full(10) || !m.full(11) {
+		t.Errorf("10 bytes of room: 10 are refused (%v), or 11 are not (%v)", m.full(10), m.full(11))
 	}
-	m.queue, m.queued = make([]metadataCall, metadataQueueMax), 0
-	if !m.queueFull(0) {
+	m.calls, m.bytes = make([]metadataCall, metadataQueueMax), 0
+	if !m.full(0) {
 		t.Errorf("%d wait, and another is taken", metadataQueueMax)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
@@ -22,7 +21,7 @@ func Open(cfg Config) (*Shard, error) {
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
 		VerdictDir: replica.MetadataVerdictDir, StagingDir: metadataStagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
-	m := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings(), busy: make(map[galgo.ClientID]struct{})}
+	m := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
 	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, cfg.Replica, cfg.Replicas)
 	if err != nil {
 		return nil, err
@@ -52,12 +51,12 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 	if err != nil {
 		return err
 	}
-	promised, err := m.recoverPromise(state, recovered)
+	promised, err := recoverPromise(state, recovered)
 	if err != nil {
 		return err
 	}
-	m.promise = promised
-	m.persistReplaced(base.Op)
+	m.promises = promiseKeeper{writer: m.writer, super: &m.super, revision: func() uint64 { return m.View().Revision() }, promise: promised}
+	m.promises.persistReplaced(base.Op)
 	replay, err := m.replay(base, state)
 	if err != nil {
 		return err
@@ -65,7 +64,7 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.Replicas); err != nil {
 		return err
 	}
-	m.super = superblockWriter{store: store, exec: m.cfg.Executor, state: state}
+	m.super = superblockWriter{store: store, exec: m.cfg.Executor, note: m.cfg.Note, fail: m.cfg.Fail, state: state}
 	m.ckpt.op = base.Op
 	m.groupsAt = vsr.Op(state.CommitMax)
 	m.behindGroups = replay.Applied.Op < m.groupsAt
@@ -92,7 +91,7 @@ func noteCommitted(store superblock.Store, state superblock.State, applied vsr.O
 
 // recoverPromise reads what this replica has promised. The log has each promise first: if the
 // superblock knows a later one, the end of the log is lost.
-func (m *Shard) recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (replica.Promise, error) {
+func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (replica.Promise, error) {
 	var p replica.Promise
 	if recovered.State != nil {
 		var err error

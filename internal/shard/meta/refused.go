@@ -27,8 +27,8 @@ type refusedRequest struct {
 	operation     schema.Operation
 }
 
-// noteRefused notes an op that was applied, if it is a request that was refused for good.
-func (m *Shard) noteRefused(p *vsr.Prepare, out *metadata.Output) {
+// note notes an op that was applied, if it is a request that was refused for good.
+func (rs *refusedRequests) note(view *metadata.View, p *vsr.Prepare, out *metadata.Output) {
 	operation := schema.Operation(p.Operation)
 	if p.Request == 0 || out.Verdict.Kind != metadata.VerdictNew {
 		return
@@ -37,27 +37,26 @@ func (m *Shard) noteRefused(p *vsr.Prepare, out *metadata.Output) {
 	if err != nil || code == galgo.CodeOK {
 		return
 	}
-	c, ok := m.machine.View().Client(p.Client)
+	c, ok := view.Client(p.Client)
 	if !ok || c.LatestCommit != uint64(p.Op) { // the table has not recorded it, so it may run again
 		return
 	}
-	r := &m.refused
-	if r.young == nil || len(r.young) >= refusedMax {
-		r.young, r.old = map[requestName]refusedRequest{}, r.young
+	if rs.young == nil || len(rs.young) >= refusedMax {
+		rs.young, rs.old = map[requestName]refusedRequest{}, rs.young
 	}
-	r.young[requestName{c.Born, p.Request}] = refusedRequest{p.RequestSum, uint64(p.Op), p.Timestamp, code, operation}
+	rs.young[requestName{c.Born, p.Request}] = refusedRequest{p.RequestSum, uint64(p.Op), p.Timestamp, code, operation}
 }
 
 // recall replaces the answer to a request that the client table has forgotten by its refusal.
-func (m *Shard) recall(req *metadata.Request, answer metadata.Response) metadata.Response {
+func (rs *refusedRequests) recall(view *metadata.View, req *metadata.Request, answer metadata.Response) metadata.Response {
 	if answer.Code != galgo.CodeRequestAlreadyApplied {
 		return answer
 	}
-	c, _ := m.machine.View().Client(req.Client) // without an entry the answer is an eviction
+	c, _ := view.Client(req.Client) // without an entry the answer is an eviction
 	name := requestName{c.Born, req.Request}
-	r, ok := m.refused.young[name]
+	r, ok := rs.young[name]
 	if !ok {
-		r, ok = m.refused.old[name]
+		r, ok = rs.old[name]
 	}
 	if !ok || r.sum != req.RequestSum || r.operation != req.Operation {
 		return answer

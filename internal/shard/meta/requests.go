@@ -9,31 +9,17 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Bounds of the requests that wait for room in the pipeline. A client has one at a time, so
-// the queue has room for thousands of clients at once. A client that is refused comes again
-// after a pause, which costs more than its place in the queue.
-const (
-	metadataQueueMax   = 4096
-	metadataQueueBytes = 16 << 20 // of bodies
-)
-
-type metadataCall struct {
-	req  metadata.Request
-	done func(metadata.Response)
-}
-
 // Submit runs a request. done is called once, on the loop.
 func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 	if m.pauses.Overdue() || !m.group.Core().Serving() {
-		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
 		return
 	}
 	req, refusal, refused := m.preflight(req)
-	_, busy := m.busy[req.Client]
-	busy = busy && !req.Client.IsZero()
+	busy := m.queue.isBusy(req.Client)
 	// The table may repeat the answer to an op whose changes this node has still to make.
 	if refused && refusal.Outcome == metadata.OutcomeReply && m.held.has(&refusal) {
-		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		done(resultOf(req.Operation, galgo.CodeTransientNotCommitted))
 		return
 	}
 	if refused && !(busy && refusal.Outcome == metadata.OutcomeReply) {
@@ -41,22 +27,14 @@ func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 		return
 	}
 	if busy {
-		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotCommitted})
+		done(resultOf(req.Operation, galgo.CodeTransientNotCommitted))
 		return
 	}
-	if m.queueFull(len(req.Body)) || m.writer.Full() {
-		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted})
+	if m.queue.full(len(req.Body)) || m.writer.Full() {
+		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
 		return
 	}
-	m.busy[req.Client] = struct{}{}
-	m.queue = append(m.queue, metadataCall{req, done})
-	m.queued += len(req.Body)
-}
-
-// queueFull reports whether the queue has no room for a request with a body of size bytes. It
-// is bounded in requests and in bytes; one request alone always fits.
-func (m *Shard) queueFull(size int) bool {
-	return len(m.queue) >= metadataQueueMax || len(m.queue) > 0 && m.queued+size > metadataQueueBytes
+	m.queue.push(metadataCall{req, done})
 }
 
 // refusal is the answer that the present state gives, unless the client may know a later
@@ -66,7 +44,7 @@ func (m *Shard) queueFull(size int) bool {
 func (m *Shard) refusal(req metadata.Request, r metadata.Response) metadata.Response {
 	behind := m.group.Lagging() || seenOp(&req) > uint64(m.group.Core().CommitMin()) && m.cfg.Replicas > 1
 	if behind && r.Outcome != metadata.OutcomeReply {
-		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: galgo.CodeTransientNotAccepted}
+		return resultOf(req.Operation, galgo.CodeTransientNotAccepted)
 	}
 	return r
 }
@@ -89,7 +67,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationRegister:
 		by, err := metadata.DecodeCredential(req.Body)
 		if err != nil {
-			return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, true
+			return req, statusOf(req.Operation, galgo.CodeInvalidCommand), true
 		}
 		reply, refused := answerOfLogin(view.CheckRegister(req.Client, req.User, by))
 		return req, reply, refused
@@ -97,25 +75,25 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		req.Body = nil
 		return req, metadata.Response{}, false
 	case schema.OperationGroupWrite, schema.OperationMemberCommit:
-		refusal := metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}
+		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationRaiseLevel:
 		// A node of a later release may pass on a level that this one would stop at.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
-		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeInvalidCommand}, err != nil
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Response{}, false
 	}
 	op, body, err := metadata.Admit(view, req.Operation, req.Body)
 	if err != nil {
-		return req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: codeOf(err)}, true
+		return req, statusOf(req.Operation, codeOf(err)), true
 	}
 	reply, final := answerOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
 		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)
 	}
 	req.Operation, req.Body = op, body
-	return req, m.recall(&req, reply), final
+	return req, m.refused.recall(view, &req, reply), final
 }
 
 // answerOfLogin turns what the client table says of a login into its refusal.
@@ -153,7 +131,7 @@ func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool)
 	case metadata.VerdictDuplicate:
 		return metadata.Response{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}, true
 	case metadata.VerdictAlreadyApplied:
-		return metadata.Response{Outcome: metadata.OutcomeResult, Operation: op, Code: galgo.CodeRequestAlreadyApplied}, true
+		return resultOf(op, galgo.CodeRequestAlreadyApplied), true
 	default: // EpochAhead, ChecksumMismatch: no honest client gets here
 		return metadata.Response{Outcome: metadata.OutcomeDrop}, true
 	}
@@ -161,22 +139,19 @@ func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool)
 
 // propose moves waiting requests into the pipeline while there is room.
 func (m *Shard) propose() {
-	for len(m.queue) > 0 && (m.group.Core().Room() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() {
-		call := m.queue[0]
-		m.queue[0] = metadataCall{}
-		m.queue = m.queue[1:]
-		m.queued -= len(call.req.Body)
+	for len(m.queue.calls) > 0 && (m.group.Core().Room() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() {
+		call := m.queue.pop()
 		if !m.group.Verdict().Sound() {
-			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
 		}
 		// Checked again, as a request before it in the queue may have changed the state.
 		if reply, final := m.recheck(call.req); final {
-			m.finish(call, m.refusal(call.req, reply))
+			m.queue.finish(call, m.refusal(call.req, reply))
 			continue
 		}
 		if !m.admitPartitions(&call.req) {
-			m.finish(call, m.refusal(call.req, metadata.Response{Outcome: metadata.OutcomeStatus, Operation: call.req.Operation, Code: galgo.CodeTooManyPartitions}))
+			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, galgo.CodeTooManyPartitions)))
 			continue
 		}
 		err := m.group.Propose(vsr.Request{
@@ -184,12 +159,12 @@ func (m *Shard) propose() {
 			User: call.req.User, Operation: uint8(call.req.Operation), Body: call.req.Body,
 			Timestamp: m.group.Core().NextTimestamp(m.cfg.Clock.Now()),
 		}, func(p *vsr.Prepare, out metadata.Output) {
-			m.finish(call, committedReply(p, out))
+			m.queue.finish(call, committedReply(p, out))
 		}, func(code galgo.Code) {
-			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: code})
+			m.queue.finish(call, resultOf(call.req.Operation, code))
 		})
 		if err != nil {
-			m.finish(call, metadata.Response{Outcome: metadata.OutcomeResult, Operation: call.req.Operation, Code: galgo.CodeTransientNotAccepted})
+			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 		}
 	}
 }
@@ -210,11 +185,6 @@ func (m *Shard) recheck(req metadata.Request) (metadata.Response, bool) {
 	return answerOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 }
 
-func (m *Shard) finish(call metadataCall, reply metadata.Response) {
-	delete(m.busy, call.req.Client)
-	call.done(reply)
-}
-
 func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	op := schema.Operation(p.Operation)
 	reply := metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: uint64(p.Op), Born: out.Born, Timestamp: p.Timestamp}
@@ -232,4 +202,12 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		return refusal
 	}
 	return reply
+}
+
+func resultOf(op schema.Operation, code galgo.Code) metadata.Response {
+	return metadata.Response{Outcome: metadata.OutcomeResult, Operation: op, Code: code}
+}
+
+func statusOf(op schema.Operation, code galgo.Code) metadata.Response {
+	return metadata.Response{Outcome: metadata.OutcomeStatus, Operation: op, Code: code}
 }

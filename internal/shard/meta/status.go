@@ -35,6 +35,6 @@ func (m *Shard) Audit() *shard.Audit {
 		v := m.machine.View()
 		return append(v.EncodeState(), v.EncodeClients()...)
 	})
-	a.State = m.promise.State
+	a.State = m.promises.promise.State
 	return &shard.Audit{Audit: a}
 }

@@ -1,15 +1,22 @@
 package meta
 
 import (
+	"fmt"
+
 	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
 	"galgo/internal/storage/superblock"
 )
 
 // superblockWriter writes the node's superblock, one write at a time. Updates that come while
 // a write is under way go into the next one, together.
 type superblockWriter struct {
-	store   superblock.Store
-	exec    sched.Executor
+	store superblock.Store
+	exec  sched.Executor
+	note  func(msg string, args ...any)
+	fail  func(error)
+
+	backoff sched.Backoff    // of the writes that are passed to noteResult
 	state   superblock.State // as last written
 	waiting []superblockUpdate
 	busy    bool
@@ -47,4 +54,22 @@ func (w *superblockWriter) flush() {
 		}
 		w.flush()
 	})
+}
+
+// noteResult takes the outcome of a write of the superblock that is not a
+// checkpoint's. If such writes keep failing the node stops, as other replicas wait for its
+// vote.
+func (w *superblockWriter) noteResult(err error) bool {
+	if err == nil {
+		w.backoff.Reset()
+		return true
+	}
+	wedged := w.backoff.Failed(err)
+	if sched.ShouldLog(w.backoff.Failures()) {
+		w.note("the superblock was not written; until it is, this replica makes no promises", "attempt", w.backoff.Failures(), "err", err)
+	}
+	if wedged {
+		w.fail(fmt.Errorf("%w: superblock: %w", shard.ErrCheckpointsFailing, err))
+	}
+	return false
 }

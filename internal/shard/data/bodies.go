@@ -1,0 +1,73 @@
+package data
+
+import (
+	"errors"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
+)
+
+// bodyStore finds the body of an op, which is either in the log or, after a direct write, in a segment file.
+type bodyStore struct {
+	cfg *Config
+	log *wal.Log
+}
+
+// openBodyStore opens a log that can read direct writes from their segments.
+func openBodyStore(cfg *Config, dir string, o wal.Options) (_ *bodyStore, found *wal.Recovered, err error) {
+	b := &bodyStore{cfg: cfg}
+	o.Bodies = b.readPlaced
+	b.log, found, err = wal.Open(cfg.Disk, dir, o)
+	return b, found, err
+}
+
+func placement(p wal.BodyRef, size uint32) partition.Extent {
+	return partition.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
+}
+
+// placementOf asks the log where the batch of an op lies; zero if the log holds it.
+func (b *bodyStore) placementOf(p *vsr.Prepare) partition.Extent {
+	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
+		return placement(place, p.Size)
+	}
+	return partition.Extent{}
+}
+
+// readPlaced is wal.Options.Bodies. It runs on any goroutine.
+func (b *bodyStore) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
+	return partition.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
+}
+
+// configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
+// placed above it stay in its files.
+func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.Config {
+	cfg := b.cfg.machineConfig(s)
+	for _, p := range b.log.DirectOpsAbove(s.ID, checkpoint) {
+		cfg.DirectWrites = append(cfg.DirectWrites, placement(p.BodyRef, p.Size))
+	}
+	return cfg
+}
+
+// writeMended puts the body of an op where the log has it, or says that it is.
+func (b *bodyStore) writeMended(p *vsr.Prepare) error {
+	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
+		return partition.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}), placement(place, p.Size), p.Body)
+	}
+	return b.log.Repair(p)
+}
+
+// damagedFile returns the name of the log or segment file in which reading an op found corruption. It returns "" for
+// any other error.
+func damagedFile(err error) string {
+	if file := replica.CorruptLogFile(err); file != "" {
+		return file
+	}
+	if e, ok := errors.AsType[*partition.CorruptionError](err); ok && !errors.Is(e, cipher.ErrKeyUnknown) {
+		return e.File
+	}
+	return ""
+}

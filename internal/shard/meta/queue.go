@@ -1,0 +1,63 @@
+package meta
+
+import (
+	"galgo"
+	"galgo/internal/metadata"
+)
+
+// Bounds of the requests that wait for room in the pipeline. A client has one at a time, so
+// the queue has room for thousands of clients at once. A client that is refused comes again
+// after a pause, which costs more than its place in the queue.
+const (
+	metadataQueueMax   = 4096
+	metadataQueueBytes = 16 << 20 // of bodies
+)
+
+type metadataCall struct {
+	req  metadata.Request
+	done func(metadata.Response)
+}
+
+// requestQueue holds the requests that wait for a slot in the pipeline.
+type requestQueue struct {
+	calls []metadataCall
+	bytes int // of their bodies
+	// busy holds the clients that have a request in the queue or the pipeline. Each client may have only one, so that its
+	// requests commit in the order of their numbers.
+	busy map[galgo.ClientID]struct{}
+}
+
+// full reports whether a request with a body of size bytes does not fit. Any request fits into an empty queue.
+func (q *requestQueue) full(size int) bool {
+	return len(q.calls) >= metadataQueueMax || len(q.calls) > 0 && q.bytes+size > metadataQueueBytes
+}
+
+// isBusy reports whether a client has a request in flight. Requests without a client id are not limited.
+func (q *requestQueue) isBusy(client galgo.ClientID) bool {
+	_, busy := q.busy[client]
+	return busy && !client.IsZero()
+}
+
+func (q *requestQueue) push(call metadataCall) {
+	if q.busy == nil {
+		q.busy = make(map[galgo.ClientID]struct{})
+	}
+	q.busy[call.req.Client] = struct{}{}
+	q.calls = append(q.calls, call)
+	q.bytes += len(call.req.Body)
+}
+
+// pop removes the oldest request. Its client stays busy until finish.
+func (q *requestQueue) pop() metadataCall {
+	call := q.calls[0]
+	q.calls[0] = metadataCall{}
+	q.calls = q.calls[1:]
+	q.bytes -= len(call.req.Body)
+	return call
+}
+
+// finish responds to a request that pop has returned.
+func (q *requestQueue) finish(call metadataCall, reply metadata.Response) {
+	delete(q.busy, call.req.Client)
+	call.done(reply)
+}
