@@ -1,26 +1,26 @@
 package vsr
 
-// Cause is why a replica left a view. It is for people: the protocol does not use it.
+// Cause is the reason why a replica left a view. It is only logged; the protocol does not use it.
 type Cause uint8
 
-// The causes.
+// The causes of a view change.
 const (
 	CauseNone        Cause = iota
-	CauseSilence           // the primary was not heard for the election timeout
+	CauseSilence           // no heartbeat from the primary within the election timeout
 	CauseLinkDown          // the connection to the primary broke
-	CauseRestarted         // the primary itself asked for the view: it has started anew
-	CauseNoQuorum          // as primary, no quorum was heard
-	CauseOthersLeft        // other replicas had left it
-	CauseNotBegun          // it did not begin in time
-	CausePromised          // a replica had promised a later one
-	CauseSteppedDown       // the primary gave its place up
+	CauseRestarted         // the primary requested the view itself, so it has restarted
+	CauseNoQuorum          // this replica was the primary and lost contact with its quorum
+	CauseOthersLeft        // other replicas had started a view change
+	CauseNotBegun          // the view change timed out
+	CausePromised          // a replica had already entered a later view
+	CauseSteppedDown       // the primary stepped down
 )
 
-// String is the cause in words.
+// String describes the cause.
 func (c Cause) String() string {
 	names := [...]string{
-		"none", "the primary is silent", "the connection to the primary broke", "the primary has started anew", "as primary, no quorum is heard",
-		"others have left the view", "the view did not begin", "a replica had promised a later view", "the primary gave its place up",
+		"none", "the primary sent no heartbeat", "the connection to the primary broke", "the primary has restarted", "the primary lost contact with its quorum",
+		"other replicas started a view change", "the view change timed out", "a replica was already in a later view", "the primary stepped down",
 	}
 	if int(c) < len(names) {
 		return names[c]
@@ -28,18 +28,18 @@ func (c Cause) String() string {
 	return "unknown"
 }
 
-// noteCause remembers the first reason to leave the present view.
+// noteCause records the first reason for leaving the current view.
 func (c *Core) noteCause(cause Cause) {
 	if c.election.cause == CauseNone {
 		c.election.cause = cause
 	}
 }
 
-// Cause returns why the replica left the view before the present one. It is CauseNone if
-// the replica has left no view since it started, or joined the present one while it ran.
+// Cause returns why the replica left the previous view. It is CauseNone if the replica has left no
+// view since it started, or if it joined a view that was already running.
 func (c *Core) Cause() Cause { return c.cause }
 
-// Wants returns how many ops of the log of its view this replica still has to fetch.
+// Wants returns the number of ops that this replica must still fetch to have the log of its view.
 func (c *Core) Wants() uint64 {
 	if c.target == nil || c.target.op <= c.log.head {
 		return 0

@@ -6,25 +6,26 @@ import (
 	"math"
 )
 
-// PipelineCeiling is the largest depth of the pipeline: a view change describes the whole
-// uncommitted range in HeadersMax headers. A ceiling of 511 would commit a seventh more with
-// 1,024 ops in flight, and make each vote of a view change four times as long.
+// PipelineCeiling is the maximum pipeline depth: a view change must describe all uncommitted ops in
+// HeadersMax headers. A ceiling of 511 would raise throughput by a seventh with 1,024 ops in
+// flight, and make each do_view_change message four times as large.
 const PipelineCeiling = 127
 
-// viewMax is the largest view that a message may show. No group comes near it. The
-// numbers above it are left free so that a replica can count on from any message.
+// viewMax is the largest view that a message may carry. No group comes near it. The upper half of
+// the range stays free, so that incrementing a received view cannot overflow.
 const viewMax View = math.MaxUint32 / 2
 
-// spareMax bounds the capacity that Reuse keeps of a slice, in elements.
+// spareMax is the largest capacity, in elements, of a slice that Reuse keeps.
 const spareMax = 2 * windowMax
 
-// windowMax bounds the ops between a backup's commit point and its head.
+// windowMax limits the number of unapplied ops in a backup's log.
 const windowMax = 2 * PipelineCeiling
 
 // Status of a replica in its group.
 type Status uint8
 
-// Statuses, as the paper has them. Only a Normal replica acknowledges or proposes.
+// The statuses of the Viewstamped Replication paper. Only a replica in StatusNormal acknowledges or
+// proposes.
 const (
 	StatusNormal Status = iota
 	StatusViewChange
@@ -44,7 +45,7 @@ func (s Status) String() string {
 	}
 }
 
-// Errors of Propose. All are retriable: nothing was given a place in the log.
+// Errors of Propose. Both are retriable: nothing was appended to the log.
 var (
 	ErrNotPrimary   = errors.New("vsr: this replica is not the primary of the group")
 	ErrPipelineFull = errors.New("vsr: too many operations are waiting for their quorum")
@@ -55,65 +56,66 @@ type Random interface {
 	Uint64N(n uint64) uint64
 }
 
-// Config fixes what a group is and how its replica behaves.
+// Config describes a group and this replica's part in it.
 type Config struct {
 	Cluster     [16]byte
 	Group       GroupID
 	Incarnation uint64 // of the group: the metadata revision that created it
 	Replica     uint8
 	Replicas    int // 1..ReplicasMax
-	Pipeline    int // ops that may wait for their quorum, 1..PipelineCeiling
-	// Boot numbers the lives of this replica, one for each start of its process. It
-	// grows from life to life, also when the disk is replaced: peers ignore messages of
-	// an earlier life. The time of the start in µs will do if it is above what the peers
-	// know. It must not be 0 in a group of several.
+	Pipeline    int // maximum number of ops in flight, 1..PipelineCeiling
+	// Boot is the boot number. It must grow with each start of the process, even if the disk was
+	// replaced, because peers ignore messages with an older boot number. The start time in µs will
+	// do if it is above every number that the peers have seen. It must not be 0 in a group of
+	// several replicas.
 	Boot   uint64
 	Rand   Random // jitter; nil for none
 	Timing Timing
 }
 
-// DoubtAll marks a replaced replica: it knows nothing of what it once promised.
+// DoubtAll is the State.Doubt of a replica whose disk was replaced: it has lost all its views,
+// votes and acknowledgements.
 const DoubtAll Op = math.MaxUint64
 
-// State is what a replica has promised and must never forget.
+// State is the part of a replica's state that must be durable, like Raft's HardState.
 type State struct {
 	View    View
 	LogView View
-	// Doubt is the last op that this replica may have acknowledged and lost. About ops
-	// above its head and up to Doubt its vote says "cannot tell". With DoubtAll it has
-	// no vote at all. Doubt ends when the log of a view is installed.
+	// Doubt is the last op that this replica may have acknowledged and then lost. For the ops above
+	// its head and up to Doubt, its vote is "unknown" instead of a nack. With DoubtAll it does not
+	// vote at all. Installing the log of a view resets Doubt to 0.
 	Doubt Op
 }
 
-// Recovered is what a replica found on its own disk.
+// Recovered is the state that a replica found on its disk at startup.
 type Recovered struct {
-	// Fresh means that the group itself is new: neither this replica nor another one
-	// in its place has ever been part of it. The replica is Normal at once.
+	// Fresh means that the group is new: no process with this replica index has ever taken part in
+	// it. The replica starts in StatusNormal.
 	Fresh bool
-	// State is what the disk holds. A Doubt that was found at this start is written
-	// before the core begins.
+	// State is the state on disk. If this startup raised Doubt, the host makes that durable before
+	// it calls New.
 	State         State
 	Head          Op // last op in the log or, if that is empty, of the checkpoint
 	HeadIdentity  Identity
-	HeadTimestamp uint64 // µs; floor of the next timestamp
-	Commit        Op     // applied by the host already: CommittedAtLeast
+	HeadTimestamp uint64 // µs; the next timestamp must be above it
+	Commit        Op     // the host has applied the log up to here; see CommittedAtLeast
 	Checkpoint    Op     // up to here the log may have been freed
 	// Suffix holds the headers Commit+1..Head in order. It is empty where one
 	// replica is a quorum.
 	Suffix []Header
-	// Holes are the ops of Suffix whose bodies are damaged, in order.
+	// Holes lists the ops of Suffix whose bodies are corrupt, in ascending order.
 	Holes []Op
 }
 
-// Committed names a prepare that is chosen for ever.
+// Committed is a committed prepare that the host must apply.
 type Committed struct {
 	Op       Op
 	Identity Identity
-	Prepare  *Prepare // nil for an op that was in the log at start
+	Prepare  *Prepare // nil for an op that was already in the log at startup
 }
 
-// Read asks the host for what a peer needs from the log. With Low 0 it is the
-// prepare Op, Identity; else the headers Low..Op, of which Op has Identity.
+// Read is a request to read from the log for a peer. If Low is 0, it is for the prepare with Op and
+// Identity. Otherwise it is for the headers Low..Op, and Identity is that of Op.
 type Read struct {
 	To       uint8
 	Op       Op
@@ -121,9 +123,10 @@ type Read struct {
 	Low      Op
 }
 
-// Ready is the work that inputs caused. It belongs to the host once taken.
+// Ready is the work that the host must perform; see the package comment. The host owns it once
+// Core.Ready has returned it.
 type Ready struct {
-	Repair   []*Prepare // write each over its damaged body, before the truncation; answered by Mended
+	Repair   []*Prepare // overwrite each corrupt body, before the truncation, then call RepairDone
 	Truncate *Op        // drop everything above it, before anything is appended; see Fits
 	Append   []*Prepare
 	Persist  *State
@@ -133,9 +136,9 @@ type Ready struct {
 	Transfer []Transfer
 }
 
-// Fits reports whether the host's log ends below Truncate already, because the core
-// dropped ops that it had never handed out. The host then has nothing to cut, but must
-// still refuse those who wait for an op above Truncate.
+// Fits reports whether the host's log already ends below Truncate, because the core dropped only
+// ops that it had never handed out. The host then has nothing to truncate, but must still fail the
+// requests that wait for an op above Truncate.
 func (r *Ready) Fits() bool { return len(r.Append) > 0 && r.Append[0].Op <= *r.Truncate }
 
 // Empty reports whether there is nothing to do.
@@ -144,67 +147,68 @@ func (r *Ready) Empty() bool {
 		len(r.Commit) == 0 && len(r.Read) == 0 && len(r.Transfer) == 0 && len(r.Repair) == 0
 }
 
-// Core is the consensus of one group on one replica.
+// Core is the consensus state machine of one group on one replica. It is not safe for concurrent
+// use.
 type Core struct {
 	cfg     Config
 	quorums Quorums
 	status  Status
 	timing  Timing
 
-	// view is the current view, logView the last one whose log this replica has
-	// installed. Invariant: logView <= view, durable <= present, none goes back.
+	// view is the current view, and logView the latest view whose log this replica has installed.
+	// logView <= view, the durable values never exceed these, and none of them decreases.
 	view, logView View
 	doubt         Op // see State
 	durable       State
-	persisting    bool // Persist was handed out and is not answered yet
+	persisting    bool // a Persist was handed out, and StateDurable is pending
 
 	log   log
 	holes holes
 
-	// verified is the last op of the log that is known to be in the log of the
-	// view that commitMax was learned from. Nothing above it is applied.
+	// verified is the last op of the local log that is known to match the log of the view from
+	// which commitMax was learned. Nothing above it is applied.
 	verified             Op
-	commitMax, commitOut Op // known to be chosen; handed out in Ready.Commit
+	commitMax, commitOut Op // known to be committed; handed out in Ready.Commit
 	checkpoint           Op // up to here the log may have been freed
-	barrier              Op // reads wait for it: see Barrier
+	barrier              Op // reads wait until it is applied; see Barrier
 
-	peers    []peer
-	now      uint64 // ticks since New, from 1: 0 is never
-	doze     doze
-	roll     rollCall
-	entered  uint64 // tick at which the present view was entered
-	cause    Cause  // why the view before it ended
-	clocks   clocks
-	election election
-	target   *target
-	transfer transfer
-	// answers are the replicas that told a replaced one their views, answerView the
-	// highest of those.
-	answers    uint32
-	answerView View
+	peers       []peer
+	now         uint64 // ticks since New, starting at 1 so that 0 can mean never
+	idle        idle
+	quorumCheck quorumCheck
+	entered     uint64 // tick at which the current view was entered
+	cause       Cause  // why the previous view ended
+	clocks      clocks
+	election    election
+	target      *target
+	transfer    transfer
+	// responders has a bit for each replica that has reported its view to this one after its disk
+	// was replaced. responderView is the highest of those views.
+	responders    uint32
+	responderView View
 
 	withheld, frozen bool // see Withhold and Freeze
 
-	acking bool // an acknowledgement is due with the next Ready
-	heard  bool // somebody said in this life that the view runs: a group that seems new may be old
-	reads  int  // Reads that the host has not answered yet
+	acking bool // the next Ready must carry an acknowledgement
+	heard  bool // a peer has confirmed since startup that the view is running; a group that looks new may have moved on
+	reads  int  // reads for peers that the host has not completed yet
 	nacked int  // see Nacked
 	out    Ready
 	spare  Ready // empty slices from Reuse, for the next Ready
 }
 
-// peer is what a replica remembers of another one. Its own entry stays empty.
+// peer is what a replica tracks about another replica. The replica's own entry stays zero.
 type peer struct {
-	heardAt     uint64 // tick of its last message in the present view; 0: never
-	suspectAt   uint64 // tick at which it last said that it hears no primary; 0: never
-	suspectView View   // its view then
-	askedAt     uint64 // tick at which it last asked for the present view (a primary does not ask); 0: never
-	installed   bool   // it has the log of the present view: it acknowledged in it
-	held        Op     // the highest op that it acknowledged there
-	boot        uint64 // the latest life of it that this replica knows of
+	heardAt     uint64 // tick of its last message in the current view; 0: never
+	suspectAt   uint64 // tick of its last suspect message; 0: never
+	suspectView View   // its view in that message
+	probedAt    uint64 // tick of its last request_start_view, which a primary never sends; 0: never
+	installed   bool   // it has acknowledged in the current view, so it has the view's log
+	held        Op     // the highest op that it has acknowledged in the current view
+	boot        uint64 // its highest known boot number
 }
 
-// New starts the core of a group from what its disk held.
+// New creates the core of a group from the recovered state.
 func New(cfg Config, r Recovered) *Core {
 	cfg.check()
 	r.check(cfg.Group)
@@ -215,8 +219,8 @@ func New(cfg Config, r Recovered) *Core {
 		checkpoint: r.Checkpoint,
 	}
 	if n := len(r.Suffix); n > 0 {
-		// The commit point in a header is of the log that this header chains to, so
-		// those ops are here.
+		// The commit point in a header refers to the log that the header chains to, which is this
+		// log.
 		c.commitMax = max(c.commitMax, min(r.Suffix[n-1].Commit, r.Head))
 	}
 	c.verified = c.commitMax
@@ -263,7 +267,7 @@ func (r *Recovered) check(g GroupID) {
 		panic(fmt.Sprintf("vsr: group %d: recovered log_view %d is above view %d", g, r.State.LogView, r.State.View))
 	}
 	if n := len(r.Suffix); n > 0 && !chain(r.Commit, r.Suffix[0].Parent, r.Suffix, r.HeadIdentity) {
-		panic(fmt.Sprintf("vsr: group %d: recovered ops %d..%d are no chain that ends in %v", g, r.Commit+1, r.Head, r.HeadIdentity))
+		panic(fmt.Sprintf("vsr: group %d: recovered ops %d..%d do not form a chain that ends in %v", g, r.Commit+1, r.Head, r.HeadIdentity))
 	}
 }
 
@@ -272,7 +276,7 @@ func (c *Core) Due() bool {
 	return c.acking || c.needsPersist() && !c.persisting || !c.out.Empty()
 }
 
-// Ready returns the work that is due. Each piece of work is returned once.
+// Ready returns the pending work. Each piece of work is returned once.
 func (c *Core) Ready() Ready {
 	c.assert()
 	c.sendAck()
@@ -289,8 +293,9 @@ func (c *Core) Ready() Ready {
 	return r
 }
 
-// Reuse gives back the slices of a Ready that was performed, so that a later Ready need
-// not allocate. The host must not use the slices any more; it may keep what they pointed to.
+// Reuse returns the slices of a performed Ready to the core, so that a later Ready need not
+// allocate. The host must not use the slices afterwards, but may keep the prepares that they
+// pointed to.
 func (c *Core) Reuse(r *Ready) {
 	if r.Empty() {
 		return
@@ -308,8 +313,8 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// assert checks what must hold between inputs. It is on in production: a crash
-// turns a wrong answer into a missing one.
+// assert checks the invariants that hold between inputs. It also runs in production, because a
+// crash is better than a wrong response.
 func (c *Core) assert() {
 	l := &c.log
 	if l.base > c.commitOut || c.commitOut > l.held || l.held > l.head || l.base > c.commitMax || c.logView > c.view ||
@@ -320,8 +325,8 @@ func (c *Core) assert() {
 	}
 }
 
-// StateDurable says that these values are on stable storage: those that were written,
-// not what the core holds by now.
+// StateDurable reports that a Persist has completed. s must be the state that was written, even if
+// the core has moved on since.
 func (c *Core) StateDurable(s State) {
 	if s.View > c.view || s.LogView > c.logView {
 		panic(fmt.Sprintf("vsr: group %d: %v reported durable, but the replica is at view %d, log_view %d", c.cfg.Group, s, c.view, c.logView))
@@ -333,9 +338,9 @@ func (c *Core) StateDurable(s State) {
 	c.announce()
 }
 
-// announce sends what waited for the present view to become durable. send drops it if
-// the view is not durable yet. Nothing is queued for this: what to send follows from the
-// present state, so it is never out of date.
+// announce sends the messages that were waiting for the current view to become durable; send drops
+// them again if it still is not. They are built from the current state instead of being queued, so
+// they are never stale.
 func (c *Core) announce() {
 	switch {
 	case c.status == StatusViewChange:
@@ -351,14 +356,17 @@ func (c *Core) announce() {
 
 func (c *Core) state() State { return State{View: c.view, LogView: c.logView, Doubt: c.doubt} }
 
-// needsPersist reports whether the state in memory differs from the one on disk. Commit
-// points are not part of that state: they are only lower bounds.
+// needsPersist reports whether the State in memory differs from the durable one. Commit points are
+// not persisted, because they are only lower bounds.
 func (c *Core) needsPersist() bool { return c.state() != c.durable }
 
-// send is the only way out. A message that shows a view leaves only when the disk holds
-// that view: a replica that forgets its view in a crash could vote twice. Until then the
-// message is dropped, and announce sends it later. Questions and answers about bytes go
-// out at any time and show the durable view.
+// send is the only function that emits messages.
+//
+// A message that makes a promise about a view is sent only when that view is durable. Otherwise a
+// replica could vote in view 5, crash, restart in view 4, and acknowledge an op that view 5 has
+// discarded. Until the view is durable such a message is dropped, and announce sends it later.
+// Repair and transfer messages promise nothing, so they are sent at any time and carry the durable
+// view.
 func (c *Core) send(m *Message) {
 	if m.Rest == nil {
 		m.Rest = &emptyRest
@@ -368,16 +376,16 @@ func (c *Core) send(m *Message) {
 	if m.Kind.gated() && c.needsPersist() {
 		return
 	}
-	if c.roll.open && (m.Kind == MessageCommit || m.Kind == MessageStartView) { // they would have a backup answer reads
+	if c.quorumCheck.open && (m.Kind == MessageCommit || m.Kind == MessageStartView) { // they would let a backup serve reads
 		return
 	}
-	if m.Kind != MessageDoViewChange { // a vote names what its own log shows
+	if m.Kind != MessageDoViewChange { // a vote carries the commit point of its own log
 		m.Commit = c.commitMax
 	}
 	c.out.Send = append(c.out.Send, *m)
 }
 
-// broadcast sends to all other replicas at once.
+// broadcast sends a message to all other replicas.
 func (c *Core) broadcast(m *Message) {
 	for i := range c.cfg.Replicas {
 		if uint8(i) != c.cfg.Replica {
@@ -387,23 +395,23 @@ func (c *Core) broadcast(m *Message) {
 	}
 }
 
-// Step takes a message from another replica. A message that does not fit the present
-// state is dropped: the sender repeats what matters.
+// Step processes a message from another replica. A message that does not fit the current state is
+// dropped; the sender retransmits if necessary.
 func (c *Core) Step(m Message) {
 	if !c.FromPeer(&m) || m.View > viewMax {
 		return
 	}
-	if !c.ofPresentLife(m.From, m.Boot) {
+	if !c.acceptBoot(m.From, m.Boot) {
 		return
 	}
-	if m.View == c.view && m.Kind != MessageRequestStartView { // a replica that asks for the view cannot acknowledge in it
+	if m.View == c.view && m.Kind != MessageRequestStartView { // a replica that is probing for the view cannot acknowledge in it
 		c.peers[m.From].heardAt = c.now
 	}
 	if m.Rest == nil {
 		m.Rest = &emptyRest
 	}
 	c.Wake()
-	if c.tookRollCall(&m) {
+	if c.stepQuorumCheck(&m) {
 		return
 	}
 	switch m.Kind {
@@ -450,30 +458,31 @@ func (c *Core) self() uint32 { return 1 << c.cfg.Replica }
 
 func (c *Core) primaryOf(v View) uint8 { return uint8(int(v) % c.cfg.Replicas) }
 
-// settled reports whether this replica's log is the log of its view, and has all that
-// the replica ever acknowledged. Only a settled replica acknowledges.
+// settled reports whether this replica has installed the log of its view, and has lost no op that
+// it acknowledged. Only a settled replica acknowledges.
 func (c *Core) settled() bool {
 	return c.status == StatusNormal && c.logView == c.view && c.doubt == 0 && (c.target == nil || !c.target.install)
 }
 
-// leads reports whether this replica started its view and has not left it.
+// leads reports whether this replica has started its view as the primary, and is still in it.
 func (c *Core) leads() bool { return c.settled() && c.primaryOf(c.view) == c.cfg.Replica }
 
-// Primary returns the index of the replica that leads the present view.
+// Primary returns the index of the current view's primary.
 func (c *Core) Primary() uint8 { return c.primaryOf(c.view) }
 
-// IsPrimary reports whether this replica may propose: it leads a view that is
-// durable, and has heard a replication quorum within the election timeout.
+// IsPrimary reports whether this replica may propose: it is the primary of a durable view, has
+// heard from a replication quorum within the election timeout, and is not in a quorum check after a
+// pause.
 func (c *Core) IsPrimary() bool {
-	if c.roll.open {
+	if c.quorumCheck.open {
 		return false
 	}
 	return c.leads() && !c.needsPersist() && !c.election.suspecting
 }
 
-// Barrier returns the op that must be applied before this replica answers reads, 0 for
-// none. Everything up to there may have been answered already: by this replica before a
-// restart, or by others while it did not hear them.
+// Barrier returns the op that this replica must apply before it serves reads, or 0. Clients may
+// already have seen the ops up to there: from this replica before a restart, or from other replicas
+// while this one was out of contact.
 func (c *Core) Barrier() Op {
 	if c.log.base >= c.barrier {
 		return 0
@@ -481,18 +490,18 @@ func (c *Core) Barrier() Op {
 	return c.barrier
 }
 
-// Hears reports whether the replica has heard of its view within the election timeout:
-// as a backup its primary, as the primary a quorum.
+// Hears reports whether the replica was in contact with its view within the election timeout: a
+// backup with its primary, or the primary with a quorum.
 func (c *Core) Hears() bool {
-	if c.roll.open {
+	if c.quorumCheck.open {
 		return false
 	}
 	return c.cfg.Replicas == 1 || c.heard && c.settled() && !c.election.suspecting && c.clocks.silent < c.timing.ElectionTicks
 }
 
-// Current reports whether clients may read what is applied here. Three things must hold:
-// the replica hears of its view; it has applied all up to Barrier; and it has applied what
-// it knew to be committed an election timeout ago.
+// Current reports whether clients may read this replica's applied state. The replica must be in
+// contact with its view, must have applied the log up to Barrier, and must have applied every op
+// that it knew to be committed one election timeout ago.
 func (c *Core) Current() bool {
 	return !c.withheld && c.Hears() && c.Barrier() == 0 && c.clocks.behind < c.timing.ElectionTicks
 }
@@ -500,7 +509,7 @@ func (c *Core) Current() bool {
 // Status returns the replica's status.
 func (c *Core) Status() Status { return c.status }
 
-// View returns the present view and log_view. They need not be durable yet.
+// View returns the current view and log_view, which may not be durable yet.
 func (c *Core) View() State { return c.state() }
 
 // Head returns the last op in the log, applied or not.
@@ -512,12 +521,12 @@ func (c *Core) HeadIdentity() Identity { return c.log.headIdentity }
 // CommitMin returns the last op that the host has applied.
 func (c *Core) CommitMin() Op { return c.log.base }
 
-// CommitMax returns the last op that is known to be chosen.
+// CommitMax returns the last op that is known to be committed.
 func (c *Core) CommitMax() Op { return c.commitMax }
 
-// Nacked counts the merges of this life that dropped an op which a voter had, because a
-// nack quorum never had it.
+// Nacked counts the view changes since startup in which this replica, as the new primary, discarded
+// a voter's op because a nack quorum never had it.
 func (c *Core) Nacked() int { return c.nacked }
 
-// Room returns how many more ops Propose takes now.
+// Room returns how many more ops Propose accepts before the pipeline is full.
 func (c *Core) Room() int { return c.cfg.Pipeline - int(c.log.head-c.log.base) }

@@ -256,8 +256,8 @@ func TestCommitPointIsToldSoon(t *testing.T) {
 		}
 	}
 	propose(t, g.cores[0], "b")
-	if c := g.cores[0].clocks; c.told != 1 {
-		t.Errorf("told op %d, and the prepare carries 1", c.told)
+	if c := g.cores[0].clocks; c.announced != 1 {
+		t.Errorf("told op %d, and the prepare carries 1", c.announced)
 	}
 }
 
@@ -267,7 +267,7 @@ func TestCommitPointIsToldOnDemand(t *testing.T) {
 		sends  int
 	}{
 		"by a primary":           {func(*Core) {}, 2},
-		"once":                   {func(c *Core) { c.clocks.told = 1 }, 0},
+		"once":                   {func(c *Core) { c.clocks.announced = 1 }, 0},
 		"not by one that doubts": {func(c *Core) { c.election.suspecting = true }, 0},
 	} {
 		g := newGroup(3)

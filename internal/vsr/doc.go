@@ -1,86 +1,53 @@
-// Package vsr is the consensus core of galgo: Viewstamped Replication of one
-// group on one replica as a pure state machine. It does no I/O, reads no clock,
-// starts no goroutine and iterates no map, so its state follows from its inputs
-// alone. docs/protocol.md explains the protocol and lists its rules.
+// Package vsr implements Viewstamped Replication for one group on one replica, as a pure state
+// machine. It does no I/O, reads no clock, starts no goroutine and iterates over no map, so its state
+// is a function of its inputs. docs/protocol.md explains the protocol, numbers its rules and maps
+// its terms to those of Raft.
+//
+// # Terms
+//
+// A view is a term, the primary is the leader, an op is a log index, and a prepare is a log entry. A
+// prepare is named by its identity: the hash of its header, which covers the body and the identity of
+// the previous op. An identity therefore authenticates the whole log below it, and a replica can
+// accept a prepare from any peer. log_view is the latest view whose initial log this replica has
+// stored completely. A vote is a do_view_change message. The boot number counts the starts of a
+// replica's process.
 //
 // # The host
 //
-// A host (the shard in production, a script or the simulator in tests) owns a
-// Core, feeds it inputs one at a time and after each batch of inputs takes
-// Ready and performs it. Mend comes first: each of its writes must have ended before the
-// log gets a later truncation. The rest follows in this order:
+// The host (a shard in production, a script or the simulator in tests) owns a Core. It feeds the Core
+// one input at a time, and after each batch of inputs it takes a Ready and performs it. Ready.Repair
+// comes first: each of those writes must finish before the log gets a later truncation. The rest
+// follows in this order:
 //
-//  1. Truncate: drop the suffix above the op from the log, unless Fits reports that the log ends below it.
-//     It must be durable before a Persist of this or a later Ready is.
-//  2. Append: hand the prepares to the log in this order, behind the truncation.
-//     When one is on stable storage, call AppendDone with its op and identity:
-//     never earlier, and exactly once for each prepare of an Append, even if a
-//     later Truncate has cut it.
-//  3. Persist: make the state durable, then call StateDurable with the values
-//     that were written, not with what the core holds by then. It may overtake
-//     appends, which the core does not count before they are done.
-//  4. Send: put the messages on the wire, in any order, or lose them. They are
-//     allowed to leave: the core holds back what depends on a write that is not
-//     durable yet.
-//  5. Commit: apply the prepares in this order, each checked by identity against
-//     the log, and call Applied after each or after the last. One without a
-//     Prepare was in the log at the start, and is read from there.
-//  6. Read: answer with Fetched what the log has, for another replica.
-//  7. Transfer: do one step of serving or taking a checkpoint (see
-//     TransferAction), after the writes that were handed out before. Install
-//     replaces state and log in one durable step.
+//  1. Truncate: drop the log above the op, unless Fits reports that the log already ends below it.
+//     The truncation must be durable before the Persist of this or any later Ready is.
+//  2. Append: write the prepares to the log in order, after the truncation. Call AppendDone when
+//     a prepare is durable: never earlier, and exactly once for each, even if a later Truncate
+//     has dropped it.
+//  3. Persist: make the state durable, then call StateDurable with the values that were written,
+//     which may be older than the core's current ones. Persist may overtake appends, because the
+//     core does not count an append before AppendDone.
+//  4. Send: send the messages. They may be reordered or lost, and need not wait for the writes
+//     above: the core holds back every message that depends on a write that is not durable yet.
+//  5. Commit: apply the prepares in order, and call Applied after each or after the last. An entry
+//     without a Prepare was already in the log at startup: read it from there and check its identity.
+//  6. Read: read from the log for another replica, and pass the result to Fetched.
+//  7. Transfer: do one step of sending or receiving a checkpoint (see TransferAction), after the
+//     writes of earlier Readys. TransferInstall replaces state and log in one durable step.
 //
-// The host calls Step only with messages that name its replica as their receiver.
-// It bounds the bytes that it stores for an Offer: the core does not check the size.
+// The host calls Check on every message before it uses it, and calls Step only with messages
+// addressed to this replica. It must limit the bytes that it stores for an Offer, because the core
+// does not check the size.
 //
-// After a failed write the host retries or stops the process. It does not call
-// AppendDone or StateDurable for that write, and the core goes on waiting. After a
-// failed sync of the log it stops at once: a second sync proves nothing about what
-// the first one lost.
+// After a failed write the host retries or stops the process. It does not call AppendDone or
+// StateDurable for that write, so the core keeps waiting. After a failed fsync of the log it must
+// stop at once: a second fsync can succeed although the data of the first was lost.
 //
-// Recovered must describe exactly what is on the disk: what the host has applied, the headers of what it
-// has not, and in State.Doubt what this replica may have acknowledged and lost. The
-// host calls CheckpointDone when the log below an op may be freed, and LinkDown when
-// the connection to a replica breaks. It calls Tick at a steady pace; a group of one
-// needs no ticks. The host may skip as many ticks as Dozes says, and report them with
-// Pass before the next input or question.
+// Recovered must describe the disk exactly: what the host has applied, the headers of the ops that it
+// has not applied, and in State.Doubt the ops that this replica may have acknowledged and lost. The
+// host calls CheckpointDone when the log up to an op may be freed, and LinkDown when the connection
+// to a replica breaks. It calls Tick at a steady rate; a group of one replica needs no ticks. It may
+// defer up to IdleTicks ticks, and must then pass them to Advance before the next input or query.
 //
-// # Files
-//
-// Start with core.go (state, inputs, what may leave) and normal.go (an op from its
-// request to its application).
-//
-// What replicas exchange:
-//
-//	prepare.go     an entry of the log: header, seal, identity
-//	message.go     the messages
-//	frame.go       their bytes on the wire
-//	sane.go        what no sane replica says; the host calls Check before Step
-//	quorum.go      the sizes of the quorums
-//
-// A running view:
-//
-//	core.go        state, inputs, and the gate before sends
-//	log.go         the part of the log that is not applied yet
-//	normal.go      propose, append, acknowledge, commit
-//	serve.go       whether the primary may answer requests
-//	timers.go      heartbeats, repetitions, timeouts
-//	doze.go        ticks that an idle group only counts
-//
-// From one view to the next:
-//
-//	viewchange.go  suspicion, leaving a view, votes
-//	merge.go       the log of a new view, from its votes
-//	startview.go   a view begins, at its primary and at its backups
-//	stepdown.go    a primary that gives its place up
-//	cause.go       why a view ended, for people
-//
-// A replica that was away:
-//
-//	probe.go       the question for the present view; restarts and replaced disks
-//	rollcall.go    whether the view is still the latest, after a pause
-//	repair.go      headers and bodies that are missing
-//	holes.go       bodies that are damaged
-//	transfer.go    checkpoints of other replicas
-//	withhold.go    a state that differs from theirs
+// To read the code, start with Core and follow an op from Propose to Applied.
 package vsr

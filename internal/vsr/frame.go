@@ -6,10 +6,11 @@ import (
 	"fmt"
 )
 
-// EnvelopeSize is what a reader needs of a frame to know its length, in bytes.
+// EnvelopeSize is the size of a frame's fixed prefix in bytes. The prefix holds the length of the
+// frame.
 const EnvelopeSize = 72
 
-// FrameMax bounds a frame in bytes: a prepare with the largest body.
+// FrameMax is the size of the largest frame in bytes: a prepare with the largest body.
 const FrameMax = EnvelopeSize + fieldsMax + HeaderSize + BodyMax
 
 const (
@@ -28,15 +29,15 @@ const (
 //	 16     4  magic      "gvsr"
 //	 20     1  version    1
 //	 21     1  kind
-//	 22     1  flags      1: the sender cannot tell (do_view_change only)
+//	 22     1  flags      1: the vote is unknown for every op (do_view_change only)
 //	 23     1  from
 //	 24     1  to
-//	 25     1  boots      numbers of lives at the end of the fields
+//	 25     1  boots      count of boot numbers at the end of the fields
 //	 26     2  reserved   zero
 //	 28     4  size       of what follows, in bytes
 //	 32     8  group
 //	 40     8  incarnation  of the group
-//	 48     8  boot       life of the sender
+//	 48     8  boot       boot number of the sender
 //	 56     4  view       of the sender
 //	 60     4  log_view   of the sender, at most view
 //	 64     8  commit
@@ -53,7 +54,7 @@ const (
 //	   8  offset
 //	   4  length
 //	  56  offer      op, identity, timestamp, sum, size
-//	  64  range      question, generation, base, position, offset, end, sum
+//	  64  range      request id, generation, base, position, offset, end, sum
 //	  16  data sum   XXH3-128 over the data
 //	 8 n  boots
 //
@@ -100,7 +101,7 @@ const (
 	restData
 )
 
-// fieldsOfRest are those that lie in Message.Rest.
+// fieldsOfRest are the fields that Message.Rest holds.
 const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldRange | fieldBoots | restHeaders | restRefs | restData
 
 var fieldsOf = [...]fieldSet{
@@ -131,8 +132,8 @@ var fieldsOf = [...]fieldSet{
 	MessageHash:             fieldOp | fieldLow | fieldOffset | fieldLength,
 }
 
-// AppendFrame appends the frame of m to b, without the body of its prepare or its data. It
-// returns those as body, to be written behind head without a copy.
+// AppendFrame appends the frame of m to b, except for the prepare's body or the data. It returns
+// those separately as body, so that the caller can write them after head without a copy.
 func AppendFrame(b []byte, m *Message) (head, body []byte) {
 	start := len(b)
 	fields := fieldsOf[m.Kind]
@@ -255,7 +256,7 @@ func parseEnvelope(b []byte) (frameEnvelope, error) {
 	return e, e.checkSize()
 }
 
-// checkSize bounds the rest of a frame by its kind.
+// checkSize checks that the size of a frame is possible for its kind.
 func (e *frameEnvelope) checkSize() error {
 	fields := fieldsOf[e.kind]
 	least := uint64(fieldsSize(fields, e.boots))
@@ -311,8 +312,8 @@ func DecodeFrame(b []byte) (Message, error) {
 	return m, m.decodeRest(b[rest:], fields, sum)
 }
 
-// decodeFields reads the fields, whose length is checked, and returns the sum of
-// the data.
+// decodeFields reads the fields and returns the checksum of the data. The caller has checked the
+// length of b.
 func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]byte) {
 	le := binary.LittleEndian
 	take := func(bit fieldSet, n int) []byte {
@@ -365,8 +366,8 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 	return sum
 }
 
-// decodeRest reads what follows the fields. Its length is checked, apart from
-// that of a body.
+// decodeRest reads the part after the fields. The caller has checked its length, except for that of
+// a prepare's body.
 func (m *Message) decodeRest(b []byte, fields fieldSet, sum [16]byte) error {
 	switch {
 	case fields&restPrepare != 0:

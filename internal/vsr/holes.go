@@ -2,22 +2,32 @@ package vsr
 
 import "slices"
 
-// holes are the ops of the log whose bodies the start has found damaged. This disk does not hold them, so
-// log.held stays below the first, and all else follows from that: see "Holes in a log" in docs/protocol.md.
-// Their number only falls.
+// holes are the ops of the log whose headers are intact but whose bodies were found corrupt at
+// startup.
+//
+// Suppose that replicas A and B acknowledge op 7, so it commits, and C never receives it. Then A
+// fails, and B restarts with the body of op 7 corrupt. If B truncated its log there, B and C would
+// form a nack quorum, and the next view would discard a committed op. If B voted that it has the
+// op, a view could keep an op that no replica can supply. So B keeps the header, votes "unknown"
+// from the first hole on, and requests the body from its peers by identity. It does so in every
+// status, because no view can start while every replica has a hole.
+//
+// log.held stays below the first hole, so the replica neither acknowledges nor applies from there
+// on, and installs no view. It keeps and serves the ops above the hole, which may be the last
+// intact copies. Holes are found only at startup. See "Holes in a log" in docs/protocol.md.
 type holes struct {
-	ops     []hole // ascending
-	source  uint8  // the replica that was asked last
-	ticks   int    // until the next one is asked
-	pause   int    // what ticks was set to
-	asked   int    // answers that are due
-	covered uint32 // bit i: replica i has freed one of the ops, as its checkpoint covers it
+	ops      []hole // ascending
+	source   uint8  // the replica that got the last request
+	ticks    int    // until the request to the next replica
+	interval int    // the current retry interval, in ticks
+	pending  int    // outstanding responses
+	covered  uint32 // bit i: replica i has freed one of the ops, because its checkpoint covers it
 }
 
 type hole struct {
 	op      Op
-	writing bool // handed out in Ready.Mend
-	tried   int  // replicas that were asked for it
+	writing bool // handed out in Ready.Repair
+	tried   int  // number of requests sent for it
 }
 
 // Holes returns how many ops of the log lack their body, and the first of them.
@@ -54,7 +64,8 @@ func (c *Core) forgetHoles() {
 	}
 }
 
-// endBeforeHole has a vote say "cannot tell" from the first hole above its commit point on.
+// endBeforeHole shortens a vote, so that it is "unknown" from the first hole above its commit point
+// on.
 func (c *Core) endBeforeHole(vote *Message) {
 	i := slices.IndexFunc(c.holes.ops, func(h hole) bool { return h.op > vote.Commit })
 	if i < 0 {
@@ -66,26 +77,29 @@ func (c *Core) endBeforeHole(vote *Message) {
 	vote.Headers = vote.Headers[:vote.Op-vote.Commit]
 }
 
-// tickHoles asks one replica after the other, more often at first, as links may not be up yet.
+// tickHoles requests the missing bodies from each replica in turn. The interval starts short,
+// because connections may not be up yet. It falls back to a checkpoint transfer only after it has
+// tried every replica.
 func (c *Core) tickHoles() {
 	h := &c.holes
 	if len(h.ops) == 0 || c.transferring() {
 		return
 	}
-	if h.ticks--; h.ticks > 0 {
+	h.ticks--
+	if h.ticks > 0 {
 		return
 	}
-	h.pause = min(2*h.pause+hurryFrom, c.timing.RepairTicks)
+	h.interval = min(2*h.interval+firstRetryTick, c.timing.RepairTicks)
 	h.source = c.replicaAfter(h.source)
 	if first := h.ops[0]; h.covered&(1<<h.source) != 0 && !first.writing && first.tried >= c.cfg.Replicas-1 {
 		h.covered &^= 1 << h.source
 		c.beginTransfer(h.source)
 		return
 	}
-	c.askForHoles()
+	c.requestHoles()
 }
 
-func (c *Core) askForHoles() {
+func (c *Core) requestHoles() {
 	h := &c.holes
 	var refs []Ref
 	for i := range h.ops[:min(len(h.ops), RefsMax)] {
@@ -94,12 +108,13 @@ func (c *Core) askForHoles() {
 			refs = append(refs, Ref{o.op, c.log.entry(o.op).header.Identity})
 		}
 	}
-	if h.ticks, h.asked = h.pause, len(refs); h.asked > 0 {
+	h.ticks, h.pending = h.interval, len(refs)
+	if h.pending > 0 {
 		c.send(&Message{Kind: MessageRequestPrepares, To: h.source, Rest: &Rest{Refs: refs}})
 	}
 }
 
-// fillHole hands the host a prepare that fills a hole, and reports whether the prepare is of one.
+// fillHole reports whether a prepare belongs to a hole, and if so hands it to the host to write.
 func (c *Core) fillHole(p *Prepare) bool {
 	i := c.holeAt(p.Op, p.Identity)
 	if i >= 0 && !c.holes.ops[i].writing && c.transfer.stage != transferInstalling {
@@ -109,7 +124,7 @@ func (c *Core) fillHole(p *Prepare) bool {
 	return i >= 0
 }
 
-// holeIsGone takes the answer of a replica that lacks an op, and reports whether the op is a hole.
+// holeIsGone processes a gone response, and reports whether it is about a hole.
 func (c *Core) holeIsGone(m *Message) bool {
 	i := c.holeAt(m.Op, m.Identity)
 	if i >= 0 && m.Low >= m.Op {
@@ -118,21 +133,24 @@ func (c *Core) holeIsGone(m *Message) bool {
 	return i >= 0
 }
 
-// RepairDone answers an element of Ready.Mend: the body is durable in its old place, or could not be written.
+// RepairDone completes an element of Ready.Repair. durable reports whether the body was written
+// over the corrupt one and synced.
 func (c *Core) RepairDone(p *Prepare, durable bool) {
 	i := c.holeAt(p.Op, p.Identity)
 	if i < 0 {
 		return
 	}
-	if c.holes.ops[i].writing = false; !durable {
+	c.holes.ops[i].writing = false
+	if !durable {
 		return
 	}
 	c.holes.ops = slices.Delete(c.holes.ops, i, i+1)
 	e := c.log.entry(p.Op)
 	e.prepare, e.acks = p, e.acks|c.self()
 	c.log.advanceHeld(c.self())
-	if c.holes.asked--; c.holes.asked == 0 {
-		c.askForHoles()
+	c.holes.pending--
+	if c.holes.pending == 0 {
+		c.requestHoles()
 	}
 	if c.status == StatusViewChange && c.election.voted && len(c.holes.ops) == 0 {
 		c.castVote()

@@ -5,35 +5,36 @@ import (
 	"slices"
 )
 
-// log is the part of the group's log that is not applied yet, and how much of it this
-// disk holds. What is applied, up to base, only the host has.
+// log is the unapplied suffix of the group's log, and tracks how much of it is durable on this
+// replica. Only the host has the applied ops, up to base.
 //
-// Invariant: base <= held <= head; entries are the ops base+1..head, each with
-// the identity of the one before as its parent.
+// Invariants: base <= held <= head. entries are the ops base+1..head, and each has the identity of
+// the previous op as its parent.
 type log struct {
 	base         Op // last op applied (commit_min)
 	baseIdentity Identity
-	held         Op // up to here this disk is known to have every op
+	held         Op // every op up to here is durable on this replica
 	head         Op
 	headIdentity Identity
 	timestamp    uint64 // µs, the highest that was ever in this log
 
 	entries    []entry
-	array      []entry // the array behind entries; its front was used by applied ones
+	array      []entry // the backing array of entries; applied entries have left its front unused
 	cutAppends []cutAppend
 }
 
-// entry is an op between its arrival and its application.
+// entry is an op that is in the log and not applied yet.
 type entry struct {
-	prepare   *Prepare // nil if it was in the log at start
-	header    *Header  // of the prepare, if there is one
+	prepare   *Prepare // nil if the op was already in the log at startup
+	header    *Header  // points into prepare, if there is one
 	acks      uint32   // bit i: replica i holds exactly this identity durably
-	appending bool     // handed out in Ready.Append, and AppendDone has not come
+	appending bool     // handed out in Ready.Append, and AppendDone is pending
 }
 
-// cutAppend is an append whose entry was cut before its completion came. That completion
-// must be ignored: if the same prepare is appended again, only the second completion
-// proves that the disk holds it, and both name the same identity.
+// cutAppend is an append whose entry was truncated before the append completed. Its completion must
+// be ignored. If the same prepare is appended again, both completions carry the same identity, but
+// the truncation lies between the two writes, so only the second proves that the prepare is on
+// disk.
 type cutAppend struct {
 	op       Op
 	identity Identity
@@ -63,7 +64,7 @@ func (l *log) entry(op Op) *entry {
 	return &l.entries[op-l.base-1]
 }
 
-// identity returns that of an op from the last applied one on.
+// identity returns the identity of an op in base..head.
 func (l *log) identity(op Op) (Identity, bool) {
 	if op == l.base {
 		return l.baseIdentity, true
@@ -74,7 +75,7 @@ func (l *log) identity(op Op) (Identity, bool) {
 	return Identity{}, false
 }
 
-// headers returns those of the ops low..high, which must be in the window.
+// headers returns the headers of the ops low..high, which must be in base+1..head.
 func (l *log) headers(low, high Op) []Header {
 	headers := make([]Header, 0, high+1-low)
 	for op := low; op <= high; op++ {
@@ -107,8 +108,7 @@ func (l *log) add(e entry) {
 	l.entries = append(l.entries, e)
 }
 
-// done takes the completion of an append and reports whether the entry at op is
-// on this disk now.
+// done processes the completion of an append, and reports whether it made the entry at op durable.
 func (l *log) done(op Op, id Identity, self uint32) bool {
 	if i := slices.Index(l.cutAppends, cutAppend{op, id}); i >= 0 {
 		l.cutAppends = slices.Delete(l.cutAppends, i, i+1)
@@ -123,7 +123,8 @@ func (l *log) done(op Op, id Identity, self uint32) bool {
 	return true
 }
 
-// drop forgets the entries from i on. Completions that are still due for them are void.
+// drop removes the entries from index i on, and arranges for their pending completions to be
+// ignored.
 func (l *log) drop(i int) {
 	for _, e := range l.entries[i:] {
 		if e.appending {
@@ -134,7 +135,7 @@ func (l *log) drop(i int) {
 	l.entries = l.entries[:i]
 }
 
-// advanceHeld moves held up to the first op that this disk does not have.
+// advanceHeld raises held over all consecutive ops that are durable on this replica.
 func (l *log) advanceHeld(self uint32) {
 	for l.held < l.head && l.entry(l.held+1).acks&self != 0 {
 		l.held++
@@ -157,21 +158,21 @@ func (l *log) applied(op Op) {
 	l.base = op
 }
 
-// reset begins the log anew behind a checkpoint.
+// reset restarts the log after a checkpoint.
 func (l *log) reset(o Offer) {
 	l.drop(0)
 	l.base, l.held, l.head = o.Op, o.Op, o.Op
 	l.baseIdentity, l.headIdentity, l.timestamp = o.Identity, o.Identity, max(l.timestamp, o.Timestamp)
 }
 
-// append hands a prepare to the log of the host.
+// append adds a prepare to the log, and to the next Ready.Append.
 func (c *Core) append(p *Prepare) {
 	c.log.push(p)
 	c.out.Append = append(c.out.Append, p)
 }
 
-// truncate drops everything above op, as the log of the view has something else there.
-// Prepares that were not handed to the host yet are taken out of the next Ready.
+// truncate drops the ops above op, because they conflict with the log of the view. It also removes
+// them from the next Ready if the host has not received them yet.
 func (c *Core) truncate(op Op) {
 	if op < c.commitOut {
 		panic(fmt.Sprintf("vsr: group %d: truncation to op %d would drop op %d, which is applied", c.cfg.Group, op, c.commitOut))

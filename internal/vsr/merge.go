@@ -2,44 +2,44 @@ package vsr
 
 import "bytes"
 
-// outcome of a merge.
+// outcome is the result of merging the votes of a view change.
 type outcome uint8
 
 const (
 	mergeAwaitingQuorum outcome = iota // too few votes
 	mergeAwaitingRepair                // undecided: another vote may decide
-	mergeDeadlocked                    // undecided, and all have voted
+	mergeDeadlocked                    // undecided, although all replicas have voted
 	mergeReady                         // the log is decided
 )
 
-// mergedLog is what a new view begins with: the ops commit+1..op.
+// mergedLog is the initial log of a new view: the ops commit+1..op.
 type mergedLog struct {
 	commit         Op
 	commitIdentity Identity
 	op             Op
 	identity       Identity
 	headers        []Header
-	nacked         bool // a voter has the op after it, but a nack quorum never had that op
+	nacked         bool // a voter has op+1, which was discarded because a nack quorum never had it
 }
 
-// merge decides the log of a new view from the votes for it. The canonical votes are
-// those with the highest log_view: their senders had installed the last log in which
-// anything could commit. If none of them can tell about an op, votes with a lower
-// log_view decide about it (merger.canonical). For each op above the highest commit
-// point, in order:
+// merge decides the log of a new view from the do_view_change messages, the votes.
 //
-//   - If a nack quorum never had it, the log ends before it: no replication quorum can
-//     have held it. A replica that is silent, or cannot tell, gives no nack.
-//   - Else it stays, if a canonical vote has it.
-//   - Else the merge waits for more votes.
+// The canonical votes are those with the highest log_view: their senders had installed the latest
+// log in which an op could commit. If all of them are "unknown" for an op, votes with a lower
+// log_view may decide (see merger.canonical). For each op above the highest commit point, in order:
 //
-// Two canonical votes may hold different ops at one position, if one of the senders
-// crashed while it installed a later log that no other voter knows of. Then neither op
-// was ever committed. For a committed op is in every log that was installed or begun
-// after it, so all canonical votes that reach the position agree on it; and if it was
-// committed in a view later than theirs, one of the voters acknowledged it and has a
-// higher log_view. So either op may be kept, and what does not continue from it was
-// never committed either (docs/decisions/0009).
+//   - If a nack quorum never had the op, the log ends before it: it cannot have reached a replication
+//     quorum. A replica that has not voted, or voted "unknown", gives no nack.
+//   - Otherwise the op stays if a canonical vote has it.
+//   - Otherwise the merge waits for more votes.
+//
+// Two canonical votes can hold different prepares for one op. That happens when one sender crashed
+// while it was installing the log of a later view, which no other voter knows about. Neither
+// prepare was committed then. A committed op is in every log that is installed, even partly, after
+// its commit, so all canonical votes that reach the op would agree. And had the op committed in a
+// view later than theirs, some voter would have acknowledged it and would have a higher log_view.
+// So the merge may keep either prepare, and the ops that do not chain to it were not committed
+// either (docs/decisions/0009).
 func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 	if len(votes) < q.ViewChange {
 		return mergedLog{}, mergeAwaitingQuorum
@@ -48,7 +48,7 @@ func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 	log := mergedLog{commit: m.commit, commitIdentity: m.commitIdentity, op: m.commit, identity: m.commitIdentity}
 	for op := m.commit + 1; op <= m.head; op++ {
 		canonical, decides := m.canonical(op)
-		if !decides && !m.forked { // first: votes that may not decide prove no fork either
+		if !decides && !m.forked { // checked first: votes that may not decide cannot prove a fork either
 			return log, m.undecided()
 		}
 		h, found := m.candidate(op, log.identity, canonical)
@@ -71,11 +71,11 @@ func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 type merger struct {
 	quorums        Quorums
 	votes          []Message
-	logView        View // the highest of the votes
+	logView        View // the highest among the votes
 	commit         Op
 	commitIdentity Identity
 	head           Op
-	forked         bool // canonical votes hold different ops at one position
+	forked         bool // canonical votes hold different prepares for one op
 }
 
 func newMerger(q Quorums, votes []Message) *merger {
@@ -103,7 +103,7 @@ func (m *merger) undecided() outcome {
 	return mergeDeadlocked
 }
 
-// at returns what a vote says it has at op.
+// at returns the header that a vote has for op.
 func at(v *Message, op Op) (Header, bool) {
 	if v.Unknown || op <= v.Commit || op > v.Op {
 		return Header{}, false
@@ -111,7 +111,7 @@ func at(v *Message, op Op) (Header, bool) {
 	return v.Headers[op-v.Commit-1], true
 }
 
-// held reports whether any vote has an op at this position.
+// held reports whether any vote has a header for op.
 func (m *merger) held(op Op) bool {
 	for i := range m.votes {
 		if _, has := at(&m.votes[i], op); has {
@@ -121,18 +121,19 @@ func (m *merger) held(op Op) bool {
 	return false
 }
 
-// provenCommit returns the highest op that a vote proves committed. Only this vote may name its identity: another
-// may have a dropped op there, whatever its log_view, if those that know better cannot tell.
+// provenCommit returns the highest op that a vote proves to be committed, and its identity. The
+// identity must come from the same vote: another vote may hold a discarded prepare at that op,
+// whatever its log_view, if the better informed votes are "unknown".
 func provenCommit(v *Message) (Op, Identity) {
 	if v.Unknown {
 		return 0, Identity{}
 	}
 	op := v.Commit
 	if n := len(v.Headers); n > 0 {
-		op = max(op, v.Headers[n-1].Commit) // committed when this op was sealed
+		op = max(op, v.Headers[n-1].Commit) // was committed when the last op was proposed
 	}
 	if v.Op > PipelineCeiling {
-		op = max(op, v.Op-PipelineCeiling) // a pipeline is the most that can be uncommitted
+		op = max(op, v.Op-PipelineCeiling) // at most one pipeline of ops can be uncommitted
 	}
 	if h, has := at(v, op); has {
 		return op, h.Identity
@@ -140,14 +141,16 @@ func provenCommit(v *Message) (Op, Identity) {
 	return v.Commit, v.CommitIdentity
 }
 
-// certain reports whether a vote can tell about op: its sender has it, or never had it.
+// certain reports whether a vote is definite about op: its sender has the op, or never had it.
 func certain(v *Message, op Op) bool { return !v.Unknown && (op <= v.Op || op > v.Doubt) }
 
-// canonical returns the highest log_view among the votes that can tell about op, and
-// whether these votes may decide about it. They may if no vote has a higher log_view.
-// Else something may have been committed at op in a later view, by replicas that have
-// lost it since. A nack quorum of votes that can tell excludes this, as none of their
-// senders had the log of such a view: what was committed at op is then in their logs.
+// canonical returns the highest log_view among the votes that are definite about op, and whether
+// these votes may decide it.
+//
+// They may if no vote has a higher log_view. Otherwise a prepare could have been committed at op in
+// that later view, by replicas that have since lost it. A nack quorum of definite votes rules this
+// out: none of their senders had the log of such a view, so a prepare that was committed at op is
+// in their logs.
 func (m *merger) canonical(op Op) (logView View, decides bool) {
 	n := 0
 	for i := range m.votes {
@@ -159,8 +162,8 @@ func (m *merger) canonical(op Op) (logView View, decides bool) {
 	return logView, n > 0 && logView == m.logView || n >= m.quorums.Nack
 }
 
-// candidate returns the header at op that follows parent in a canonical vote. Of several
-// any will do; it takes the one that was sealed in the latest view.
+// candidate returns a header for op, from a canonical vote, that chains to parent. If there are
+// several, any is safe; it picks the one that was proposed in the latest view.
 func (m *merger) candidate(op Op, parent Identity, canonical View) (best Header, found bool) {
 	for i := range m.votes {
 		v := &m.votes[i]
@@ -185,10 +188,10 @@ func later(a, b Header) bool {
 	return bytes.Compare(a.Identity[:], b.Identity[:]) > 0
 }
 
-// nacks counts the voters that never acknowledged the candidate at op: the op is above
-// all that they ever had, or their log_view is lower than the canonical one and they hold
-// something else there. A canonical vote that holds something else is no nack. Without a
-// candidate, nacks counts for any op that may have been there.
+// nacks counts the voters that never acknowledged the candidate for op. Either op is above
+// everything that the voter ever had, or the voter's log_view is below the canonical one and it
+// holds a different prepare. A canonical vote with a different prepare is not a nack. Without a
+// candidate, the count applies to any prepare that may have been at op.
 func (m *merger) nacks(op Op, h Header, found bool, canonical View) int {
 	n := 0
 	for i := range m.votes {

@@ -139,11 +139,11 @@ func TestVotesOfEarlierLivesAreDropped(t *testing.T) {
 	old, voter := ballot(1, 1, 0, "a"), ballot(2, 1, 0, "")
 	old.Boot, voter.Boot = 3, 1
 	voter.Boots = []uint64{0, 3, 1}
-	if got := dropFormerLives([]Message{old, voter}); len(got) != 2 {
+	if got := dropStaleVotes([]Message{old, voter}); len(got) != 2 {
 		t.Fatalf("%d votes are left, want both", len(got))
 	}
 	voter.Boots = []uint64{0, 4, 1}
-	if got := dropFormerLives([]Message{old, voter}); len(got) != 1 || got[0].From != 2 {
+	if got := dropStaleVotes([]Message{old, voter}); len(got) != 1 || got[0].From != 2 {
 		t.Fatalf("left %v, want the vote of replica 2 alone", got)
 	}
 }

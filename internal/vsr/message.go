@@ -1,10 +1,10 @@
 package vsr
 
-// MessageKind says what a replica tells another. The numbers travel.
+// MessageKind is the type of a message between replicas. The values are part of the wire format.
 type MessageKind uint8
 
-// Kinds of messages. Those up to MessagePresentView are gated: they promise something about
-// the view that they show, and leave only when that view is durable.
+// The message kinds. Those up to MessagePresentView are gated: they make a promise about the
+// sender's view, so they are sent only when that view is durable.
 const (
 	MessageNone             MessageKind = 0
 	MessageSuspect          MessageKind = 5
@@ -31,7 +31,7 @@ const (
 	MessageSum              MessageKind = 30
 	MessageRecheck          MessageKind = 31
 
-	// The hosts compare their states with these; the core only sends them.
+	// The hosts use these two to compare their state hashes; the core only sends them.
 	MessageRequestHash MessageKind = 34
 	MessageHash        MessageKind = 35
 )
@@ -57,70 +57,70 @@ func (k MessageKind) String() string {
 
 func (k MessageKind) known() bool { return int(k) < len(messageNames) && messageNames[k] != "" }
 
-// gated reports whether a message of this kind waits until its view is durable. The other
-// kinds are questions, and answers whose bytes prove themselves.
+// gated reports whether a message of this kind must wait until its view is durable. The other kinds
+// are requests, and responses that the receiver verifies by hash.
 func (k MessageKind) gated() bool { return k >= MessageSuspect && k <= MessagePresentView }
 
-// Limits of what a message carries.
+// Size limits of a message.
 const (
-	HeadersMax = PipelineCeiling + 1 // headers in a vote, a start_view or an answer
-	RefsMax    = 16                  // prepares asked for at once
+	HeadersMax = PipelineCeiling + 1 // headers in a do_view_change, start_view or headers message
+	RefsMax    = 16                  // prepares in one request_prepares
 	ChunkMax   = 256 << 10           // bytes of a checkpoint in one message
 )
 
-// Ref names a prepare.
+// Ref identifies a prepare.
 type Ref struct {
 	Op       Op
 	Identity Identity
 }
 
-// Offer names a checkpoint that a replica can serve.
+// Offer describes a checkpoint that a replica can send.
 type Offer struct {
-	Op        Op // everything up to here is in it
+	Op        Op // the last op that the checkpoint includes
 	Identity  Identity
 	Timestamp uint64   // µs, of the prepare at Op
 	Sum       [16]byte // over all bytes of the checkpoint
 	Size      uint64   // bytes
 }
 
-// Message is what one replica says to another. The envelope (From, Group, Incarnation, Boot,
-// View, LogView, Commit) is the sender's present state. Prepare is immutable and carries the
-// view in which it was sealed. The receiver must not change anything in a message.
+// Message is a message between replicas. The envelope (From, Group, Incarnation, Boot, View,
+// LogView, Commit) is the sender's current state. Prepare is immutable and carries the view in
+// which it was proposed. The receiver must not modify a message.
 //
-//	suspect             any -> all             the primary of View is silent
-//	prepare             primary -> backup      Prepare is the op to append
-//	prepare_ok          backup -> primary      all up to Op, Identity is held durably
-//	commit              primary -> backup      Op, Identity is the head; Beat counts
-//	start_view_change   any -> all             leave for View
-//	do_view_change      any -> primary-elect   the vote: Op, Identity is the head, CommitIdentity
-//	                                           that of Commit, Headers Commit+1..Op, Doubt, Unknown, Boots
-//	start_view          primary -> backup      the log of View: Op, Identity, CommitIdentity, Headers
-//	                                           as in a vote; Echo is the boot that asked, or 0
-//	present_view        any -> replaced        the view of the sender; Echo as above
-//	request_start_view  any -> any             what is the present view?
-//	request_prepares    any -> any             Refs
-//	repair_prepare      any -> any             Prepare is one of them
-//	request_headers     any -> any             headers Low..Op, of which Op has Identity
-//	headers             any -> any             Headers, ascending, the last is Op, Identity
-//	gone                any -> any             Op, Identity is not here; Low is the checkpoint
-//	request_offer       any -> any             a checkpoint above Op?
-//	offer               any -> any             Offer
-//	request_chunk       any -> any             Length bytes of Offer at Offset
-//	chunk               any -> any             Data of Offer at Offset
-//	request_hash        any -> all             hash your state at Op; the rest as in hash
-//	hash                any -> all             Identity is the hash at Op, or zero; Offset its version;
-//	                                           Low the last applied op; Length the sender's standing
+//	suspect             any -> all            the sender gets no heartbeats from the primary of View
+//	prepare             primary -> backup     Prepare is the op to append
+//	prepare_ok          backup -> primary     the log up to Op, Identity is durable on the sender
+//	commit              primary -> backup     heartbeat number Beat; Op, Identity is the head
+//	start_view_change   any -> all            the sender has started the change to View
+//	do_view_change      any -> primary-elect  the vote: Op, Identity is the head, CommitIdentity is
+//	                                          that of Commit; Headers Commit+1..Op, Doubt, Unknown, Boots
+//	start_view          primary -> backup     the log of View: Op, Identity, CommitIdentity and Headers
+//	                                          as in a vote; Echo is the requester's boot number, or 0
+//	present_view        any -> replaced       the sender's view; Echo as in start_view
+//	request_start_view  any -> any            requests the current view
+//	request_prepares    any -> any            requests the prepares in Refs
+//	repair_prepare      any -> any            Prepare is one of the requested prepares
+//	request_headers     any -> any            requests the headers Low..Op; Identity is that of Op
+//	headers             any -> any            Headers, ascending; the last is Op, Identity
+//	gone                any -> any            the sender lacks Op, Identity; Low is its checkpoint
+//	request_offer       any -> any            requests a checkpoint above Op
+//	offer               any -> any            Offer describes the checkpoint
+//	request_chunk       any -> any            requests Length bytes of Offer at Offset
+//	chunk               any -> any            Data holds the bytes of Offer at Offset
+//	request_hash        any -> all            requests the state hash at Op; other fields as in hash
+//	hash                any -> all            Identity is the state hash at Op, or zero; Offset is its
+//	                                          version, Low the last applied op, Length the sender's verdict
 type Message struct {
 	Kind        MessageKind
 	From        uint8
 	To          uint8
-	Unknown     bool // the sender cannot tell what its log holds
+	Unknown     bool // the vote is "unknown" for every op
 	View        View
 	LogView     View
 	Length      uint32
 	Group       GroupID
 	Incarnation uint64 // of the group
-	Boot        uint64 // the sender's life
+	Boot        uint64 // the sender's boot number
 	Commit      Op
 	Op          Op
 	Identity    Identity
@@ -130,7 +130,7 @@ type Message struct {
 	Echo        uint64
 	Offset      uint64
 	Prepare     *Prepare
-	*Rest       // not nil in what the core sends and DecodeFrame returns
+	*Rest       // never nil in a message from the core or from DecodeFrame
 }
 
 // Rest has the fields that no message of the normal case uses. It is a separate struct to
@@ -142,15 +142,15 @@ type Rest struct {
 	Headers        []Header
 	Refs           []Ref
 	Data           []byte
-	Boots          []uint64 // lives of the replicas that the sender knows of
+	Boots          []uint64 // the boot number of each replica, as far as the sender knows
 }
 
 // emptyRest is the Rest of all messages that have none. It is never written.
 var emptyRest Rest
 
-// chained reports whether the headers of a vote or start_view describe the log
-// from Commit to Op without a gap: consecutive ops, each with the identity of
-// the one before as parent, growing timestamps.
+// chained reports whether the headers of a do_view_change or start_view describe the log from
+// Commit to Op without a gap: the ops are consecutive, each has the previous identity as its
+// parent, and the timestamps increase.
 func (m *Message) chained() bool {
 	if m.Op < m.Commit || m.Op-m.Commit != Op(len(m.Headers)) || len(m.Headers) > HeadersMax {
 		return false
@@ -158,7 +158,7 @@ func (m *Message) chained() bool {
 	return chain(m.Commit, m.CommitIdentity, m.Headers, m.Identity)
 }
 
-// chain reports whether headers follow (op, parent) one by one up to last.
+// chain reports whether headers form a hash chain that starts after (op, parent) and ends in last.
 func chain(op Op, parent Identity, headers []Header, last Identity) bool {
 	timestamp := uint64(0)
 	for i := range headers {

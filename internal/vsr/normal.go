@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// Request is an operation that a client or galgo itself wants in the log. User, Timestamp
-// and Offset are decided by the primary.
+// Request is an operation to append to the log, from a client or from galgo itself. The primary
+// chooses User, Timestamp and Offset.
 type Request struct {
 	Client     [16]byte
 	RequestSum [16]byte
@@ -19,16 +19,16 @@ type Request struct {
 	Body       []byte
 }
 
-// retransmitMax bounds the prepares that are repeated to a backup at one time.
+// retransmitMax limits the prepares that are retransmitted to a backup at once.
 const retransmitMax = 8
 
-// NextTimestamp returns the time that the next prepare must carry: now, or just
-// after the previous one where the clock stands still or has gone back.
+// NextTimestamp returns the timestamp for the next prepare: now, or 1 µs after the previous
+// timestamp if the clock has not advanced or has stepped back.
 func (c *Core) NextTimestamp(now uint64) uint64 { return max(now, c.log.timestamp+1) }
 
-// Propose gives the request the next op, seals it into a prepare and sends it to all
-// backups. It fails with ErrNotPrimary or ErrPipelineFull, and has then done nothing.
-// A new primary returns ErrNotPrimary until its view is durable.
+// Propose assigns the next op to the request, appends it as a prepare and sends it to all backups.
+// If it returns ErrNotPrimary or ErrPipelineFull, it has changed nothing. A new primary returns
+// ErrNotPrimary until its view is durable.
 func (c *Core) Propose(r Request) (Op, Identity, error) {
 	if !c.IsPrimary() {
 		return 0, Identity{}, ErrNotPrimary
@@ -51,21 +51,21 @@ func (c *Core) Propose(r Request) (Op, Identity, error) {
 	}
 	p.Finalize()
 	c.append(p)
-	c.verified, c.clocks.told = p.Op, c.commitMax
+	c.verified, c.clocks.announced = p.Op, c.commitMax
 	c.broadcast(&Message{Kind: MessagePrepare, Op: p.Op, Identity: p.Identity, Prepare: p})
 	return p.Op, p.Identity, nil
 }
 
-// fromPrimary reports whether a message of the normal case is from the primary of this
-// replica's view, and that view is running here. If the message shows a newer view, the
-// replica asks for that view; a sender of an older view is told of this one.
+// fromPrimary reports whether a prepare or commit message is from the primary of this replica's
+// view, and the replica is in StatusNormal. If the message has a newer view, the replica requests
+// that view. If it has an older one, a primary responds with start_view.
 func (c *Core) fromPrimary(m *Message) bool {
 	switch {
 	case m.View > c.view:
-		c.askForNewerView(m)
+		c.requestNewerView(m)
 		return false
 	case m.View < c.view:
-		c.tellView(m.From)
+		c.announceView(m.From)
 		return false
 	}
 	return c.status == StatusNormal && m.From == c.Primary()
@@ -76,9 +76,9 @@ func (c *Core) ofThisGroup(p *Prepare) bool {
 	return p != nil && p.Group == c.cfg.Group && p.Cluster == c.cfg.Cluster && p.Incarnation == c.cfg.Incarnation
 }
 
-// onPrepare appends the next op of the primary if its parent is the head. A prepare that
-// is in the log already is acknowledged again if this disk holds it. One that leaves a gap
-// is kept until repair has closed the gap.
+// onPrepare appends the primary's prepare if its parent is the head. A duplicate is acknowledged
+// again if it is durable here. A prepare that would leave a gap is buffered until repair has closed
+// the gap.
 func (c *Core) onPrepare(m *Message) {
 	if !c.fromPrimary(m) || !c.ofThisGroup(m.Prepare) {
 		return
@@ -105,18 +105,18 @@ func (c *Core) onPrepare(m *Message) {
 	c.advance()
 }
 
-// mayExtend reports whether ops that were sealed in this view may enter the log: only when
-// log_view = view is durable. Else a crash could leave them on top of an older log.
+// mayExtend reports whether ops that were proposed in this view may be appended. log_view = view
+// must be durable first; otherwise a crash could leave them in a log that is labelled with an older
+// view.
 func (c *Core) mayExtend() bool {
 	return c.settled() && !c.needsPersist() && !c.transferring()
 }
 
 func (c *Core) backupRoom() bool { return c.log.head-c.log.base < windowMax }
 
-// AppendDone says that a prepare is on stable storage. The host calls it once for each
-// prepare that it was given. Only from now on does this replica count as holding the op:
-// a primary counts itself towards the quorum, a backup acknowledges. The completion of a
-// prepare that was cut or replaced meanwhile is ignored.
+// AppendDone reports that a prepare is durable. The host calls it once for each prepare of
+// Ready.Append. Only then does a primary count itself towards the quorum, or a backup acknowledge.
+// The call is ignored if the prepare was truncated or replaced in the meantime.
 func (c *Core) AppendDone(op Op, id Identity) {
 	if !c.log.done(op, id, c.self()) {
 		return
@@ -130,13 +130,13 @@ func (c *Core) AppendDone(op Op, id Identity) {
 	c.advance()
 }
 
-// ack asks for an acknowledgement with the next Ready. One message then covers all appends
-// that were completed until then.
+// ack schedules an acknowledgement for the next Ready, so that one message covers all appends that
+// complete until then.
 func (c *Core) ack() { c.acking = true }
 
-// sendAck tells the primary up to which op this disk holds everything, so it names the last
-// op before the first hole. Only a settled replica in a durable view acknowledges: in any
-// other state the op may still be replaced.
+// sendAck sends the primary the op up to which this replica's log is durable without a gap. Only a
+// settled replica in a durable view acknowledges, because in any other state the op may still be
+// replaced.
 func (c *Core) sendAck() {
 	if !c.acking {
 		return
@@ -152,17 +152,17 @@ func (c *Core) sendAck() {
 	c.send(&Message{Kind: MessagePrepareOk, To: c.Primary(), Op: c.log.held, Identity: id})
 }
 
-// onPrepareOk counts a backup that holds the op and, since each prepare names its parent,
-// all ops before it. Acknowledgements of an earlier life of the backup were dropped before,
-// by ofPresentLife.
+// onPrepareOk records that a backup holds the op, and with it all earlier ops, because prepares
+// form a hash chain. acceptBoot has already dropped acknowledgements from before the backup's last
+// restart.
 func (c *Core) onPrepareOk(m *Message) {
 	if m.View != c.view || !c.leads() {
 		return
 	}
 	p := &c.peers[m.From]
 	p.installed, p.held, c.election.tries = true, max(p.held, m.Op), 0
-	if c.hasExtraPatience() && c.followers() >= c.quorums.Replication {
-		c.resetPatience()
+	if c.timeoutBackedOff() && c.followers() >= c.quorums.Replication {
+		c.resetTimeoutBackoff()
 	}
 	if e := c.log.entry(m.Op); e == nil || e.header.Identity != m.Identity {
 		return
@@ -173,9 +173,9 @@ func (c *Core) onPrepareOk(m *Message) {
 	c.advance()
 }
 
-// onCommit takes a heartbeat of the primary: its commit point and its head. Only a heartbeat
-// that is newer than the last one proves that the primary lives: one that the network
-// delivers twice must not delay an election.
+// onCommit processes a heartbeat, which carries the primary's commit point and head. Only a
+// heartbeat with a higher number than the last one resets the election timer: a duplicate from the
+// network must not delay an election.
 func (c *Core) onCommit(m *Message) {
 	fresh := c.isNewBeat(m)
 	if !c.fromPrimary(m) {
@@ -183,14 +183,14 @@ func (c *Core) onCommit(m *Message) {
 	}
 	c.learnCommit(m.Commit)
 	if fresh {
-		if !c.Hears() { // after a silence: others may have committed and answered meanwhile
+		if !c.Hears() { // contact was lost, so other replicas may have committed ops and responded to clients
 			c.barrier = max(c.barrier, c.commitMax)
 		}
 		c.clocks.silent = 0
 		c.heard = true
 		c.election.suspecting, c.election.tries = false, 0
-		if c.hasExtraPatience() {
-			c.resetPatience()
+		if c.timeoutBackedOff() {
+			c.resetTimeoutBackoff()
 		}
 		c.election.cause = CauseNone
 	}
@@ -201,10 +201,10 @@ func (c *Core) onCommit(m *Message) {
 	c.advance()
 }
 
-// isNewBeat remembers a heartbeat and reports whether it is newer than all before. It also
-// remembers one of a view that this replica cannot follow yet, so that the same heartbeat is
-// not new later. Each primary numbers its heartbeats from 1; the number is 0 until a quorum
-// has answered the primary, and such a heartbeat proves nothing.
+// isNewBeat records a heartbeat and reports whether it is newer than all earlier ones. It also
+// records heartbeats of a view that this replica has not joined yet, so that a duplicate does not
+// count as new later. Each primary numbers its heartbeats from 1. Until a quorum has responded to
+// the primary the number is 0, and such a heartbeat never counts.
 func (c *Core) isNewBeat(m *Message) bool {
 	if m.Beat == 0 || m.From != c.primaryOf(m.View) || m.View < c.clocks.beatView || m.View == c.clocks.beatView && m.Beat <= c.clocks.beat {
 		return false
@@ -215,9 +215,10 @@ func (c *Core) isNewBeat(m *Message) bool {
 
 func (c *Core) learnCommit(op Op) { c.commitMax = max(c.commitMax, op) }
 
-// advance moves the commit point over every op that has its quorum. Then it hands out the
-// ops that may be applied: committed, held by this disk, and proven to be in the log that
-// the commit point was announced for. Ops commit nowhere else.
+// advance is the only function that commits ops. On the primary it raises the commit point over
+// every op that has a replication quorum. On every replica it then hands out the ops that may be
+// applied: they are committed, durable here, and verified to be in the log that the commit point
+// refers to.
 func (c *Core) advance() {
 	if c.leads() {
 		for c.commitMax < c.log.head {
@@ -238,7 +239,7 @@ func (c *Core) advance() {
 	}
 }
 
-// Applied says that the host has applied everything up to op.
+// Applied reports that the host has applied the log up to op.
 func (c *Core) Applied(op Op) {
 	if op < c.log.base || op > c.commitOut {
 		panic(fmt.Sprintf("vsr: group %d: applied op %d, but %d was before it and %d was handed out", c.cfg.Group, op, c.log.base, c.commitOut))
@@ -248,8 +249,9 @@ func (c *Core) Applied(op Op) {
 	c.appendFetched()
 }
 
-// CheckpointDone says that a durable checkpoint holds everything up to op, which has this
-// identity. The log up to there may be freed; peers that still need it take the checkpoint.
+// CheckpointDone reports that a durable checkpoint covers the log up to op, which has the given
+// identity. That part of the log may be freed; a peer that still needs it gets the checkpoint
+// instead.
 func (c *Core) CheckpointDone(op Op, id Identity) {
 	if op > c.log.base || op == c.log.base && id != c.log.baseIdentity {
 		panic(fmt.Sprintf("vsr: group %d: checkpoint of op %d, %v, but applied is op %d, %v", c.cfg.Group, op, id, c.log.base, c.log.baseIdentity))
@@ -257,9 +259,9 @@ func (c *Core) CheckpointDone(op Op, id Identity) {
 	c.checkpoint = max(c.checkpoint, op)
 }
 
-// retransmit repeats the oldest prepares without a quorum to the backups that have not
-// acknowledged them. It skips prepares whose body is only on disk, and backups that do not
-// have the log of the view yet: those fetch what they miss by repair.
+// retransmit resends the oldest uncommitted prepares to the backups that have not acknowledged
+// them. It skips prepares whose body is only on disk, and backups that have not installed the log
+// of the view: repair covers both cases.
 func (c *Core) retransmit() {
 	for i := range min(int(c.log.head-c.commitMax), retransmitMax) {
 		e := c.log.entry(c.commitMax + 1 + Op(i))

@@ -14,8 +14,8 @@ type (
 	Op uint64
 	// View decides the primary of a group: view mod the number of replicas.
 	View uint32
-	// GroupID names a consensus group for ever: numbers are never reused, so a
-	// partition that is deleted and made anew is another group.
+	// GroupID identifies a consensus group. Ids are never reused, so a partition that is deleted
+	// and created again is a different group.
 	GroupID uint64
 )
 
@@ -23,14 +23,14 @@ type (
 // Partition groups count from 1.
 const MetadataGroup GroupID = 0
 
-// Identity is the 128-bit hash of a sealed header, which covers the hash of the
-// body. Two prepares are the same if and only if their identities are equal.
+// Identity is the 128-bit hash of a prepare's header, which includes the hash of the body. Two
+// prepares are the same if and only if their identities are equal.
 type Identity [16]byte
 
 // IsZero reports whether id names no prepare (the parent of op 1).
 func (id Identity) IsZero() bool { return id == Identity{} }
 
-// String shows the first four bytes, enough to tell prepares apart in a trace.
+// String returns the first four bytes in hex, which is enough to distinguish prepares in a trace.
 func (id Identity) String() string { return hex.EncodeToString(id[:4]) }
 
 // HeaderSize is the encoded length of a prepare header in bytes.
@@ -42,9 +42,9 @@ const headerVersion = 1
 // BodyMax bounds the body of a prepare in bytes: the largest client frame.
 const BodyMax = 64 << 20
 
-// Header is the immutable head of a prepare: sealed once by the primary that
-// made it and the same bytes from then on, on every replica, on disk and on the
-// wire. A later view that carries it does not change it.
+// Header is the immutable header of a prepare. It is finalized by the primary that
+// creates it, and has the same bytes from then on: on every replica, on disk, on the
+// wire, and in every later view.
 //
 //	off  size  field
 //	  0    16  identity   XXH3-128 over bytes 16..192
@@ -56,12 +56,12 @@ const BodyMax = 64 << 20
 //	 96     8  group
 //	104     8  incarnation  metadata revision that created the group; 0 for metadata
 //	112     8  op
-//	120     8  commit     what the primary had committed when it sealed this
+//	120     8  commit     the primary's commit point when it proposed this op
 //	128     8  timestamp  µs since the Unix epoch, strictly growing in a group
 //	136     8  session    epoch of the client's session
 //	144     8  request    the client's request number
 //	152     8  offset     base offset of a batch of messages; else 0
-//	160     4  view       the view it was sealed in
+//	160     4  view       the view in which it was proposed
 //	164     4  size       of the body in bytes
 //	168     4  user       acting user, stamped by the primary
 //	172     1  operation
@@ -88,8 +88,8 @@ type Header struct {
 	Operation   uint8
 }
 
-// Prepare is a sealed header with its body. Neither is changed after Seal; the
-// body may be shared by log, peers, cache and segment.
+// Prepare is a log entry: a header and its body. Neither changes after Finalize, so the log, peers,
+// cache and segment may share the body.
 type Prepare struct {
 	Header
 	Body []byte
@@ -105,11 +105,11 @@ var (
 	ErrBodyChecksum   = errors.New("vsr: prepare body does not match its header")
 )
 
-// Finalize fills Size, BodySum and Identity from the rest. It is called once, by the
-// primary that makes the prepare.
+// Finalize computes Size, BodySum and Identity. The primary calls it once, when it creates the
+// prepare.
 func (p *Prepare) Finalize() {
 	if len(p.Body) > BodyMax {
-		panic(fmt.Sprintf("vsr: seal op %d with a body of %d bytes, limit %d", p.Op, len(p.Body), BodyMax))
+		panic(fmt.Sprintf("vsr: finalize op %d with a body of %d bytes, limit %d", p.Op, len(p.Body), BodyMax))
 	}
 	p.Size = uint32(len(p.Body))
 	putSum(&p.BodySum, p.Body)
@@ -154,8 +154,8 @@ func (h *Header) put(b []byte) {
 	clear(b[174:HeaderSize])
 }
 
-// DecodeHeader reads and verifies a header. A header that decodes is exactly one
-// that Seal made: its identity covers every other byte.
+// DecodeHeader reads and verifies a header. The identity covers every other byte, so a header that
+// decodes is exactly what Finalize produced.
 func DecodeHeader(b []byte) (Header, error) {
 	if len(b) < HeaderSize {
 		return Header{}, fmt.Errorf("%w: %d bytes of %d", ErrHeaderShort, len(b), HeaderSize)
@@ -197,7 +197,7 @@ func DecodeHeader(b []byte) (Header, error) {
 	return h, nil
 }
 
-// CheckBody reports whether body is the one the header was sealed with.
+// CheckBody verifies a body against the size and checksum in the header.
 func (h *Header) CheckBody(body []byte) error {
 	if uint64(len(body)) != uint64(h.Size) {
 		return fmt.Errorf("%w: op %d has %d bytes, want %d", ErrBodyChecksum, h.Op, len(body), h.Size)
@@ -214,8 +214,8 @@ func sum128(b []byte) (sum [16]byte) {
 	return sum
 }
 
-// putSum writes sum128 of b to a place. It is faster than to return the sum: the copy of 16
-// bytes that were just written as two words costs as much as hashing 64 bytes.
+// putSum stores sum128 of b in *to. That is faster than returning the sum: copying 16 bytes that
+// were just written as two words costs as much as hashing 64 bytes.
 func putSum(to *[16]byte, b []byte) {
 	h := xxh3.Hash128(b)
 	binary.BigEndian.PutUint64(to[:8], h.Hi)

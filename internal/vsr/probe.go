@@ -1,74 +1,76 @@
 package vsr
 
-// recover begins the life of a replica that has restarted, or that replaces another one. If
-// it was the primary it does not go on as such, as it has forgotten its pipeline. It asks for
-// the present view, and joins an election only if no view is running.
+// recover starts a replica after a restart or a disk replacement. A former primary does not resume
+// its view, because it has lost its pipeline. The replica probes for the current view, and joins an
+// election only if no view is running.
 func (c *Core) recover() {
 	c.status = StatusRecovering
 	c.clocks.probe = 1
-	c.clocks.patience = c.patience(c.timing.ElectionTicks)
+	c.clocks.electionTimeout = c.timeout(c.timing.ElectionTicks)
 	if c.log.base < c.log.head {
 		c.barrier = c.log.head
 	}
 }
 
-// tickProbe asks everybody for the present view, again and again.
+// tickProbe broadcasts request_start_view every ProbeTicks.
 func (c *Core) tickProbe() {
-	if c.clocks.probe--; c.clocks.probe > 0 {
+	c.clocks.probe--
+	if c.clocks.probe > 0 {
 		return
 	}
 	c.clocks.probe = c.timing.ProbeTicks
 	c.clocks.probes++
-	q := c.question()
+	q := c.viewRequest()
 	c.broadcast(&q)
 }
 
-// nobodyLeads reports whether no view is running, so that there is no answer to wait for. A
-// primary does not ask for the view, so that is certain once all replicas have asked. If only
-// a view-change quorum has, the primary may be among those that are not heard; it then has
-// the time of two probes to answer.
+// nobodyLeads reports whether no view is running, so that no response to a probe can be expected. A
+// primary never probes, so this is certain once all replicas have probed. If only a view-change
+// quorum has, the primary may be one of the others, and gets two probe intervals to respond.
 func (c *Core) nobodyLeads() bool {
 	asked := 1
 	for i := range c.peers {
-		if p := &c.peers[i]; p.askedAt > 0 && c.now-p.askedAt <= uint64(2*c.timing.ProbeTicks) {
+		if p := &c.peers[i]; p.probedAt > 0 && c.now-p.probedAt <= uint64(2*c.timing.ProbeTicks) {
 			asked++
 		}
 	}
 	return asked == c.cfg.Replicas || asked >= c.quorums.ViewChange && c.clocks.probes >= 2
 }
 
-// question asks for the present view. It promises nothing, so it need not wait for the
+// viewRequest returns a request_start_view. It promises nothing, so it need not wait for the
 // replica's own view to become durable.
-func (c *Core) question() Message {
+func (c *Core) viewRequest() Message {
 	return Message{Kind: MessageRequestStartView, Doubt: c.doubt}
 }
 
-// askForNewerView asks the primary of a newer view for its log, when a message of the normal
-// case shows that the view runs. It asks once for each view, and again at intervals.
-func (c *Core) askForNewerView(m *Message) {
+// requestNewerView requests start_view from the primary of a newer view, after a prepare or commit
+// has shown that the view is running. It sends one request for each new view, and retries at the
+// probe interval.
+func (c *Core) requestNewerView(m *Message) {
 	if m.View <= c.election.observed && c.clocks.probe > 0 {
 		return
 	}
 	c.election.observed = max(c.election.observed, m.View)
 	c.clocks.probe = c.timing.ProbeTicks
-	q := c.question()
+	q := c.viewRequest()
 	q.To = c.primaryOf(m.View)
 	if q.To != c.cfg.Replica {
 		c.send(&q)
 	}
 }
 
-// onRequestStartView answers with the present view, if this replica leads it. Beyond that:
+// onRequestStartView responds with start_view if this replica is the primary. There are three
+// special cases:
 //
-//   - A replaced replica gets an answer from everybody, as it has to learn which views it may
-//     have been part of.
-//   - If the primary of this very view asks, it has restarted and does not lead any more. It is
-//     suspected at once, without waiting for the election timeout. Its log_view shows that the
-//     question is not an old one, from before it led.
-//   - If the sender has promised a later view, it can never come back to this one. So the
-//     primary ends this view.
+//   - The sender's disk was replaced. Every replica responds, because the sender must learn which
+//     views it may have taken part in.
+//   - The sender is the primary of this view, so it has restarted. It is suspected without waiting
+//     for the election timeout. Its log_view shows that the request is not a delayed one from
+//     before it became primary.
+//   - The sender has already entered a later view, and can never return to this one. The primary
+//     starts a view change so that the sender can take part again.
 func (c *Core) onRequestStartView(m *Message) {
-	c.peers[m.From].askedAt = c.now
+	c.peers[m.From].probedAt = c.now
 	switch {
 	case c.leads() && m.View > c.view:
 		v := m.View
@@ -85,49 +87,52 @@ func (c *Core) onRequestStartView(m *Message) {
 	}
 	if c.status == StatusNormal && m.From == c.Primary() && m.View == c.view && m.LogView == m.View && c.doubt != DoubtAll {
 		c.noteCause(CauseRestarted)
-		c.clocks.silent = c.clocks.patience
+		c.clocks.silent = c.clocks.electionTimeout
 		c.suspect()
 	}
 }
 
-// onPresentView takes the answer of another replica to the question of a replaced one.
-func (c *Core) onPresentView(m *Message) { c.noteAnswer(m) }
+// onPresentView processes a response to the probe of a replica whose disk was replaced.
+func (c *Core) onPresentView(m *Message) { c.noteResponse(m) }
 
-// noteAnswer counts, for a replaced replica, who answered a question of this life.
-func (c *Core) noteAnswer(m *Message) {
+// noteResponse records which replicas have responded to a probe since startup, if this replica's
+// disk was replaced.
+func (c *Core) noteResponse(m *Message) {
 	if m.Echo != c.cfg.Boot || c.doubt != DoubtAll {
 		return
 	}
-	c.answers |= 1 << m.From
-	c.answerView = max(c.answerView, m.View)
+	c.responders |= 1 << m.From
+	c.responderView = max(c.responderView, m.View)
 }
 
-// trusts reports whether a replaced replica may adopt this view. It has forgotten which views
-// it voted for and what it acknowledged. So a view-change quorum of others must have told it
-// their views, and this must be the latest of them: each quorum that the replica was ever part
-// of has a member among those others.
+// trusts reports whether a replica whose disk was replaced may adopt the view of a start_view.
+//
+// Before it lost its disk, the replica may have voted in view 6, while a partitioned primary still
+// runs view 5. If it joined view 5, its acknowledgements could commit an op that view 6 does not
+// have. So a view-change quorum of other replicas must have reported their views since this
+// startup, and the view must be the latest of them. Every quorum that the replica was ever part of
+// includes one of those replicas.
 func (c *Core) trusts(m *Message) bool {
 	others := 0
 	for i := range c.cfg.Replicas {
-		others += int(c.answers >> i & 1)
+		others += int(c.responders >> i & 1)
 	}
-	return m.Echo == c.cfg.Boot && m.View >= c.answerView && others >= min(c.quorums.ViewChange, c.cfg.Replicas-1)
+	return m.Echo == c.cfg.Boot && m.View >= c.responderView && others >= min(c.quorums.ViewChange, c.cfg.Replicas-1)
 }
 
-// ofPresentLife reports whether a message is of the latest life of its sender that this
-// replica knows of. Messages of earlier lives are dropped: the disk may have been replaced
-// since. When a new life is heard of, the acknowledgements of the one before are withdrawn
-// until the replica repeats them.
-func (c *Core) ofPresentLife(from uint8, boot uint64) bool {
+// acceptBoot reports whether a message has the sender's highest known boot number. Messages from an
+// earlier boot are dropped, because the sender's disk may have been replaced since. For the same
+// reason, a new boot number withdraws the sender's acknowledgements until it sends them again.
+func (c *Core) acceptBoot(from uint8, boot uint64) bool {
 	p := &c.peers[from]
 	if boot < p.boot {
 		return false
 	}
 	if p.boot == 0 {
-		p.boot = boot // the first life that is heard of: there is nothing to withdraw
+		p.boot = boot // first contact: there is nothing to withdraw
 	}
 	if boot > p.boot {
-		p.boot, p.installed, p.held, p.suspectAt, p.askedAt = boot, false, 0, 0, 0
+		p.boot, p.installed, p.held, p.suspectAt, p.probedAt = boot, false, 0, 0, 0
 		for i := range c.log.entries {
 			c.log.entries[i].acks &^= 1 << from
 		}
@@ -135,7 +140,7 @@ func (c *Core) ofPresentLife(from uint8, boot uint64) bool {
 	return true
 }
 
-// boots returns the lives this replica knows of, by replica.
+// boots returns the highest known boot number of each replica.
 func (c *Core) boots() []uint64 {
 	boots := make([]uint64, c.cfg.Replicas)
 	for i := range boots {
@@ -145,10 +150,11 @@ func (c *Core) boots() []uint64 {
 	return boots
 }
 
-// dropFormerLives drops votes of replicas that have been replaced or restarted since, as
-// another vote shows. If the replaced replica acts again, a view-change quorum of others has
-// answered it, so in every quorum of votes there is one that knows.
-func dropFormerLives(votes []Message) []Message {
+// dropStaleVotes drops each vote whose sender has restarted or lost its disk since, according to
+// the boot numbers in another vote. Before a replica with a new disk takes part again, a
+// view-change quorum of others has responded to it, so every quorum of votes includes one that
+// knows its new boot number.
+func dropStaleVotes(votes []Message) []Message {
 	var kept []Message
 	for i := range votes {
 		over := false

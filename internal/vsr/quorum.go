@@ -10,21 +10,20 @@ const ReplicasMax = 32
 // in return.
 const quorumReplicationMax = 3
 
-// Quorums are the sizes that the protocol counts to. For every n from 1 to
-// ReplicasMax: Replication + ViewChange > n, so each view change meets every
-// committed op, and Nack + Replication > n, so a nack quorum proves that no
-// replication quorum can exist.
+// Quorums are the quorum sizes of a group. For every n from 1 to ReplicasMax, Replication +
+// ViewChange > n, so every view change includes a holder of each committed op. And Nack +
+// Replication > n, so a nack quorum proves that an op never reached a replication quorum.
 type Quorums struct {
 	Replicas    int
 	Replication int // replicas that hold an op durably before it commits
 	ViewChange  int // votes that start a view
-	Nack        int // replicas that never had an op before it is discarded
+	Nack        int // replicas that must never have had an op for a view change to discard it
 }
 
 // QuorumsOf returns the quorums of a group of n replicas, 1..ReplicasMax.
 //
-// Two replicas need both for either: a replication quorum of one would be safe,
-// but an acknowledged op would then live on a single disk.
+// With two replicas, both quorums are 2. A replication quorum of 1 would be safe, but an
+// acknowledged op would then be on a single disk.
 func QuorumsOf(n int) Quorums {
 	if n < 1 || n > ReplicasMax {
 		panic(fmt.Sprintf("vsr: %d replicas, want 1..%d", n, ReplicasMax))
@@ -41,12 +40,12 @@ func QuorumsOf(n int) Quorums {
 	return q
 }
 
-// CommittedAtLeast says up to which op a recovered log is known to be committed:
-// the lower bound from which a host replays before it starts the core.
+// CommittedAtLeast returns the op up to which a recovered log is known to be committed. The host
+// replays the log up to there before it starts the core.
 //
-// An op is committed when a replication quorum holds it. With one replica that is every
-// op in its log. With more, only ops up to a prepare's commit field or a checkpoint are
-// known to be committed. A view decides about the rest, so they must not be applied yet.
+// With one replica, every op in the log is committed. With more, only the ops up to a prepare's
+// commit field or a checkpoint are known to be. A view change may still discard the rest, so it
+// must not be applied yet.
 func (q Quorums) CommittedAtLeast(head, commitSeen, checkpoint Op) Op {
 	if q.Replication == 1 {
 		return max(head, checkpoint)

@@ -2,17 +2,18 @@ package vsr
 
 import "encoding/binary"
 
-// Range is a part of a segment. Messages about one travel beside those of the core, which never sees them.
+// Range is a byte range of a segment, for segment repair. The hosts exchange these messages in the
+// core's frames, and the core never sees them.
 //
-//	request_copy  the batches from Pos on?
-//	copy          Data has them from Pos on; End is not 0 if the sender has met damage
-//	request_sum   the hash of the batches from Pos to End?
-//	sum           Sum is that of those up to End; End is 0 if the sender has none
-//	recheck       the sender has other batches from Pos to End; End 0: it has rejected a checkpoint of the group
+//	request_copy  requests the batches from Pos on
+//	copy          Data holds the batches from Pos on; End is not 0 if the sender found corruption
+//	request_sum   requests the hash of the batches from Pos to End
+//	sum           Sum is the hash of the batches up to End; End is 0 if the sender has none
+//	recheck       the sender's batches from Pos to End differ; End 0: it rejected a checkpoint of the group
 type Range struct {
-	Question         uint64 // an answer repeats it
+	Question         uint64 // request id, which the response echoes
 	Generation, Base uint64 // of the segment
-	Pos, Offset      uint64 // where a batch begins, and its first message
+	Pos, Offset      uint64 // byte position of a batch, and offset of its first message
 	End              uint64
 	Sum              [16]byte
 }

@@ -2,38 +2,38 @@ package vsr
 
 import "fmt"
 
-// itemsMax bounds the headers of a target. A replica that is further behind takes a
-// checkpoint.
+// itemsMax limits the headers of a target. A replica that is further behind fetches a checkpoint
+// instead.
 const itemsMax = 16 << 10
 
-// readsMax bounds the reads for other replicas that the host has not answered yet.
+// readsMax limits the outstanding reads that the host performs for other replicas.
 const readsMax = 64
 
-// target is the log that this replica wants to have: that of a view which begins
-// (install), or what it misses in its own view. Headers are fetched first, from the top
-// down, so that each is proven by the parent field of the one above. Then bodies are
-// fetched by op and identity, from any replica, and appended in order.
+// target is the log that this replica is repairing towards: the initial log of a new view
+// (install), or the ops that it has missed in its own view. Headers are fetched first, from the
+// head down, so that each is verified by the parent field of the next. Then the bodies are fetched
+// from any replica, by op and identity, and appended in order.
 type target struct {
 	op        Op // the announced head
 	identity  Identity
-	commit    Op // its commit point when it was announced
+	commit    Op // the commit point at the time of the announcement
 	install   bool
-	installOp Op // log_view may rise when this disk holds everything up to here
+	installOp Op // log_view may be raised when the log is durable up to here
 
-	// items are the ops below+1..op; the op below has belowIdentity.
+	// items are the ops below+1..op. belowIdentity is the identity of the op below.
 	below         Op
 	belowIdentity Identity
 	items         []item
-	joined        bool // the last op that it shares with the local log is known
+	joined        bool // the last op in common with the local log has been found
 
-	source  uint8 // the replica that is asked
-	waiting int   // answers that are due from it
-	misses  int   // sources in a row that did not have what was asked for
+	source  uint8 // the replica that gets the requests
+	waiting int   // outstanding responses from source
+	misses  int   // consecutive sources that responded with gone
 }
 
 type item struct {
 	header  Header
-	prepare *Prepare // nil until it is here
+	prepare *Prepare // nil until it is fetched
 }
 
 func itemsOf(headers []Header) []item {
@@ -63,8 +63,8 @@ func (t *target) identityAt(op Op) (Identity, bool) {
 	return Identity{}, false
 }
 
-// setTarget sets the target and begins to fetch it. In a running view the missing prepares
-// may still be on their way, so they are requested at the next tick and not before.
+// setTarget sets the target and starts to fetch it. In a running view the missing prepares may
+// still be in flight, so they are not requested before the next tick.
 func (c *Core) setTarget(t target) {
 	if t.install {
 		t.installOp = t.op
@@ -82,8 +82,8 @@ func (c *Core) setTarget(t target) {
 	}
 }
 
-// firstSource returns which replica a primary-elect asks first: the voter with the longest
-// log among those with the highest log_view.
+// firstSource returns the replica that a primary-elect repairs from first: the voter with the
+// longest log among those with the highest log_view.
 func (c *Core) firstSource() uint8 {
 	best := -1
 	votes := c.election.votes
@@ -101,9 +101,9 @@ func (c *Core) firstSource() uint8 {
 	return votes[best].From
 }
 
-// meetTarget finds the last op that the local log shares with the target. If the target is
-// the log of a view that begins, what the local log has above that op is cut: it was never
-// committed. In a running view nothing is cut, as this replica may have acknowledged it.
+// meetTarget finds the last op that the local log has in common with the target. If the target is
+// the initial log of a view, the local ops above that op are truncated: they were never committed.
+// Within a running view nothing is truncated, because this replica may have acknowledged those ops.
 func (c *Core) meetTarget() {
 	t := c.target
 	if t == nil || t.joined || c.transfer.stage == transferInstalling {
@@ -113,7 +113,7 @@ func (c *Core) meetTarget() {
 	want, known := t.identityAt(low)
 	have, here := c.log.identity(low)
 	switch {
-	case !known: // the target ends below what is applied here: it is out of date
+	case !known: // the target is stale: it ends below the last applied op
 		c.target = nil
 		return
 	case here && have == want:
@@ -141,8 +141,8 @@ func (c *Core) meetTarget() {
 	c.advance()
 }
 
-// appendFetched appends, in order, the prepares of the target that have arrived. Those that
-// were sealed in this view wait until log_view is durable.
+// appendFetched appends the fetched prepares of the target in order. Prepares that were proposed in
+// this view wait until log_view is durable.
 func (c *Core) appendFetched() {
 	for c.target != nil && c.target.joined {
 		t := c.target
@@ -164,7 +164,7 @@ func (c *Core) appendFetched() {
 	}
 }
 
-// trim forgets the items that are in the log.
+// trim drops the items that are already in the log.
 func (t *target) trim(head Op) {
 	if head <= t.below {
 		return
@@ -179,7 +179,7 @@ func (t *target) trim(head Op) {
 	t.items, t.below, t.belowIdentity = t.items[:kept], t.below+Op(n), id
 }
 
-// extendTarget keeps a prepare of the primary that the log cannot take yet.
+// extendTarget buffers a prepare from the primary that cannot be appended yet.
 func (c *Core) extendTarget(p *Prepare) {
 	t := c.target
 	switch {
@@ -197,7 +197,8 @@ func (c *Core) extendTarget(p *Prepare) {
 	c.appendFetched()
 }
 
-// requestMissing asks for the next headers or prepares that are missing, one request at a time.
+// requestMissing requests the next missing headers or prepares, with one request in flight at a
+// time.
 func (c *Core) requestMissing() {
 	t := c.target
 	if t == nil || t.waiting > 0 || c.transferring() {
@@ -220,8 +221,7 @@ func (c *Core) requestMissing() {
 	}
 }
 
-// missing names the next prepares that are not here, no more than fit into one request and
-// into the log.
+// missing returns the next prepares to fetch, limited by RefsMax and by windowMax.
 func (c *Core) missing() []Ref {
 	t := c.target
 	var refs []Ref
@@ -233,33 +233,34 @@ func (c *Core) missing() []Ref {
 	return refs
 }
 
-// nextSource turns to another replica.
+// nextSource switches the repair to the next replica.
 func (t *target) nextSource(c *Core) { t.waiting, t.source = 0, c.replicaAfter(t.source) }
 
-// replicaAfter goes round the other replicas.
+// replicaAfter returns the next replica in round-robin order, skipping this one.
 func (c *Core) replicaAfter(r uint8) uint8 {
 	n := uint8(c.cfg.Replicas)
-	if r = (r + 1) % n; r == c.cfg.Replica {
+	r = (r + 1) % n
+	if r == c.cfg.Replica {
 		return (r + 1) % n
 	}
 	return r
 }
 
-// tickRepair asks another source when one is silent.
+// tickRepair switches to another source if the current one does not respond in time.
 func (c *Core) tickRepair() {
 	t := c.target
 	if t == nil || c.transferring() {
 		return
 	}
-	if c.clocks.repair++; t.waiting > 0 && c.clocks.repair >= c.timing.RepairTicks {
+	c.clocks.repair++
+	if t.waiting > 0 && c.clocks.repair >= c.timing.RepairTicks {
 		t.misses = 0
 		t.nextSource(c)
 	}
 	c.requestMissing()
 }
 
-// onHeaders takes headers that end in the one that was asked for and form a chain, so that
-// each is proven by the one above it.
+// onHeaders accepts headers that form a hash chain and end in the requested identity.
 func (c *Core) onHeaders(m *Message) {
 	t, n := c.target, len(m.Headers)
 	if t == nil || t.joined || n == 0 || n > HeadersMax || m.Headers[n-1].Op != t.below || t.belowIdentity.IsZero() {
@@ -274,7 +275,7 @@ func (c *Core) onHeaders(m *Message) {
 	c.progress()
 }
 
-// onRepairPrepare takes a prepare that the target names, from whichever replica it comes.
+// onRepairPrepare accepts a prepare from any replica, if the target or a hole has its identity.
 func (c *Core) onRepairPrepare(m *Message) {
 	t := c.target
 	if !c.ofThisGroup(m.Prepare) || c.fillHole(m.Prepare) || t == nil {
@@ -295,7 +296,7 @@ func (c *Core) onRepairPrepare(m *Message) {
 	c.progress()
 }
 
-// progress continues the repair after an answer.
+// progress continues the repair after a response.
 func (c *Core) progress() {
 	c.target.waiting, c.target.misses = 0, 0
 	c.meetTarget()
@@ -304,8 +305,8 @@ func (c *Core) progress() {
 	c.requestMissing()
 }
 
-// onGone asks another replica, or takes a checkpoint if the log of this one has been freed.
-// When no replica has the prepare, the next attempt waits for the timer.
+// onGone tries the next replica, or starts a checkpoint transfer if the sender has freed that part
+// of its log. If no replica has the prepare, the next attempt waits for the timer.
 func (c *Core) onGone(m *Message) {
 	t := c.target
 	if c.holeIsGone(m) || t == nil || m.From != t.source || t.waiting == 0 {
@@ -316,15 +317,16 @@ func (c *Core) onGone(m *Message) {
 		return
 	}
 	t.nextSource(c)
-	if t.misses++; t.misses >= c.cfg.Replicas-1 {
+	t.misses++
+	if t.misses >= c.cfg.Replicas-1 {
 		t.misses, t.waiting = 0, 1
 		return
 	}
 	c.requestMissing()
 }
 
-// onRequestHeaders answers with headers that end in the one named by op and identity. The
-// identity is proof enough, so a replica answers in every status.
+// onRequestHeaders responds with the headers that end in the requested op and identity. The
+// requester verifies them by that identity, so a replica can respond in every status.
 func (c *Core) onRequestHeaders(m *Message) {
 	if c.transferring() || m.Low == 0 || m.Low > m.Op {
 		return
@@ -344,7 +346,7 @@ func (c *Core) onRequestHeaders(m *Message) {
 	}
 }
 
-// onRequestPrepares answers with the prepares that are named by op and identity.
+// onRequestPrepares responds with each requested prepare, or with gone.
 func (c *Core) onRequestPrepares(m *Message) {
 	if c.transferring() || len(m.Refs) > RefsMax {
 		return
@@ -376,9 +378,9 @@ func (c *Core) read(r Read) {
 	}
 }
 
-// Fetched answers a Read. found is the prepare, or for Low > 0 the prepares Low..Op in order,
-// whose bodies may be nil and of which the lowest may be missing. It is empty if the log does
-// not have what was asked for. The host calls Fetched once for each Read.
+// Fetched completes a Read; the host calls it once for each. found is the prepare or, if Low > 0,
+// the prepares Low..Op in order. Their bodies may then be nil, and the lowest ops may be missing.
+// found is empty if the log does not have the requested op.
 func (c *Core) Fetched(r Read, found []*Prepare) {
 	c.reads--
 	n := len(found)

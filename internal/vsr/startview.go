@@ -1,6 +1,6 @@
 package vsr
 
-// sendStartViews tells all backups that the view runs.
+// sendStartViews sends start_view to all backups.
 func (c *Core) sendStartViews() {
 	c.clocks.heartbeat = 0
 	for i := range c.peers {
@@ -10,9 +10,9 @@ func (c *Core) sendStartViews() {
 	}
 }
 
-// sendStartView sends the log of the view from the commit point on, as headers. With the
-// number of the head alone, a backup could keep ops that the view has dropped. echo is the
-// boot of the replica that asked for it, 0 if none did.
+// sendStartView sends the headers of the view's log from the commit point on. Given only the op
+// number of the head, a backup could keep prepares that the view has discarded. echo is the
+// requester's boot number, or 0 if the message was not requested.
 func (c *Core) sendStartView(to uint8, echo uint64) {
 	id, _ := c.log.identity(c.commitMax)
 	c.send(&Message{
@@ -21,27 +21,27 @@ func (c *Core) sendStartView(to uint8, echo uint64) {
 	})
 }
 
-// tellView tells a replica of an older view about this one, if this replica leads it.
-func (c *Core) tellView(to uint8) {
+// announceView sends start_view to a replica in an older view, if this replica is the primary.
+func (c *Core) announceView(to uint8) {
 	if c.leads() {
 		c.sendStartView(to, 0)
 	}
 }
 
-// onStartView takes the log of a view from its primary.
+// onStartView processes the log of a view from its primary.
 func (c *Core) onStartView(m *Message) {
 	if m.From != c.primaryOf(m.View) || m.View < c.view || !m.chained() {
 		return
 	}
-	c.noteAnswer(m)
+	c.noteResponse(m)
 	switch {
 	case c.doubt == DoubtAll && !c.trusts(m):
 	case m.View > c.view || c.status == StatusViewChange:
 		c.adopt(m)
 	case c.status == StatusRecovering:
-		// The log of this view may have grown since this message was made, and this
-		// replica may have acknowledged what was added. So only an answer to a question
-		// of this life may lower the head.
+		// This message may be old: the log of the view may have grown since, and this replica may
+		// have acknowledged the new ops before it restarted. So only a response to a request of
+		// this boot may lower the head.
 		if m.LogView > c.logView || m.Echo == c.cfg.Boot {
 			c.adopt(m)
 		}
@@ -50,15 +50,15 @@ func (c *Core) onStartView(m *Message) {
 	case c.target == nil:
 		c.adopt(m)
 	default:
-		// The log of this view is being installed already. To start again for a later
-		// head would throw away the bodies that were fetched.
+		// The log of this view is already being installed. Restarting with a later head would
+		// discard the bodies fetched so far.
 		c.learnCommit(m.Commit)
 	}
 	c.advance()
 }
 
-// follow takes from a repeated start_view what a heartbeat would tell. A Normal replica
-// never lowers its head within its view: it may have acknowledged what is there.
+// follow treats a repeated start_view like a heartbeat. A replica in StatusNormal never lowers its
+// head within a view, because it may have acknowledged those ops.
 func (c *Core) follow(m *Message) {
 	c.learnCommit(m.Commit)
 	if m.Op > c.log.head && c.target == nil {
@@ -67,15 +67,16 @@ func (c *Core) follow(m *Message) {
 	c.ack()
 }
 
-// adopt makes this replica a backup of the view. log_view rises later, when this disk has
-// the log up to the announced head: else a crash could leave a replica that claims to have
-// the log of the view and lacks a part of it.
+// adopt makes this replica a backup of the view. It does not raise log_view; finishInstall does,
+// once the log is durable up to the announced head. Otherwise the replica could crash in between
+// and then vote with the new log_view and only a part of that log, which would override votes that
+// have the committed ops.
 func (c *Core) adopt(m *Message) {
 	c.setView(m.View)
 	c.status = StatusNormal
 	c.restartElectionClock()
 	c.heard = true
-	c.barrier = m.Op // an earlier primary may have answered all of it, and nothing else
+	c.barrier = m.Op // an earlier primary may have acknowledged any op up to here, and none above
 	c.learnCommit(m.Commit)
 	c.setTarget(target{
 		op: m.Op, identity: m.Identity, commit: m.Commit, install: true,
@@ -83,8 +84,9 @@ func (c *Core) adopt(m *Message) {
 	})
 }
 
-// finishInstall raises log_view when the log of the view is on this disk. The primary-elect
-// becomes primary at the same moment. Others are told once the new log_view is durable.
+// finishInstall raises log_view once the log of the view is durable on this replica. A
+// primary-elect becomes the primary at that moment. Other replicas learn of it only when the new
+// log_view is durable.
 func (c *Core) finishInstall() {
 	t := c.target
 	if t == nil || !t.install || !t.joined || c.log.held < t.installOp || c.transferring() {
@@ -102,9 +104,9 @@ func (c *Core) finishInstall() {
 	c.announce()
 }
 
-// becomePrimary starts the view. All uncommitted ops of the log stay in the pipeline, and no
-// new op enters before the view is durable. An earlier primary may have answered any of
-// them, so this one answers nothing from its state before all of them are applied (barrier).
+// becomePrimary starts the view. All uncommitted ops stay in the pipeline, and no new op enters
+// before the view is durable. An earlier primary may have acknowledged any of those ops to a
+// client, so this one serves nothing until it has applied them all (the barrier).
 func (c *Core) becomePrimary() {
 	c.status = StatusNormal
 	c.barrier = c.log.head

@@ -2,18 +2,19 @@ package vsr
 
 import "errors"
 
-// ErrNoSuccessor is a refusal of StepDown: the chosen replica is this one or not of the
-// group, has not been heard lately, or lacks more than a pipeline of the log. Without this
-// check the group would wait for a successor that is away, or that has to fetch first.
-var ErrNoSuccessor = errors.New("vsr: no replica that could take over holds the log")
+// ErrNoSuccessor means that the replica passed to StepDown cannot take over: it is this replica, is
+// not in the group, has not been heard from recently, or lags by more than PipelineCeiling ops.
+// Without this check the group would be unavailable while it waits for the successor to return or
+// catch up.
+var ErrNoSuccessor = errors.New("vsr: no replica is caught up enough to become the primary")
 
-// StepDown has the primary end its view in favour of the next one that replica `to` leads.
-// Ops without a quorum are not lost: the voters hold them, and they go on in the new view.
-// It fails with ErrNotPrimary or ErrNoSuccessor, and has then done nothing.
+// StepDown transfers leadership: the primary starts a change to the next view that has the given
+// replica as its primary. Uncommitted ops are not lost, because the voters carry them into the new
+// view. If StepDown returns ErrNotPrimary or ErrNoSuccessor, it has changed nothing.
 //
-// This is an ordinary view change that does not wait for suspicions: a replica may enter a
-// later view at any time, and those who hear of it follow at once. If the successor dies
-// meanwhile, the next view begins as after any other failure.
+// This is an ordinary view change without the suspect phase: a replica may enter a later view at
+// any time, and the others follow as soon as they learn of it. If the successor fails in the
+// meantime, the view change times out as usual.
 func (c *Core) StepDown(to uint8) error {
 	switch {
 	case !c.IsPrimary():
@@ -32,9 +33,9 @@ func (c *Core) StepDown(to uint8) error {
 	return nil
 }
 
-// CaughtUp reports whether a replica could take over from this primary: it was heard
-// lately, follows this view, and lacks at most a pipeline of ops. For the primary itself
-// the answer is yes.
+// CaughtUp reports whether a replica could take over from this primary: it has sent a message
+// recently, has installed this view, and lags by at most PipelineCeiling ops. It is true for the
+// primary itself.
 func (c *Core) CaughtUp(replica uint8) bool {
 	if !c.leads() || int(replica) >= c.cfg.Replicas {
 		return false
@@ -46,6 +47,6 @@ func (c *Core) CaughtUp(replica uint8) bool {
 	return p.installed && p.heardAt > 0 && p.heardAt >= c.ticksAgo(2*c.timing.HeartbeatTicks) && p.held+PipelineCeiling >= c.log.head
 }
 
-// ViewAge returns for how many ticks this replica has been in its present view, since its
-// start at most.
+// ViewAge returns the number of ticks since this replica entered its current view, or since startup
+// if that is less.
 func (c *Core) ViewAge() uint64 { return c.now - c.entered }

@@ -4,16 +4,17 @@ package vsr
 // means the default.
 type Timing struct {
 	HeartbeatTicks  int // between commit messages of a primary
-	RetransmitTicks int // before an unacknowledged prepare is repeated; doubles up to 16 times
+	RetransmitTicks int // before an unacknowledged prepare is resent; backs off to 16 times this
 	ElectionTicks   int // of silence before a primary is suspected
 	ViewChangeTicks int // in one view change before the next view is tried
-	RepeatTicks     int // before a message of a view change is repeated
-	ProbeTicks      int // between questions for the present view
-	ProbeAttempts   int // unanswered ones before a restarted replica joins an election
-	RepairTicks     int // before another source is asked for what is missing
-	TransferRounds  int // of RepairTicks without progress before a transfer is given up
-	// CommitTicks is how soon backups are told of a commit point that no later prepare
-	// carries, so that clients can read from them. 0: with the next heartbeat.
+	RepeatTicks     int // before a view change message is resent
+	ProbeTicks      int // between request_start_view messages
+	ProbeAttempts   int // unanswered probes before a restarted replica joins an election
+	RepairTicks     int // before repair switches to another source
+	TransferRounds  int // periods of RepairTicks without progress before a transfer is abandoned
+	// CommitTicks is the delay after which the primary announces a commit point that no later
+	// prepare has carried, so that clients can read those ops from backups. 0 means with the next
+	// heartbeat.
 	CommitTicks int
 }
 
@@ -42,34 +43,34 @@ func (t Timing) complete() Timing {
 // Election is ElectionTicks, or its default.
 func (t Timing) Election() int { return t.complete().ElectionTicks }
 
-// backoffMax bounds the doublings between repetitions of a prepare.
+// backoffMax limits how often the retransmit interval doubles.
 const backoffMax = 4
 
-// patienceMax bounds the doublings of the time that a view gets to begin.
-const patienceMax = 3
+// timeoutBackoffMax limits how often the election and view change timeouts double.
+const timeoutBackoffMax = 3
 
-// clocks count ticks. Each is compared with its limit in Tick and nowhere else.
+// clocks are the timers of a replica, in ticks. Only Tick compares them with their limits.
 type clocks struct {
-	silent     int // since the primary was heard; as primary: since a quorum was
-	patience   int // limit of silent, with jitter
-	behind     int // for how long the op due is committed and not applied here
-	due        Op
-	beat       uint64 // number of the newest heartbeat that came,
-	beatView   View   // and its view
-	said       uint64 // number of this replica's last heartbeat, as primary of the view
-	heartbeat  int    // since the last heartbeat was sent
-	told       Op     // the commit point that backups were last told
-	untold     int    // since the commit point went beyond told
-	retransmit int    // until the oldest unacknowledged prepare is repeated
-	backoff    int    // doublings of that
-	commit     Op     // commit point when retransmit was set
-	status     int    // in the present view change
-	statusMax  int    // limit of status
-	repeat     int    // since a message of an election was repeated
-	probe      int    // until the next question for the view
-	probes     int    // questions without an answer
-	recovering int    // since this life began
-	repair     int    // since the last request for something missing
+	silent          int // since the last heartbeat; on the primary: since contact with a quorum
+	electionTimeout int // limit of silent, with jitter
+	behind          int // since the op due was known to be committed, while it is not applied here
+	due             Op
+	beat            uint64 // number of the newest heartbeat received
+	beatView        View   // view of that heartbeat
+	sentBeat        uint64 // number of the last heartbeat sent as the primary of this view
+	heartbeat       int    // since the last heartbeat was sent
+	announced       Op     // the commit point last sent to the backups
+	unannounced     int    // since the commit point passed announced
+	retransmit      int    // until the oldest unacknowledged prepare is resent
+	backoff         int    // how often the retransmit interval has doubled
+	commit          Op     // commit point when retransmit was set
+	status          int    // since the current view change started
+	statusMax       int    // limit of status
+	repeat          int    // since suspect or the view change messages were last sent
+	probe           int    // until the next request_start_view
+	probes          int    // unanswered probes
+	recovering      int    // since startup
+	repair          int    // since the last repair request
 }
 
 func (c *Core) jitter(n int) int {
@@ -79,28 +80,27 @@ func (c *Core) jitter(n int) int {
 	return int(c.cfg.Rand.Uint64N(uint64(n) + 1))
 }
 
-// patience returns a limit of about so many ticks, with jitter. It doubles after every two
-// views in a row that never began, up to eightfold: the disks or links may be slow.
-func (c *Core) patience(ticks int) int {
-	return ticks<<min(c.election.tries/2, patienceMax) + c.jitter(ticks/4)
+// timeout returns the given timeout with jitter and backoff. It doubles after every two consecutive
+// view changes that failed, up to eightfold, because the disks or the network may be slow.
+func (c *Core) timeout(ticks int) int {
+	return ticks<<min(c.election.tries/2, timeoutBackoffMax) + c.jitter(ticks/4)
 }
 
 // restartElectionClock gives the primary the full election timeout again.
 func (c *Core) restartElectionClock() {
 	c.clocks.silent = 0
-	c.clocks.patience = c.patience(c.timing.ElectionTicks)
+	c.clocks.electionTimeout = c.timeout(c.timing.ElectionTicks)
 	c.election.suspecting, c.election.cause = false, CauseNone
 }
 
-// hasExtraPatience reports whether the election timeout is longer than the usual one,
-// because views before this one never began.
-func (c *Core) hasExtraPatience() bool {
-	return c.clocks.patience > c.timing.ElectionTicks+c.timing.ElectionTicks/4
+// timeoutBackedOff reports whether failed view changes have extended the election timeout.
+func (c *Core) timeoutBackedOff() bool {
+	return c.clocks.electionTimeout > c.timing.ElectionTicks+c.timing.ElectionTicks/4
 }
 
-// resetPatience brings back the usual election timeout, once a primary is followed. Else the
-// next failover, and reads from a deposed primary, would last as much longer.
-func (c *Core) resetPatience() { c.clocks.patience = c.patience(c.timing.ElectionTicks) }
+// resetTimeoutBackoff restores the normal election timeout once a view is running. Otherwise the
+// next failover would take longer, and a deposed primary would serve reads for longer.
+func (c *Core) resetTimeoutBackoff() { c.clocks.electionTimeout = c.timeout(c.timing.ElectionTicks) }
 
 // followers counts the replicas that have the log of this primary's view, itself included.
 func (c *Core) followers() int {
@@ -113,17 +113,17 @@ func (c *Core) followers() int {
 	return n
 }
 
-// Tick passes one unit of logical time.
+// Tick advances logical time by one tick.
 func (c *Core) Tick() {
 	switch {
 	case c.cfg.Replicas == 1:
 		return
-	case c.doze.left > 0:
-		c.sleep(1)
+	case c.idle.left > 0:
+		c.skipTicks(1)
 		return
 	}
 	c.now++
-	c.spare = Ready{} // an idle group keeps no room
+	c.spare = Ready{} // an idle group keeps no buffers
 	switch c.status {
 	case StatusNormal:
 		if c.leads() {
@@ -136,31 +136,36 @@ func (c *Core) Tick() {
 	case StatusRecovering:
 		c.tickRecovering()
 	}
-	c.tickRollCall()
+	c.tickQuorumCheck()
 	c.tickSuspicion()
 	c.tickHoles()
 	c.tickRepair()
 	c.tickTransfer()
 	c.advance()
-	c.fallAsleep()
+	c.planIdle()
 }
 
-// tickPrimary sends heartbeats to the backups that follow, start_view to the others, and
-// repeats prepares. A primary stops its heartbeats, so that the others can replace it, in
-// two cases: it hears no quorum (a link may work in one direction only); or for two election
-// timeouts it has not applied what is committed, because its own disk hangs or is full.
+// tickPrimary sends heartbeats to the backups that have installed the view and start_view to the
+// others, and retransmits prepares.
+//
+// In two cases a primary stops its heartbeats, so that the backups replace it. Either it hears from
+// no quorum, which happens when a link works in only one direction. Or it has failed to apply
+// committed ops for two election timeouts, because its disk hangs or is full.
 func (c *Core) tickPrimary() {
 	lately := c.ticksAgo(2 * c.timing.HeartbeatTicks)
-	if !c.heard && c.hearsQuorum(max(lately, 1)) { // from now on its heartbeats count
+	if !c.heard && c.hearsQuorum(max(lately, 1)) { // from now on its heartbeats are numbered
 		c.heard, c.clocks.heartbeat = true, c.timing.HeartbeatTicks
 	}
 	c.tickBehind()
 	if c.hearsQuorum(lately) && c.clocks.behind < 2*c.timing.ElectionTicks {
 		c.clocks.silent = 0
 		c.election.suspecting, c.election.cause = false, CauseNone
-	} else if c.clocks.silent++; c.clocks.silent >= c.clocks.patience {
-		c.noteCause(CauseNoQuorum)
-		c.election.suspecting = true
+	} else {
+		c.clocks.silent++
+		if c.clocks.silent >= c.clocks.electionTimeout {
+			c.noteCause(CauseNoQuorum)
+			c.election.suspecting = true
+		}
 	}
 	c.clocks.heartbeat++
 	switch owes := c.owesCommit(); {
@@ -174,29 +179,30 @@ func (c *Core) tickPrimary() {
 	c.tickRetransmit()
 }
 
-// AnnounceCommit has a primary tell the backups its commit point at once, and not with a tick: somebody waits for it there.
+// AnnounceCommit makes a primary send its commit point now instead of at a later tick, because a
+// request is waiting for it on a backup.
 func (c *Core) AnnounceCommit() {
-	if c.IsPrimary() && c.commitMax > c.clocks.told {
+	if c.IsPrimary() && c.commitMax > c.clocks.announced {
 		c.sendHeartbeats(false)
 	}
 }
 
-// owesCommit reports whether the backups have to be told of the commit point now, before
-// the next heartbeat is due. It counts the ticks since they were not told.
+// owesCommit counts the ticks for which the commit point has been unannounced, and reports whether
+// it must be sent before the next heartbeat.
 func (c *Core) owesCommit() bool {
-	if c.timing.CommitTicks <= 0 || c.commitMax <= c.clocks.told {
-		c.clocks.untold = 0
+	if c.timing.CommitTicks <= 0 || c.commitMax <= c.clocks.announced {
+		c.clocks.unannounced = 0
 		return false
 	}
-	c.clocks.untold++
-	return c.clocks.untold >= c.timing.CommitTicks
+	c.clocks.unannounced++
+	return c.clocks.unannounced >= c.timing.CommitTicks
 }
 
-// ticksAgo returns the number of the tick that was so many ago.
+// ticksAgo returns the current tick minus ticks, or 0.
 func (c *Core) ticksAgo(ticks int) uint64 { return c.now - min(c.now, uint64(ticks)) }
 
-// hearsQuorum reports whether a replication quorum, this replica included, has sent
-// something in this view since a tick.
+// hearsQuorum reports whether a replication quorum, including this replica, has sent a message in
+// this view since the given tick.
 func (c *Core) hearsQuorum(since uint64) bool {
 	heard := 1
 	for i := range c.peers {
@@ -207,38 +213,38 @@ func (c *Core) hearsQuorum(since uint64) bool {
 	return heard >= c.quorums.Replication
 }
 
-// sendHeartbeats tells the backups that follow this view the commit point. If view is set,
-// those that have not installed the log of the view get a start_view.
+// sendHeartbeats sends the commit point to the backups that have installed this view. If view is
+// true, the other backups get a start_view.
 //
-// A heartbeat has no number until a quorum has answered this primary, and then proves
-// nothing: the primary of the first view of a group may have been away while the others went
-// on to later views.
+// Heartbeats have the number 0, which backups do not count, until a quorum has responded to this
+// primary. The primary of a group's first view starts without an election, and may have been down
+// while the other replicas moved on to later views.
 func (c *Core) sendHeartbeats(view bool) {
 	if c.heard {
-		c.clocks.said++
+		c.clocks.sentBeat++
 	}
-	c.clocks.told = c.commitMax
+	c.clocks.announced = c.commitMax
 	for i := range c.peers {
 		switch {
 		case uint8(i) == c.cfg.Replica:
 		case c.peers[i].installed:
-			c.send(&Message{Kind: MessageCommit, To: uint8(i), Op: c.log.head, Identity: c.log.headIdentity, Beat: c.clocks.said})
+			c.send(&Message{Kind: MessageCommit, To: uint8(i), Op: c.log.head, Identity: c.log.headIdentity, Beat: c.clocks.sentBeat})
 		case view:
 			c.sendStartView(uint8(i), 0)
 		}
 	}
 }
 
-// tickRetransmit repeats prepares at growing intervals while nothing commits, and at the
-// first interval again when something does. Jitter keeps the groups of a node from
-// repeating all at the same tick.
+// tickRetransmit retransmits prepares with exponential backoff, which is reset whenever an op
+// commits. Jitter keeps the groups of a node from retransmitting at the same tick.
 func (c *Core) tickRetransmit() {
 	if c.commitMax == c.log.head || c.clocks.commit != c.commitMax {
 		c.clocks.commit, c.clocks.backoff = c.commitMax, 0
 		c.clocks.retransmit = c.timing.RetransmitTicks
 		return
 	}
-	if c.clocks.retransmit--; c.clocks.retransmit > 0 {
+	c.clocks.retransmit--
+	if c.clocks.retransmit > 0 {
 		return
 	}
 	c.clocks.backoff = min(c.clocks.backoff+1, backoffMax)
@@ -247,19 +253,20 @@ func (c *Core) tickRetransmit() {
 	c.retransmit()
 }
 
-// tickBackup suspects a primary that is silent for the election timeout. If a newer view was
-// seen in use, this replica is the one that is behind, and it asks for that view instead.
+// tickBackup suspects the primary after the election timeout. If the replica has seen a newer view
+// running, it is behind itself, and requests that view instead.
 //
-// Two more replicas ask for the present view: one that has still to install the log of its
-// view and no longer knows what to fetch; and a replaced one until it has a log, as it may
-// take a view only from an answer, and the log that it fetches may be gone with its primary.
+// A backup also probes for the current view in two other cases. It must still install the log of
+// its view but has no repair target. Or its disk was replaced and it has no log yet: it may adopt a
+// view only from a response to its own probe, and the log that it is fetching may have disappeared
+// with its primary.
 func (c *Core) tickBackup() {
 	if !c.settled() && (c.target == nil || c.doubt == DoubtAll) && !c.transferring() {
 		c.tickProbe()
 	}
 	c.tickBehind()
 	c.clocks.silent++
-	if c.clocks.silent < c.clocks.patience || c.doubt == DoubtAll {
+	if c.clocks.silent < c.clocks.electionTimeout || c.doubt == DoubtAll {
 		return
 	}
 	if c.election.observed > c.view && c.clocks.probes < c.timing.ProbeAttempts {
@@ -269,7 +276,7 @@ func (c *Core) tickBackup() {
 	c.suspect()
 }
 
-// tickBehind counts for how long this replica has not applied what it knew to be committed.
+// tickBehind measures how long an op that is known to be committed has remained unapplied.
 func (c *Core) tickBehind() {
 	c.clocks.behind++
 	if c.log.base >= c.clocks.due {
@@ -277,17 +284,19 @@ func (c *Core) tickBehind() {
 	}
 }
 
-// tickViewChange repeats the messages of the view change and asks whether the view has begun
-// already. After the timeout it enters the next view, but only if a view-change quorum is in
-// this one and the disk holds this view. A replica that hears nobody, or whose disk is slow,
-// must not run ahead through the views.
+// tickViewChange resends the view change messages, and probes in case the view has already started.
+// After the timeout it moves to the next view, but only if a view-change quorum has joined this one
+// and this view is durable. Otherwise a partitioned replica, or one with a slow disk, would race
+// through view numbers and disrupt the group when it returns.
 func (c *Core) tickViewChange() {
-	if c.clocks.repeat++; c.clocks.repeat >= c.timing.RepeatTicks {
+	c.clocks.repeat++
+	if c.clocks.repeat >= c.timing.RepeatTicks {
 		c.clocks.repeat = 0
 		c.sendViewChange()
 	}
 	c.tickProbe()
-	if c.clocks.status++; c.clocks.status < c.clocks.statusMax {
+	c.clocks.status++
+	if c.clocks.status < c.clocks.statusMax {
 		return
 	}
 	if c.leavers() >= c.quorums.ViewChange && !c.needsPersist() {
@@ -298,14 +307,14 @@ func (c *Core) tickViewChange() {
 	c.clocks.status = 0
 }
 
-// tickRecovering asks for the present view, more often at first, as links to the others may
-// not be up yet. If nobody answers, or all replicas ask, no view is running, and it joins an
+// tickRecovering probes for the current view, more often at first, because connections may not be
+// up yet. If no replica responds, or all are probing, no view is running and the replica joins an
 // election.
 func (c *Core) tickRecovering() {
 	nobody := c.clocks.probes >= c.timing.ProbeAttempts || c.nobodyLeads()
 	c.clocks.recovering++
-	if n := c.clocks.recovering; n >= hurryFrom && n < c.timing.ProbeTicks && n&(n-1) == 0 {
-		q := c.question()
+	if n := c.clocks.recovering; n >= firstRetryTick && n < c.timing.ProbeTicks && n&(n-1) == 0 {
+		q := c.viewRequest()
 		c.broadcast(&q)
 	}
 	c.tickProbe()
@@ -314,16 +323,17 @@ func (c *Core) tickRecovering() {
 	}
 }
 
-// hurryFrom is the tick of the second question of a life. Each next one comes after twice as
-// many ticks, until ProbeTicks.
-const hurryFrom = 4
+// firstRetryTick is the tick after startup at which a request is first retried. The interval then
+// doubles up to ProbeTicks.
+const firstRetryTick = 4
 
 // tickSuspicion repeats the suspect message while the primary is suspected.
 func (c *Core) tickSuspicion() {
 	if !c.election.suspecting || c.status == StatusViewChange {
 		return
 	}
-	if c.clocks.repeat++; c.clocks.repeat >= c.timing.RepeatTicks {
+	c.clocks.repeat++
+	if c.clocks.repeat >= c.timing.RepeatTicks {
 		c.clocks.repeat = 0
 		c.sendSuspicion()
 	}

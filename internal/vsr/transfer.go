@@ -2,53 +2,54 @@ package vsr
 
 import "fmt"
 
-// transferStage is how far this replica is with the checkpoint of another.
+// transferStage is the progress of a checkpoint transfer to this replica.
 type transferStage uint8
 
 const (
 	transferIdle       transferStage = iota
-	transferAsking                   // for an offer
+	transferRequesting               // waiting for an offer
 	transferFetching                 // chunk by chunk
 	transferInstalling               // the host replaces state and log
 )
 
-// transfer is the state of taking a checkpoint from another replica.
+// transfer is the state of fetching a checkpoint from another replica, like Raft's InstallSnapshot
+// but driven by the receiver.
 type transfer struct {
 	stage   transferStage
 	source  uint8
 	offer   Offer
-	stored  uint64 // bytes that the host has
-	known   bool   // the host has said how many it has
+	stored  uint64 // bytes that the host has stored
+	known   bool   // the host has reported how many
 	writing bool   // the host is storing a chunk
-	reset   bool   // the log begins anew behind the checkpoint
+	reset   bool   // the log restarts after the checkpoint
 	idle    int    // ticks since the last progress or request
-	rounds  int    // requests in a row without progress
+	rounds  int    // consecutive requests without progress
 }
 
-// TransferAction is what the host does with a checkpoint.
+// TransferAction is a step of a checkpoint transfer that the host performs.
 type TransferAction uint8
 
 const (
-	// TransferOffer: name a checkpoint above Offer.Op for To, making one if the
-	// newest is not above it; answered by Offered.
+	// TransferOffer: offer replica To a checkpoint above Offer.Op, and create one if the newest is
+	// too old. The host then calls Offered.
 	TransferOffer TransferAction = iota + 1
-	// TransferRead: read Length bytes of Offer at Offset for To; answered by
+	// TransferRead: read Length bytes of Offer at Offset for replica To. The host then calls
 	// ChunkRead.
 	TransferRead
-	// TransferBegin: prepare a staging place for Offer; answered by TransferStored
-	// with the bytes that are there from an earlier attempt.
+	// TransferBegin: prepare a staging area for Offer. The host then calls TransferStored with the
+	// number of bytes that an earlier attempt has left there.
 	TransferBegin
-	// TransferWrite: add Data at Offset to it; answered by TransferStored.
+	// TransferWrite: write Data at Offset to the staging area. The host then calls TransferStored.
 	TransferWrite
-	// TransferInstall: verify all of it against Offer.Sum and make it the state.
-	// With Reset the log begins anew behind Offer.Op, else what the log holds above
-	// stays. Answered by TransferDone when it is durable.
+	// TransferInstall: verify the staged checkpoint against Offer.Sum and make it the state. With
+	// Reset the log restarts after Offer.Op; otherwise the ops above it stay. The host calls
+	// TransferDone when the result is durable.
 	TransferInstall
-	// TransferAbandon: the transfer ended. What is staged may serve a later one.
+	// TransferAbandon: the transfer has ended. A later transfer may reuse the staged bytes.
 	TransferAbandon
 )
 
-// Transfer asks the host for one step.
+// Transfer is one step of a checkpoint transfer for the host to perform.
 type Transfer struct {
 	Action TransferAction
 	To     uint8
@@ -59,28 +60,28 @@ type Transfer struct {
 	Reset  bool
 }
 
-// transferring reports whether a checkpoint is being taken. Log and state may not fit each
-// other then, so the replica acknowledges nothing, serves no repairs, and its vote says that
-// it cannot tell what its log holds.
+// transferring reports whether a checkpoint is being fetched. Log and state may be inconsistent
+// during that time, so the replica does not acknowledge, serves no repairs, and votes "unknown" for
+// every op.
 func (c *Core) transferring() bool { return c.transfer.stage != transferIdle }
 
-// Transferring reports whether the replica is taking a checkpoint from another.
+// Transferring reports whether the replica is fetching a checkpoint from another replica.
 func (c *Core) Transferring() bool { return c.transferring() }
 
 func (c *Core) beginTransfer(source uint8) {
 	if c.transferring() || c.leads() || source == c.cfg.Replica {
 		return
 	}
-	c.transfer = transfer{stage: transferAsking, source: source}
-	c.askTransfer()
+	c.transfer = transfer{stage: transferRequesting, source: source}
+	c.sendTransferRequest()
 }
 
-// askTransfer sends the request that is due, again or for the first time.
-func (c *Core) askTransfer() {
+// sendTransferRequest sends or resends the next request of the transfer.
+func (c *Core) sendTransferRequest() {
 	t := &c.transfer
 	t.idle = 0
 	switch {
-	case t.stage == transferAsking:
+	case t.stage == transferRequesting:
 		c.send(&Message{Kind: MessageRequestOffer, To: t.source, Op: c.log.base})
 	case t.stage == transferFetching && t.known && !t.writing && t.stored < t.offer.Size:
 		length := min(t.offer.Size-t.stored, ChunkMax)
@@ -88,21 +89,23 @@ func (c *Core) askTransfer() {
 	}
 }
 
-// tickTransfer repeats a request, and gives up on a source that stays silent.
+// tickTransfer retries a request, and abandons the transfer if the source does not respond.
 func (c *Core) tickTransfer() {
 	c.tryInstall()
 	t := &c.transfer
 	if !c.transferring() || t.stage == transferInstalling || t.writing || t.stage == transferFetching && !t.known {
 		return
 	}
-	if t.idle++; t.idle < c.timing.RepairTicks {
+	t.idle++
+	if t.idle < c.timing.RepairTicks {
 		return
 	}
-	if t.rounds++; t.rounds >= c.timing.TransferRounds {
+	t.rounds++
+	if t.rounds >= c.timing.TransferRounds {
 		c.abandonTransfer()
 		return
 	}
-	c.askTransfer()
+	c.sendTransferRequest()
 }
 
 // abandonTransfer goes back to repair from another source.
@@ -114,13 +117,13 @@ func (c *Core) abandonTransfer() {
 	if c.target != nil {
 		c.target.nextSource(c)
 	}
-	c.appendFetched() // bodies that came during the transfer: nobody sends them again
-	c.finishInstall() // the log of the view may be complete: nothing else would look again
+	c.appendFetched() // these bodies arrived during the transfer and will not be resent
+	c.finishInstall() // the log of the view may be complete, and no other event would check
 	c.advance()
 }
 
-// onRequestOffer asks the host for a checkpoint. What is applied is committed, so a replica
-// can offer it in every status.
+// onRequestOffer requests a checkpoint from the host. Applied ops are committed, so a replica can
+// offer one in every status.
 func (c *Core) onRequestOffer(m *Message) {
 	if c.transferring() || c.log.base <= m.Op || c.reads >= readsMax {
 		return
@@ -129,7 +132,7 @@ func (c *Core) onRequestOffer(m *Message) {
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferOffer, To: m.From, Offer: Offer{Op: m.Op}})
 }
 
-// Offered answers TransferOffer; a zero offer means that there is none.
+// Offered completes a TransferOffer. The zero offer means that there is no checkpoint.
 func (c *Core) Offered(to uint8, o Offer) {
 	c.reads--
 	c.send(&Message{Kind: MessageOffer, To: to, Rest: &Rest{Offer: o}})
@@ -139,7 +142,7 @@ func (c *Core) Offered(to uint8, o Offer) {
 // target.
 func (c *Core) onOffer(m *Message) {
 	t := &c.transfer
-	if t.stage != transferAsking || m.From != t.source {
+	if t.stage != transferRequesting || m.From != t.source {
 		return
 	}
 	if m.Offer.Op <= c.log.base || c.contradicts(m.Offer) {
@@ -150,8 +153,8 @@ func (c *Core) onOffer(m *Message) {
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferBegin, Offer: m.Offer})
 }
 
-// contradicts reports whether the target has something else at the op of the checkpoint. One
-// of the two is then out of date.
+// contradicts reports whether the target has a different prepare at the checkpoint's op. One of the
+// two is then stale.
 func (c *Core) contradicts(o Offer) bool {
 	if c.target == nil {
 		return false
@@ -160,7 +163,7 @@ func (c *Core) contradicts(o Offer) bool {
 	return known && id != o.Identity
 }
 
-// onRequestChunk asks the host for a piece of a checkpoint.
+// onRequestChunk requests a chunk of a checkpoint from the host.
 func (c *Core) onRequestChunk(m *Message) {
 	if m.Length == 0 || m.Length > ChunkMax || m.Offset > m.Offer.Size || uint64(m.Length) > m.Offer.Size-m.Offset || c.reads >= readsMax {
 		return
@@ -169,16 +172,16 @@ func (c *Core) onRequestChunk(m *Message) {
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferRead, To: m.From, Offer: m.Offer, Offset: m.Offset, Length: m.Length})
 }
 
-// ChunkRead answers TransferRead; no data means that the checkpoint is gone.
+// ChunkRead completes a TransferRead. Empty data means that the checkpoint no longer exists.
 func (c *Core) ChunkRead(r Transfer, data []byte) {
 	c.reads--
 	if len(data) > int(r.Length) {
-		panic(fmt.Sprintf("vsr: group %d: chunk of %d bytes, %d were asked for", c.cfg.Group, len(data), r.Length))
+		panic(fmt.Sprintf("vsr: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
 	}
 	c.send(&Message{Kind: MessageChunk, To: r.To, Offset: r.Offset, Rest: &Rest{Offer: r.Offer, Data: data}})
 }
 
-// onChunk takes the next piece and no other.
+// onChunk accepts only the next chunk in order.
 func (c *Core) onChunk(m *Message) {
 	t := &c.transfer
 	if t.stage != transferFetching || m.From != t.source || m.Offer != t.offer || !t.known || t.writing || m.Offset != t.stored {
@@ -195,7 +198,7 @@ func (c *Core) onChunk(m *Message) {
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferWrite, Offer: t.offer, Offset: m.Offset, Data: m.Data})
 }
 
-// TransferStored says how many bytes of the checkpoint the host has.
+// TransferStored reports how many bytes of the checkpoint the host has stored.
 func (c *Core) TransferStored(o Offer, stored uint64) {
 	t := &c.transfer
 	if t.stage != transferFetching || o != t.offer {
@@ -206,14 +209,14 @@ func (c *Core) TransferStored(o Offer, stored uint64) {
 	}
 	t.stored, t.known, t.writing = stored, true, false
 	if t.stored < t.offer.Size {
-		c.askTransfer()
+		c.sendTransferRequest()
 		return
 	}
 	c.tryInstall()
 }
 
-// tryInstall has the host install a complete checkpoint, once the host has applied all ops
-// that it was given.
+// tryInstall makes the host install a completely fetched checkpoint, once the host has applied all
+// ops that were handed out.
 func (c *Core) tryInstall() {
 	t := &c.transfer
 	if t.stage != transferFetching || !t.known || t.stored < t.offer.Size || c.commitOut > c.log.base {
@@ -226,14 +229,14 @@ func (c *Core) tryInstall() {
 	id, here := c.log.identity(t.offer.Op)
 	t.reset = !here || id != t.offer.Identity
 	if e := c.log.entry(t.offer.Op); !t.reset && e.appending {
-		return // a crash would leave a log that ends below its checkpoint; the next tick comes back
+		return // a crash would leave a log that ends below its checkpoint; the next tick retries
 	}
 	t.stage = transferInstalling
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferInstall, Offer: t.offer, Reset: t.reset})
 }
 
-// TransferDone says that the checkpoint is the durable state, or that it could
-// not be used and nothing was changed.
+// TransferDone completes a TransferInstall. If ok, the checkpoint is now the durable state.
+// Otherwise it was unusable, and nothing has changed.
 func (c *Core) TransferDone(o Offer, ok bool) {
 	t := c.transfer
 	if t.stage != transferInstalling || o != t.offer {
@@ -253,21 +256,21 @@ func (c *Core) TransferDone(o Offer, ok bool) {
 	c.advance()
 }
 
-// installed makes the checkpoint the new base of the log. Of the log only what
-// follows the checkpoint stays: without Reset all of it does.
+// installed makes the checkpoint the new base of the log. The ops above it stay, unless the
+// transfer resets the log.
 func (c *Core) installed(t transfer) {
 	if c.contradicts(t.offer) {
 		c.target = nil
 	}
 	if c.target != nil {
-		c.target.waiting = 0 // the request that led to the transfer is answered
+		c.target.waiting = 0 // the request that led to the transfer needs no response any more
 	}
 	if t.reset {
 		c.out.Append, c.out.Truncate = nil, nil
 		c.log.reset(t.offer)
 		c.verified = c.log.base
 		if c.target != nil && c.target.below > t.offer.Op {
-			c.target.joined = false // it shared an op with the log that is gone
+			c.target.joined = false // its common op was in the discarded log
 		}
 	} else {
 		c.log.held = max(c.log.held, t.offer.Op)

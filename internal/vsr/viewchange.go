@@ -2,22 +2,32 @@ package vsr
 
 import "math/bits"
 
-// election is what this replica knows of how its view ends or begins.
+// election is this replica's state in a view change, which has four phases:
+//
+//  1. Suspect. A backup that gets no heartbeats broadcasts suspect, but stays in its view, as with
+//     Raft's PreVote. A replica that is partitioned, or keeps restarting, thus cannot depose a
+//     healthy primary.
+//  2. Leave. When a view-change quorum suspects at the same time, the replica makes the next view
+//     durable and broadcasts start_view_change. It never acknowledges in an earlier view again.
+//  3. Vote. Each replica sends the headers of its uncommitted ops to the primary-elect, which is
+//     determined by the view number. Unlike a Raft leader, it need not have the longest log.
+//  4. Install. The primary-elect merges the votes, fetches the bodies that it lacks, and makes that
+//     log durable. Only then does it raise log_view and send start_view. The backups install the
+//     same log before they acknowledge.
 type election struct {
 	cause      Cause
-	suspecting bool      // it takes its primary for dead; as primary: it hears no quorum
-	observed   View      // highest view seen in use by others
-	tries      int       // views since a primary was followed
-	leaving    uint32    // bit i: replica i is in this view change
-	voted      bool      // this replica has
+	suspecting bool      // the primary is suspected; on the primary: it hears from no quorum
+	observed   View      // the highest view seen running on other replicas
+	tries      int       // views entered since the last one that ran
+	leaving    uint32    // bit i: replica i has joined this view change
+	voted      bool      // this replica has voted
 	merged     bool      // primary-elect: the log of the view is decided
-	outcome    outcome   // primary-elect: of the last merge
-	votes      []Message // primary-elect: of this view, in order of arrival
+	outcome    outcome   // primary-elect: the result of the last merge
+	votes      []Message // primary-elect: the votes for this view, in order of arrival
 }
 
-// suspect tells the others that the primary is silent. The view ends only when a view-change
-// quorum says so at the same time: a single replica may itself be the one that is cut off,
-// so one-way links or the restarts of one replica cannot end one view after the other.
+// suspect broadcasts that the primary has timed out. The view ends only when a view-change quorum
+// suspects at the same time, because a single replica may be the one that is partitioned.
 func (c *Core) suspect() {
 	if c.election.suspecting {
 		return
@@ -33,27 +43,27 @@ func (c *Core) sendSuspicion() {
 	c.tryElection()
 }
 
-// LinkDown says that the connection to a replica broke. If that is the primary, this replica
-// suspects it without waiting for the election timeout.
+// LinkDown reports that the connection to a replica has broken. If that replica is the primary,
+// this one suspects it without waiting for the election timeout.
 func (c *Core) LinkDown(replica uint8) {
 	if c.status == StatusNormal && replica == c.Primary() && !c.leads() && c.doubt != DoubtAll {
 		c.Wake()
 		c.noteCause(CauseLinkDown)
-		c.clocks.silent = c.clocks.patience
+		c.clocks.silent = c.clocks.electionTimeout
 		c.suspect()
 	}
 }
 
-// onSuspect remembers that another replica hears no primary. Its view may be another one:
-// replicas that restart together may have different views.
+// onSuspect records that another replica has no contact with a primary. Its view may differ from
+// this replica's, because replicas that restart together can be in different views.
 func (c *Core) onSuspect(m *Message) {
-	c.tellView(m.From)
+	c.announceView(m.From)
 	c.peers[m.From].suspectAt, c.peers[m.From].suspectView = c.now, m.View
 	c.tryElection()
 }
 
-// tryElection leaves the view when a view-change quorum, this replica among them, hears no
-// primary. Suspicions that are not repeated expire.
+// tryElection starts a view change when a view-change quorum, including this replica, suspects the
+// primary. A suspicion expires unless it is resent.
 func (c *Core) tryElection() {
 	if !c.election.suspecting || c.status == StatusViewChange || c.needsPersist() {
 		return
@@ -70,8 +80,8 @@ func (c *Core) tryElection() {
 	}
 }
 
-// enterViewChange leaves the present view for a later one. What the log has of committed ops
-// stays; the new view decides about the rest.
+// enterViewChange leaves the current view for a later one. Committed ops stay in the log, and the
+// new view decides about the rest.
 func (c *Core) enterViewChange(v View) {
 	c.setView(v)
 	c.status = StatusViewChange
@@ -79,15 +89,16 @@ func (c *Core) enterViewChange(v View) {
 	c.sendViewChange()
 }
 
-// setView moves to a later view and forgets what belonged to the one before.
+// setView moves to a view and resets all per-view state.
 func (c *Core) setView(v View) {
 	c.verified = min(c.verified, c.commitMax)
 	if c.transfer.stage == transferInstalling {
 		c.verified = c.commitOut
 	}
 	if v > c.view {
-		// A commit point holds only for the log that it came with. Its sender may have had it from
-		// a checkpoint of a view after v, and v may have another op there.
+		// A commit point is valid only for the log that it came with. Its sender may have learned
+		// it from a checkpoint of a view later than v, and v may have a different prepare at that
+		// op.
 		c.commitMax = c.verified
 	}
 	c.view, c.entered = v, c.now
@@ -101,12 +112,12 @@ func (c *Core) setView(v View) {
 		c.log.entries[i].acks &= c.self()
 	}
 	c.clocks = clocks{
-		patience: c.clocks.patience, probe: c.timing.ProbeTicks, beat: c.clocks.beat, beatView: c.clocks.beatView,
-		statusMax: c.patience(c.timing.ViewChangeTicks),
+		electionTimeout: c.clocks.electionTimeout, probe: c.timing.ProbeTicks, beat: c.clocks.beat, beatView: c.clocks.beatView,
+		statusMax: c.timeout(c.timing.ViewChangeTicks),
 	}
 }
 
-// sendViewChange sends, or repeats, start_view_change and the vote.
+// sendViewChange sends or resends start_view_change and the vote.
 func (c *Core) sendViewChange() {
 	c.broadcast(&Message{Kind: MessageStartViewChange})
 	if c.election.voted {
@@ -116,8 +127,8 @@ func (c *Core) sendViewChange() {
 	c.tryVote()
 }
 
-// sendVote sends the vote to the primary-elect. The vote is made anew each time, as a
-// checkpoint may have been installed since the last one.
+// sendVote sends the vote to the primary-elect. It builds the vote each time, because a checkpoint
+// may have been installed since the last one.
 func (c *Core) sendVote() {
 	if c.Primary() != c.cfg.Replica {
 		m := c.vote()
@@ -129,8 +140,8 @@ func (c *Core) sendVote() {
 // leavers counts the replicas that are known to be in this view change.
 func (c *Core) leavers() int { return bits.OnesCount32(c.election.leaving) }
 
-// onStartViewChange joins a view change and votes when enough others are in it. A restarted
-// replica does not join before it has asked for the present view.
+// onStartViewChange joins a view change, and votes when enough other replicas have joined. A
+// restarted replica does not join before it has probed for a running view.
 func (c *Core) onStartViewChange(m *Message) {
 	if !c.joinViewChange(m) {
 		return
@@ -139,9 +150,9 @@ func (c *Core) onStartViewChange(m *Message) {
 	c.tryVote()
 }
 
-// joinViewChange follows a message of a view change into its view and reports whether this
-// replica is in that view change. If not, as this replica's view is later or has begun, the
-// message counts as a suspicion: its sender hears no primary. A primary tells it the view.
+// joinViewChange enters the view of a view change message if it is later, and reports whether this
+// replica is now in that view change. If it is not, because its own view is later or already
+// running, the message counts as a suspect message, and a primary responds with start_view.
 func (c *Core) joinViewChange(m *Message) bool {
 	if c.status == StatusRecovering && !c.election.suspecting || c.doubt == DoubtAll {
 		return false
@@ -157,7 +168,7 @@ func (c *Core) joinViewChange(m *Message) bool {
 	return false
 }
 
-// tryVote votes once, when enough others are in this view change.
+// tryVote votes once, when enough other replicas have joined this view change.
 func (c *Core) tryVote() {
 	others := (c.cfg.Replicas - 1) / 2
 	if c.status != StatusViewChange || c.election.voted || c.leavers()-1 < others {
@@ -177,13 +188,14 @@ func (c *Core) castVote() {
 	c.sendVote()
 }
 
-// vote describes this replica's log above its commit point. For each op it gives one of
-// three answers:
+// vote builds the do_view_change message, which describes the log above the commit point. For each
+// op it says one of three things:
 //
-//   - it has the op, with this header;
-//   - it never had it: above its head and above Doubt;
-//   - it cannot tell: above its head and up to Doubt, or from a hole on. While a checkpoint
-//     replaces the log, or if the log is longer than a vote can describe, it cannot tell about any op (Unknown).
+//   - The replica has the op, with this header.
+//   - Nack: it never had the op. This applies above both its head and Doubt.
+//   - Unknown: it may have had the op. This applies above its head up to Doubt, and from the first
+//     hole on. It applies to every op (Message.Unknown) during a checkpoint transfer, or if the log
+//     is too long for a vote.
 func (c *Core) vote() Message {
 	m := Message{Kind: MessageDoViewChange, Op: c.log.head, Identity: c.log.headIdentity, Doubt: c.doubt, Rest: &Rest{Boots: c.boots()}}
 	commit := min(c.commitMax, c.verified)
@@ -208,12 +220,12 @@ func (c *Core) onDoViewChange(m *Message) {
 	c.recordVote(m)
 }
 
-// recordVote keeps one vote of each replica: the first one, unless that could not tell and a
-// later one can, or the replica has restarted and votes anew.
+// recordVote keeps one vote for each replica. A later vote replaces the first only if it is
+// definite about more ops, or if the replica has restarted.
 func (c *Core) recordVote(m *Message) {
 	for i := range c.election.votes {
 		if v := &c.election.votes[i]; v.From == m.From {
-			if m.Boot <= v.Boot && !tellsMore(m, v) {
+			if m.Boot <= v.Boot && !knowsMore(m, v) {
 				return
 			}
 			*v = *m
@@ -225,19 +237,20 @@ func (c *Core) recordVote(m *Message) {
 	c.tryMerge()
 }
 
-// tellsMore reports whether a vote can tell about ops of which an earlier one of its sender could not.
-func tellsMore(m, earlier *Message) bool {
+// knowsMore reports whether a vote is definite about ops that were "unknown" in its sender's
+// earlier vote.
+func knowsMore(m, earlier *Message) bool {
 	return !m.Unknown && (earlier.Unknown || m.Boot == earlier.Boot && m.Doubt < earlier.Doubt)
 }
 
-// tryMerge decides the log of the view, if the votes suffice, and starts to install it.
-// log_view does not rise yet: it may only name this view when this disk has all of its log.
+// tryMerge decides the log of the view if there are enough votes, and starts to install it.
+// log_view is not raised until that log is durable on this replica.
 func (c *Core) tryMerge() {
 	if c.election.merged {
 		return
 	}
 	var log mergedLog
-	log, c.election.outcome = merge(c.quorums, dropFormerLives(c.election.votes))
+	log, c.election.outcome = merge(c.quorums, dropStaleVotes(c.election.votes))
 	if c.election.outcome != mergeReady {
 		return
 	}

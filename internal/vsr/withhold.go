@@ -1,22 +1,23 @@
 package vsr
 
-// The host may find that its state is not what the log makes it. The log proves itself, so the
-// replica goes on appending, acknowledging and voting.
+// The host may find that its state machine has diverged from those of the other replicas. The log
+// is still protected by its hash chain, so the replica keeps appending, acknowledging and voting
+// while the host uses the functions below to replace the state.
 
-// Withhold says whether the state of the host must not be used. Serving and Current are false
-// meanwhile.
+// Withhold sets whether the host's state must not be served. While it is on, Serving and Current
+// return false.
 func (c *Core) Withhold(on bool) { c.withheld = on }
 
-// Freeze says whether committed ops are kept from the host. A frozen replica lags, so that a
-// checkpoint of another one is ahead of it.
+// Freeze sets whether the core stops handing out committed ops. A frozen replica falls behind, so
+// that another replica's checkpoint is ahead of it and can be installed.
 func (c *Core) Freeze(on bool) {
 	c.frozen = on
 	c.Wake()
 	c.advance()
 }
 
-// TakeCheckpoint has a backup ask another replica for a checkpoint above what is applied here,
-// although its log lacks nothing. The host asks again if nothing comes of it.
+// TakeCheckpoint makes a backup fetch a checkpoint above its last applied op from another replica,
+// although its log is complete. The host calls it again if the transfer fails.
 func (c *Core) TakeCheckpoint(source uint8) {
 	if c.status == StatusNormal {
 		c.Wake()
@@ -24,10 +25,10 @@ func (c *Core) TakeCheckpoint(source uint8) {
 	}
 }
 
-// Send sends a message that the hosts exchange, in this replica's envelope.
+// Send sends a message between hosts, with this replica's envelope.
 func (c *Core) Send(m Message) { c.send(&m) }
 
-// FromPeer reports whether a message is from another replica of this very group.
+// FromPeer reports whether a message is from another replica of the same group and incarnation.
 func (c *Core) FromPeer(m *Message) bool {
 	return m.Group == c.cfg.Group && m.Incarnation == c.cfg.Incarnation && int(m.From) < c.cfg.Replicas && m.From != c.cfg.Replica
 }

@@ -5,7 +5,7 @@ import "testing"
 // present is the answer of a replica to the last roll call of c.
 func present(c *Core, from uint8, view View) Message {
 	m := told(MessageGone, from, view)
-	m.Op, m.Identity = rollCallOp, c.rollCallIdentity()
+	m.Op, m.Identity = quorumCheckOp, c.quorumCheckIdentity()
 	return m
 }
 
@@ -63,7 +63,7 @@ func TestPrimaryOnlyAsksAfterAPause(t *testing.T) {
 	c.Advance(uint64(c.timing.HeartbeatTicks) + 1)
 	sent := c.Ready().Send
 	for _, m := range sent {
-		if m.Op != rollCallOp {
+		if m.Op != quorumCheckOp {
 			t.Errorf("it sends %v", m.Kind)
 		}
 	}
@@ -86,7 +86,7 @@ func TestWhoAnswersARollCall(t *testing.T) {
 	} {
 		tt.c.Ready()
 		m := told(MessageRequestHeaders, 1, 0)
-		m.Op, m.Low = rollCallOp, rollCallOp
+		m.Op, m.Low = quorumCheckOp, quorumCheckOp
 		tt.c.Step(m)
 		if got := len(tt.c.Ready().Send); got != tt.answers {
 			t.Errorf("%s: %d answers, want %d", name, got, tt.answers)

@@ -8,13 +8,15 @@ import (
 )
 
 // ErrInvalidMessage is the error of Check.
-var ErrInvalidMessage = errors.New("vsr: no sane replica sends this")
+var ErrInvalidMessage = errors.New("vsr: invalid message")
 
-// countMax bounds ops, heartbeats, lives and sizes. Nothing counts that far, and sums do not overflow.
+// countMax is the largest valid op, heartbeat number, boot number or size. No counter gets that
+// far, and the sum of two such values cannot overflow.
 const countMax = math.MaxInt64
 
-// Check refuses a message that no sane replica can have sent, however late or often it comes. A checksum
-// proves only that the bytes are the sender's. The host calls Check before it uses a message in any way.
+// Check rejects a message that no correct replica can have sent, even allowing for delay and
+// duplication. The checksum proves only that the bytes are the sender's, and not that its memory is
+// intact. The host must call Check before it uses a message in any way.
 func (c *Core) Check(m *Message) error {
 	if m.Rest == nil {
 		m.Rest = &emptyRest
@@ -29,9 +31,9 @@ func (c *Core) Check(m *Message) error {
 	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", ErrInvalidMessage, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
 }
 
-// unless returns the flaw, or "" if all is well.
-func unless(sane bool, flaw string) string {
-	if sane {
+// unless returns flaw if the condition is false, and "" otherwise.
+func unless(ok bool, flaw string) string {
+	if ok {
 		return ""
 	}
 	return flaw
@@ -40,11 +42,11 @@ func unless(sane bool, flaw string) string {
 func (c *Core) flawOfEnvelope(m *Message) string {
 	switch {
 	case int(m.From) >= c.cfg.Replicas || m.From == c.cfg.Replica || m.To != c.cfg.Replica:
-		return "it is not from another replica to this one"
+		return "wrong sender or receiver"
 	case m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation:
-		return "it is of another group or incarnation"
+		return "wrong group or incarnation"
 	case m.Boot == 0 || m.Boot > countMax:
-		return "the life of the sender is out of range"
+		return "the sender's boot number is out of range"
 	case m.View > viewMax || m.LogView > m.View:
 		return "view or log view is out of range"
 	case m.Commit > countMax:
@@ -56,11 +58,11 @@ func (c *Core) flawOfEnvelope(m *Message) string {
 func (c *Core) flawOfKind(m *Message) string {
 	switch m.Kind {
 	case MessagePrepare:
-		return cmp.Or(c.flawOfPrimary(m), c.flawOfPrepare(m), unless(m.Commit < m.Op, "the op is committed before it is sent"))
+		return cmp.Or(c.flawOfPrimary(m), c.flawOfPrepare(m), unless(m.Commit < m.Op, "the commit point is not below the prepare's op"))
 	case MessagePrepareOk:
 		return c.flawOfAck(m)
 	case MessageCommit:
-		return cmp.Or(c.flawOfPrimary(m), unless(m.Beat <= countMax, "the number of the heartbeat is out of range"))
+		return cmp.Or(c.flawOfPrimary(m), unless(m.Beat <= countMax, "the heartbeat number is out of range"))
 	case MessageDoViewChange:
 		return c.flawOfVote(m)
 	case MessageStartView:
@@ -74,52 +76,53 @@ func (c *Core) flawOfKind(m *Message) string {
 	case MessageRepairPrepare:
 		return c.flawOfPrepare(m)
 	case MessageRequestHeaders:
-		return cmp.Or(flawOfAsked(m), unless(m.Op == rollCallOp || m.Low > 0 && m.Low <= m.Commit+1, "the lowest op does not follow a committed one"))
+		return cmp.Or(flawOfRequested(m), unless(m.Op == quorumCheckOp || m.Low > 0 && m.Low <= m.Commit+1, "the lowest op does not follow a committed one"))
 	case MessageHeaders:
-		return c.flawOfAnsweredHeaders(m)
+		return c.flawOfHeadersResponse(m)
 	case MessageGone:
-		return cmp.Or(flawOfAsked(m), unless(m.Low <= m.Commit, "the checkpoint is above the commit point"))
+		return cmp.Or(flawOfRequested(m), unless(m.Low <= m.Commit, "the checkpoint is above the commit point"))
 	case MessageRequestOffer:
 		return unless(m.Op <= countMax, "the op is out of range")
 	case MessageOffer:
 		return cmp.Or(flawOfOffer(&m.Offer), unless(m.Offer.Op <= m.Commit, "the checkpoint is above the commit point"))
 	case MessageRequestChunk:
-		return cmp.Or(flawOfChunk(m, uint64(m.Length)), unless(m.Length > 0, "it asks for no bytes"))
+		return cmp.Or(flawOfChunk(m, uint64(m.Length)), unless(m.Length > 0, "the requested length is 0"))
 	case MessageChunk:
 		return flawOfChunk(m, uint64(len(m.Data)))
 	case MessageRequestCopy, MessageCopy, MessageRequestSum, MessageSum, MessageRecheck:
 		return flawOfRange(m)
 	case MessageRequestHash, MessageHash:
-		return unless(m.Op <= countMax && m.Low <= m.Commit, "the op is out of range, or more is applied than committed")
+		return unless(m.Op <= countMax && m.Low <= m.Commit, "the op is out of range, or the last applied op is above the commit point")
 	}
 	return ""
 }
 
-// flawOfName checks an op with its identity. Op 0, the empty log, has none.
+// flawOfName checks an op and its identity. Only op 0, the empty log, has the zero identity.
 func flawOfName(op Op, id Identity) string {
 	return unless(op <= countMax && (op == 0) == id.IsZero(), "an op is out of range, or does not fit its identity")
 }
 
-func flawOfAsked(m *Message) string {
-	if m.Op == rollCallOp {
+func flawOfRequested(m *Message) string {
+	if m.Op == quorumCheckOp {
 		return ""
 	}
 	return flawOfName(m.Op, m.Identity)
 }
 
 func (c *Core) flawOfEcho(m *Message) string {
-	return unless(m.Echo <= c.cfg.Boot, "it answers a life that has not begun")
+	return unless(m.Echo <= c.cfg.Boot, "it echoes a boot number above this replica's")
 }
 
-// flawOfPrimary checks what only the primary of a running view says: Op is in its log.
+// flawOfPrimary checks a message that only the primary of a running view sends, and whose Op is in
+// that primary's log.
 func (c *Core) flawOfPrimary(m *Message) string {
 	switch {
 	case m.From != c.primaryOf(m.View) || m.LogView != m.View:
-		return "the sender does not lead that view"
+		return "the sender is not the primary of that view"
 	case m.Commit > m.Op:
 		return "the commit point is above the head"
 	case m.View == c.view && c.settled() && m.Op > c.commitMax && c.holdsAnother(m.Op, m.Identity):
-		return "this view has another op in that place"
+		return "this view has a different prepare at that op"
 	}
 	return flawOfName(m.Op, m.Identity)
 }
@@ -129,11 +132,12 @@ func (c *Core) holdsAnother(op Op, id Identity) bool {
 	return here && have != id
 }
 
-// flawOfAck spares committed ops: a checkpoint of a later view may have brought them to the backup.
+// flawOfAck does not compare committed ops with the local log: the backup may have got them from a
+// checkpoint of a later view.
 func (c *Core) flawOfAck(m *Message) string {
 	switch {
 	case m.To != c.primaryOf(m.View) || m.LogView != m.View:
-		return "the sender does not follow this replica in that view"
+		return "the sender is not a backup of this replica in that view"
 	case m.View == c.view && c.leads() && m.Op > m.Commit && (m.Op > c.log.head || c.holdsAnother(m.Op, m.Identity)):
 		return "it acknowledges an op that this primary has not sent"
 	}
@@ -143,23 +147,24 @@ func (c *Core) flawOfAck(m *Message) string {
 func (c *Core) flawOfPrepare(m *Message) string {
 	p := m.Prepare
 	if p == nil || p.Op != m.Op || p.Identity != m.Identity {
-		return "it does not carry the op that it names"
+		return "the prepare does not match the message's op and identity"
 	}
 	if e := c.log.entry(p.Op - 1); e != nil && e.header.Identity == p.Parent && p.Timestamp <= e.header.Timestamp {
-		return "the op is not later than its parent"
+		return "the prepare's timestamp is not above its parent's"
 	}
 	return c.flawOfHeader(m, &p.Header)
 }
 
-// flawOfHeader compares views only in gated messages. The others show the durable view, which may lag.
+// flawOfHeader compares views only in gated messages. The other messages carry the sender's durable
+// view, which may lag.
 func (c *Core) flawOfHeader(m *Message, h *Header) string {
 	switch {
 	case h.Cluster != c.cfg.Cluster || h.Group != c.cfg.Group || h.Incarnation != c.cfg.Incarnation:
-		return "an op is of another cluster, group or incarnation"
+		return "a header is of another cluster, group or incarnation"
 	case h.Commit >= h.Op:
-		return "an op was committed before it was sealed"
+		return "a header's commit point is not below its op"
 	case h.View > viewMax || m.Kind.gated() && h.View > m.View:
-		return "an op was sealed in a later view"
+		return "a header's view is later than the sender's"
 	case h.Timestamp == 0 || h.Timestamp > countMax:
 		return "the timestamp of an op is out of range"
 	}
@@ -175,21 +180,21 @@ func (c *Core) flawOfHeaders(m *Message) string {
 	return ""
 }
 
-func (c *Core) flawOfAnsweredHeaders(m *Message) string {
+func (c *Core) flawOfHeadersResponse(m *Message) string {
 	n := len(m.Headers)
 	if n == 0 || n > HeadersMax || !chain(m.Op-Op(n), m.Headers[0].Parent, m.Headers, m.Identity) {
-		return "the headers are no chain that ends in the op"
+		return "the headers do not form a chain that ends in the op"
 	}
 	return c.flawOfHeaders(m)
 }
 
-// flawOfLog checks the end of a log, as a vote or a start_view describes it.
+// flawOfLog checks the log suffix in a do_view_change or start_view.
 func (c *Core) flawOfLog(m *Message) string {
 	switch {
 	case !m.chained():
-		return "the headers are no chain from the commit point to the head"
+		return "the headers do not form a chain from the commit point to the head"
 	case m.Commit <= c.commitOut && c.holdsAnother(m.Commit, m.CommitIdentity):
-		return "another op is committed in that place"
+		return "a different prepare is committed at the commit point"
 	}
 	return cmp.Or(flawOfName(m.Commit, m.CommitIdentity), c.flawOfHeaders(m))
 }
@@ -197,13 +202,13 @@ func (c *Core) flawOfLog(m *Message) string {
 func (c *Core) flawOfVote(m *Message) string {
 	switch {
 	case m.To != c.primaryOf(m.View):
-		return "this replica does not lead that view"
+		return "this replica is not the primary of that view"
 	case m.Doubt > countMax:
-		return "a replica that has forgotten everything has no vote"
+		return "a replica whose disk was replaced must not vote"
 	case len(m.Boots) != c.cfg.Replicas || m.Boots[m.From] != m.Boot || m.Boots[m.To] > c.cfg.Boot:
-		return "the lives are not those of the replicas"
+		return "the boot numbers do not match the replicas"
 	case m.Unknown:
-		return cmp.Or(flawOfName(m.Op, m.Identity), unless(m.Commit == 0 && len(m.Headers) == 0, "it cannot tell, and describes a log"))
+		return cmp.Or(flawOfName(m.Op, m.Identity), unless(m.Commit == 0 && len(m.Headers) == 0, "the vote is unknown but has a commit point or headers"))
 	}
 	return c.flawOfLog(m)
 }
@@ -211,24 +216,24 @@ func (c *Core) flawOfVote(m *Message) string {
 func flawOfRefs(refs []Ref) string {
 	for _, r := range refs {
 		if r.Op == 0 || flawOfName(r.Op, r.Identity) != "" {
-			return "it asks for an op that no log has"
+			return "a requested op or identity is invalid"
 		}
 	}
-	return unless(len(refs) > 0 && len(refs) <= RefsMax, "it asks for no op, or too many")
+	return unless(len(refs) > 0 && len(refs) <= RefsMax, "it requests no op, or too many")
 }
 
-// flawOfOffer takes the zero offer, which says that there is none.
+// flawOfOffer accepts the zero offer, which means that there is no checkpoint.
 func flawOfOffer(o *Offer) string {
 	return cmp.Or(flawOfName(o.Op, o.Identity), unless(o.Size <= countMax && o.Timestamp <= countMax, "size or time of the checkpoint is out of range"))
 }
 
 func flawOfChunk(m *Message, length uint64) string {
 	inside := length <= ChunkMax && m.Offset <= m.Offer.Size && length <= m.Offer.Size-m.Offset
-	return cmp.Or(flawOfOffer(&m.Offer), unless(inside, "the bytes lie outside the checkpoint"))
+	return cmp.Or(flawOfOffer(&m.Offer), unless(inside, "the byte range is outside the checkpoint"))
 }
 
-// flawOfRange checks what needs no look at the segment.
+// flawOfRange checks a Range as far as that is possible without the segment.
 func flawOfRange(m *Message) string {
 	r := &m.Range
-	return unless(m.Group != MetadataGroup && max(r.Generation, r.Base, r.Pos, r.Offset, r.End) <= countMax, "no segment has that range")
+	return unless(m.Group != MetadataGroup && max(r.Generation, r.Base, r.Pos, r.Offset, r.End) <= countMax, "the segment range is invalid")
 }

@@ -18,7 +18,7 @@ func TestGroupAtRestDozes(t *testing.T) {
 	var awake [3]int
 	for range ticks {
 		for i, c := range g.cores {
-			if c.doze.left == 0 {
+			if c.idle.left == 0 {
 				awake[i]++
 			}
 			c.Tick()
@@ -51,18 +51,18 @@ func TestWhatHappensEndsADoze(t *testing.T) {
 		for from := range uint8(2) {
 			c.Step(told(MessagePrepareOk, from+1, 0))
 		}
-		if c.Tick(); c.doze.left == 0 {
+		if c.Tick(); c.idle.left == 0 {
 			t.Fatal("a primary at rest is awake")
 		}
-		if happens(c); c.doze.left > 0 {
+		if happens(c); c.idle.left > 0 {
 			t.Errorf("%s leaves it dozing", name)
 		}
 	}
 	c := fresh(1, 3)
-	if c.Tick(); c.doze.left == 0 {
+	if c.Tick(); c.idle.left == 0 {
 		t.Fatal("a backup at rest is awake")
 	}
-	if c.LinkDown(0); c.doze.left > 0 {
+	if c.LinkDown(0); c.idle.left > 0 {
 		t.Error("a broken connection to the primary leaves a backup dozing")
 	}
 }
@@ -71,8 +71,8 @@ func TestWhatHappensEndsADoze(t *testing.T) {
 func TestWhoTakesACheckpointStaysAwake(t *testing.T) {
 	c := fresh(1, 3)
 	c.beginTransfer(0)
-	if c.Tick(); c.doze.left > 0 {
-		t.Errorf("it dozes for %d ticks", c.doze.left)
+	if c.Tick(); c.idle.left > 0 {
+		t.Errorf("it dozes for %d ticks", c.idle.left)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestTicksPassedAtOnce(t *testing.T) {
 			i, n := rng.IntN(3), 1+rng.IntN(30)
 			leaping.cores[i].Advance(uint64(n))
 			for range n {
-				if walking.cores[i].doze.left > 0 {
+				if walking.cores[i].idle.left > 0 {
 					dozed++
 				}
 				walking.cores[i].Tick()

@@ -1,0 +1,65 @@
+package vsr
+
+// idle is a period in which no timer can fire unless an input arrives, so Tick only has to count.
+// Most groups of a node are idle most of the time, and this keeps them cheap.
+type idle struct {
+	left  int  // ticks
+	leads bool // the ticks advance clocks.heartbeat if true, else clocks.silent
+}
+
+// IdleTicks returns the number of ticks in which no timer can fire unless an input arrives. The
+// host may defer these ticks, but must pass them to Advance before the next input or query.
+func (c *Core) IdleTicks() int { return c.idle.left }
+
+// Advance is equivalent to that many calls of Tick.
+func (c *Core) Advance(ticks uint64) {
+	for ticks > 0 {
+		if n := min(ticks, uint64(c.idle.left)); n > 0 {
+			c.skipTicks(int(n))
+			ticks -= n
+			continue
+		}
+		c.Tick()
+		ticks--
+	}
+}
+
+// skipTicks advances the clocks within the idle period.
+func (c *Core) skipTicks(ticks int) {
+	c.idle.left -= ticks
+	c.now += uint64(ticks)
+	if c.idle.leads {
+		c.clocks.heartbeat += ticks
+	} else {
+		c.clocks.silent += ticks
+	}
+}
+
+// Wake ends the idle period, so that the next Tick checks all timers again. It affects only the
+// cost of ticks.
+func (c *Core) Wake() { c.idle.left = 0 }
+
+// planIdle computes the idle period at the end of a tick. A period that is too short only costs CPU
+// time; one that is too long delays a timer.
+func (c *Core) planIdle() {
+	c.idle.leads = c.leads()
+	switch {
+	case !c.settled() || c.target != nil || c.transferring():
+	case c.quorumCheck.open:
+	case c.idle.leads:
+		c.idle.left = c.idleTicksOfPrimary()
+	case c.log.base == c.commitMax: // 0 for a replica that suspects its primary
+		c.idle.left = max(0, c.clocks.electionTimeout-c.clocks.silent-1)
+	}
+}
+
+// idleTicksOfPrimary returns the ticks until the next heartbeat. It is 0 while an op is unapplied,
+// the commit point is still to be announced, or contact with the quorum could time out before that
+// heartbeat.
+func (c *Core) idleTicksOfPrimary() int {
+	owes := c.timing.CommitTicks > 0 && c.commitMax > c.clocks.announced
+	if owes || c.log.base < c.log.head || !c.hearsQuorum(c.ticksAgo(c.timing.HeartbeatTicks)) {
+		return 0
+	}
+	return c.timing.HeartbeatTicks - c.clocks.heartbeat - 1
+}
