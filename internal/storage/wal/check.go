@@ -9,34 +9,37 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Checker reads the durable records of a running log again, from the device, piece by piece.
+// Checker scrubs an open log: it rereads the durable records from the device, bypassing the page
+// cache.
 type Checker struct {
 	l       *Log
 	at, end Position
-	chain   uint64 // checksum of the record before at, unless that is the first of its file
+	chain   uint64 // checksum of the record before at, unless at is the first record of its file
 }
 
-// Damage is a file of a running log that a start could not read as it was written.
+// Damage describes a corrupt file of an open log, which the next Open could not read as it was
+// written.
 type Damage struct {
 	File     string
 	Sequence uint64
 	Err      error
 }
 
-// Checker begins at the first file, and ends where the log is durable now.
+// Checker returns a Checker for the log from its first file to its current durable end.
 func (l *Log) Checker() *Checker { return &Checker{l: l, end: l.progress.durableEnd()} }
 
-// Done reports whether all was read.
+// Done reports whether the Checker has reached its end.
 func (c *Checker) Done() bool { return !c.at.Less(c.end) }
 
-// Next reads about 1 MiB, beside anything else that the log does. After damage it goes on with the next file.
+// Next checks about 1 MiB. It may run concurrently with any other use of the log. After it has
+// found corruption, it continues with the next file.
 func (c *Checker) Next() (bytes int64, damage *Damage) {
 	if first := c.l.oldest(); c.at.File < first {
 		c.at = Position{first, blockSize}
 	}
 	from := *c
 	var err error
-	for range 2 { // one failed read is no damage
+	for range 2 { // retry once: a single failed read may be transient
 		*c = from
 		if bytes, err = c.read(); err == nil {
 			return bytes, nil
@@ -69,8 +72,8 @@ func (c *Checker) read() (bytes int64, _ error) {
 	return bytes, nil
 }
 
-// endFile goes on to the next file, unless the first record there says that this one has more. If that record
-// is damaged itself, both files will be freed for it.
+// endFile moves to the next file. It returns an error if the first record of that file says that
+// this one has more records. If that record is itself corrupt, both files are reported.
 func (c *Checker) endFile(flt *fault) error {
 	damage := fmt.Errorf("at byte %d: %w", flt.at, flt.err)
 	if c.at.File == c.end.File {
@@ -99,7 +102,7 @@ func (l *Log) reopen(sequence uint64) (*file, *scanner, error) {
 	return f, s, nil
 }
 
-// RenewSpares makes the spare files anew whose headers are damaged, and returns their names.
+// RenewSpares recreates the spare files whose headers are corrupt, and returns their names.
 func (l *Log) RenewSpares() (renewed []string, err error) {
 	l.spareMu.Lock()
 	spares := slices.Clone(l.spares)
@@ -124,7 +127,7 @@ func (l *Log) renewSpare(old *file) error {
 	defer l.spareMu.Unlock()
 	i := slices.Index(l.spares, old)
 	if i < 0 {
-		return fmt.Errorf("wal: %s is no spare any more", old.name)
+		return fmt.Errorf("wal: %s is no longer a spare file", old.name)
 	}
 	s, err := l.makeFile(old.sequence, old.size, disk.CreateReserved)
 	if err == nil {
@@ -134,10 +137,11 @@ func (l *Log) renewSpare(old *file) error {
 	return err
 }
 
-// Freed reports whether the log has given up a file.
+// Freed reports whether a file is no longer part of the log.
 func (l *Log) Freed(sequence uint64) bool { return sequence < l.oldest() }
 
-// Leave begins the next file if this one is being written, so that Reclaim can free it. It belongs to the writer.
+// Leave rolls to the next file if the given one is the current file, so that Reclaim can free it.
+// Only the writer may call it.
 func (l *Log) Leave(sequence uint64) error {
 	if err := l.finish(); err != nil || l.cur.sequence != sequence {
 		return err
@@ -147,7 +151,8 @@ func (l *Log) Leave(sequence uint64) error {
 	return l.writeMark(true)
 }
 
-// KeepFloor gives the log the header of an op that is released. Reclaim needs it if its record is damaged by then.
+// KeepFloor caches the header of a released op. Reclaim uses it if the op's record has become
+// corrupt.
 func (l *Log) KeepFloor(h vsr.Header) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,7 +161,8 @@ func (l *Log) KeepFloor(h vsr.Header) {
 	}
 }
 
-// kept is what Reclaim writes again for a group if it cannot read it from the file that goes.
+// kept is a group's in-memory copy of the records that Reclaim must rewrite, in case they are
+// corrupt on disk.
 type kept struct {
 	floor *vsr.Header
 	state []byte

@@ -312,7 +312,7 @@ func TestRecordOfALaterVersionIsRefused(t *testing.T) {
 		return damaged(d, fileNamed(1), func(b []byte) {
 			r := b[blockSize:]
 			change(r)
-			seal(r[:frameSize+vsr.HeaderSize], l.cur.salt)
+			finalizeFrame(r[:frameSize+vsr.HeaderSize], l.cur.salt)
 		})
 	}
 	refused(t, "kind", reseal(func(r []byte) { r[12] = byte(KindDirectSynced + 1) }), ErrVersion)
@@ -491,7 +491,7 @@ func resealed(d *memdisk.Disk, l *Log, at int64, change func(record []byte)) *me
 	return damaged(d, fileNamed(1), func(b []byte) {
 		r := b[at:]
 		change(r)
-		seal(r[:frameSize+binary.LittleEndian.Uint32(r[52:])], l.cur.salt)
+		finalizeFrame(r[:frameSize+binary.LittleEndian.Uint32(r[52:])], l.cur.salt)
 	})
 }
 
@@ -573,7 +573,7 @@ func TestForgedFrameInABody(t *testing.T) {
 	f := frame{kind: KindForget, file: 1, at: location, synced: Position{1, location}}
 	f.put(forged)
 	o := testOptions()
-	seal(forged[:frameSize], (&Options{Cluster: o.Cluster, Replica: o.Replica, Shard: o.Shard}).salt(1))
+	finalizeFrame(forged[:frameSize], (&Options{Cluster: o.Cluster, Replica: o.Replica, Shard: o.Shard}).salt(1))
 	r := p.next(1, 0)
 	pr := vsr.Prepare{Header: *r.Header, Body: body}
 	pr.Finalize()

@@ -1,102 +1,76 @@
-// Package wal is the write-ahead log: one per shard, shared by all its groups,
-// and one for the metadata group alone. What Write has acknowledged is found
-// again after any crash, and damage is told apart from a torn write.
+// Package wal implements the write-ahead log. Each shard has one log for all its groups, and the
+// metadata group has its own. A record that was written and synced survives any crash, and recovery
+// distinguishes a torn write, which it truncates, from corruption, which it reports.
 //
-// # Where to look
-//
-// Start with Log in log.go, then Write in write.go. Whether a torn tail may be cut
-// is decided by scanner.judge in judge.go; "Torn or damaged" below has the rule.
-//
-// Writing:
-//   - log.go: Options, Log, and what a caller can ask about a group
-//   - write.go: Write, Sync and Mark
-//   - stage.go: checks that each record of a batch continues its group
-//   - progress.go: how far the log is written, synced and witnessed
-//   - files.go: making files, and keeping spare ones ready
-//   - reclaim.go: freeing files that nobody needs any more
-//
-// Reading:
-//   - read.go: Read and Header
-//   - index.go: where the ops of each group are
-//   - placed.go: ops whose bodies lie in segments
-//
-// Recovery, in the order in which Open goes through it:
-//   - open.go: Open; checks the files and rebuilds the index
-//   - scan.go: reads records in order, and searches for later ones
-//   - judge.go: decides whether the end is torn or damaged
-//   - heads.go, restore.go, holes.go: with Options.Mend, goes on behind damage
-//   - resume.go: makes what was recovered durable, without the torn tail
-//
-// For all of them:
-//   - format.go, sealed.go: the bytes of files and records, in the clear and encrypted
-//   - errors.go: what Open and reads refuse with
-//   - inspect.go: shows a log without changing it
+// To read the code, start with Log.Write, then Open and scanner.classifyTail.
 //
 // # On disk
 //
-// A log is a directory of files <sequence, 20 digits>.wal without a gap. A file has its
-// full size from the start and reads as zeros, and is recycled under a later sequence
-// number, so that a sync has no metadata to write. The zeros are written where there is
-// time for it; otherwise the filesystem only sets the blocks aside (see ReserveSpare).
-// A file is a block of 4096 bytes (see fileHeader) and then records back to back (see
-// frame), each a multiple of 8 bytes long. It ends where the next record did not fit.
+// A log is a directory of files named <sequence, 20 digits>.wal, without a gap in the sequence. A file
+// is preallocated to its full size and reads as zeros, and it is later recycled under a new sequence
+// number, so that an fsync has no file metadata to write. If there is no time to zero a file, its
+// blocks are only allocated (see ReserveSpare). A file holds a header of 4096 bytes (see fileHeader)
+// and then records (see frame), each a multiple of 8 bytes long. It ends where the next record did
+// not fit.
 //
-//   - A write is padded to whole sectors: a sector that holds acknowledged bytes is
-//     never written again, except to mend it.
-//   - Each record carries the checksum of the record before it, also across files, so
-//     only its true successor can follow a record.
-//   - Each record says up to where the log was known to be synced when the record was
-//     written (its field "synced"). It is a witness: everything below that position was
-//     durable, and may have been acknowledged.
-//   - The next file is begun only when the current one is synced.
-//   - A name that ends in .wal is given only to a file with a durable, valid header.
-//     A file that is still being made ends in .new, and Open removes it.
+//   - Each write is padded to whole sectors. A sector with acknowledged bytes is never written again,
+//     except to repair it, so a torn write cannot harm earlier records.
+//   - Each record holds the checksum of the previous record, also across files, so that a stale
+//     record cannot pass for the successor of a newer one.
+//   - Each record holds a sync marker (the field "synced"): the position up to which the log was
+//     known to be durable when the record was written. Everything below it may have been acknowledged.
+//   - A file is started only after the previous one is synced.
+//   - A file gets the suffix .wal only when its header is durable. Until then it has the suffix .new,
+//     and Open removes it.
 //
-// # Torn or damaged
+// # Torn or corrupt
 //
-// Open reads from the first file on for as long as records verify. Where that stops,
-// at position P, it searches everything behind P for records. If one of them has
-// synced > P, then P was durable once and has changed since: Open refuses, and changes
-// nothing. Otherwise nothing from P on was ever known to be synced. It is the rest of
-// a write that was never acknowledged, even if whole records lie behind the hole, and
-// it is cut. With Options.Mend, Open refuses only if the head of a record is lost together
-// with its copy.
+// An invalid record can have two causes. The power failed during a write, and the disk stored only
+// some of its sectors, in any order. That write was never acknowledged and must be dropped. Or the
+// record was synced and acknowledged, and the disk corrupted it later. Dropping it would silently lose
+// that record and all later ones. Valid records after the invalid one do not decide the case, because
+// they may belong to the same torn write. Sync markers do.
 //
-// The last acknowledged batch has no later record as a witness; where batches are
-// written during the sync of earlier ones, neither has the one before it. Mark writes
-// a witness for them. Until the next Write or Mark, damage to these batches looks like a
-// torn tail, and is cut. So is damage that hits a record together with every record that
-// witnesses it. Therefore call Mark when the log falls idle.
+// Open reads records until one is invalid, at position P, and then searches the rest of the log for
+// frames. If one has a sync marker above P, then P was durable and is now corrupt: Open refuses the log
+// and changes nothing. Otherwise Open truncates the log at P, even if intact records follow. With
+// Options.Repairable, Open refuses only if a record's head is lost together with its second copy; a
+// corrupt body becomes a hole (see Hole).
 //
-// The log cannot notice either that its newest files with records, and all files after
-// them, were removed: the caller compares what was recovered with its own checkpoint.
+// No sync marker covers the last acknowledged batch until another record is written. If batches are
+// written during the fsync of earlier ones, the same goes for the batch before it. Corruption in these
+// batches looks like a torn tail and is truncated, as is corruption that destroys a record together
+// with every marker that covers it. Mark closes this window by writing a record for the sake of its
+// marker, so call Mark when the log becomes idle.
+//
+// The log also cannot detect that its newest files were removed. The caller must compare the recovered
+// ops with its own checkpoint.
 //
 // # After a crash
 //
-// Records that Open can read may never have reached the device: a sync that failed in
-// the process before leaves such pages in the cache. And bytes behind the cut could
-// come back later, if a new record happened to end where they begin. So when the last
-// file has a torn tail, or records without a witness, Open copies its valid records to
-// a new file, syncs it, renames it over the old one, and adds a mark. The old bytes
-// stay whole until the new ones are durable.
+// A record that Open can read may never have reached the device: after a failed fsync in the previous
+// process, the kernel may keep such pages in its cache and consider them clean. And the bytes after a
+// truncation point could become valid again if a new record happened to end where they begin. So if
+// the last file has a torn tail, or records that no sync marker covers, Open copies its valid records
+// to a new file, syncs that, renames it over the old one, and appends a mark. The old file stays intact
+// until the new one is durable.
 //
 // # A full disk
 //
-// A file has its blocks from the start. But btrfs needs new ones for each write, and so does XFS
-// where a copy shares them. There a write can fail for want of room, after any part of it.
+// Files are preallocated, but btrfs needs new blocks for every write, and so does XFS for blocks that
+// are shared with a reflink copy. On these a write can fail with ENOSPC after any part of it.
 //
-// The log does not take such a write back: its remains could later pass for records, or for
-// damage. It keeps the encoded bytes, and writes nothing else until the same bytes are written
-// whole at the same place. Until then no reader sees the records, and no sync counts for them. So the
-// disk goes through the states of one slow write, and a crash leaves an ordinary torn tail.
+// The log does not abandon such a write, because its remains could later pass for records or for
+// corruption. It keeps the encoded bytes, and writes nothing else until it has written the same bytes
+// completely at the same position. Until then readers do not see the records, and no fsync counts for
+// them. The disk thus sees one slow write, and a crash leaves an ordinary torn tail.
 //
-// A sync is never tried again: if it fails for want of room, it poisons the log as any other.
+// A failed fsync is never retried. It poisons the log, even if the cause is a full disk.
 //
-// # Freeing
+// # Freeing files
 //
-// Ops at or below a group's checkpoint are released. Whole files below the lowest op
-// that is still needed are freed, never rewritten. What a group needs from a freed file
-// (its newest state record, the header at its commit point) is first written again at
-// the end of the log. Then a mark records the lowest file that is needed, so that a
-// file that goes missing later is noticed.
+// The caller releases a group's ops up to its checkpoint. Whole files below the lowest unreleased op
+// are then freed; they are never compacted. The records that a group still needs from such a file (its
+// newest state and the header of its last released op) are first rewritten at the end of the log. Then
+// a mark records the lowest file that is needed, so that Open notices if one goes missing.
 package wal

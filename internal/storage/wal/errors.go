@@ -11,36 +11,38 @@ import (
 
 // Errors of a log. Those of Open and of reads come wrapped in an *Error.
 var (
-	// ErrPoisoned: a write or a sync failed before. Nothing more is written,
-	// since no later success could prove what that one lost. Reads still work.
+	// ErrPoisoned means that an earlier write or fsync has failed. The log accepts no more writes,
+	// because a later success would not show what the failure has lost. Reads still work.
 	ErrPoisoned = errors.New("wal: poisoned by a failed write or sync")
-	// ErrUnfinished: the disk had no room for a write that was begun. The log finishes it: see Write.
-	ErrUnfinished = errors.New("wal: a write waits for room")
-	// ErrDamaged: bytes that were durable are not what was written.
+	// ErrUnfinished means that the disk filled up during a write. The log completes that write
+	// later; see Write.
+	ErrUnfinished = errors.New("wal: a write is waiting for disk space")
+	// ErrDamaged means that bytes which were durable are corrupt.
 	ErrDamaged = errors.New("damaged")
-	// ErrMissing: a file that is needed, or the beginning of a group, is not there.
+	// ErrMissing means that a required file, or the first ops of a group, are missing.
 	ErrMissing = errors.New("missing")
-	// ErrForeign: a file of another cluster, replica or shard, or under another
+	// ErrForeign means that a file belongs to another cluster, replica or shard, or has another
 	// file's name.
 	ErrForeign = errors.New("foreign")
-	// ErrVersion: a format this program does not know.
+	// ErrVersion means that this release does not know the format.
 	ErrVersion = errors.New("unknown version")
-	// ErrNotFound: the log does not hold this op: it was never written, was
-	// truncated, or was released.
+	// ErrNotFound means that the log does not hold the op: it was never written, or was truncated
+	// or released.
 	ErrNotFound = errors.New("wal: op is not in the log")
 )
 
-// Full reports whether an error of a log says only that the disk is full: the log goes on when there is room.
+// Full reports whether an error means only that the disk is full. The log is usable again once
+// there is space.
 func Full(err error) bool { return errors.Is(err, disk.ErrNoSpace) && !errors.Is(err, ErrPoisoned) }
 
-// What errors tell the operator to do next.
+// Advice to the operator, for Error.Next.
 const (
 	nextRestore = "nothing was changed; restore the file from a copy, or rebuild this replica from its peers"
 	nextForeign = "nothing was changed; put back the data directory that belongs to this node"
 	nextUpgrade = "nothing was changed; start the version of galgo that wrote it, or a later one"
 )
 
-// Error says what is wrong where. errors.Is matches it with its Kind.
+// Error describes a problem in the log and its location. errors.Is matches its Kind.
 type Error struct {
 	Kind   error       // ErrDamaged, ErrMissing, ErrForeign or ErrVersion
 	File   string      // name below the data directory; a directory if no file is at fault

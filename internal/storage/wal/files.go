@@ -44,8 +44,8 @@ func parseName(name, suffix string) (uint64, bool) {
 	return sequence, err == nil && sequence > 0
 }
 
-// salt returns the seed for the checksums of a file. Clients cannot guess it, so they
-// cannot send a message with bytes that pass for a record.
+// salt returns the checksum seed of a file. Clients cannot guess it, so they cannot craft a message
+// whose bytes would pass for a record when recovery searches a torn tail.
 func (o *Options) salt(sequence uint64) uint64 {
 	h := fileHeader{cluster: o.Cluster, replica: o.Replica, shard: o.Shard, sequence: sequence, salt: o.Salt}
 	var b [blockSize]byte
@@ -70,7 +70,7 @@ func (l *Log) makeFile(sequence uint64, size int64, create creator) (*file, erro
 // not poisoned: nothing has changed.
 func (l *Log) createTemp(temp string, size int64, create creator) (disk.File, error) {
 	f, err := create(l.d, temp, size)
-	if errors.Is(err, disk.ErrExist) { // left by an attempt that failed
+	if errors.Is(err, disk.ErrExist) { // left over from a failed attempt
 		if err = l.d.Remove(temp); err == nil {
 			f, err = create(l.d, temp, size)
 		}
@@ -81,9 +81,8 @@ func (l *Log) createTemp(temp string, size int64, create creator) (disk.File, er
 	return f, nil
 }
 
-// adopt makes a temporary file part of the log: it writes the header, syncs it, and only
-// then gives the file its name. Without room for header or name the file is removed. Any other
-// failure poisons the log.
+// adopt makes a temporary file part of the log: it writes the header, syncs the file, and only then
+// renames it. If the disk is full, the file is removed. Any other failure poisons the log.
 func (l *Log) adopt(f disk.File, temp string, sequence uint64, size int64) (*file, error) {
 	h := fileHeader{
 		cluster: l.o.Cluster, replica: l.o.Replica, shard: l.o.Shard,
@@ -102,16 +101,16 @@ func (l *Log) adopt(f disk.File, temp string, sequence uint64, size int64) (*fil
 	if err != nil {
 		return nil, l.poison(fmt.Errorf("write the header of %s: %w", temp, err))
 	}
-	placed, err := l.place(temp, h)
+	installed, err := l.install(temp, h)
 	if Full(err) {
 		err = errors.Join(err, l.d.Remove(temp))
 	}
-	return placed, err
+	return installed, err
 }
 
-// place gives a temporary file, whose content is durable, its name in the log. The name
-// is durable when place returns. Any failure poisons the log, but for want of room for the name.
-func (l *Log) place(temp string, h fileHeader) (*file, error) {
+// install durably renames a synced temporary file to its name in the log. Any failure poisons the
+// log, except for a full disk during the rename.
+func (l *Log) install(temp string, h fileHeader) (*file, error) {
 	name := l.fileName(h.sequence, fileSuffix)
 	if err := l.d.Rename(temp, name); err != nil {
 		return nil, l.poisonUnlessFull(err)
@@ -126,13 +125,12 @@ func (l *Log) place(temp string, h fileHeader) (*file, error) {
 	return &file{f: f, name: name, fileHeader: h}, nil
 }
 
-// EnsureSpare makes files until n of them are ready behind the current one, so that a
-// Write need not make them. It may run at the same time as anything but Close. Its errors
-// are those of Write.
+// EnsureSpare preallocates files until n spares are ready, so that Write need not create them. It
+// may run concurrently with anything but Close. Its errors are those of Write.
 func (l *Log) EnsureSpare(n int) error { return l.ensureSpare(n, disk.Disk.Create) }
 
-// ReserveSpare is EnsureSpare for a log that is filled faster than zeros can be written: the files have
-// blocks that nobody has written yet. Small synced writes to them take longer.
+// ReserveSpare is EnsureSpare for a log that fills faster than files can be zeroed. It only
+// allocates the blocks (fallocate), so small synced writes to these files are slower.
 func (l *Log) ReserveSpare(n int) error { return l.ensureSpare(n, disk.CreateReserved) }
 
 func (l *Log) ensureSpare(n int, create creator) error {
@@ -155,8 +153,8 @@ func (l *Log) spareCount() int {
 	return len(l.spares)
 }
 
-// makeSpare creates the file, which may be slow, before it takes spareMu: a Write can use the
-// other spares meanwhile. The file gets its sequence number only under spareMu.
+// makeSpare does the slow creation of the file before it takes spareMu, so that Write can use the
+// other spares in the meantime. The file gets its sequence number under spareMu.
 func (l *Log) makeSpare(create creator) error {
 	temp := path.Join(l.dir, "spare"+tempSuffix)
 	f, err := l.createTemp(temp, l.o.FileSize, create)
@@ -177,8 +175,8 @@ func (l *Log) makeSpare(create creator) error {
 	return nil
 }
 
-// reserve makes sure that spare n, counted from 0, exists and holds size bytes. A Write waits for it, so
-// no zeros are written.
+// reserve ensures that spare n, counted from 0, exists and has at least size bytes. It does not
+// zero the file, because a Write is waiting.
 func (l *Log) reserve(n int, size int64) error {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Version of the format. Whoever changes a layout in this file gives it another version. A new
-// kind of record needs none: programs that do not know the kind refuse it, see checkPayload.
+// Version is the format version. Any change to a layout in this file needs a new version. A new
+// record kind does not: releases that do not know the kind refuse it in checkPayload.
 const Version = 1
 
 const (
@@ -26,8 +26,8 @@ const (
 
 	// headMax bounds the part of a payload that the frame's checksum covers.
 	headMax = 64 << 10
-	// payloadMax bounds a payload: a prepare with the largest body, sealed.
-	payloadMax = vsr.HeaderSize + vsr.BodyMax + sealedOverhead
+	// payloadMax is the size of the largest payload: an encrypted prepare with the largest body.
+	payloadMax = vsr.HeaderSize + vsr.BodyMax + encryptedOverhead
 	// padMax bounds the padding: up to alignment, and then to a sector.
 	padMax = alignment + disk.Sector
 )
@@ -35,33 +35,33 @@ const (
 // StateMax bounds the state of a group in bytes.
 const StateMax = 4096
 
-// Kind tells records apart.
+// Kind is the type of a record.
 type Kind uint8
 
 // Kinds of records.
 const (
 	// KindPrepare: the payload is the prepare header and the body.
 	KindPrepare Kind = 1
-	// KindTruncate: the ops of the group above this one (u64) are dead.
+	// KindTruncate: the group's ops above this op (u64) are discarded.
 	KindTruncate Kind = 2
-	// KindState: what the group must not forget, at most StateMax bytes. The
-	// newest one counts.
+	// KindState: the group's durable consensus state, at most StateMax bytes. The newest record
+	// wins.
 	KindState Kind = 3
-	// KindReset: the group took over a checkpoint of another replica. Its log begins
-	// anew behind this prepare header; earlier ops are dead.
+	// KindReset: the group has installed another replica's checkpoint. Its log restarts after this
+	// prepare header, and all earlier ops are discarded.
 	KindReset Kind = 4
-	// KindFloor: this prepare header is the group's commit point. The ops up to it are in
-	// a checkpoint; the files that held them may be gone.
+	// KindFloor: the group's ops up to this prepare header are in a checkpoint, so the files that
+	// held them may be gone.
 	KindFloor Kind = 5
 	// KindForget: the group was deleted. No payload.
 	KindForget Kind = 6
-	// KindMark: a witness that the log was synced. The payload is the lowest
-	// file that is needed (u64).
+	// KindMark: a record that is written for its sync marker. The payload is the lowest file that
+	// is still needed (u64).
 	KindMark Kind = 7
-	// KindDirect: a prepare whose body lies in a segment. The payload is the prepare header
-	// and a Place.
+	// KindDirect: a prepare whose body was written directly to a segment. The payload is the
+	// prepare header and a BodyRef.
 	KindDirect Kind = 8
-	// KindDirectSynced: the placed bodies of the group are durable up to this op (u64).
+	// KindDirectSynced: the group's directly written bodies are durable up to this op (u64).
 	KindDirectSynced Kind = 9
 )
 
@@ -78,7 +78,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", uint8(k))
 }
 
-// Position is a place in the log.
+// Position is a byte position in the log.
 type Position struct {
 	File   uint64 // sequence number, counted from 1
 	Offset int64  // bytes
@@ -138,8 +138,8 @@ func (h *fileHeader) put(b []byte) {
 	le.PutUint64(b[4088:], xxh3.Hash(b[:4088]))
 }
 
-// decodeFileHeader decodes and verifies the first block of a file. It compares the version
-// before anything that a later version may have changed.
+// decodeFileHeader decodes and verifies the first block of a file. It checks the version first,
+// because a later version may have changed everything else.
 func decodeFileHeader(b []byte) (fileHeader, error) {
 	if len(b) < blockSize || string(b[:8]) != fileMagic {
 		return fileHeader{}, errNoHeader
@@ -176,7 +176,7 @@ func decodeFileHeader(b []byte) (fileHeader, error) {
 //	  0     8  checksum  XXH3-64, seeded with the file's salt, over bytes 8..64
 //	                     and the first head bytes of the payload
 //	  8     4  magic     "grwl"
-//	 12     1  kind      128 more if the payload is sealed
+//	 12     1  kind      plus 128 if the payload is encrypted
 //	 13     1  reserved  zero
 //	 14     2  pad       bytes of zeros after the payload
 //	 16     8  file      sequence number: a recycled file still holds records of
@@ -188,33 +188,33 @@ func decodeFileHeader(b []byte) (fileHeader, error) {
 //	 48     4  length    of the payload in bytes
 //	 52     4  head      bytes of the payload that the checksum covers: the header
 //	                     of a prepare, whose hash covers the body; the hash of
-//	                     what is sealed; else all
+//	                     an encrypted payload; else all
 //	 56     8  previous  checksum of the record before; 0 for the first of a log
 type frame struct {
-	sum    uint64
-	kind   Kind
-	sealed bool
-	pad    uint16
-	file   uint64
-	group  vsr.GroupID
-	synced Position
-	at     int64
-	length uint32
-	head   uint32
-	prev   uint64
+	sum       uint64
+	kind      Kind
+	encrypted bool
+	pad       uint16
+	file      uint64
+	group     vsr.GroupID
+	synced    Position
+	at        int64
+	length    uint32
+	head      uint32
+	prev      uint64
 }
 
 // size is the length of the whole record in bytes.
 func (f *frame) size() int64 { return frameSize + int64(f.length) + int64(f.pad) }
 
-// put encodes the frame without its checksum, which seal adds.
+// put encodes the frame without its checksum, which finalizeFrame adds.
 func (f *frame) put(b []byte) {
 	_ = b[frameSize-1]
 	le := binary.LittleEndian
 	le.PutUint32(b[8:], frameMagic)
 	b[12] = byte(f.kind)
-	if f.sealed {
-		b[12] |= sealedFlag
+	if f.encrypted {
+		b[12] |= encryptedFlag
 	}
 	b[13] = 0
 	le.PutUint16(b[14:], f.pad)
@@ -228,9 +228,9 @@ func (f *frame) put(b []byte) {
 	le.PutUint64(b[56:], f.prev)
 }
 
-// seal puts the checksum into an encoded frame, and returns it. b is the frame and the
-// covered part of its payload.
-func seal(b []byte, salt uint64) uint64 {
+// finalizeFrame computes the checksum of an encoded frame, stores it there and returns it. b is the
+// frame and the part of its payload that the checksum covers.
+func finalizeFrame(b []byte, salt uint64) uint64 {
 	sum := xxh3.HashSeed(b[8:], salt)
 	binary.LittleEndian.PutUint64(b, sum)
 	return sum
@@ -238,7 +238,7 @@ func seal(b []byte, salt uint64) uint64 {
 
 var (
 	errNoFrame  = errors.New("no record begins here")
-	errStale    = errors.New("record of a former life of this file")
+	errStale    = errors.New("stale record from before this file was recycled")
 	errBounds   = errors.New("record has impossible bounds")
 	errFrameSum = errors.New("record does not match its checksum")
 	errChain    = errors.New("record does not follow the one before it")
@@ -258,17 +258,17 @@ func parseFrame(b []byte, file uint64, at, size int64) (frame, error) {
 	}
 	le := binary.LittleEndian
 	f := frame{
-		sum:    le.Uint64(b),
-		kind:   Kind(b[12] &^ sealedFlag),
-		sealed: b[12]&sealedFlag != 0,
-		pad:    le.Uint16(b[14:]),
-		file:   le.Uint64(b[16:]),
-		group:  vsr.GroupID(le.Uint64(b[24:])),
-		synced: Position{le.Uint64(b[32:]), int64(le.Uint32(b[40:])) * alignment},
-		at:     int64(le.Uint32(b[44:])) * alignment,
-		length: le.Uint32(b[48:]),
-		head:   le.Uint32(b[52:]),
-		prev:   le.Uint64(b[56:]),
+		sum:       le.Uint64(b),
+		kind:      Kind(b[12] &^ encryptedFlag),
+		encrypted: b[12]&encryptedFlag != 0,
+		pad:       le.Uint16(b[14:]),
+		file:      le.Uint64(b[16:]),
+		group:     vsr.GroupID(le.Uint64(b[24:])),
+		synced:    Position{le.Uint64(b[32:]), int64(le.Uint32(b[40:])) * alignment},
+		at:        int64(le.Uint32(b[44:])) * alignment,
+		length:    le.Uint32(b[48:]),
+		head:      le.Uint32(b[52:]),
+		prev:      le.Uint64(b[56:]),
 	}
 	if f.file != file {
 		return frame{}, fmt.Errorf("%w: sequence %d, want %d", errStale, f.file, file)
@@ -289,8 +289,8 @@ func (f *frame) verify(b []byte, salt uint64) error {
 	return nil
 }
 
-// checkPayload checks that length and head fit the kind of the record. It is called for
-// frames that verify, so an unknown kind was not torn: a later version wrote it.
+// checkPayload checks that length and head fit the record's kind. The frame's checksum has been
+// verified, so an unknown kind is not a torn write: a later release wrote it.
 func (f *frame) checkPayload() error {
 	ok := false
 	switch f.kind {
@@ -305,8 +305,8 @@ func (f *frame) checkPayload() error {
 	default:
 		return fmt.Errorf("%w: a record of kind %d", ErrVersion, f.kind)
 	}
-	if f.sealed && !f.kind.secret() {
-		return fmt.Errorf("%w: a %v that is sealed", ErrVersion, f.kind)
+	if f.encrypted && !f.kind.secret() {
+		return fmt.Errorf("%w: an encrypted %v record", ErrVersion, f.kind)
 	}
 	if !ok {
 		return fmt.Errorf("%w: %v of %d bytes, %d covered", errPayload, f.kind, f.length, f.head)
@@ -317,16 +317,16 @@ func (f *frame) checkPayload() error {
 // roundUp rounds n up to a multiple of unit, a power of two.
 func roundUp(n, unit int64) int64 { return (n + unit - 1) &^ (unit - 1) }
 
-// headerFits checks the lengths of a record that holds a prepare header. Only in a prepare
-// a body may follow.
+// headerFits checks the lengths of a record that holds a prepare header. Only KindPrepare may have
+// a body after it.
 func (f *frame) headerFits() bool {
 	fixed := int64(vsr.HeaderSize)
 	if f.kind == KindDirect {
-		fixed += placeSize
+		fixed += bodyRefSize
 	}
 	length, head := int64(f.length), uint32(fixed)
-	if f.sealed {
-		length, head = length-sealedOverhead, sealedHead
+	if f.encrypted {
+		length, head = length-encryptedOverhead, encryptedHead
 	}
 	return f.head == head && (length == fixed || length > fixed && f.kind == KindPrepare)
 }

@@ -127,8 +127,8 @@ func TestPayloadFitsItsKind(t *testing.T) {
 		{kind: KindMark, length: 9, head: 9}, {kind: KindMark, length: 8, head: 7},
 		{kind: KindState, length: StateMax + 1, head: StateMax + 1}, {kind: KindState, length: 5, head: 4},
 		{kind: KindForget, length: 1, head: 1}, {kind: KindForget, length: 1},
-		{kind: KindDirect, length: header, head: header}, {kind: KindDirect, length: header + placeSize, head: header},
-		{kind: KindDirect, length: header + placeSize + 1, head: header + placeSize}, {kind: KindDirectSynced, length: 7, head: 7},
+		{kind: KindDirect, length: header, head: header}, {kind: KindDirect, length: header + bodyRefSize, head: header},
+		{kind: KindDirect, length: header + bodyRefSize + 1, head: header + bodyRefSize}, {kind: KindDirectSynced, length: 7, head: 7},
 	} {
 		if err := f.checkPayload(); !errors.Is(err, errPayload) {
 			t.Errorf("%v of %d bytes, %d covered: %v, want %v", f.kind, f.length, f.head, err, errPayload)
@@ -138,7 +138,7 @@ func TestPayloadFitsItsKind(t *testing.T) {
 		{kind: KindPrepare, length: header, head: header}, {kind: KindPrepare, length: payloadMax, head: header}, {kind: KindReset, length: header, head: header},
 		{kind: KindFloor, length: header, head: header}, {kind: KindTruncate, length: 8, head: 8}, {kind: KindMark, length: 8, head: 8},
 		{kind: KindState}, {kind: KindState, length: StateMax, head: StateMax}, {kind: KindForget},
-		{kind: KindDirect, length: header + placeSize, head: header + placeSize}, {kind: KindDirectSynced, length: 8, head: 8},
+		{kind: KindDirect, length: header + bodyRefSize, head: header + bodyRefSize}, {kind: KindDirectSynced, length: 8, head: 8},
 	} {
 		if err := f.checkPayload(); err != nil {
 			t.Errorf("%v of %d bytes, %d covered: %v", f.kind, f.length, f.head, err)
@@ -150,7 +150,7 @@ func FuzzParseFrame(f *testing.F) {
 	var b [frameSize]byte
 	(&frame{kind: KindPrepare, pad: 6, file: 3, group: 9, at: 4160, length: 202, head: 192}).put(b[:])
 	f.Add(b[:])
-	for kind, size := range map[Kind]uint32{KindDirect: vsr.HeaderSize + placeSize, KindDirectSynced: 8} {
+	for kind, size := range map[Kind]uint32{KindDirect: vsr.HeaderSize + bodyRefSize, KindDirectSynced: 8} {
 		b := make([]byte, frameSize)
 		(&frame{kind: kind, file: 3, group: 9, at: 4160, length: size, head: size}).put(b)
 		f.Add(b)

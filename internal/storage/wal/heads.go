@@ -11,18 +11,19 @@ import (
 	"galgo/internal/vsr"
 )
 
-// With Options.Mend each file that has records has a file <sequence>.heads beside it. That holds the first
-// headerFields bytes of the file, and then the head of each record: its bytes without the body of a prepare,
-// padded to alignment.
+// With Options.Repairable, each log file that has records is accompanied by <sequence>.heads, a
+// second copy of everything that peers cannot supply. It holds the first headerFields bytes of the
+// log file, and then the head of each record, padded to alignment. The head is the record without
+// the body of a prepare.
 //
-// Such a file is never synced, and errors on it are ignored. So any part of it may be missing or out of date:
-// restore.go says which heads count.
+// A heads file is never synced, and I/O errors on it are ignored, so any part of it may be missing
+// or stale. restoreHeads decides which copies can be trusted.
 const (
 	headsSuffix  = ".heads"
 	headerFields = 64
 
-	// sealedPrefix is how much of a sealed prepare it takes to read its header.
-	sealedPrefix = sealedHead + cipher.HeadSize + vsr.HeaderSize
+	// encryptedPrefix is the part of an encrypted prepare that is needed to read its header.
+	encryptedPrefix = encryptedHead + cipher.HeadSize + vsr.HeaderSize
 )
 
 // headBytes is the length of the head of a record, with its frame.
@@ -30,8 +31,8 @@ func (f *frame) headBytes() int64 {
 	n := f.length
 	switch {
 	case f.kind != KindPrepare:
-	case f.sealed:
-		n = min(n, sealedPrefix)
+	case f.encrypted:
+		n = min(n, encryptedPrefix)
 	default:
 		n = f.head
 	}
@@ -42,11 +43,11 @@ func appendHead(to, head []byte) []byte {
 	return append(append(to, head...), zeros[:-len(head)&(alignment-1)]...)
 }
 
-// headsWriter appends to the heads of the current file.
+// headsWriter appends to the heads file of the current log file.
 type headsWriter struct {
 	f       disk.File // nil if the file could not be opened
 	end     int64
-	pending []byte // of the records that were encoded last
+	pending []byte // heads of the most recently encoded records
 }
 
 func (w *headsWriter) flush() {
@@ -64,7 +65,7 @@ func (w *headsWriter) close() {
 	w.f, w.end, w.pending = nil, 0, w.pending[:0]
 }
 
-// beginHeads directs the heads of further records to the beginning of those of f.
+// beginHeads switches to the heads file of f, and starts at its beginning.
 func (l *Log) beginHeads(f *file) {
 	if !l.o.Repairable {
 		return
@@ -83,7 +84,7 @@ func (l *Log) beginHeads(f *file) {
 	l.heads.pending = append(l.heads.pending, block[:headerFields]...)
 }
 
-// readHeads returns as much of the heads of a file as can be read.
+// readHeads returns as much of a heads file as can be read.
 func (l *Log) readHeads(sequence uint64, limit int64) []byte {
 	f, err := l.d.Open(l.fileName(sequence, headsSuffix))
 	if err != nil {
@@ -99,7 +100,7 @@ func (l *Log) readHeads(sequence uint64, limit int64) []byte {
 	return b[:n]
 }
 
-// renewHeads brings the heads up to date after a recovery. found are the files that had some.
+// renewHeads brings the heads files up to date after recovery. found lists those that exist.
 func (l *Log) renewHeads(found []uint64) error {
 	if !l.o.Repairable {
 		return nil
@@ -121,7 +122,7 @@ func (l *Log) renewHeads(found []uint64) error {
 	return nil
 }
 
-// collect adds the heads of all records of a file that was recovered.
+// collect adds the heads of all records of a recovered log file to pending.
 func (w *headsWriter) collect(from *window, f *file) error {
 	for at := int64(blockSize); f.size-at >= frameSize; {
 		b, err := from.bytes(f, at, frameSize)
@@ -141,8 +142,8 @@ func (w *headsWriter) collect(from *window, f *file) error {
 	return nil
 }
 
-// replace makes what is pending the content of a file that has old. It leaves alone what is right, as
-// a power loss may tear what is written.
+// replace makes pending the content of a heads file that now holds old. It does not rewrite the
+// matching prefix, because a power loss could tear that write.
 func (w *headsWriter) replace(old []byte) {
 	all, same := w.pending, 0
 	for same+alignment <= min(len(all), len(old)) && bytes.Equal(all[same:same+alignment], old[same:same+alignment]) {
@@ -151,7 +152,8 @@ func (w *headsWriter) replace(old []byte) {
 	if w.f != nil && same < len(old) {
 		_ = w.f.Truncate(int64(same))
 	}
-	if w.pending, w.end = all[same:], int64(same); same < len(all) {
+	w.pending, w.end = all[same:], int64(same)
+	if same < len(all) {
 		w.flush()
 	}
 	w.pending = nil // it may be as large as a file
@@ -159,6 +161,6 @@ func (w *headsWriter) replace(old []byte) {
 
 func (l *Log) removeHeads(sequence uint64) {
 	if l.o.Repairable {
-		_ = l.d.Remove(l.fileName(sequence, headsSuffix)) // or the next Open does
+		_ = l.d.Remove(l.fileName(sequence, headsSuffix)) // on failure, the next Open removes it
 	}
 }

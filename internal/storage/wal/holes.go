@@ -8,10 +8,13 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A hole is a prepare that was durable, whose header can be read and whose body is damaged. With
-// Options.Mend it stays in the log: Header returns it, Read fails with ErrDamaged, and Mend fills it.
+// A hole is a prepare that was durable, and whose header is intact but whose body is corrupt.
+// Truncating the log there would make the replica forget ops that it has acknowledged, and refusing
+// to start would take down every group for one bad sector. So with Options.Repairable the op stays
+// in the log: Header returns its header, Read fails with ErrDamaged, and Repair writes the body
+// that a peer has supplied.
 
-// Hole says where Open has found one. Its op may have been released or truncated since it was written.
+// Hole is a hole that Open has found. Its op may have been released or truncated by a later record.
 type Hole struct {
 	File     string
 	Group    vsr.GroupID
@@ -19,7 +22,8 @@ type Hole struct {
 	Identity vsr.Identity
 }
 
-// passHole takes the fault of a body, and returns nil if reading goes on behind it.
+// passHole takes the result of checking a body. If the body is corrupt and was durable, it records
+// a hole and returns nil, so that the scan continues.
 func (s *scanner) passHole(f *file, r *record, fault error) error {
 	if fault == nil || !(Position{f.sequence, r.at}).Less(s.durable) {
 		return fault
@@ -30,8 +34,8 @@ func (s *scanner) passHole(f *file, r *record, fault error) error {
 	return nil
 }
 
-// passSealedHole is passHole for a sealed payload that does not match its checksum.
-func (s *scanner) passSealedHole(f *file, r *record, payload []byte, fault error) error {
+// passEncryptedHole is passHole for an encrypted payload that does not match its checksum.
+func (s *scanner) passEncryptedHole(f *file, r *record, payload []byte, fault error) error {
 	if r.kind != KindPrepare {
 		return fault
 	}
@@ -43,12 +47,13 @@ func (s *scanner) passSealedHole(f *file, r *record, payload []byte, fault error
 	return s.passHole(f, r, fault)
 }
 
-// peekHeader reads the header of a sealed prepare without its body. The identity verifies it.
+// peekHeader decrypts the header of an encrypted prepare without authenticating the body. The
+// header's identity verifies it instead.
 func peekHeader(v *cipher.Vault, payload []byte) (vsr.Header, bool) {
 	if v == nil {
 		return vsr.Header{}, false
 	}
-	b, err := v.Peek(payload[sealedHead:sealedPrefix])
+	b, err := v.Peek(payload[encryptedHead:encryptedPrefix])
 	if err != nil {
 		return vsr.Header{}, false
 	}
@@ -56,11 +61,11 @@ func peekHeader(v *cipher.Vault, payload []byte) (vsr.Header, bool) {
 	return h, err == nil
 }
 
-// Repair writes the body of a prepare over the damaged one, and syncs it. It belongs to the writer. The error
-// is ErrNotFound if the log does not have that prepare, and ErrPoisoned after a failed sync. After any other
-// the hole is still there.
+// Repair overwrites the corrupt body of a prepare and syncs it. Only the writer may call it. It
+// returns ErrNotFound if the log does not have that prepare, and ErrPoisoned after a failed fsync.
+// After any other error the hole remains.
 func (l *Log) Repair(p *vsr.Prepare) error {
-	l.syncing.Lock() // the error of a sync is reported once, to whoever comes first
+	l.syncing.Lock() // the kernel reports a writeback error to only one fsync, so they must not overlap
 	defer l.syncing.Unlock()
 	if err := l.poisoned(); err != nil {
 		return err
@@ -78,7 +83,7 @@ func (l *Log) Repair(p *vsr.Prepare) error {
 		return readError(f, e.at, p.Group, p.Op, err)
 	}
 	if err := f.f.WriteAt(body.bytes, body.at); err != nil {
-		return fmt.Errorf("wal: mend group %d op %d: %w", p.Group, p.Op, err)
+		return fmt.Errorf("wal: repair group %d op %d: %w", p.Group, p.Op, err)
 	}
 	if err := f.f.Sync(); err != nil {
 		return l.poison(err)
@@ -86,21 +91,21 @@ func (l *Log) Repair(p *vsr.Prepare) error {
 	return nil
 }
 
-// storedBody returns what the record of p had behind its head.
+// storedBody returns the bytes that originally followed the head of p's record.
 func (l *Log) storedBody(f *file, at location, p *vsr.Prepare) (patch, error) {
-	r, b, err := readFrame(f, at, min(at.size, sealedPrefix))
+	r, b, err := readFrame(f, at, min(at.size, encryptedPrefix))
 	if err != nil {
 		return patch{}, err
 	}
 	if r.kind != KindPrepare {
 		return patch{}, fmt.Errorf("%w: a record of kind %v has no body", errPayload, r.kind)
 	}
-	if !r.sealed {
+	if !r.encrypted {
 		return patch{r.at + r.headBytes(), p.Body}, p.CheckBody(p.Body)
 	}
-	payload := slices.Concat(p.AppendHeader(b[frameSize:frameSize+sealedHead+cipher.HeadSize]), p.Body, make([]byte, cipher.TagSize))
-	if err := l.o.Vault.Reencrypt(payload[sealedHead:], cipher.KindRecord, uint64(r.kind), uint64(r.group)); err != nil {
+	payload := slices.Concat(p.AppendHeader(b[frameSize:frameSize+encryptedHead+cipher.HeadSize]), p.Body, make([]byte, cipher.TagSize))
+	if err := l.o.Vault.Reencrypt(payload[encryptedHead:], cipher.KindRecord, uint64(r.kind), uint64(r.group)); err != nil {
 		return patch{}, err
 	}
-	return patch{r.at + r.headBytes(), payload[sealedPrefix:]}, checkSealed(payload)
+	return patch{r.at + r.headBytes(), payload[encryptedPrefix:]}, checkEncrypted(payload)
 }

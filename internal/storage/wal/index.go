@@ -7,7 +7,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// location is the place of a record; file 0 means that there is none.
+// location is the position and size of a record. File 0 means that there is no record.
 type location struct {
 	file uint64
 	off  uint32 // in units of alignment
@@ -26,28 +26,28 @@ type entry struct {
 // with their bodies.
 type group struct {
 	id      vsr.GroupID
-	base    vsr.Op       // the commit-point op; 0 before the first checkpoint
+	base    vsr.Op       // the last released op; 0 before the first checkpoint
 	baseID  vsr.Identity // of op base; zero for op 0
 	baseAt  location     // of a record with the header of op base, if there is one
 	entries []entry
-	placed  []DirectOp // the entries whose bodies lie in segments
+	direct  []DirectOp // the entries whose bodies are in segments
 	state   location
 	kept    kept
 	live    int64 // bytes of entries
 
-	// begun: an op or a reset was read, so the next op is known.
-	// orphan: the ops before the first one read are gone, and no floor record has said
-	// yet that they are in a checkpoint. It is set only while Open reads the log.
+	// begun is set once an op or a reset was read, so that the next op is known. orphan is set
+	// while Open reads the log, if the ops before the first one read are gone and no floor record
+	// has yet confirmed that a checkpoint covers them.
 	begun, orphan bool
 
-	// bornFile is the file of op 1, 0 if it is not in the log. floorEntry is the
-	// newest reset or floor record, of op floorOp; 0 if there is none.
+	// bornFile is the file of op 1, or 0 if op 1 is not in the log. floorEntry is the newest reset
+	// or floor record, and floorOp its op, or 0 if there is none.
 	bornFile   uint64
 	floorOp    vsr.Op
 	floorEntry entry
 
-	// The last op that the group will have when the present batch is written; between
-	// batches equal to last and lastID. Only the writer uses them.
+	// head is the group's last op including the batch that is being written. Between batches, head
+	// and headID equal last and lastID. Only the writer uses them.
 	head   vsr.Op
 	headID vsr.Identity
 }
@@ -90,8 +90,8 @@ func extends(h *vsr.Header, op vsr.Op, id vsr.Identity) error {
 	return nil
 }
 
-// admit checks a prepare that Open reads. It must continue the group, unless it is the
-// first op read: the files that held the ops before it, up to a floor, may have been freed.
+// admit checks a prepare that Open reads. It must continue the group, unless it is the first op
+// read: the files with the earlier ops may have been freed.
 func (g *group) admit(h *vsr.Header) error {
 	if g.begun || h.Op <= g.base+1 {
 		return extends(h, g.last(), g.lastID())
@@ -108,7 +108,7 @@ func (g *group) admitCut(op vsr.Op) error {
 	return nil
 }
 
-// resetHead sets the head to the last op of the index: a batch was indexed, or refused.
+// resetHead sets head to the last indexed op, after a batch was indexed or rejected.
 func (g *group) resetHead() { g.head, g.headID = g.last(), g.lastID() }
 
 // push adds an op that was admitted.
@@ -129,7 +129,7 @@ func (g *group) cut(op vsr.Op) {
 		g.orphan = op > g.base
 	case op < g.base && !g.orphan:
 		panic(fmt.Sprintf("wal: group %d: truncate to op %d, below the released op %d", g.id, op, g.base))
-	case op < g.base: // even the first op read is dead: go back to the floor before it
+	case op < g.base: // even the first op read is discarded: return to the floor before it
 		g.keepAbove(g.last())
 		g.base, g.baseID, g.baseAt = g.floorOp, g.floorEntry.id, g.floorEntry.at
 		g.begun, g.orphan = false, op > g.base
@@ -138,12 +138,12 @@ func (g *group) cut(op vsr.Op) {
 			g.live -= recordBytes(e.at)
 		}
 		g.entries = g.entries[:op-g.base]
-		g.placed = g.placed[:g.placedUpTo(op)]
+		g.direct = g.direct[:g.directUpTo(op)]
 	}
 	g.resetHead()
 }
 
-// admitFloor checks a commit point that Open reads.
+// admitFloor checks a floor record that Open reads.
 func (g *group) admitFloor(h *vsr.Header) error {
 	if !g.begun || h.Op < g.base || h.Op == g.base && h.Identity == g.baseID {
 		return nil
@@ -154,9 +154,9 @@ func (g *group) admitFloor(h *vsr.Header) error {
 	return nil
 }
 
-// floor makes h, which was admitted, the commit point. A floor below the base does not
-// move the base: a later floor follows, or a truncation back to this one, or the group
-// was released further while this one was being written.
+// floor moves the base up to an admitted floor record. A floor below the base leaves the base
+// alone. That happens when a later floor or a truncation to this one follows, or when more ops were
+// released while this record was being written.
 func (g *group) floor(h *vsr.Header, at location) {
 	g.floorOp, g.floorEntry = h.Op, entry{h.Identity, at}
 	if h.Op < g.base {
@@ -170,14 +170,14 @@ func (g *group) floor(h *vsr.Header, at location) {
 	g.begun = begun
 }
 
-// reset makes h the commit point with nothing above it.
+// reset makes h the base, with no ops above it.
 func (g *group) reset(h *vsr.Header, at location) {
 	g.keepAbove(g.last())
 	g.bornFile = 0
 	g.rebase(h, at)
 }
 
-// rebase makes h the commit point; the caller has dropped the entries up to it.
+// rebase makes h the base. The caller has dropped the entries up to it.
 func (g *group) rebase(h *vsr.Header, at location) {
 	g.base, g.baseID, g.baseAt = h.Op, h.Identity, at
 	g.floorOp, g.floorEntry = h.Op, entry{h.Identity, at}
@@ -201,9 +201,9 @@ func (g *group) keepAbove(op vsr.Op) {
 	for _, e := range g.entries[:n] {
 		g.live -= recordBytes(e.at)
 	}
-	g.entries, g.placed = g.entries[n:], g.placed[g.placedUpTo(op):]
+	g.entries, g.direct = g.entries[n:], g.direct[g.directUpTo(op):]
 	if len(g.entries) == 0 {
-		g.entries, g.placed = nil, nil // frees the arrays
+		g.entries, g.direct = nil, nil // frees the arrays
 	}
 }
 

@@ -14,32 +14,32 @@ import (
 // it.
 type Item struct {
 	File       string
-	Record     bool     // a record, or the place where one should be; false: a file
+	Record     bool     // true for a record, or a position where one should be; false for a file
 	At         Position // of the record
 	Size       int64    // bytes of record or file
-	Head, Body int64    // bytes of the two parts of a sound record, which padding follows
+	Head, Body int64    // sizes of the two parts of an intact record, without the padding
 	Kind       Kind     // 0 if there is no record
 	Synced     Position
 	Group      vsr.GroupID
-	Op         vsr.Op // of a prepare, truncation, reset, floor or vouch
+	Op         vsr.Op // of a record that has one
 	// Header is that of a prepare, reset or floor. It is valid until visit returns.
 	Header  *vsr.Header
-	BodyRef BodyRef // of a placed prepare; Inspect does not look at the body there
+	BodyRef BodyRef // of a KindDirect record; Inspect does not read the body
 	State   []byte  // of a state record, until visit returns
-	// Key is the id of the key that a record is sealed under. Op and Header are set only if
-	// the vault opens the record.
+	// Key is the id of the key that a record is encrypted with. Op and Header are set only if the
+	// vault can decrypt the record.
 	Key cipher.ID
-	// Problem is an *Error. With Torn it is the rest of a write that a crash interrupted,
-	// and Open will cut it. Without Torn, Open refuses.
+	// Problem is an *Error. If Torn is set, the item is part of a write that a crash interrupted,
+	// and Open will truncate it. Otherwise Open refuses the log.
 	Problem error
 	Torn    bool
 }
 
-// Inspect reads the log in dir without changing it, and calls visit for each file, and
-// then for each record in order. Behind damage it goes on with what can still be read. It
-// returns the problems for which Open would refuse, joined. An error of visit ends it.
+// Inspect reads the log in dir without changing it. It calls visit for each file, and then for each
+// record in order, including the readable records after a corrupt one. It returns the problems for
+// which Open would refuse the log, joined. An error from visit stops it.
 //
-// Without a vault, sealed records are verified but not opened. Then Inspect does not check
+// Without a vault, encrypted records are checksummed but not decrypted, and Inspect cannot check
 // that each op continues its group.
 func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) error) error {
 	in := inspector{l: &Log{dir: dir, groups: map[vsr.GroupID]*group{}}, visit: visit}
@@ -67,20 +67,20 @@ func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) erro
 	return errors.Join(in.problems...)
 }
 
-// inspectRoom keeps the buffers of Inspect, which the simulator calls at each change of a view.
-var inspectRoom = sync.Pool{New: func() any { return new([]byte) }}
+// inspectBuffers pools the read buffers of Inspect, which the simulator calls at each view change.
+var inspectBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // inspector is the state of one Inspect.
 type inspector struct {
-	l        *Log
-	visit    func(Item) error
-	files    []Item
-	problems []error
-	closed   bool // a record was not opened, so the index is incomplete
+	l           *Log
+	visit       func(Item) error
+	files       []Item
+	problems    []error
+	undecrypted bool // a record was not decrypted, so the index is incomplete
 }
 
-// openFiles opens the files that it can. The first one that is readable says whose log it
-// is.
+// openFiles opens as many files as it can. The first readable one determines the expected cluster,
+// replica and shard.
 func (in *inspector) openFiles(d disk.Disk, sequences []uint64) {
 	l := in.l
 	for _, sequence := range sequences {
@@ -114,8 +114,8 @@ func (in *inspector) run() error {
 	states := map[vsr.GroupID][]byte{}
 	var stopped error
 	s := newScanner(in.l.files, &in.l.o, func(f *file, r *record) error {
-		in.closed = in.closed || r.closed != nil
-		if !in.closed {
+		in.undecrypted = in.undecrypted || r.decryptErr != nil
+		if !in.undecrypted {
 			if err := in.l.replay(f, r, states); err != nil {
 				return err
 			}
@@ -124,9 +124,9 @@ func (in *inspector) run() error {
 		return stopped
 	})
 	s.lenient = true
-	room := inspectRoom.Get().(*[]byte)
-	s.win.buf = *room
-	defer func() { *room = s.win.buf; inspectRoom.Put(room) }()
+	buf := inspectBuffers.Get().(*[]byte)
+	s.win.buf = *buf
+	defer func() { *buf = s.win.buf; inspectBuffers.Put(buf) }()
 	index, flt, err := s.walk()
 	if stopped != nil || err != nil {
 		return errors.Join(stopped, err)
@@ -137,14 +137,14 @@ func (in *inspector) run() error {
 func (in *inspector) visitRecord(f *file, r *record) error {
 	it := Item{
 		File: f.name, Record: true, At: Position{f.sequence, r.at}, Size: r.size(), Kind: r.kind,
-		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, BodyRef: r.place,
+		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, BodyRef: r.ref,
 		Head: r.headBytes(), Body: frameSize + int64(r.length) - r.headBytes(),
 	}
 	switch {
-	case r.closed != nil:
+	case r.decryptErr != nil:
 		if in.l.o.Vault != nil {
-			it.Problem = r.closed
-			in.problems = append(in.problems, r.closed)
+			it.Problem = r.decryptErr
+			in.problems = append(in.problems, r.decryptErr)
 		}
 	case r.kind.secret():
 		it.Header = &r.header
@@ -154,9 +154,9 @@ func (in *inspector) visitRecord(f *file, r *record) error {
 	return in.visit(it)
 }
 
-// end shows what the end of the readable records is, and the frames behind it.
+// end visits the torn or corrupt end of the log, if any, and the frames after it.
 func (in *inspector) end(s *scanner, index int, flt *fault) error {
-	v, err := s.judge(index, flt)
+	v, err := s.classifyTail(index, flt)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (in *inspector) end(s *scanner, index int, flt *fault) error {
 		it.Torn, it.Problem = true, &Error{
 			Kind: ErrDamaged, File: at.name, Offset: v.end,
 			Reason: fmt.Sprintf("torn tail of a write that was never acknowledged, %d bytes with %d readable records", v.bytes, v.frames),
-			Next:   "none needed; the next start cuts it",
+			Next:   "none needed; the next start truncates it",
 		}
 	default:
 		return in.incomplete(s)
@@ -184,9 +184,9 @@ func (in *inspector) end(s *scanner, index int, flt *fault) error {
 	return in.incomplete(s)
 }
 
-// incomplete notes files, and beginnings of groups, that are missing.
+// incomplete records a problem if required files, or the first ops of a group, are missing.
 func (in *inspector) incomplete(s *scanner) error {
-	if in.closed {
+	if in.undecrypted {
 		clear(in.l.groups)
 	}
 	if err := in.l.checkComplete(s); err != nil {
@@ -195,7 +195,7 @@ func (in *inspector) incomplete(s *scanner) error {
 	return nil
 }
 
-// behind shows the frames that can be read behind the place where reading has stopped.
+// behind visits the readable frames after the position where the scan stopped.
 func (in *inspector) behind(s *scanner, v verdict, index int, from int64) error {
 	for _, f := range in.l.files[index:] {
 		var stopped error
@@ -203,7 +203,7 @@ func (in *inspector) behind(s *scanner, v verdict, index int, from int64) error 
 			it := Item{
 				File: f.name, Record: true, At: Position{f.sequence, fr.at}, Size: fr.size(), Kind: fr.kind,
 				Synced: fr.synced, Group: fr.group, Torn: v.damage == nil,
-				Problem: &Error{Kind: ErrDamaged, File: f.name, Offset: fr.at, Reason: "lies behind the end of the readable log"},
+				Problem: &Error{Kind: ErrDamaged, File: f.name, Offset: fr.at, Reason: "is after the end of the readable log"},
 			}
 			if fr.kind == KindState {
 				it.State, stopped = s.win.bytes(f, fr.at+frameSize, int64(fr.head))

@@ -29,23 +29,23 @@ type Options struct {
 	// FileSizeDefault. A larger record gets a file of its own. It applies to new files,
 	// and may differ at each Open.
 	FileSize int64
-	// FilesSpare is how many freed files Reclaim keeps to be written again; it removes the
-	// rest. A Write that needs the next file and finds no spare makes one: see EnsureSpare.
+	// FilesSpare is how many freed files Reclaim keeps for reuse; it removes the rest. A Write that
+	// needs a new file and finds no spare creates one; see EnsureSpare.
 	FilesSpare int
 	// Salt is a number that clients cannot guess. It may differ at each Open.
 	Salt uint64
-	// Vault encrypts prepares, and the records that hold a prepare header; nil: the log
-	// is in the clear. A log that was made without a vault is never opened with one, or
-	// the reverse.
+	// Vault encrypts the records that hold a prepare header. It is nil for an unencrypted log. A
+	// log cannot be switched between the two.
 	Vault *cipher.Vault
 	// Bodies reads the body of a prepare from its segment, and verifies it against the
 	// header. Read calls it for records of KindDirect; Open does not.
 	Bodies func(*vsr.Header, BodyRef) ([]byte, error)
-	// Repairable says that others can supply the bodies of prepares. The log then keeps a copy of all
-	// else (heads.go), and Open goes on behind damage that leaves only holes (holes.go).
+	// Repairable says that other replicas can supply the bodies of prepares. The log then keeps a
+	// second copy of everything else (heads.go), and Open tolerates corruption that only leaves
+	// holes (holes.go).
 	Repairable bool
 
-	// Whose log this is. All must be equal at each Open.
+	// Cluster, Replica and Shard identify the log's owner, and must be the same at each Open.
 	Cluster [16]byte
 	Replica uint8
 	Shard   uint32
@@ -65,19 +65,20 @@ func (o Options) complete() (Options, error) {
 	return o, nil
 }
 
-// Record is what Write appends. Which fields count depends on the kind.
+// Record is a record for Write. The kind determines which fields are used.
 type Record struct {
 	Kind    Kind
 	Group   vsr.GroupID
-	Header  *vsr.Header // KindPrepare, KindDirect, KindReset: sealed
+	Header  *vsr.Header // KindPrepare, KindDirect, KindReset; must be finalized
 	BodyRef *BodyRef    // KindDirect
-	Body    []byte      // KindPrepare; not changed, and not kept once it is written
+	Body    []byte      // KindPrepare; the log neither modifies it nor retains it after the write
 	Op      vsr.Op      // KindTruncate: the last op that stays; KindDirectSynced: the last op that it covers
-	State   []byte      // KindState: not changed, and not kept once it is written
+	State   []byte      // KindState; the log neither modifies it nor retains it after the write
 }
 
-// Log is an open log. Write, Mark, Witness, Reclaim, Retire and Close belong to the writer: one
-// of them runs at a time. All other methods may run at any time, except during or after Close.
+// Log is an open write-ahead log. It has a single writer: Write, Mark, WriteSyncMarker, Repair,
+// Leave, Reclaim, Retire and Close must not run concurrently. All other methods may run at any
+// time, except during or after Close.
 type Log struct {
 	d   disk.Disk
 	dir string
@@ -90,8 +91,8 @@ type Log struct {
 	files          []*file       // in order; the last is being written
 	stats          Stats         // only Records, Writes and Syncs; Stats fills in the rest
 
-	// making is held while a spare is made. spareMu guards spares, which are the files
-	// behind the current one in order, and nextSequence. Lock order: making before spareMu.
+	// making is held while a spare is created. spareMu guards nextSequence and spares, the files
+	// that follow the current one, in order. Lock order: making before spareMu.
 	making       sync.Mutex
 	spareMu      sync.Mutex
 	spares       []*file
@@ -108,9 +109,9 @@ type Log struct {
 	end        int64    // where the next record goes in cur
 	chain      uint64   // checksum of the last record
 	dataEnd    Position // end of the last record that is not a mark
-	neededFrom uint64   // lowest file that is needed, as the last mark said
+	neededFrom uint64   // lowest file that is needed, as recorded in the last mark
 	unfinished unfinished
-	leaving    bool // the next record begins a file: see Leave
+	leaving    bool // the next record must start a new file; see Leave
 	batch      batch
 	heads      headsWriter
 
@@ -126,8 +127,8 @@ func (l *Log) poison(cause error) error {
 	return l.poisoned()
 }
 
-// poisonUnlessFull takes the error of a call that can be made again when there is room: a write, a rename or a
-// removal, and never a sync.
+// poisonUnlessFull poisons the log unless the error is a full disk. It is for calls that are safe
+// to retry: a write, a rename or a removal, and never an fsync.
 func (l *Log) poisonUnlessFull(err error) error {
 	if Full(err) {
 		return err
@@ -143,9 +144,9 @@ func (l *Log) poisoned() error {
 	return nil
 }
 
-// Close marks the log, so that the next Open has a witness for all of it, and
-// closes its files. A poisoned log takes no mark: it is closed as it is. Without room for the
-// mark it is only synced, and the next Open finds it as after a crash.
+// Close writes a final mark, so that the next Open finds a sync marker for every record, and closes
+// the files. A poisoned log is closed without a mark. If the disk is too full for the mark, the log
+// is only synced, and the next Open recovers it as after a crash.
 func (l *Log) Close() error {
 	var err error
 	if l.poisoned() == nil {
@@ -170,8 +171,8 @@ func (l *Log) Close() error {
 
 var errClosed = errors.New("the log is closed")
 
-// Last returns the last op of a group and its identity: the commit-point op if
-// the log holds none above it, and 0 if the log knows nothing of the group.
+// Last returns the last op of a group and its identity. That is the last released op if the log
+// holds none above it, and 0 if the log does not know the group.
 func (l *Log) Last(g vsr.GroupID) (vsr.Op, vsr.Identity) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -192,7 +193,7 @@ func (l *Log) First(g vsr.GroupID) vsr.Op {
 	return 1
 }
 
-// Identity returns the identity of an op, from the commit point on.
+// Identity returns the identity of an op, from the last released op on.
 func (l *Log) Identity(g vsr.GroupID, op vsr.Op) (vsr.Identity, bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -202,9 +203,9 @@ func (l *Log) Identity(g vsr.GroupID, op vsr.Op) (vsr.Identity, bool) {
 	return vsr.Identity{}, false
 }
 
-// Release says that the ops up to op are in a checkpoint and need not be kept. The header
-// of op itself stays readable. Nothing happens if op was released already or the log does
-// not know the group. An op above Last is a bug, and panics.
+// Release reports that a checkpoint covers the group's ops up to op, so that they may be freed. The
+// header of op itself stays readable. Release does nothing if op is already released or the log
+// does not know the group. It panics if op is above Last.
 func (l *Log) Release(g vsr.GroupID, op vsr.Op) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -218,8 +219,8 @@ func (l *Log) Release(g vsr.GroupID, op vsr.Op) {
 	gr.release(op)
 }
 
-// Forget says that the group was deleted for ever. The log says so on disk with the next
-// Reclaim that frees a file: after a crash before that, Open finds the group again.
+// Forget drops a group that was deleted. That becomes durable with the next Reclaim that frees a
+// file; after a crash before then, Open finds the group again.
 func (l *Log) Forget(g vsr.GroupID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -233,15 +234,15 @@ func (l *Log) Forget(g vsr.GroupID) {
 type Stats struct {
 	Records uint64 // written since Open
 	Writes  uint64 // vectored writes since Open
-	Syncs   uint64 // of records, since Open
+	Syncs   uint64 // fsyncs of records since Open
 	Files   int    // in use, the current one included
-	Spares  int    // ready behind them
-	Bytes   int64  // size of both
+	Spares  int    // preallocated files
+	Bytes   int64  // total size of both
 	Live    int64  // bytes of prepares that are neither released nor truncated
 	Groups  int
 }
 
-// Stats returns the present statistics. It visits every group.
+// Stats returns the current statistics. It takes time proportional to the number of groups.
 func (l *Log) Stats() Stats {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -149,7 +149,7 @@ func FuzzOpen(f *testing.F) {
 		f.Fatal(err)
 	}
 	p := newPrepares()
-	must(f, l.Write([]Record{p.placed(3, true), p.placed(3, false), vouch(3, 2)}, false))
+	must(f, l.Write([]Record{p.installed(3, true), p.installed(3, false), setDirectSynced(3, 2)}, false))
 	for range 3 {
 		if err := l.Write([]Record{p.next(1, 30), {Kind: KindState, Group: 1, State: []byte("x")}, p.next(2, 300), {Kind: KindTruncate, Group: 2}}, true); err != nil {
 			f.Fatal(err)
@@ -199,6 +199,6 @@ func fuzzSeal(b []byte, at int64, mode uint16, salt uint64) {
 	}
 	f, err := parseFrame(b[at:], 1, at, int64(len(b)))
 	if err == nil {
-		seal(b[at:at+frameSize+int64(f.head)], salt)
+		finalizeFrame(b[at:at+frameSize+int64(f.head)], salt)
 	}
 }

@@ -14,13 +14,13 @@ import (
 
 // Recovered is what Open found.
 type Recovered struct {
-	Fresh  bool             // there was no log; one was made
+	Fresh  bool             // there was no log, so Open created one
 	Groups []RecoveredGroup // by number
 	Cut    *Cut             // nil if no torn tail was found
-	Strays []string         // names in the directory that are not the log's; left alone
+	Strays []string         // unknown files in the directory, which Open ignores
 
-	// Only with Options.Mend:
-	Restored []string // files in which damaged heads were restored
+	// Only with Options.Repairable:
+	Restored []string // files whose corrupt heads were restored from their copies
 	Holes    []Hole
 }
 
@@ -37,7 +37,7 @@ type RecoveredGroup struct {
 	State    []byte // the newest state record; nil if there is none
 }
 
-// Cut is a torn write that was dropped. It was never acknowledged.
+// Cut describes a torn tail that Open truncated.
 type Cut struct {
 	File   string
 	At     Position
@@ -45,9 +45,9 @@ type Cut struct {
 	Frames int   // readable records that were dropped
 }
 
-// Open recovers the log in dir, or makes one if there is none. If it refuses,
-// with an *Error or because a file cannot be read, nothing was changed.
-// If it succeeds, all that was recovered is durable.
+// Open recovers the log in dir, or creates one if there is none. If it refuses the log, with an
+// *Error or because a file cannot be read, it has changed nothing. If it succeeds, everything that
+// it recovered is durable.
 func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 	o, err := o.complete()
 	if err != nil {
@@ -81,8 +81,8 @@ func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 // dirNames are the names in a log's directory.
 type dirNames struct {
 	sequences []uint64 // of files, in order
-	heads     []uint64 // of files that have heads
-	temps     []string // files that were being made when the process ended
+	heads     []uint64 // of heads files
+	temps     []string // files that were being created when the process ended
 	strays    []string // names that are not the log's
 }
 
@@ -142,8 +142,8 @@ func (l *Log) dropTemps(temps []string) error {
 	return nil
 }
 
-// recover reads the log and decides what its end is. It changes nothing before dropTemps,
-// which comes after all reasons to refuse.
+// recover reads the log and determines its end. It changes nothing before dropTemps, which runs
+// after every check that can refuse the log.
 func (l *Log) recover(names dirNames, rec *Recovered) error {
 	if err := l.openFiles(names.sequences); err != nil {
 		return err
@@ -179,8 +179,8 @@ func (l *Log) recover(names dirNames, rec *Recovered) error {
 	return l.renewHeads(names.heads)
 }
 
-// scan builds the index and states from all records, and judges where they end. The log is known to have
-// been synced up to durable.
+// scan builds the index and the states from all records, and classifies the tail. The caller knows
+// that the log was synced up to durable.
 func (l *Log) scan(states map[vsr.GroupID][]byte, durable Position) (*scanner, verdict, error) {
 	clear(l.groups)
 	clear(states)
@@ -190,34 +190,36 @@ func (l *Log) scan(states map[vsr.GroupID][]byte, durable Position) (*scanner, v
 	if err != nil {
 		return nil, verdict{}, err
 	}
-	v, err := s.judge(index, flt)
-	if v.stop = flt.position(); v.damage == nil && v.stop.Less(durable) {
+	v, err := s.classifyTail(index, flt)
+	v.stop = flt.position()
+	if v.damage == nil && v.stop.Less(durable) {
 		v = v.withFault(flt, true, durable)
 	}
 	return s, v, err
 }
 
-// scanBehindDamage scans once more, with restored heads and past holes, if the first scan has stopped in
-// what was durable. The copies of the heads may know that where the log has lost all its witnesses.
+// scanBehindDamage scans again, with restored heads and past holes, if the first scan stopped
+// inside the durable part of the log. It also consults the sync markers in the heads files, because
+// the log may have lost its own.
 func (l *Log) scanBehindDamage(states map[vsr.GroupID][]byte, s *scanner, v verdict) (*scanner, verdict, error) {
-	witness, durable := l.copiedWitness(int(v.stop.File-l.files[0].sequence)), v.synced
-	if durable.Less(witness.synced) {
-		durable = witness.synced
+	marker, durable := l.highestCopiedMarker(int(v.stop.File-l.files[0].sequence)), v.synced
+	if durable.Less(marker.synced) {
+		durable = marker.synced
 	}
 	if !v.stop.Less(durable) {
-		s.durable = durable // resume must not write below it: a torn write there would be damage
+		s.durable = durable // resume must not rewrite below it: a torn write there would look like corruption
 		return s, v, nil
 	}
-	if err := l.restoreHeads(s, v.stop, durable, witness); err != nil {
+	if err := l.restoreHeads(s, v.stop, durable, marker); err != nil {
 		return nil, v, err
 	}
 	return l.scan(states, durable)
 }
 
-// splitAtGap splits the files of a log before and behind the last gap. Files before a gap
-// may have been freed and come back: if the sync of the directory failed after a removal,
-// a power loss undoes the removal. They can be dropped if the log behind the gap does not
-// need them, which recover finds out.
+// splitAtGap splits the files of a log at the last gap in their sequence. Files before a gap may
+// have been freed and reappeared: if the directory fsync after a removal fails, a power loss can
+// undo the removal. They can be dropped if the log after the gap does not need them, which recover
+// checks.
 func splitAtGap(sequences []uint64) (left, kept []uint64) {
 	from := len(sequences) - 1
 	for from > 0 && sequences[from] == sequences[from-1]+1 {
@@ -233,13 +235,12 @@ func (l *Log) fileNames(sequences []uint64) (names []string) {
 	return names
 }
 
-// gap makes the refusal for the missing files between two others.
+// gap returns the error for the missing files between two others.
 func (l *Log) gap(before, after uint64) *Error {
 	return l.missing(before+1, after-1, fmt.Sprintf("file %d is there", after))
 }
 
-// openFiles opens every file and checks that it is whole, belongs to this log, and has the
-// right name.
+// openFiles opens every file and checks its size, its owner and its name.
 func (l *Log) openFiles(sequences []uint64) error {
 	for _, sequence := range sequences {
 		f, err := openFile(l.d, l.fileName(sequence, fileSuffix))
@@ -258,7 +259,7 @@ func (l *Log) openFiles(sequences []uint64) error {
 	return nil
 }
 
-// missing makes the refusal for files that are gone although something needs them.
+// missing returns the error for required files that do not exist.
 func (l *Log) missing(from, to uint64, why string) *Error {
 	return &Error{
 		Kind: ErrMissing, File: l.dir, Offset: -1, Next: nextRestore,
@@ -321,8 +322,8 @@ func (l *Log) checkOwner(f *file, sequence uint64) error {
 	}
 }
 
-// replay adds a record to the index. The error says that the record cannot follow the
-// ones before it.
+// replay adds a record to the index. It returns an error if the record is inconsistent with the
+// earlier ones.
 func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 	if r.kind == KindMark {
 		return nil
@@ -348,9 +349,9 @@ func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 		if err := g.admit(&r.header); err != nil {
 			return err
 		}
-		g.pushPlaced(&r.header, at, r.place)
+		g.pushDirect(&r.header, at, r.ref)
 	case KindDirectSynced:
-		g.vouch(vsr.Op(r.number))
+		g.setDirectSynced(vsr.Op(r.number))
 	case KindTruncate:
 		if err := g.admitCut(vsr.Op(r.number)); err != nil {
 			return err
@@ -370,8 +371,7 @@ func (l *Log) replay(f *file, r *record, states map[vsr.GroupID][]byte) error {
 	return nil
 }
 
-// checkComplete refuses a log whose first files are gone although they are needed, or with
-// a group whose beginning is gone.
+// checkComplete refuses the log if required files, or the first ops of a group, are missing.
 func (l *Log) checkComplete(s *scanner) error {
 	l.neededFrom = max(s.neededFrom, 1)
 	if first := l.files[0].sequence; first > l.neededFrom {
@@ -381,7 +381,7 @@ func (l *Log) checkComplete(s *scanner) error {
 		if g := l.groups[id]; g.orphan {
 			return &Error{
 				Kind: ErrMissing, File: l.dir, Offset: -1, Group: id, Op: g.base + 1, HasOp: true, Next: nextRestore,
-				Reason: fmt.Sprintf("the log of the group begins at op %d, and nothing says that it may", g.base+1),
+				Reason: fmt.Sprintf("the log of the group begins at op %d, and no record says that a checkpoint covers the earlier ops", g.base+1),
 			}
 		}
 	}

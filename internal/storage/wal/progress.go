@@ -2,29 +2,30 @@ package wal
 
 import "sync"
 
-// progress is how far the log has been written, and how far it is known to be durable.
-// Write and a Sync that runs at the same time share it.
+// progress tracks how far the log is written and how far it is durable. It is shared between Write
+// and a concurrent Sync.
 type progress struct {
 	mu      sync.Mutex
 	last    written
 	durable Position // everything below is on stable storage
-	witness Position // up to where a durable record says that the log was synced
+	marker  Position // the highest sync marker in a durable record
 }
 
 // written is the end of a write.
 type written struct {
-	file      *file
-	end       int64    // in file
-	witnesses Position // up to where its records say that the log was synced
+	file   *file
+	end    int64    // in file
+	marker Position // the sync marker in its records
 }
 
 func (w written) position() Position { return Position{w.file.sequence, w.end} }
 
-// start sets what recovery found: all before end is durable, and witnessed up to witness.
-func (p *progress) start(end, witness Position) {
+// start sets the result of recovery: the log is durable up to end, and marker is its highest sync
+// marker.
+func (p *progress) start(end, marker Position) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.durable, p.witness, p.last = end, witness, written{}
+	p.durable, p.marker, p.last = end, marker, written{}
 }
 
 // wrote notes the end of a write.
@@ -34,16 +35,16 @@ func (p *progress) wrote(w written) {
 	p.last = w
 }
 
-// beginSync returns what a sync that begins now will make durable: all that is written by
-// now, and nothing that is written meanwhile. The file is nil if there is nothing to sync;
-// otherwise it stays open until release is called.
+// beginSync returns the position that an fsync starting now will make durable. Later writes are not
+// included. The file is nil if there is nothing to sync; otherwise it stays open until release is
+// called.
 func (p *progress) beginSync() (to written, release func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.last.file == nil || !p.durable.Less(p.last.position()) {
 		return written{}, nil
 	}
-	p.last.file.readers.RLock() // it is the newest file, so it is not freed before this line
+	p.last.file.readers.RLock() // it is the newest file, so it cannot have been freed
 	return p.last, p.last.file.readers.RUnlock
 }
 
@@ -51,7 +52,7 @@ func (p *progress) beginSync() (to written, release func()) {
 func (p *progress) endSync(to written) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.durable, p.witness = to.position(), to.witnesses
+	p.durable, p.marker = to.position(), to.marker
 }
 
 // durableEnd returns the position below which everything is on stable storage.
@@ -61,9 +62,9 @@ func (p *progress) durableEnd() Position {
 	return p.durable
 }
 
-// witnessedEnd returns the position below which a durable record witnesses the log.
-func (p *progress) witnessedEnd() Position {
+// markedEnd returns the highest sync marker in a durable record.
+func (p *progress) markedEnd() Position {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.witness
+	return p.marker
 }

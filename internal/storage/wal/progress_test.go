@@ -56,7 +56,7 @@ func TestRecordsWrittenDuringASyncDoNotWitnessIt(t *testing.T) {
 		if before == (Position{}) {
 			before = l.progress.durableEnd()
 			must(t, l.Write([]Record{p.next(1, 10)}, false))
-			said = l.progress.last.witnesses
+			said = l.progress.last.marker
 		}
 	})
 	must(t, l.Write([]Record{p.next(1, 10)}, true))
@@ -64,7 +64,7 @@ func TestRecordsWrittenDuringASyncDoNotWitnessIt(t *testing.T) {
 		t.Errorf("a record written during the sync witnesses %v, known was %v", said, before)
 	}
 	must(t, l.Mark())
-	if w := l.progress.witnessedEnd(); w.Less(l.dataEnd) {
+	if w := l.progress.markedEnd(); w.Less(l.dataEnd) {
 		t.Errorf("after a mark the log is witnessed up to %v, it ends at %v", w, l.dataEnd)
 	}
 }

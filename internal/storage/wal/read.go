@@ -9,15 +9,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Read returns an op of a group with its body, which belongs to the caller. All
-// checksums are verified each time. The error is ErrNotFound, an *Error of kind
-// ErrDamaged, or one of the disk or of Options.Bodies.
+// Read returns a prepare with its body, which the caller owns. It verifies all checksums on every
+// call. The error is ErrNotFound, an *Error of kind ErrDamaged, or an error from the disk or
+// Options.Bodies.
 func (l *Log) Read(g vsr.GroupID, op vsr.Op) (vsr.Prepare, error) {
 	return l.readOp(g, op, false)
 }
 
-// Header returns the header of an op, from the commit point on. Its errors are those of
-// Read.
+// Header returns the header of an op, from the last released op on. Its errors are those of Read.
 func (l *Log) Header(g vsr.GroupID, op vsr.Op) (vsr.Header, error) {
 	p, err := l.readOp(g, op, true)
 	return p.Header, err
@@ -52,8 +51,8 @@ func (l *Log) readOp(id vsr.GroupID, op vsr.Op, headerOnly bool) (vsr.Prepare, e
 	return p, nil
 }
 
-// find looks up an op in the index. The op at the commit point is found only if its header
-// is enough: its body may be gone.
+// find looks up an op in the index. It finds the last released op only with headerOnly, because its
+// body may have been freed.
 func (l *Log) find(id vsr.GroupID, op vsr.Op, headerOnly bool) (entry, bool) {
 	g := l.groups[id]
 	switch {
@@ -82,14 +81,14 @@ func (l *Log) fileOf(at location) *file {
 func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error) {
 	size := at.size
 	if headerOnly && l.o.Vault == nil {
-		size = min(size, vsr.HeaderSize+placeSize)
+		size = min(size, vsr.HeaderSize+bodyRefSize)
 	}
 	r, b, err := readFrame(f, at, size)
 	if err != nil {
 		return vsr.Prepare{}, err
 	}
-	payload, err := l.openRead(&r, b[frameSize:])
-	if headerOnly && l.o.Repairable && errors.Is(err, errSealedSum) {
+	payload, err := l.decryptRead(&r, b[frameSize:])
+	if headerOnly && l.o.Repairable && errors.Is(err, errEncryptedSum) {
 		if h, ok := peekHeader(l.o.Vault, b[frameSize:]); ok {
 			return vsr.Prepare{Header: h}, nil
 		}
@@ -98,7 +97,7 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 		return vsr.Prepare{}, err
 	}
 	h, err := vsr.DecodeHeader(payload)
-	if err != nil { // only names the fault: the zero header fails the next check too
+	if err != nil { // only for a better message: the zero header would fail the next check too
 		return vsr.Prepare{}, fmt.Errorf("%w: %w", errPayload, err)
 	}
 	if h.Cluster != l.o.Cluster || r.kind != KindPrepare && r.kind != KindDirect && !headerOnly {
@@ -108,7 +107,7 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 	switch {
 	case headerOnly:
 	case r.kind == KindDirect:
-		p.Body, err = l.readPlaced(&p.Header, payload)
+		p.Body, err = l.readDirect(&p.Header, payload)
 		return p, err
 	default:
 		p.Body = payload[vsr.HeaderSize:]
@@ -119,16 +118,16 @@ func (l *Log) readAt(f *file, at location, headerOnly bool) (vsr.Prepare, error)
 	return p, nil
 }
 
-// openRead decrypts a payload in place. A payload in the clear is returned as it is.
-func (l *Log) openRead(r *frame, payload []byte) ([]byte, error) {
-	if !r.sealed {
-		return r.open(l.o.Vault, nil, payload)
+// decryptRead decrypts a payload in place. An unencrypted payload is returned unchanged.
+func (l *Log) decryptRead(r *frame, payload []byte) ([]byte, error) {
+	if !r.encrypted {
+		return r.decrypt(l.o.Vault, nil, payload)
 	}
-	if err := checkSealed(payload); err != nil {
+	if err := checkEncrypted(payload); err != nil {
 		return nil, err
 	}
-	const text = sealedHead + cipher.HeadSize
-	return r.open(l.o.Vault, payload[text:text], payload)
+	const text = encryptedHead + cipher.HeadSize
+	return r.decrypt(l.o.Vault, payload[text:text], payload)
 }
 
 // readFrame reads a frame and size bytes of its payload, and verifies the frame.
@@ -147,14 +146,14 @@ func readFrame(f *file, at location, size uint32) (frame, []byte, error) {
 	if err == nil {
 		err = r.verify(b, f.salt)
 	}
-	if err == nil { // callers compare kind, length and header too: this only names the fault
+	if err == nil { // only for a better message: callers check kind, length and header too
 		err = r.checkPayload()
 	}
 	return r, b, err
 }
 
-// diskError is a failure to read the file, or a placed body. It is not damage of the log: it
-// says nothing about the content of the record.
+// diskError is a failure to read the file or a directly written body. It does not mean that the
+// record is corrupt.
 type diskError struct{ error }
 
 func (e *diskError) Unwrap() error { return e.error }
@@ -164,8 +163,8 @@ func readError(f *file, at location, id vsr.GroupID, op vsr.Op, err error) error
 	if d, ok := err.(*diskError); ok {
 		return fmt.Errorf("wal: read group %d op %d: %s at %d: %w", id, op, f.name, at.offset(), d.error)
 	}
-	if _, kind := sealKind(err); kind != nil {
-		e := sealError(f.name, at.offset(), err)
+	if _, kind := cipherErrorKind(err); kind != nil {
+		e := decryptError(f.name, at.offset(), err)
 		e.Group, e.Op, e.HasOp = id, op, true
 		return e
 	}

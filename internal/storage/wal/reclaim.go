@@ -13,12 +13,11 @@ import (
 // carryBatch bounds the records in one write of Reclaim.
 const carryBatch = 1024
 
-// Reclaim frees the files below the lowest op that is not released: some become spares,
-// up to FilesSpare in all, and the rest are removed. What groups still need from these
-// files is first written again at the end of the log. Reclaim does nothing while the
-// oldest file is needed.
+// Reclaim frees the files below the lowest unreleased op. It keeps up to FilesSpare of them as
+// spares and removes the rest. It first rewrites the records that groups still need from these
+// files at the end of the log. It does nothing while the oldest file is needed.
 //
-// After an error that is not ErrPoisoned, Reclaim can be tried again.
+// After any error but ErrPoisoned, Reclaim can be retried.
 func (l *Log) Reclaim() error {
 	if err := l.Retire(); err != nil {
 		return err
@@ -26,12 +25,12 @@ func (l *Log) Reclaim() error {
 	return l.Free()
 }
 
-// Retire is the part of Reclaim that belongs to the writer: after it the log durably says that
-// the files are not needed.
+// Retire is the first half of Reclaim: it durably records that the files are no longer needed. Only
+// the writer may call it.
 func (l *Log) Retire() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
-	if err := l.finish(); err != nil { // or an old state would be carried behind a newer one
+	if err := l.finish(); err != nil { // otherwise an old state record could be rewritten after a newer one
 		return err
 	}
 	low := l.lowest()
@@ -50,10 +49,9 @@ func (l *Log) Retire() error {
 	if err := l.Sync(); err != nil {
 		return err
 	}
-	// The carried records are synced first, so that the mark witnesses them: the only
-	// other copy of their content is about to go. neededFrom is set before the mark is
-	// written: from here on nothing below low is needed, and if this mark fails, a later
-	// one may say so.
+	// The rewritten records are synced first, so that the mark's sync marker covers them: their
+	// only other copy is about to be freed. neededFrom is set before the mark is written. Nothing
+	// below low is needed from here on, and if this mark fails, a later one may record that.
 	l.neededFrom = low
 	if err := l.writeMark(true); err != nil {
 		return err
@@ -63,7 +61,8 @@ func (l *Log) Retire() error {
 	return nil
 }
 
-// Free is the rest of Reclaim: it frees the files that are retired. It may run beside writes.
+// Free is the second half of Reclaim: it frees the retired files. It may run concurrently with
+// writes.
 func (l *Log) Free() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
@@ -116,7 +115,7 @@ func (l *Log) PinnedBy() []vsr.GroupID {
 	return ids
 }
 
-// carried is what a group still needs from the files that will be freed.
+// carried lists the records that a group still needs from the files that will be freed.
 type carried struct {
 	group vsr.GroupID
 	op    vsr.Op // of the floor; 0 if none is needed
@@ -125,9 +124,8 @@ type carried struct {
 	state location // file 0 if none is needed
 }
 
-// carry makes the records that have to be written before the files below low are freed.
-// They are in the order of their groups, so that equal logs have equal bytes. forgets is
-// how many KindForget records come first.
+// carry returns the records to write before the files below low are freed. They are sorted by
+// group, so that equal logs have equal bytes. The first forgets records are of KindForget.
 func (l *Log) carry(low uint64) (recs []Record, forgets int, err error) {
 	needs := l.needs(low)
 	l.mu.RLock()
@@ -155,8 +153,8 @@ func (l *Log) carry(low uint64) (recs []Record, forgets int, err error) {
 	return recs, forgets, nil
 }
 
-// needs lists what has to be carried, by group. It only looks at the index, so that the
-// index is not locked during reads.
+// needs lists the records to rewrite, by group. It does no I/O, so that the index is not locked
+// during reads.
 func (l *Log) needs(low uint64) []carried {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -177,9 +175,9 @@ func (l *Log) needs(low uint64) []carried {
 	return all
 }
 
-// needsFloor reports whether a new floor record must be written: without the files below
-// low the group does not begin with op 1, and no floor at its base is left to explain that.
-// A floor below the base does not help, since the ops between the two may be gone.
+// needsFloor reports whether the group needs a new floor record. That is so if it will not start at
+// op 1 without the files below low, and no floor record for its base will remain. A floor below the
+// base is not enough, because the ops between the two may be freed.
 func (g *group) needsFloor(low uint64) bool {
 	return g.base > 0 && g.bornFile < low && (g.floorEntry.at.file < low || g.floorOp != g.base)
 }
@@ -221,8 +219,8 @@ func (l *Log) dropPendingForgets(n int) {
 	l.pendingForgets = slices.Delete(l.pendingForgets, 0, n)
 }
 
-// freeOldest recycles or removes the first file. The change of its name is durable before
-// the next file is freed, so that a crash never leaves a gap.
+// freeOldest recycles or removes the first file. That is durable before the next file is freed, so
+// that a crash never leaves a gap.
 func (l *Log) freeOldest() error {
 	if l.leftover != "" {
 		return l.remove(l.leftover)
@@ -243,7 +241,8 @@ func (l *Log) freeOldest() error {
 	return l.remove(f.name)
 }
 
-// remove removes a freed file durably. On btrfs even that may need room: then the next Free begins with it.
+// remove durably removes a freed file. On btrfs even that can fail on a full disk; the next Free
+// then retries it first.
 func (l *Log) remove(name string) error {
 	l.leftover = name
 	if err := l.d.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
@@ -256,13 +255,13 @@ func (l *Log) remove(name string) error {
 	return nil
 }
 
-// recycle makes a freed file the last spare. Its old records stay in it, but carry the old
-// sequence number, so that nobody takes them for records of the new file. Where that
-// takes room and there is none, the file is removed.
+// recycle makes a freed file the last spare. Its old records stay in it, but they carry the old
+// sequence number, so recovery cannot mistake them for new ones. If the disk is too full to recycle
+// the file, it is removed.
 func (l *Log) recycle(f *file) error {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
-	temp := l.fileName(f.sequence, tempSuffix) // no other file gets this name, so it may wait for its removal
+	temp := l.fileName(f.sequence, tempSuffix) // the name is unique, so the file can wait under it for its removal
 	raw, err := l.renameToTemp(f, temp)
 	if Full(err) {
 		return l.remove(f.name)
@@ -272,7 +271,7 @@ func (l *Log) recycle(f *file) error {
 	}
 	s, err := l.adopt(raw, temp, l.nextSequence, f.size)
 	if Full(err) {
-		return l.remove(temp) // adopt may have had no room for that either
+		return l.remove(temp) // adopt may have failed to remove it
 	}
 	if err != nil {
 		return err

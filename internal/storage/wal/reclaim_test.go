@@ -141,7 +141,7 @@ func TestReclaimOnAFullDisk(t *testing.T) {
 		must(t, h.write(l, true, p.next(1, 600)))
 	}
 	h.release(l, 1, 1)
-	for l.end+4096 < l.cur.size+markRoom+512 {
+	for l.end+4096 < l.cur.size+markReserve+512 {
 		must(t, h.write(l, true, p.next(1, 100)))
 	}
 	h.release(l, 1, p.last[1].Op)

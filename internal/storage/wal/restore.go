@@ -10,12 +10,13 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// This file restores damaged heads from their copies (heads.go). A copy may be of a write that was torn
-// and cut, so it counts only if its record was durable and the chain of checksums leads to it: from a sound
-// frame of the log, or from the copy that witnesses the most.
+// This file restores corrupt record heads from the heads files (heads.go). A copy may come from a
+// write that was torn and later truncated, and restoring it would resurrect that record. So a copy
+// is used only if its record was durable, and the checksum chain leads to it, either from an intact
+// frame in the log or from the copy with the highest sync marker.
 
-// patch is what a damaged part of a file must hold. Open reads the file with its patches, and writes them
-// when it has no more reason to refuse.
+// patch is the correct content of a corrupt part of a file. Open reads the file through its
+// patches, and writes them only after every check has passed.
 type patch struct {
 	at    int64
 	bytes []byte
@@ -38,7 +39,7 @@ func (l *Log) writePatches() (names []string, err error) {
 		}
 		for _, p := range f.patches {
 			if err := f.f.WriteAt(p.bytes, p.at); err != nil {
-				return nil, fmt.Errorf("wal: mend %s: %w", f.name, err)
+				return nil, fmt.Errorf("wal: repair %s: %w", f.name, err)
 			}
 		}
 		if err := f.f.Sync(); err != nil {
@@ -49,13 +50,13 @@ func (l *Log) writePatches() (names []string, err error) {
 	return names, nil
 }
 
-// copiedHead is the copy of a head whose frame verifies.
+// copiedHead is a head from a heads file whose frame checksum is valid.
 type copiedHead struct {
 	frame
 	bytes []byte
 }
 
-// parseHeads finds the heads of f among the bytes of its copies, in their order.
+// parseHeads returns the valid heads in the heads file of f, in order.
 func parseHeads(b []byte, f *fileHeader) (heads []copiedHead) {
 	for {
 		skip, found := findFrame(b, f.sequence)
@@ -77,8 +78,9 @@ func (l *Log) headsOf(f *file) []copiedHead {
 	return parseHeads(l.readHeads(f.sequence, f.size), &f.fileHeader)
 }
 
-// copiedWitness returns the copy that knows the most of the log as synced, of those from a file on.
-func (l *Log) copiedWitness(index int) (best frame) {
+// highestCopiedMarker returns the frame with the highest sync marker in the heads files, from the
+// given file on.
+func (l *Log) highestCopiedMarker(index int) (best frame) {
 	for _, f := range l.files[index:] {
 		for _, h := range l.headsOf(f) {
 			if best.synced.Less(h.synced) {
@@ -89,9 +91,9 @@ func (l *Log) copiedWitness(index int) (best frame) {
 	return best
 }
 
-// restoreHeads gives the files patches for the damaged heads between two positions.
-func (l *Log) restoreHeads(s *scanner, from, durable Position, witness frame) error {
-	var carried []uint64 // the last record of a file is named in the next file
+// restoreHeads creates patches for the corrupt heads between two positions.
+func (l *Log) restoreHeads(s *scanner, from, durable Position, marker frame) error {
+	var carried []uint64 // the checksum of a file's last record is in the first record of the next file
 	for _, f := range slices.Backward(l.files[from.File-l.files[0].sequence:]) {
 		named := map[uint64]bool{}
 		for _, sum := range carried {
@@ -110,8 +112,8 @@ func (l *Log) restoreHeads(s *scanner, from, durable Position, witness frame) er
 		var proven []copiedHead
 		for _, h := range slices.Backward(l.headsOf(f)) {
 			at := Position{f.sequence, h.at}
-			if h.sum == witness.prev { // the witness, and what it does not know as synced, may have been cut
-				witness.prev, named[h.sum] = h.prev, named[h.sum] || at.Less(witness.synced)
+			if h.sum == marker.prev { // the marker's own record, and those that it does not cover, may have been truncated
+				marker.prev, named[h.sum] = h.prev, named[h.sum] || at.Less(marker.synced)
 			}
 			if !named[h.sum] {
 				continue
@@ -130,35 +132,36 @@ func (l *Log) restoreHeads(s *scanner, from, durable Position, witness frame) er
 
 // patch gives f a patch for each head that differs from its copy.
 func (s *scanner) patch(f *file, heads []copiedHead) error {
-	slices.SortFunc(heads, func(a, b copiedHead) int { return cmp.Compare(a.at, b.at) }) // as the window moves
+	slices.SortFunc(heads, func(a, b copiedHead) int { return cmp.Compare(a.at, b.at) }) // so that the read window moves forward
 	for _, h := range heads {
 		b, err := s.win.bytes(f, h.at, h.headBytes())
 		if err != nil {
 			return err
 		}
-		if !bytes.Equal(b, h.bytes) && s.sound(h) {
+		if !bytes.Equal(b, h.bytes) && s.intact(h) {
 			f.patches = append(f.patches, patch{h.at, bytes.Clone(h.bytes)})
 		}
 	}
 	return nil
 }
 
-// sound verifies the part of a copy that the checksum of its frame does not cover.
-func (s *scanner) sound(h copiedHead) bool {
+// intact verifies the part of a copy that its frame checksum does not cover.
+func (s *scanner) intact(h copiedHead) bool {
 	switch payload := h.bytes[frameSize:]; {
-	case !h.sealed:
+	case !h.encrypted:
 		return true
 	case h.kind == KindPrepare:
 		_, ok := peekHeader(s.vault, payload)
 		return ok
 	default:
-		return checkSealed(payload) == nil
+		return checkEncrypted(payload) == nil
 	}
 }
 
-// withRestoredHeader opens a file whose first block does not match its checksum; nil if what the block
-// held cannot be proven. All but the salt follows from the options and the file. A salt is proven by the
-// checksum of the block, or by a record that verifies with it.
+// withRestoredHeader opens a file whose first block does not match its checksum, and reconstructs
+// that block. It returns nil if it cannot verify the result. Every field but the salt follows from
+// the options and the file. A candidate salt is verified by the block's checksum, or by a record
+// whose checksum matches with it.
 func (l *Log) withRestoredHeader(sequence uint64) *file {
 	name := l.fileName(sequence, fileSuffix)
 	raw, err := l.d.Open(name)
@@ -193,6 +196,6 @@ func (f *file) restoreHeader(copied []byte) bool {
 }
 
 func (f *file) hasFrame() (found bool) {
-	_ = new(scanner).search(f, blockSize, func(frame) bool { found = true; return false }) // after an error nothing is proven
+	_ = new(scanner).search(f, blockSize, func(frame) bool { found = true; return false }) // a read error counts as not found
 	return found
 }

@@ -107,7 +107,7 @@ func TestTailWhoseNameIsInDoubt(t *testing.T) {
 		"nothing witnesses the last record": func(*testing.T, *Log, *prepares) {},
 		"a write behind a mark was torn": func(t *testing.T, l *Log, _ *prepares) {
 			must(t, l.Mark())
-			must(t, writeTrace(l.cur, l.end))
+			must(t, writeTornFrame(l.cur, l.end))
 		},
 		"the first write into a file was torn": func(t *testing.T, l *Log, p *prepares) {
 			for l.cur.sequence == 1 {

@@ -13,7 +13,7 @@ import (
 func releasedLog(t *testing.T) (*Log, *memdisk.Disk, *prepares) {
 	d, p := memdisk.New(memdisk.Options{}), newPrepares()
 	l, _ := mustOpen(t, d)
-	must(t, l.Write([]Record{p.placed(2, true)}, true))
+	must(t, l.Write([]Record{p.installed(2, true)}, true))
 	for range 12 {
 		must(t, l.Write([]Record{p.next(1, 3000)}, true))
 	}

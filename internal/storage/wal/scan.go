@@ -14,7 +14,7 @@ import (
 // read whole.
 const windowSize = 1 << 20
 
-// window reads a file in pieces. What bytes returns is valid until the next call.
+// window is a read buffer over a file. The result of bytes is valid until the next call.
 type window struct {
 	f   *file
 	buf []byte
@@ -44,19 +44,19 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 	return w.buf[:n], nil
 }
 
-// record is a record that verified.
+// record is a verified record.
 type record struct {
 	frame
-	header vsr.Header // of a prepare, reset or floor
-	place  BodyRef    // of a placed prepare
-	number uint64     // op of a truncation or a vouch, lowest file of a mark
-	state  []byte     // valid until the next record is read
-	key    cipher.ID  // that the record is sealed under
-	closed error      // why a sealed record did not open; only a lenient scanner returns such records
+	header     vsr.Header // of a prepare, reset or floor
+	ref        BodyRef    // of a KindDirect record
+	number     uint64     // the op of KindTruncate or KindDirectSynced; the lowest needed file of KindMark
+	state      []byte     // valid until the next record is read
+	key        cipher.ID  // the key that the record is encrypted with
+	decryptErr error      // why decryption failed; only a lenient scanner returns such records
 }
 
-// fault says why there is no valid record at a place. It may be the end of the log, a torn
-// write or damage: judge decides.
+// fault says why there is no valid record at a position. classifyTail decides whether that is the
+// end of the log, a torn write or corruption.
 type fault struct {
 	file  *file
 	at    int64
@@ -64,12 +64,12 @@ type fault struct {
 	group vsr.GroupID // if hasOp
 	op    vsr.Op
 	hasOp bool
-	trace bool // remains of a record of this file are there
+	trace bool // the position holds remains of a record of this file
 }
 
 func (f *fault) position() Position { return Position{f.file.sequence, f.at} }
 
-// asError makes the refusal for a fault that is damage.
+// asError returns the error for a fault that is corruption.
 func (f *fault) asError(reason string) *Error {
 	return &Error{
 		Kind: ErrDamaged, File: f.file.name, Offset: f.at, Group: f.group, Op: f.op, HasOp: f.hasOp,
@@ -82,35 +82,34 @@ type scanner struct {
 	files   []*file
 	cluster [16]byte
 	vault   *cipher.Vault
-	lenient bool                           // go on behind a sealed record that does not open
-	visit   func(f *file, r *record) error // an error means that the record cannot follow
+	lenient bool                           // continue after a record that cannot be decrypted
+	visit   func(f *file, r *record) error // an error means that the record is inconsistent with the earlier ones
 	win     window
 	plain   []byte   // the decrypted payload of the last record
-	durable Position // a damaged body below it is a hole, and no fault
+	durable Position // a corrupt body below it is a hole instead of a fault
 	holes   []Hole
 
 	chain        uint64   // checksum of the last record
-	chained      bool     // false before the first record of a log whose beginning was freed
+	chained      bool     // false before the first record of a log whose earlier files were freed
 	starts       []uint64 // chain before the first record of each file
-	witness      Position // the highest "synced" of the records read
-	dataEnd      Position // end of the last record that is no mark
-	neededFrom   uint64   // what the last mark says
-	neededBefore uint64   // what the last one before dataEnd says
+	marker       Position // the highest sync marker in the records read
+	dataEnd      Position // end of the last record that is not a mark
+	neededFrom   uint64   // from the last mark
+	neededBefore uint64   // from the last mark before dataEnd
 	tailMarks    []tailMark
 }
 
-// tailMark is a mark behind dataEnd.
+// tailMark is a mark after dataEnd.
 type tailMark struct {
 	end        Position
 	neededFrom uint64
 }
 
-// witnessedNeededFrom returns the lowest file that is needed, as far as it is known without
-// the marks that nothing witnesses.
-func (s *scanner) witnessedNeededFrom() uint64 {
+// coveredNeededFrom returns the lowest needed file, ignoring the marks that no sync marker covers.
+func (s *scanner) coveredNeededFrom() uint64 {
 	low := s.neededBefore
 	for _, m := range s.tailMarks {
-		if !s.witness.Less(m.end) {
+		if !s.marker.Less(m.end) {
 			low = m.neededFrom
 		}
 	}
@@ -124,9 +123,9 @@ func newScanner(files []*file, o *Options, visit func(*file, *record) error) *sc
 	}
 }
 
-// walk reads all records from the first on. It returns the index of the file and the fault
-// where they end; judge decides whether that is the end of the log. The error is one of the
-// disk, or a refusal.
+// walk reads all records in order. It returns the file index and the fault at which they end;
+// classifyTail decides whether that is the end of the log. The error is a disk error, or an *Error
+// that refuses the log.
 func (s *scanner) walk() (int, *fault, error) {
 	for i := 0; ; i++ {
 		s.starts[i] = s.chain
@@ -145,9 +144,9 @@ func (s *scanner) walk() (int, *fault, error) {
 	}
 }
 
-// walkFile reads the records of one file and returns the fault behind the last one.
+// walkFile reads the records of one file and returns the fault after the last one.
 func (s *scanner) walkFile(f *file) (*fault, error) {
-	var r record // one for all: visit makes it escape
+	var r record // declared outside the loop, because visit makes it escape to the heap
 	for at := int64(blockSize); ; {
 		next, flt, err := s.read(f, at)
 		if flt != nil || err != nil {
@@ -164,11 +163,11 @@ func (s *scanner) walkFile(f *file) (*fault, error) {
 	}
 }
 
-// advance notes what a record says about the log.
+// advance updates the scanner's state with a valid record.
 func (s *scanner) advance(f *file, r *record) {
 	s.chain, s.chained = r.sum, true
-	if s.witness.Less(r.synced) {
-		s.witness = r.synced
+	if s.marker.Less(r.synced) {
+		s.marker = r.synced
 	}
 	if r.kind == KindMark {
 		s.neededFrom = r.number
@@ -216,7 +215,7 @@ func (s *scanner) read(f *file, at int64) (record, *fault, error) {
 	return r, nil, nil
 }
 
-// name notes which op the fault hit, if that is known.
+// name adds the affected op to the fault, if it is known.
 func (flt *fault) name(r *record) {
 	switch r.kind {
 	case KindPrepare, KindDirect, KindReset, KindFloor:
@@ -228,9 +227,8 @@ func (flt *fault) name(r *record) {
 	}
 }
 
-// readPayload decodes and verifies the payload. The first error is a fault. The second is
-// one of the disk, or a refusal: the record is whole, but of a later version, or sealed and
-// does not open.
+// readPayload decodes and verifies the payload. The first error is a fault. The second is a disk
+// error, or refuses the log: the record is intact, but has a later version or cannot be decrypted.
 func (s *scanner) readPayload(f *file, r *record, head []byte) (error, error) {
 	if err := r.checkPayload(); err != nil {
 		return splitVersion(f, r, err)
@@ -241,15 +239,15 @@ func (s *scanner) readPayload(f *file, r *record, head []byte) (error, error) {
 	case r.kind == KindState:
 		r.state = head
 	case !r.kind.secret():
-	case r.sealed || s.vault != nil:
-		return s.readSealed(f, r)
+	case r.encrypted || s.vault != nil:
+		return s.readEncrypted(f, r)
 	default:
 		return s.readPrepare(f, r, head)
 	}
 	return nil, nil
 }
 
-// readPrepare decodes a header that is in the clear, and verifies the body behind it.
+// readPrepare decodes an unencrypted header and verifies the body after it.
 func (s *scanner) readPrepare(f *file, r *record, head []byte) (error, error) {
 	if err := s.decodeHeader(r, head); err != nil || r.kind != KindPrepare {
 		return splitVersion(f, r, err)
@@ -271,37 +269,36 @@ func (s *scanner) decodeHeader(r *record, head []byte) error {
 		return fmt.Errorf("%w: header of group %d, cluster %x", errPayload, h.Group, h.Cluster)
 	}
 	if r.kind == KindDirect {
-		r.place, err = decodePlace(head[vsr.HeaderSize:])
+		r.ref, err = decodeBodyRef(head[vsr.HeaderSize:])
 	}
 	return err
 }
 
-// readSealed does for a sealed log what readPrepare does for one in the clear. A record
-// whose checksum is right was not torn. So whatever else is wrong with it is no fault,
-// which might be cut, but a refusal.
-func (s *scanner) readSealed(f *file, r *record) (error, error) {
+// readEncrypted is readPrepare for an encrypted log. A record with a valid checksum was not torn.
+// Any other problem with it therefore refuses the log; as a fault, it might be truncated.
+func (s *scanner) readEncrypted(f *file, r *record) (error, error) {
 	payload, err := s.win.bytes(f, r.at+frameSize, int64(r.length))
 	if err != nil {
 		return nil, err
 	}
-	if r.sealed {
-		if err := checkSealed(payload); err != nil {
-			return s.passSealedHole(f, r, payload, err), nil
+	if r.encrypted {
+		if err := checkEncrypted(payload); err != nil {
+			return s.passEncryptedHole(f, r, payload, err), nil
 		}
 		r.key = keyOf(payload)
 	}
-	if s.plain, err = r.open(s.vault, s.plain[:0], payload); err == nil {
-		return nil, s.opened(f, r)
+	if s.plain, err = r.decrypt(s.vault, s.plain[:0], payload); err == nil {
+		return nil, s.decodeDecrypted(f, r)
 	}
 	if s.lenient {
-		r.closed = sealError(f.name, r.at, err)
+		r.decryptErr = decryptError(f.name, r.at, err)
 		return nil, nil
 	}
-	return nil, sealError(f.name, r.at, err)
+	return nil, decryptError(f.name, r.at, err)
 }
 
-// opened decodes and verifies a payload that was decrypted.
-func (s *scanner) opened(f *file, r *record) error {
+// decodeDecrypted decodes and verifies a decrypted payload.
+func (s *scanner) decodeDecrypted(f *file, r *record) error {
 	err := s.decodeHeader(r, s.plain)
 	if err == nil && r.kind == KindPrepare {
 		err = r.header.CheckBody(s.plain[vsr.HeaderSize:])
@@ -309,12 +306,12 @@ func (s *scanner) opened(f *file, r *record) error {
 	if fault, refusal := splitVersion(f, r, err); fault == nil {
 		return refusal
 	}
-	return &Error{Kind: ErrDamaged, File: f.name, Offset: r.at, Reason: "opens, and holds no " + r.kind.String() + ": " + err.Error(), Next: nextRestore}
+	return &Error{Kind: ErrDamaged, File: f.name, Offset: r.at, Reason: "decrypts, but is not a valid " + r.kind.String() + ": " + err.Error(), Next: nextRestore}
 }
 
-// splitVersion turns an unknown version from a fault into a refusal. Since the frame
-// verifies, a later program wrote the record; to cut it could lose what that program
-// acknowledged.
+// splitVersion turns an unknown version from a fault into an error that refuses the log. The frame
+// checksum is valid, so a later release wrote the record, and truncating it could lose acknowledged
+// data.
 func splitVersion(f *file, r *record, err error) (error, error) {
 	if !errors.Is(err, ErrVersion) && !errors.Is(err, vsr.ErrHeaderVersion) {
 		return err, nil
@@ -322,9 +319,9 @@ func splitVersion(f *file, r *record, err error) (error, error) {
 	return nil, &Error{Kind: ErrVersion, File: f.name, Offset: r.at, Reason: err.Error(), Next: nextUpgrade}
 }
 
-// search looks for frames from an offset on, and calls visit for each until that returns
-// false. The frames need not follow each other, and the bodies behind them are not
-// verified: what a frame says about the rest of the log is covered by its own checksum.
+// search looks for frames from an offset on, and calls visit for each until it returns false. The
+// frames need not be consecutive, and their bodies are not verified: a frame's sync marker is
+// protected by the frame's own checksum.
 func (s *scanner) search(f *file, from int64, visit func(frame) bool) error {
 	for at := from; f.size-at >= frameSize; {
 		if _, err := s.win.bytes(f, at, frameSize); err != nil {

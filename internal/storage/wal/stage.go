@@ -8,9 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// stage checks that each record continues its group, after the records before it in the
-// batch. It panics for a record that Open would not accept: once written, the mistake would
-// be found only at the next start.
+// stage checks that each record continues its group, given the earlier records of the batch. It
+// panics on a record that Open would reject, because once the record is written the bug would only
+// show at the next startup.
 func (l *Log) stage(recs []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,7 @@ func (l *Log) stagePrepare(g *group, r *Record) {
 		panic(fmt.Sprintf("wal: write group %d: %v", g.id, err))
 	}
 	if r.Kind == KindPrepare && (len(r.Body) != int(h.Size) || xxh3.Hash128(r.Body).Bytes() != h.BodySum) {
-		panic(fmt.Sprintf("wal: write op %d of group %d with a body of %d bytes that is not the sealed one of %d", h.Op, g.id, len(r.Body), h.Size))
+		panic(fmt.Sprintf("wal: write op %d of group %d with a body of %d bytes that does not match its header, which says %d", h.Op, g.id, len(r.Body), h.Size))
 	}
 	g.head, g.headID = h.Op, h.Identity
 }
@@ -86,7 +86,7 @@ func (l *Log) mustBelong(g *group, h *vsr.Header) {
 	var b [vsr.HeaderSize]byte
 	h.PutHeader(b[:])
 	if xxh3.Hash128(b[16:]).Bytes() != h.Identity {
-		panic(fmt.Sprintf("wal: write op %d of group %d, which was changed after it was sealed", h.Op, g.id))
+		panic(fmt.Sprintf("wal: write op %d of group %d, which was changed after it was finalized", h.Op, g.id))
 	}
 }
 

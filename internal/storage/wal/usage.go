@@ -1,7 +1,7 @@
 package wal
 
-// Usage returns the size of the files in use, and Stats.Live. Unlike Stats it leaves out the spare files, whose lock is held
-// during syncs: a loop may call it.
+// Usage returns the size of the files in use, and Stats.Live. Unlike Stats it ignores the spare
+// files, whose lock is held during fsyncs, so an event loop can call it without blocking.
 func (l *Log) Usage() (files, live int64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

@@ -9,29 +9,30 @@ import (
 	"galgo/internal/vsr"
 )
 
-// markRoom is how many bytes data leaves free at the end of each file, so that a mark fits.
-const markRoom = disk.Sector
+// markReserve is the space that data records leave free at the end of each file, so that a mark
+// always fits.
+const markReserve = disk.Sector
 
-const _ = uint(markRoom - frameSize - 8)
+const _ = uint(markReserve - frameSize - 8)
 
 // batch is the working memory of one Write, reused by the next.
 type batch struct {
-	spans   []span
-	scratch []byte     // frames, headers and padding
-	bufs    [][]byte   // the bytes to write: parts of scratch, with bodies between them
-	places  []location // of each record
-	mark    [1]Record
+	spans     []span
+	scratch   []byte     // frames, headers and padding
+	bufs      [][]byte   // the bytes to write: parts of scratch, with bodies between them
+	locations []location // of each record
+	mark      [1]Record
 }
 
-// unfinished is a batch that the log has accepted, and how far it has come. It outlasts its
-// Write only on a full disk.
+// unfinished is a batch that the log has accepted, and its progress. It outlives its Write call
+// only if the disk is full.
 type unfinished struct {
 	recs    []Record // nil if there is no such batch
 	sync    bool
 	spans   []span   // that are still to be written
-	encoded bool     // batch.bufs has the bytes of the first of them,
-	start   int64    // for this offset,
-	synced  Position // and they witness the log up to here
+	encoded bool     // batch.bufs holds the bytes of the first span
+	start   int64    // the file offset for those bytes
+	synced  Position // the sync marker in those bytes
 }
 
 // span is the part of a batch that goes into one file.
@@ -40,15 +41,15 @@ type span struct {
 	size     int64 // of the new file, if the span begins one; else 0
 }
 
-// Write appends records in order, with one vectored write, or one for each file if a file
-// ends among them. With sync it returns when the records are durable. Without sync they are
-// readable at once, and durable after the next Write with sync, Sync or Mark.
+// Write appends records in order, with one vectored write for each file that they span. With sync
+// it returns when the records are durable. Without sync they are readable at once, and durable
+// after the next Write with sync, Sync or Mark.
 //
-// After an ErrPoisoned it is unknown which records are durable, and the log can only be
-// closed. After ErrUnfinished the log keeps recs and what they point at: the caller must neither
-// change them nor give them again. The next Write that succeeds has written them, also one without
-// records. After any other error (disk.ErrNoSpace on a full disk) nothing of the batch was
-// written, and the log can be used. A record that does not continue its group is a bug, and panics.
+// After ErrPoisoned it is unknown which records are durable, and the log can only be closed. After
+// ErrUnfinished the log retains recs and the memory that they point to: the caller must neither
+// modify nor resubmit them. The next successful Write completes them, even if it has no records
+// itself. After any other error, such as disk.ErrNoSpace, nothing was written and the log remains
+// usable. Write panics if a record does not continue its group.
 func (l *Log) Write(recs []Record, sync bool) error {
 	for i := range recs {
 		if k := recs[i].Kind; k == 0 || k > KindDirectSynced || k.own() {
@@ -70,7 +71,7 @@ func (l *Log) write(recs []Record, sync bool) error {
 		l.unstage(recs)
 		return err
 	}
-	l.batch.places = l.batch.places[:0]
+	l.batch.locations = l.batch.locations[:0]
 	l.unfinished = unfinished{recs: recs, sync: sync, spans: l.batch.spans}
 	err := l.finish()
 	if Full(err) {
@@ -79,8 +80,8 @@ func (l *Log) write(recs []Record, sync bool) error {
 	return err
 }
 
-// finish writes what is left of the accepted batch, if there is one, and shows it to readers. It comes
-// before all else that the writer does: see "A full disk" in the package documentation.
+// finish writes the rest of the accepted batch, if there is one, and publishes it to readers. The
+// writer calls it before anything else; see "A full disk" in the package comment.
 func (l *Log) finish() error {
 	u := &l.unfinished
 	if err := l.poisoned(); err != nil || u.recs == nil {
@@ -107,13 +108,13 @@ func (l *Log) syncIf(wanted bool) error {
 	return l.Sync()
 }
 
-// Sync makes everything durable that was written before it was called. It may run at the
-// same time as a Write, whose records are then left to the next Sync, as are those of an
-// unfinished one. Any failure poisons the log, also for want of room.
+// Sync makes all completed writes durable. It may run concurrently with a Write, whose records are
+// then left for the next Sync, like those of an unfinished write. Any failure poisons the log, even
+// a full disk.
 func (l *Log) Sync() error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
-	if err := l.poisoned(); err != nil { // the sync before has failed: this one would succeed, and prove nothing
+	if err := l.poisoned(); err != nil { // after a failed fsync, another one may succeed although data was lost
 		return err
 	}
 	to, release := l.progress.beginSync()
@@ -132,8 +133,8 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// Mark makes everything written durable, and adds a record that witnesses this unless there
-// is one. Its errors are those of Write.
+// Mark makes all written records durable, and durably appends a mark unless a sync marker already
+// covers them. Its errors are those of Write.
 func (l *Log) Mark() error {
 	if err := l.WriteSyncMarker(); err != nil {
 		return err
@@ -141,7 +142,8 @@ func (l *Log) Mark() error {
 	return l.Sync()
 }
 
-// WriteSyncMarker is Mark without the sync of the record. Behind a Sync it does not wait for the device.
+// WriteSyncMarker is Mark without the fsync of the mark itself. Directly after a Sync it does not
+// wait for the device.
 func (l *Log) WriteSyncMarker() error {
 	if err := l.finish(); err != nil {
 		return err
@@ -149,7 +151,7 @@ func (l *Log) WriteSyncMarker() error {
 	if err := l.Sync(); err != nil {
 		return err
 	}
-	if !l.progress.witnessedEnd().Less(l.dataEnd) {
+	if !l.progress.markedEnd().Less(l.dataEnd) {
 		return nil
 	}
 	return l.writeMark(false)
@@ -160,25 +162,25 @@ func (l *Log) writeMark(sync bool) error {
 	return l.write(l.batch.mark[:], sync)
 }
 
-// scratchKeep bounds, in bytes, the scratch that a sealed log keeps between writes. There
-// it holds whole bodies.
+// scratchKeep limits the scratch buffer that an encrypted log keeps between writes, in bytes. With
+// encryption the buffer holds whole bodies.
 const scratchKeep = 4 << 20
 
-// payloadSize returns the length of a record's payload, as it stands in the frame.
+// payloadSize returns the length of a record's payload on disk.
 func (l *Log) payloadSize(r *Record) int64 {
-	if l.seals(r) {
-		return r.clearSize() + sealedOverhead
+	if l.encrypts(r) {
+		return r.clearSize() + encryptedOverhead
 	}
 	return r.clearSize()
 }
 
-// clearSize is payloadSize for a record that is not sealed.
+// clearSize is payloadSize for an unencrypted record.
 func (r *Record) clearSize() int64 {
 	switch r.Kind {
 	case KindPrepare:
 		return vsr.HeaderSize + int64(len(r.Body))
 	case KindDirect:
-		return vsr.HeaderSize + placeSize
+		return vsr.HeaderSize + bodyRefSize
 	case KindReset, KindFloor:
 		return vsr.HeaderSize
 	case KindTruncate, KindMark, KindDirectSynced:
@@ -194,18 +196,18 @@ func (r *Record) clearSize() int64 {
 // headSize returns how much of a record's payload the checksum of its frame covers.
 func (l *Log) headSize(r *Record) int64 {
 	switch {
-	case l.seals(r):
-		return sealedHead
+	case l.encrypts(r):
+		return encryptedHead
 	case r.Kind == KindPrepare:
 		return vsr.HeaderSize
 	}
 	return r.clearSize()
 }
 
-// inScratch returns how much of a record's payload is copied into the scratch: all of it if
-// the record is sealed, else only the head.
+// inScratch returns how much of a record's payload is copied into the scratch buffer: all of it if
+// the record is encrypted, and otherwise only the head.
 func (l *Log) inScratch(r *Record) int64 {
-	if l.seals(r) {
+	if l.encrypts(r) {
 		return l.payloadSize(r)
 	}
 	return l.headSize(r)
@@ -213,24 +215,25 @@ func (l *Log) inScratch(r *Record) int64 {
 
 func (l *Log) sizeOf(r *Record) int64 { return frameSize + roundUp(l.payloadSize(r), alignment) }
 
-// plan divides a batch into spans, and makes every file that the batch needs. Since nothing
-// is written yet, a full disk refuses the batch and does not poison the log.
+// plan divides a batch into spans, and creates every file that the batch needs. Nothing is written
+// yet, so a full disk only fails the batch and does not poison the log.
 func (l *Log) plan(recs []Record) error {
 	b := &l.batch
 	b.spans = b.spans[:0]
 	cur := span{}
 	end, size := l.end, l.cur.size
 	for i := range recs {
-		room := int64(markRoom)
+		reserved := int64(markReserve)
 		if recs[i].Kind == KindMark {
-			room = 0
+			reserved = 0
 		}
 		n := roundUp(l.sizeOf(&recs[i]), disk.Sector)
-		if end+n+room > size || l.leaving {
-			if cur.to = i; cur.to > cur.from || cur.size > 0 {
+		if end+n+reserved > size || l.leaving {
+			cur.to = i
+			if cur.to > cur.from || cur.size > 0 {
 				b.spans = append(b.spans, cur)
 			}
-			size = max(l.o.FileSize, blockSize+n+room)
+			size = max(l.o.FileSize, blockSize+n+reserved)
 			if err := l.reserve(rolls(b.spans), size); err != nil {
 				return err
 			}
@@ -255,8 +258,8 @@ func rolls(spans []span) int {
 	return n
 }
 
-// roll goes on to the next file. The current one is synced first: the first record of the
-// next file witnesses that it was.
+// roll switches to the next file. It syncs the current one first, because the sync marker of the
+// next file's first record must say where the current file ends.
 func (l *Log) roll() error {
 	if err := l.Sync(); err != nil {
 		return err
@@ -290,7 +293,7 @@ func (l *Log) writeSpan(u *unfinished) error {
 	if l.o.Vault != nil && cap(l.batch.scratch) > scratchKeep {
 		l.batch.scratch = nil
 	}
-	l.progress.wrote(written{file: l.cur, end: l.end, witnesses: u.synced})
+	l.progress.wrote(written{file: l.cur, end: l.end, marker: u.synced})
 	for i := range recs {
 		if recs[i].Kind != KindMark {
 			l.dataEnd = Position{l.cur.sequence, l.end}
@@ -299,9 +302,8 @@ func (l *Log) writeSpan(u *unfinished) error {
 	return nil
 }
 
-// encode fills scratch, bufs and places, and moves end and chain behind the records. Each
-// record says that the log was synced up to the given position. The last one is padded to
-// the end of a sector.
+// encode fills scratch, bufs and locations, and advances end and chain past the records. Each
+// record gets the given sync marker. The last one is padded to the end of a sector.
 func (l *Log) encode(recs []Record, synced Position) {
 	b := &l.batch
 	b.bufs = b.bufs[:0]
@@ -315,12 +317,12 @@ func (l *Log) encode(recs []Record, synced Position) {
 		}
 		pad := size - frameSize - l.payloadSize(r)
 		l.appendFrame(r, uint16(pad), synced)
-		if len(r.Body) > 0 && !l.seals(r) {
+		if len(r.Body) > 0 && !l.encrypts(r) {
 			b.bufs = append(b.bufs, b.scratch[done:], r.Body)
 			done = len(b.scratch)
 		}
 		b.scratch = append(b.scratch, zeros[:pad]...)
-		b.places = append(b.places, location{l.cur.sequence, uint32(l.end / alignment), uint32(l.payloadSize(r))})
+		b.locations = append(b.locations, location{l.cur.sequence, uint32(l.end / alignment), uint32(l.payloadSize(r))})
 		l.end += size
 	}
 	b.bufs = append(b.bufs, b.scratch[done:])
@@ -338,7 +340,7 @@ func (l *Log) scratchBytes(recs []Record) int {
 	return int(n)
 }
 
-// grown returns b, or a new buffer if b has not room for n bytes.
+// grown returns b, or a new buffer if the capacity of b is below n.
 func grown(b []byte, n int) []byte {
 	if cap(b) < n {
 		return make([]byte, 0, n+n/4)
@@ -353,12 +355,12 @@ func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
 	b := l.batch.scratch[:start+frameSize+int(l.inScratch(r))]
 	head := uint32(l.headSize(r))
 	f := frame{
-		kind: r.Kind, sealed: l.seals(r), pad: pad, file: l.cur.sequence, group: r.Group, synced: synced, at: l.end,
+		kind: r.Kind, encrypted: l.encrypts(r), pad: pad, file: l.cur.sequence, group: r.Group, synced: synced, at: l.end,
 		length: uint32(l.payloadSize(r)), head: head, prev: l.chain,
 	}
 	f.put(b[start:])
 	l.putPayload(b[start+frameSize:], r)
-	l.chain = seal(b[start:start+frameSize+int(head)], l.cur.salt)
+	l.chain = finalizeFrame(b[start:start+frameSize+int(head)], l.cur.salt)
 	l.batch.scratch = b
 	if l.o.Repairable {
 		l.heads.pending = appendHead(l.heads.pending, b[start:][:f.headBytes()])
@@ -368,8 +370,8 @@ func (l *Log) appendFrame(r *Record, pad uint16, synced Position) {
 func (l *Log) putPayload(b []byte, r *Record) {
 	switch r.Kind {
 	case KindPrepare, KindDirect, KindReset, KindFloor:
-		if l.seals(r) {
-			l.sealPayload(b, r)
+		if l.encrypts(r) {
+			l.encryptPayload(b, r)
 			return
 		}
 		r.putHeader(b)
@@ -380,7 +382,7 @@ func (l *Log) putPayload(b []byte, r *Record) {
 	}
 }
 
-// putHeader encodes the prepare header, and behind it the place if the record has one.
+// putHeader encodes the prepare header, followed by the BodyRef if the record has one.
 func (r *Record) putHeader(b []byte) {
 	r.Header.PutHeader(b)
 	if r.Kind == KindDirect {
@@ -393,7 +395,7 @@ func (l *Log) publish(recs []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range recs {
-		l.apply(&recs[i], l.batch.places[i])
+		l.apply(&recs[i], l.batch.locations[i])
 	}
 	l.stats.Records += uint64(len(recs))
 	l.stats.Writes += uint64(len(l.batch.spans))
@@ -410,9 +412,9 @@ func (l *Log) apply(r *Record, at location) {
 	case KindPrepare:
 		g.push(r.Header, at)
 	case KindDirect:
-		g.pushPlaced(r.Header, at, *r.BodyRef)
+		g.pushDirect(r.Header, at, *r.BodyRef)
 	case KindDirectSynced:
-		g.vouch(r.Op)
+		g.setDirectSynced(r.Op)
 	case KindTruncate:
 		g.cut(r.Op)
 	case KindState:

@@ -10,13 +10,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// placed is next for an op whose body lies in a segment.
-func (p *prepares) placed(g vsr.GroupID, synced bool) Record {
+// installed is next for an op whose body lies in a segment.
+func (p *prepares) installed(g vsr.GroupID, synced bool) Record {
 	h := p.next(g, 1000).Header
 	return Record{Kind: KindDirect, Group: g, Header: h, BodyRef: &BodyRef{Generation: 2, Base: 3, Position: 1000 * uint64(h.Op), Synced: synced}}
 }
 
-func vouch(g vsr.GroupID, op vsr.Op) Record { return Record{Kind: KindDirectSynced, Group: g, Op: op} }
+func setDirectSynced(g vsr.GroupID, op vsr.Op) Record {
+	return Record{Kind: KindDirectSynced, Group: g, Op: op}
+}
 
 // wantPlaced compares what the log says of group 1 with the ops of prepares.placed that should be there.
 func wantPlaced(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
@@ -48,7 +50,7 @@ func TestSealedPlacedGoldenBytes(t *testing.T) {
 func wantPlacedGolden(t *testing.T, name string) {
 	d, p := memdisk.New(memdisk.Options{}), newPrepares()
 	l, _ := mustOpen(t, d)
-	recs := []Record{p.placed(1, false), vouch(1, 1), p.placed(1, true), p.placed(1, false)}
+	recs := []Record{p.installed(1, false), setDirectSynced(1, 1), p.installed(1, true), p.installed(1, false)}
 	must(t, l.Write(recs, true))
 	records := bytes.TrimRight(d.Bytes(fileNamed(1))[blockSize:], "\x00")
 	wantBytes(t, name, records)
@@ -70,13 +72,13 @@ func TestIndexOfPlacedOps(t *testing.T) {
 		again, _ := mustOpen(t, d.Clone().PowerLoss(nil))
 		wantPlaced(t, what+", after a start", again, synced, doubtful)
 	}
-	ops := []Record{p.placed(1, true), p.next(1, 10), p.placed(1, false), p.placed(1, false), p.placed(1, false)}
+	ops := []Record{p.installed(1, true), p.next(1, 10), p.installed(1, false), p.installed(1, false), p.installed(1, false)}
 	write("written", []vsr.Op{1}, []vsr.Op{3, 4, 5}, ops...)
-	write("a vouch of another group", []vsr.Op{1}, []vsr.Op{3, 4, 5}, p.placed(2, false), vouch(2, 5))
-	write("a vouch", []vsr.Op{1, 3, 4}, []vsr.Op{5}, vouch(1, 4))
+	write("a vouch of another group", []vsr.Op{1}, []vsr.Op{3, 4, 5}, p.installed(2, false), setDirectSynced(2, 5))
+	write("a vouch", []vsr.Op{1, 3, 4}, []vsr.Op{5}, setDirectSynced(1, 4))
 	write("truncated", []vsr.Op{1}, nil, Record{Kind: KindTruncate, Group: 1, Op: 2})
 	p.rewind(*ops[1].Header)
-	write("replaced behind the vouch", []vsr.Op{1}, []vsr.Op{4}, p.next(1, 10), p.placed(1, false))
+	write("replaced behind the vouch", []vsr.Op{1}, []vsr.Op{4}, p.next(1, 10), p.installed(1, false))
 	l.Release(1, 1)
 	wantPlaced(t, "released", l, nil, []vsr.Op{4})
 	write("reset", nil, nil, newHistory().resetTo(p, 1, 9))
@@ -84,7 +86,7 @@ func TestIndexOfPlacedOps(t *testing.T) {
 
 // Read fetches a placed body through Options.Bodies, whose error is no damage of the log. Header does not need it.
 func TestReadOfAPlacedOp(t *testing.T) {
-	rec, o := newPrepares().placed(1, true), testOptions()
+	rec, o := newPrepares().installed(1, true), testOptions()
 	var fault error
 	o.Bodies = func(h *vsr.Header, at BodyRef) ([]byte, error) {
 		if *h != *rec.Header || at != *rec.BodyRef {
@@ -116,24 +118,24 @@ func TestReadOfAPlacedOp(t *testing.T) {
 func TestPlaceWithUnknownFlagsIsRefused(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
-	must(t, l.Write([]Record{newPrepares().placed(1, true)}, true))
+	must(t, l.Write([]Record{newPrepares().installed(1, true)}, true))
 	for _, at := range []int{24, 31} {
 		refused(t, "flags", damaged(d, fileNamed(1), func(b []byte) {
-			r := b[blockSize:][:frameSize+vsr.HeaderSize+placeSize]
+			r := b[blockSize:][:frameSize+vsr.HeaderSize+bodyRefSize]
 			r[frameSize+vsr.HeaderSize+at] |= 2
-			seal(r, l.cur.salt)
+			finalizeFrame(r, l.cur.salt)
 		}), ErrVersion)
 	}
 }
 
 func FuzzDecodePlace(f *testing.F) {
 	for flags := range byte(3) {
-		f.Add([]byte{0: 2, 8: 3, 16: 4, 24: flags, placeSize - 1: 0})
+		f.Add([]byte{0: 2, 8: 3, 16: 4, 24: flags, bodyRefSize - 1: 0})
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var in, out [placeSize]byte // the frame has checked the length
+		var in, out [bodyRefSize]byte // the frame has checked the length
 		copy(in[:], b)
-		p, err := decodePlace(in[:])
+		p, err := decodeBodyRef(in[:])
 		if p.put(out[:]); err == nil && out != in {
 			t.Fatalf("accepted %x, encodes to %x", in, out)
 		}

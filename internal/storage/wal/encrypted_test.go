@@ -153,11 +153,11 @@ func TestSealedRecordIsBoundToItsPlace(t *testing.T) {
 	must(t, l.Write([]Record{p.next(1, 40)}, true))
 	for name, change := range map[string]func(r []byte){
 		"another group": func(r []byte) { r[24] = 2 },
-		"another kind":  func(r []byte) { r[12] = byte(KindReset) | sealedFlag },
+		"another kind":  func(r []byte) { r[12] = byte(KindReset) | encryptedFlag },
 		"a changed bit": func(r []byte) {
 			payload := r[frameSize : frameSize+binary.LittleEndian.Uint32(r[48:])]
 			payload[len(payload)-1] ^= 1
-			sum := xxh3.Hash128(payload[sealedHead:]).Bytes()
+			sum := xxh3.Hash128(payload[encryptedHead:]).Bytes()
 			copy(payload, sum[:])
 		},
 	} {
@@ -185,7 +185,7 @@ func TestSealedReadFindsDamage(t *testing.T) {
 	p := newPrepares()
 	r := p.next(1, 40)
 	must(t, l.Write([]Record{r, p.next(1, 40)}, true))
-	size := frameSize + sealedOverhead + vsr.HeaderSize + 40
+	size := frameSize + encryptedOverhead + vsr.HeaderSize + 40
 	for at := int64(blockSize); at < blockSize+int64(size); at++ {
 		d.FlipBit(fileNamed(1), at, uint(at)%8)
 		_, err := l.Read(1, 1)
