@@ -200,7 +200,7 @@ func (l *loader) unknownVariable(name, text string) {
 	}
 	if isCritical(suffix) && !asksForNothing(text) {
 		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], strings.TrimSpace(
-			"it may ask for encryption, TLS, authentication or a directory, so correct it or unset it; "+want))
+			"it may be meant to configure encryption, TLS, authentication or a directory, so correct it or unset it; "+want))
 		return
 	}
 	where := l.variables[name]

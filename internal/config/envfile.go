@@ -17,7 +17,7 @@ const byteOrderMark = "\ufeff"
 func (l *loader) readEnvFile(path string, others []string) []variable {
 	data, err := readBounded(path, envFileMax)
 	if err == nil && strings.Contains(string(data), "\x00") {
-		err = errWant("want a text in UTF-8, without zero bytes; save it in that encoding")
+		err = errWant("want UTF-8 text without zero bytes; save the file as UTF-8")
 	}
 	if err != nil {
 		l.fail(ErrInvalid, envEnvPath, path, "", err.Error())
@@ -38,7 +38,7 @@ func (l *loader) readEnvFile(path string, others []string) []variable {
 		}
 		v := variable{strings.TrimSpace(name), unquote(strings.TrimSpace(text)), where}
 		if !concerns(v, others) && !belongsElsewhere(v, others) {
-			l.warn(where, ": ", strings.TrimSpace(printable(v.name)+" is no variable of the server and was ignored; "+hint(v.name, knownVariables(ownPrefix))))
+			l.warn(where, ": ", strings.TrimSpace(printable(v.name)+" is not a variable of the server and was ignored; "+hint(v.name, knownVariables(ownPrefix))))
 		}
 		variables = append(variables, v)
 	}

@@ -31,9 +31,9 @@ func ServerFlags() []Flag {
 	return []Flag{
 		{Name: flagConfig, Usage: "configuration file; must exist (default " + DefaultPath + ", if there is one)"},
 		{Name: flagFresh, Short: "f", Switch: true, Usage: "remove the data directory before the start"},
-		{Name: flagReplace, Switch: true, Usage: "the disk of this replica is lost: begin with an empty one, which the other nodes fill"},
-		{Name: flagDefaultRoot, Switch: true, Usage: "make the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
-		{Name: flagReplica, Usage: "which entry of cluster.nodes this process is"},
+		{Name: flagReplace, Switch: true, Usage: "replace a lost disk: start with an empty data directory and recover from the other nodes"},
+		{Name: flagDefaultRoot, Switch: true, Usage: "create the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
+		{Name: flagReplica, Usage: "this node's entry in cluster.nodes"},
 		{Name: flagAnonymous, Usage: "let Kafka clients without SASL act as this user, such as " + defaultRoot},
 		{Name: flagSet, Many: true, Usage: "key=value: set any key, such as tcp.address=0.0.0.0:8090"},
 	}

@@ -91,10 +91,10 @@ func (f *file) issuers(value any) {
 func (v *validation) issuers(j *JWT) {
 	for i, t := range j.TrustedIssuers {
 		if t.Issuer == "" {
-			v.add(issuerKey(i, "issuer"), "", "want the iss of its tokens")
+			v.add(issuerKey(i, "issuer"), "", "want the iss claim of the issuer's tokens")
 		}
 		if t.Audience == "" {
-			v.add(issuerKey(i, "audience"), "", "want the aud of its tokens for this server")
+			v.add(issuerKey(i, "audience"), "", "want the aud claim of the issuer's tokens for this server")
 		}
 		if !isProtectedURL(t.JWKSURL) {
 			v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address")
@@ -103,7 +103,7 @@ func (v *validation) issuers(j *JWT) {
 		case t.UserID == 0 && t.Username == "":
 			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username")
 		case t.UserID != 0 && t.Username != "":
-			v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want it or username, not both")
+			v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want either user_id or username, not both")
 		}
 	}
 }

@@ -5,18 +5,18 @@ package config
 
 // Parts, as errors and tables name them.
 const (
-	partTelemetry  = "an export of telemetry that galgo does not use; OTEL_* variables switch traces on"
+	partTelemetry  = "a telemetry exporter that galgo does not use; OTEL_* variables enable tracing"
 	partOwnLayout  = "a layout of the data directory that galgo does not use"
 	partOwnMemory  = "a memory pool that galgo does not use; see system.memory_budget"
 	partOwnShards  = "a scheduler that galgo does not use; see system.shards"
-	partOwnBuffers = "buffers that galgo does not have: frames go through the connection's own"
+	partOwnBuffers = "WebSocket buffers that galgo does not have; it uses those of the connection"
 	partOwnBus     = "a message bus that galgo does not use"
-	partOwnRepair  = "repair and links between nodes, whose bounds galgo has fixed"
-	partPlacement  = "a choice of the nodes for a partition; in galgo every node has every partition"
+	partOwnRepair  = "repair and peer connections, whose limits are fixed in galgo"
+	partPlacement  = "replica placement; in galgo every node has every partition"
 	partCallout    = "authentication by a call to another service; see http.jwt.trusted_issuers"
-	partOwnPolls   = "limits of waiting polls that galgo sets itself; see system.memory_budget"
+	partOwnPolls   = "long-poll limits that galgo sets itself; see system.memory_budget"
 	partOwnLog     = "a log for each partition, which galgo does not have; see wal.limit"
-	partChanges    = "a log of changes for clients; galgo has an audit log"
+	partChanges    = "a change log for clients; galgo has an audit log"
 )
 
 var inactiveKeys = []key{
@@ -25,8 +25,8 @@ var inactiveKeys = []key{
 	{name: "websocket.read_buffer_size", def: "128 KiB", at: noSize, class: ignored, part: partOwnBuffers},
 	{name: "websocket.write_buffer_size", def: "128 KiB", at: noSize, class: ignored, part: partOwnBuffers},
 	{name: "websocket.max_write_buffer_size", def: "unlimited", at: noSize, class: ignored, part: partOwnBuffers},
-	{name: "websocket.max_frame_size", def: "16 MiB", at: noSize, class: ignored, part: "a reader of whole fragments; galgo reads them piece by piece, see websocket.max_message_size"},
-	{name: "websocket.accept_unmasked_frames", def: "false", at: noBool, class: defaultOnly, part: "breaking the rules of WebSocket"},
+	{name: "websocket.max_frame_size", def: "16 MiB", at: noSize, class: ignored, part: "buffering of whole frames; galgo streams them, see websocket.max_message_size"},
+	{name: "websocket.accept_unmasked_frames", def: "false", at: noBool, class: defaultOnly, part: "accepting frames that violate the WebSocket protocol"},
 
 	{name: "telemetry.enabled", def: "false", at: noBool, class: defaultOnly, part: partTelemetry},
 	{name: "telemetry.service_name", def: "iggy", at: noString, class: ignored, part: partTelemetry},
@@ -40,7 +40,7 @@ var inactiveKeys = []key{
 	{name: "system.partition.path", def: "partitions", at: noString, class: ignored, part: partOwnLayout},
 	{name: "system.partition.validate_checksum", def: "true", at: noBool, class: defaultOnly, part: "reading without checking checksums"},
 	{name: "system.segment.archive_expired", def: "false", at: noBool, class: defaultOnly, part: "archiving of expired segments"},
-	{name: "system.recovery.recreate_missing_state", def: "false", at: noBool, class: defaultOnly, part: "making up state that is missing"},
+	{name: "system.recovery.recreate_missing_state", def: "false", at: noBool, class: defaultOnly, part: "recreating missing state"},
 	{name: "system.memory_pool.enabled", def: "true", at: noBool, class: ignored, part: partOwnMemory},
 	{name: "system.memory_pool.size", def: "4 GiB", at: noSize, class: ignored, part: partOwnMemory},
 	{name: "system.memory_pool.bucket_capacity", def: "8192", at: noInt, class: ignored, part: partOwnMemory},
@@ -86,8 +86,8 @@ var inactiveKeys = []key{
 	{name: "partition.wal_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnLog},
 	{name: "partition.wal_group_commit_delay_micros", def: "0", at: noInt, class: ignored, part: partOwnLog},
 	{name: "partition.repair_memory_bytes_max", def: "1 GiB", at: noSize, class: ignored, part: partOwnRepair},
-	{name: "partition.dedup_clients_max", def: "4096", at: noInt, class: defaultOnly, part: "the table of a partition's producers, whose size galgo has fixed"},
-	{name: "partition.consumer_offsets_max", def: "4096", at: noInt, class: defaultOnly, part: "the table of a partition's offsets, whose size galgo has fixed"},
+	{name: "partition.dedup_clients_max", def: "4096", at: noInt, class: defaultOnly, part: "the producer table of a partition, whose size is fixed in galgo"},
+	{name: "partition.consumer_offsets_max", def: "4096", at: noInt, class: defaultOnly, part: "the offset table of a partition, whose size is fixed in galgo"},
 	{name: "partition.offset_reservation_lease", def: "65536", at: noInt, class: ignored, part: "skipping offsets after a crash, which galgo does not do"},
 	{name: "message_bus.client_queue_capacity", def: "256", at: noInt, class: ignored, part: partOwnBus + "; see limits.requests_per_connection"},
 	{name: "message_bus.client_request_queue_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnBus + "; see limits.bytes_per_connection"},

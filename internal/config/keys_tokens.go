@@ -16,9 +16,9 @@ type Cleaner struct {
 
 var tokenKeys = []key{
 	{name: "personal_access_token.max_tokens_per_user", def: "100", min: "1", max: "65536", at: func(c *Config) any { return &c.Tokens.MaxPerUser },
-		help: "access tokens of one user; expired ones count until they are removed"},
+		help: "maximum access tokens per user; expired tokens count until they are deleted"},
 	{name: "personal_access_token.cleaner.enabled", def: "true", at: func(c *Config) any { return &c.Tokens.Cleaner.Enabled },
-		help: "remove expired access tokens; nobody can sign in with them in any case"},
+		help: "delete expired access tokens; they are rejected either way"},
 	{name: "personal_access_token.cleaner.interval", def: "1m", min: "1s", at: func(c *Config) any { return &c.Tokens.Cleaner.Interval },
-		help: "how often expired access tokens are removed"},
+		help: "how often expired access tokens are deleted"},
 }

@@ -143,7 +143,7 @@ func (l *loader) setNamedText(name, text string, source Source) {
 func (l *loader) simplified(k *key, text string, source Source) string {
 	simple, dropped := k.simplify(text)
 	if dropped != "" {
-		l.warn(source.Where, ": ", dropped, " in ", k.name, " is left out: there is one level for everything")
+		l.warn(source.Where, ": ", dropped, " in ", k.name, " is ignored: galgo has one log level for all components")
 	}
 	return simple
 }
@@ -151,7 +151,7 @@ func (l *loader) simplified(k *key, text string, source Source) string {
 // setKey stores a value through assign; shown is the value as it was given.
 func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) error) {
 	if k.env && source.Layer != LayerEnvironment {
-		l.fail(ErrInvalid, k.name, hidden, source.Where, "set it by "+ownPrefix+envSuffix(k.name)+" only: it is a secret of one start")
+		l.fail(ErrInvalid, k.name, hidden, source.Where, "set it by "+ownPrefix+envSuffix(k.name)+" only: it is a credential for the first start")
 		return
 	}
 	p := k.at(&l.cfg)
@@ -214,9 +214,9 @@ func (l *loader) checkReplica() {
 	const name = "replica_id"
 	switch source := l.sources.Of(name); {
 	case l.cfg.Cluster.Enabled && source.Layer == LayerDefault:
-		l.fail(ErrInvalid, name, "", "", "say which entry of cluster.nodes this process is, such as --replica-id 0, or give exactly one entry the host name of this machine")
+		l.fail(ErrInvalid, name, "", "", "set this node's entry in cluster.nodes, such as --replica-id 0, or give exactly one entry the host name of this machine")
 	case l.cfg.Replace && len(l.cfg.Cluster.Nodes) < 2:
-		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to fill an empty disk; restore a copy of the data directory instead")
+		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to recover from; restore a backup of the data directory instead")
 	}
 }
 
@@ -225,16 +225,16 @@ func (l *loader) checkReplica() {
 func (l *loader) checkReach() {
 	c := &l.cfg
 	if !c.Cluster.Enabled && c.TCP.Enabled && c.TCP.AdvertisedAddress == "" && unspecified(c.TCP.Address) {
-		l.warn("tcp.address ", c.TCP.Address, " takes clients on every interface, but they are told to dial 127.0.0.1; set tcp.advertised_address")
+		l.warn("tcp.address ", c.TCP.Address, " listens on every interface, but 127.0.0.1 is advertised to clients; set tcp.advertised_address")
 	}
 	self, ok := c.Cluster.Self()
 	if !ok || IsLoopbackHost(self.IP) {
 		return
 	}
 	if IsLoopbackHost(hostOf(c.TCP.Address)) {
-		l.warn("tcp.address ", c.TCP.Address, " takes clients of this machine only, but they are told to dial ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090")
+		l.warn("tcp.address ", c.TCP.Address, " accepts local clients only, but the advertised address is ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090")
 	}
 	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled {
-		l.warn("cluster.auth.enabled is false: whoever reaches ", self.PeerBind(), " may say it is a node of the cluster")
+		l.warn("cluster.auth.enabled is false: anyone who can reach ", self.PeerBind(), " can impersonate a node of the cluster")
 	}
 }

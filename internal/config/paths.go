@@ -115,7 +115,7 @@ func (l *loader) resolvePaths() {
 		}
 		resolved, err := resolve(*path, l.getenv)
 		if err == nil && trailingComment.MatchString(resolved) && !exists(resolved) {
-			err = errors.New("want a path without a comment behind it; put the comment on a line of its own")
+			err = errors.New("want a path without a trailing comment; put the comment on its own line")
 		}
 		if err != nil {
 			l.fail(ErrInvalid, k.name, *path, l.whereOf(k.name), err.Error())
@@ -146,10 +146,10 @@ func (l *loader) resolveDataPath(typed string, getenv func(string) string) (stri
 		return literal, nil
 	}
 	if former := l.formerDataPath; err == nil && former != "" && holdsData(former) && !holdsData(meant) {
-		return "", fmt.Errorf("this directory has no data, but %q has, where releases that ignored the variable kept them; move them, or unset the variable", former)
+		return "", fmt.Errorf("this directory has no data, but %q has: earlier releases ignored the variable and stored the data there; move the data, or unset the variable", former)
 	}
 	if err == nil && l.cfg.Fresh && meant != typed && holdsOtherFiles(meant, getenv) {
-		return "", fmt.Errorf("--fresh would remove all that is in %q, which is no data directory; name a directory of its own", meant)
+		return "", fmt.Errorf("--fresh would delete everything in %q, which is not a data directory; name a dedicated directory", meant)
 	}
 	return meant, err
 }

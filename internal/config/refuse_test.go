@@ -67,7 +67,7 @@ func TestBadValues(t *testing.T) {
 		{"fraction for a size", file("[wal]\nlimit = 1.5\n"), []string{"wal.limit", "MiB"}},
 		{"negative size", file("[wal]\nlimit = -1\n"), []string{"wal.limit", "MiB"}},
 		{"number for a duration", file("shutdown_timeout = 30\n"), []string{"shutdown_timeout", "units"}},
-		{"table for a key", file("[tcp.address]\nhost = 'x'\n"), []string{"tcp.address", "text"}},
+		{"table for a key", file("[tcp.address]\nhost = 'x'\n"), []string{"tcp.address", "string"}},
 		{"key for a table", file("tcp = 1\n"), []string{"unknown key tcp"}},
 		{"roster as a table", file("[cluster.nodes]\nname = 'x'\n"), []string{"cluster.nodes", "[[cluster.nodes]]"}},
 		{"bool", env("GALGO_HEARTBEAT_ENABLED=yes"), []string{"GALGO_HEARTBEAT_ENABLED", "heartbeat.enabled = \"yes\"", "true or false"}},
@@ -121,7 +121,7 @@ func TestBadValues(t *testing.T) {
 		{"no stream", env("GALGO_QUIC_MAX_CONCURRENT_BIDI_STREAMS=0"), []string{"quic.max_concurrent_bidi_streams", "1 to 65536"}},
 		{"packets too small", env("GALGO_QUIC_INITIAL_MTU=1199"), []string{"quic.initial_mtu", "1200 B"}},
 		{"no time for a handshake", env("GALGO_MESSAGE_BUS_HANDSHAKE_GRACE=1ms"), []string{"message_bus.handshake_grace", "100ms"}},
-		{"unmasked frames", env("GALGO_WEBSOCKET_ACCEPT_UNMASKED_FRAMES=true"), []string{"websocket.accept_unmasked_frames", "rules of WebSocket"}},
+		{"unmasked frames", env("GALGO_WEBSOCKET_ACCEPT_UNMASKED_FRAMES=true"), []string{"websocket.accept_unmasked_frames", "violate the WebSocket protocol"}},
 		{"one port twice, for health", env("GALGO_ADMIN_ADDRESS=127.0.0.1:8092"), []string{"admin.address", "another port than websocket.address"}},
 		{"one port twice, not tcp", env("GALGO_WEBSOCKET_ADDRESS=127.0.0.1:3000"), []string{"websocket.address", "another port than http.address"}},
 	} {

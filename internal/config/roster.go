@@ -56,15 +56,15 @@ type nodeField struct {
 
 var nodeFields = []nodeField{
 	{"name", func(n *Node) any { return &n.Name }, "unique name"},
-	{"ip", func(n *Node) any { return &n.IP }, "IP address or host name that other replicas dial and clients are told"},
-	{"advertised_address", func(n *Node) any { return &n.AdvertisedAddress }, "host told to clients instead of ip"},
-	{"replica_id", func(n *Node) any { return &n.ReplicaID }, "number of the replica, counted from 0 without gaps"},
+	{"ip", func(n *Node) any { return &n.IP }, "IP address or host name that other replicas connect to, and that is advertised to clients"},
+	{"advertised_address", func(n *Node) any { return &n.AdvertisedAddress }, "host advertised to clients instead of ip"},
+	{"replica_id", func(n *Node) any { return &n.ReplicaID }, "replica number, from 0 without gaps"},
 	{"ports.tcp", func(n *Node) any { return &n.Ports.TCP }, "port for clients over TCP"},
 	{"ports.quic", func(n *Node) any { return &n.Ports.QUIC }, "port of QUIC, if enabled"},
 	{"ports.http", func(n *Node) any { return &n.Ports.HTTP }, "port of HTTP, if enabled"},
 	{"ports.websocket", func(n *Node) any { return &n.Ports.WebSocket }, "port of WebSocket, if enabled"},
 	{"ports.tcp_replica", func(n *Node) any { return &n.Ports.TCPReplica }, "port for other replicas"},
-	{"ports.kafka", func(n *Node) any { return &n.Ports.Kafka }, "port for Kafka clients; without it the node serves none"},
+	{"ports.kafka", func(n *Node) any { return &n.Ports.Kafka }, "port for Kafka clients; without it the node has no Kafka listener"},
 }
 
 var advertisedFields = []struct {
@@ -73,7 +73,7 @@ var advertisedFields = []struct {
 	help string
 }{
 	{"client_cidr", func(a *AdvertisedAddress) any { return &a.ClientCIDR }, "network of clients, such as 10.0.0.0/8"},
-	{"address", func(a *AdvertisedAddress) any { return &a.Address }, "host told to them"},
+	{"address", func(a *AdvertisedAddress) any { return &a.Address }, "host advertised to these clients"},
 }
 
 // advertisedName is the name of the array of tables in an entry.

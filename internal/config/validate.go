@@ -55,7 +55,7 @@ func (v *validation) encryption(e *Encryption) {
 	case e.Key == "" && e.KeyFile == "":
 		v.add("system.encryption.key", "", want+", or system.encryption.key_file")
 	case e.Key != "" && e.KeyFile != "":
-		v.add("system.encryption.key_file", e.KeyFile, "want it or system.encryption.key, not both")
+		v.add("system.encryption.key_file", e.KeyFile, "want either this file or system.encryption.key, not both")
 	case e.Key != "" && !isKey(e.Key):
 		v.add("system.encryption.key", hidden, want)
 	}
@@ -210,7 +210,7 @@ func (v *validation) cluster(c *Cluster) {
 func checkLevelMax(text string) error {
 	level, err := strconv.Atoi(text)
 	if err != nil || level != 0 && level < 2 {
-		return errors.New("want 0 for no bound, or a level of at least 2")
+		return errors.New("want 0 for no limit, or a level of at least 2")
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func (v *validation) roster(c *Config) {
 		return
 	}
 	if _, ok := c.Cluster.Self(); !ok {
-		v.add("replica_id", strconv.Itoa(c.Cluster.ReplicaID), "want the replica_id of a node of the roster")
+		v.add("replica_id", strconv.Itoa(c.Cluster.ReplicaID), "want the replica_id of an entry in cluster.nodes")
 	}
 	r := rosterCheck{validation: v, taken: map[string]string{}}
 	for i := range nodes {
@@ -268,7 +268,7 @@ func (v *validation) links(c *Cluster) {
 	switch t := &c.TLS; {
 	case !t.Enabled:
 	case !c.Auth.Enabled:
-		v.add("cluster.tls.enabled", "true", "want cluster.auth.enabled, which proves who the other end is")
+		v.add("cluster.tls.enabled", "true", "want cluster.auth.enabled too, which authenticates the peer")
 	case !t.SelfSigned && t.CertFile == "":
 		v.add("cluster.tls.cert_file", "", "want a certificate, or cluster.tls.self_signed")
 	case !t.SelfSigned && t.KeyFile == "":

@@ -117,9 +117,9 @@ func wantOf(p any) string {
 	case *Expiry:
 		return durationWant + ", never_expire or server_default"
 	case *[]string:
-		return `want a list of texts, such as ["a", "b"]`
+		return `want a list of strings, such as ["a", "b"]`
 	default:
-		return `want a text in quotes`
+		return `want a quoted string`
 	}
 }
 

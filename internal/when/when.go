@@ -74,7 +74,7 @@ func parseEpoch(what, s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 63)
 	switch {
 	case err != nil || n != 0 && n < 1e8:
-		return 0, fmt.Errorf("%s %s: is no time in s, ms, µs or ns since 1970; want %s", what, s, Forms)
+		return 0, fmt.Errorf("%s %s: is not a time in s, ms, µs or ns since 1970; want %s", what, s, Forms)
 	case n < 1e11:
 		return n * 1e6, nil
 	case n < 1e14:
