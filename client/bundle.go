@@ -246,7 +246,7 @@ func answersTo(riders []*rider, payload []byte) (schema.Bundle, error) {
 	answers, err := schema.DecodeBundle(payload)
 	for i := 0; err == nil && i < len(answers); i++ {
 		if i == len(riders) || requestOperation(wire.Operation(answers[i].Operation)) != riders[i].call.header.Operation {
-			err = fmt.Errorf("answer %d of a bundle is of a change that was not sent: %v", i, answers[i].Operation)
+			err = fmt.Errorf("result %d of a bundle is for an operation that was not sent: %v", i, answers[i].Operation)
 		}
 	}
 	if err != nil {

@@ -17,14 +17,14 @@ var (
 	// ErrSessionLost: the connection was lost during a change of metadata, and the server
 	// does not have the session any more, so the client could not repeat the call safely.
 	// See whether the change was made before you repeat it.
-	ErrSessionLost = errors.New("client: the server forgot the session")
+	ErrSessionLost = errors.New("client: the server no longer has the session")
 	// ErrRetryBudget: the time of [WithRetryBudget] is over.
-	ErrRetryBudget = errors.New("client: retry budget spent")
+	ErrRetryBudget = errors.New("client: retry budget exhausted")
 	// ErrAnswerTimeout: a request had no answer in the time of [WithAnswerTimeout], so the
 	// connection was closed.
-	ErrAnswerTimeout = errors.New("client: no answer in time")
+	ErrAnswerTimeout = errors.New("client: response timeout")
 	// ErrProtocol: the server sent what the protocol does not allow.
-	ErrProtocol = errors.New("client: malformed answer")
+	ErrProtocol = errors.New("client: malformed response")
 )
 
 // Outcome says whether a call that returned an error took effect.

@@ -87,7 +87,7 @@ func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group g
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
 	err := c.changeGroup(ctx, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {
-		return fmt.Errorf("%w: Kafka clients are its members; stop them first, or choose another group", err)
+		return fmt.Errorf("%w: the group has Kafka clients as members; stop them first, or choose another group", err)
 	}
 	return err
 }

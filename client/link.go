@@ -265,7 +265,7 @@ func (l *link) dispatch(g *pendingCalls, frame []byte) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, a.err)
 	}
 	if !g.answered(callKey{requestOperation(h.Operation), h.Request}, a) {
-		return fmt.Errorf("%w: a reply to request %d of %s, which was not sent here", ErrProtocol, h.Request, h.Operation)
+		return fmt.Errorf("%w: a response to request %d of %s, which was not sent on this connection", ErrProtocol, h.Request, h.Operation)
 	}
 	return nil
 }

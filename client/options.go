@@ -156,7 +156,7 @@ func (o *options) validate() error {
 	case o.heartbeat < 0:
 		return badOption("heartbeat is %v, want 0 (none) or more", o.heartbeat)
 	case o.transport > WebSocket:
-		return badOption("transport %d is none", o.transport)
+		return badOption("unknown transport %d", o.transport)
 	case o.frameMax < wire.HeaderSize:
 		return badOption("frame limit is %d bytes, want at least %d", o.frameMax, wire.HeaderSize)
 	}

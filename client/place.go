@@ -11,8 +11,8 @@ import (
 
 // ErrPartitionChanged ends a [Consumer] whose place is not one of the partition, as after a
 // restore from a backup. Only the caller knows which messages it wants again.
-var ErrPartitionChanged = errors.New("client: the partition is not the one that was read: it is deleted, has another message at the consumer's place, " +
-	"or ends before it; make a new consumer with a Start")
+var ErrPartitionChanged = errors.New("client: the partition has changed since it was read: it is deleted, has another message at the consumer's position, " +
+	"or ends before that position; create a new consumer with a Start")
 
 // place polls and stores for one consumer in one partition, and notices when the partition begins anew.
 //

@@ -115,7 +115,7 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 
 func (r *PollRequest) check() error {
 	if k := r.Consumer.Kind; k != galgo.ConsumerSingle && k != galgo.ConsumerGroup {
-		return galgo.Errorf(galgo.CodeInvalidCommand, "%v is neither a single one (1) nor a group (2)", k)
+		return galgo.Errorf(galgo.CodeInvalidCommand, "%v is neither a single consumer (1) nor a group (2)", k)
 	}
 	if k := r.Strategy.Kind; k < galgo.PollFromOffset || k > galgo.PollNext {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "polling strategy of unknown kind %d", k)

@@ -99,7 +99,7 @@ func placement(key topicKey, partition uint32, a answer, err error) (Placement, 
 	}
 	confirmed, err := wire.DecodeSendConfirmations(a.payload)
 	if err == nil && len(confirmed) == 0 {
-		err = galgo.Errorf(galgo.CodeInvalidFormat, "the server does not tell where it stored them")
+		err = galgo.Errorf(galgo.CodeInvalidFormat, "the response has no partition and offset")
 	}
 	if err != nil {
 		return Placement{}, sendError(key, partition, undecodable("", wire.CommandSendMessages, err))

@@ -41,7 +41,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 		return "", err
 	}
 	if life < 0 {
-		return "", &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidPersonalAccessTokenExpiry, "a token cannot hold for %v", life)}
+		return "", &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidPersonalAccessTokenExpiry, "the lifetime of a token cannot be negative: %v", life)}
 	}
 	k := c.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: lifeOf(life)})
 	a, err := c.do(ctx, k)

@@ -39,7 +39,7 @@ func Start(t testing.TB) *Node {
 	}
 	t.Cleanup(func() {
 		if err := stop(); err != nil {
-			t.Errorf("galgotest: the node did not stop in order: %v", err)
+			t.Errorf("galgotest: the node did not stop cleanly: %v", err)
 		}
 	})
 	return &Node{addr: addr, t: t}
