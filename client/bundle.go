@@ -19,8 +19,8 @@ const (
 	bundleBytesMax = 16 << 10
 	// bundleFrameMin is more than the longest reply to a bundle, in bytes.
 	bundleFrameMin = 64 << 10
-	// bundlesAskAgain is how long a server's "no bundles" holds. A cluster takes them when its last node is upgraded.
-	bundlesAskAgain = time.Minute
+	// bundleProbeInterval is how long a server's "no bundles" holds. A cluster takes them when its last node is upgraded.
+	bundleProbeInterval = time.Minute
 )
 
 // bundler has the changes that wait while another is in flight. The server runs one request of a session at a
@@ -29,48 +29,48 @@ const (
 // While any wait, one goroutine runs Client.carry.
 type bundler struct {
 	mu       sync.Mutex
-	waiting  []*rider
-	carrying bool
+	waiting  []*queuedOp
+	flushing bool
 
 	// What the server has said about bundles, and when and over which connection it was asked.
-	taken      bool
-	asked      time.Time
+	supported  bool
+	probedAt   time.Time
 	connection uint64
 }
 
-// rider is a change in the hands of the bundler.
-type rider struct {
-	call *call
-	done chan arrival // of capacity 1; sent to under the mutex
-	trip *trip        // nil while it waits
-	gone bool         // its caller waits no longer
+// queuedOp is a change in the hands of the bundler.
+type queuedOp struct {
+	call      *call
+	done      chan opResult // of capacity 1; sent to under the mutex
+	inFlight  *inFlight     // nil while it waits
+	abandoned bool          // its caller waits no longer
 }
 
-// arrival is the end of a rider's wait.
-type arrival struct {
+// opResult is the end of a rider's wait.
+type opResult struct {
 	alone   bool // it has the turn, and is to run as a call of its own
 	payload []byte
 	err     error
 }
 
-// trip is a bundle in flight. It is given up when all its callers have gone.
-type trip struct {
+// inFlight is a bundle in flight. It is given up when all its callers have gone.
+type inFlight struct {
 	callers int
-	giveUp  context.CancelFunc
+	cancel  context.CancelFunc
 }
 
 func (c *Client) mayBundle(k *call) bool {
 	return schema.Operation(k.header.Operation).Bundles() && len(k.frame) <= bundleBytesMax && c.opts.frameMax >= bundleFrameMin
 }
 
-// ride runs a change in a bundle, or alone.
-func (c *Client) ride(ctx context.Context, k *call) (answer, error) {
-	end := arrival{alone: true}
-	if r := c.board(k); r != nil {
+// doBundled runs a change in a bundle, or alone.
+func (c *Client) doBundled(ctx context.Context, k *call) (response, error) {
+	end := opResult{alone: true}
+	if r := c.enqueueOp(k); r != nil {
 		select {
 		case end = <-r.done:
 		case <-ctx.Done():
-			end = c.leave(ctx, r)
+			end = c.abandonOp(ctx, r)
 		}
 	}
 	if end.alone {
@@ -78,50 +78,50 @@ func (c *Client) ride(ctx context.Context, k *call) (answer, error) {
 		return c.doAlone(ctx, k)
 	}
 	c.frames.put(k.frame)
-	return answer{payload: end.payload}, end.err
+	return response{payload: end.payload}, end.err
 }
 
-// board has a change wait. It returns nil if it got the turn instead.
-func (c *Client) board(k *call) *rider {
+// enqueueOp has a change wait. It returns nil if it got the turn instead.
+func (c *Client) enqueueOp(k *call) *queuedOp {
 	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.carrying {
+	if !b.flushing {
 		select {
 		case c.metadataTurn <- struct{}{}:
 			return nil
 		default:
 		}
-		b.carrying = true
-		go c.carry()
+		b.flushing = true
+		go c.flush()
 	}
-	c.askForBundles()
-	r := &rider{call: k, done: make(chan arrival, 1)}
+	c.probeSupport()
+	r := &queuedOp{call: k, done: make(chan opResult, 1)}
 	b.waiting = append(b.waiting, r)
 	return r
 }
 
-// askForBundles asks the server of the present connection, unless that was done. No change waits for the answer.
+// probeSupport asks the server of the present connection, unless that was done. No change waits for the answer.
 // The mutex is held.
-func (c *Client) askForBundles() {
+func (c *Client) probeSupport() {
 	b, connection := &c.bundler, c.pending.connection()
-	if b.connection == connection && (b.taken || time.Since(b.asked) < bundlesAskAgain) {
+	if b.connection == connection && (b.supported || time.Since(b.probedAt) < bundleProbeInterval) {
 		return
 	}
-	b.taken, b.asked, b.connection = false, time.Now(), connection
+	b.supported, b.probedAt, b.connection = false, time.Now(), connection
 	go func() {
 		// Apache Iggy and earlier releases refuse the command.
 		abilities, err := query(context.Background(), c, "get abilities", wire.CommandGetAbilities, nil, wire.DecodeAbilities)
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.connection == connection {
-			b.taken = err == nil && abilities&wire.AbilityBundles != 0
+			b.supported = err == nil && abilities&wire.AbilityBundles != 0
 		}
 	}()
 }
 
-// leave ends the wait of a caller whose context has ended.
-func (c *Client) leave(ctx context.Context, r *rider) arrival {
+// abandonOp ends the wait of a caller whose context has ended.
+func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
 	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,67 +130,67 @@ func (c *Client) leave(ctx context.Context, r *rider) arrival {
 		return end
 	default:
 	}
-	r.gone = true
+	r.abandoned = true
 	err := &Error{Call: r.call.name, Err: c.withConnErr(c.interrupted(ctx))}
-	if r.trip == nil {
-		b.waiting = slices.DeleteFunc(b.waiting, func(w *rider) bool { return w == r })
-		return arrival{err: err}
+	if r.inFlight == nil {
+		b.waiting = slices.DeleteFunc(b.waiting, func(w *queuedOp) bool { return w == r })
+		return opResult{err: err}
 	}
-	if r.trip.callers--; r.trip.callers == 0 {
-		r.trip.giveUp()
+	if r.inFlight.callers--; r.inFlight.callers == 0 {
+		r.inFlight.cancel()
 	}
 	err.Outcome = Unknown
-	return arrival{err: err}
+	return opResult{err: err}
 }
 
-// carry sends the changes that wait, whenever it is their turn, until there are none.
-func (c *Client) carry() {
+// flush sends the changes that wait, whenever it is their turn, until there are none.
+func (c *Client) flush() {
 	for more := true; more; {
 		c.metadataTurn <- struct{}{}
 		runtime.Gosched() // callers that were just answered come with their next changes, and can share this bundle
-		ctx, giveUp := context.WithCancel(context.Background())
-		var riders []*rider
+		ctx, cancel := context.WithCancel(context.Background())
+		var ops []*queuedOp
 		var k *call
-		if k, riders, more = c.load(giveUp); k != nil {
+		if k, ops, more = c.nextRequest(cancel); k != nil {
 			a, err := c.doAlone(ctx, k)
-			c.unload(riders, a.payload, err)
+			c.complete(ops, a.payload, err)
 		}
-		giveUp()
+		cancel()
 	}
 }
 
-// load passes the turn on: to the bundle that it returns, to a change that goes alone, or back if none waits.
-func (c *Client) load(giveUp context.CancelFunc) (k *call, riders []*rider, more bool) {
+// nextRequest passes the turn on: to the bundle that it returns, to a change that goes alone, or back if none waits.
+func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedOp, more bool) {
 	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.waiting) == 0 {
-		b.carrying = false
+		b.flushing = false
 		<-c.metadataTurn
 		return nil, nil, false
 	}
-	c.askForBundles()
+	c.probeSupport()
 	parts := b.next()
 	if len(parts) < 2 || c.pending.connErr() != nil { // the next server may be of another kind
-		b.waiting[0].done <- arrival{alone: true}
+		b.waiting[0].done <- opResult{alone: true}
 		b.waiting[0], b.waiting = nil, b.waiting[1:]
 		return nil, nil, true
 	}
-	riders = slices.Clone(b.waiting[:len(parts)])
+	ops = slices.Clone(b.waiting[:len(parts)])
 	clear(b.waiting[:len(parts)])
 	b.waiting = b.waiting[len(parts):]
-	t := &trip{callers: len(riders), giveUp: giveUp}
-	for _, r := range riders {
-		r.trip = t
+	t := &inFlight{callers: len(ops), cancel: cancel}
+	for _, r := range ops {
+		r.inFlight = t
 	}
 	k = c.newCall("bundle", wire.CommandBundle, parts)
 	k.hasTurn = true
-	return k, riders, true
+	return k, ops, true
 }
 
 // next returns as many of the first changes as fit into a bundle.
 func (b *bundler) next() (parts schema.Bundle) {
-	if !b.taken {
+	if !b.supported {
 		return nil
 	}
 	bytes := 0
@@ -204,30 +204,30 @@ func (b *bundler) next() (parts schema.Bundle) {
 	return parts
 }
 
-// unload tells the riders how their bundle has ended. Those that did not run wait again, before all others.
-func (c *Client) unload(riders []*rider, payload []byte, err error) {
+// complete tells the riders how their bundle has ended. Those that did not run wait again, before all others.
+func (c *Client) complete(ops []*queuedOp, payload []byte, err error) {
 	var answers schema.Bundle
 	if err == nil {
-		answers, err = answersTo(riders, payload)
+		answers, err = decodeResults(ops, payload)
 	}
 	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if lacksBundles(err) {
-		b.taken, b.asked, err = false, time.Now(), nil
+	if bundlesUnsupported(err) {
+		b.supported, b.probedAt, err = false, time.Now(), nil
 	}
-	var again []*rider
-	for i, r := range riders {
-		switch r.trip = nil; {
-		case r.gone:
+	var again []*queuedOp
+	for i, r := range ops {
+		switch r.inFlight = nil; {
+		case r.abandoned:
 		case err != nil:
-			r.done <- arrival{err: failedInBundle(r.call, err)}
+			r.done <- opResult{err: failedInBundle(r.call, err)}
 		case i >= len(answers):
 			again = append(again, r)
 		case answers[i].Code != galgo.CodeOK:
-			r.done <- arrival{err: &Error{Call: r.call.name, Err: wire.Rejection(answers[i].Code)}}
+			r.done <- opResult{err: &Error{Call: r.call.name, Err: wire.Rejection(answers[i].Code)}}
 		default:
-			r.done <- arrival{payload: answers[i].Body}
+			r.done <- opResult{payload: answers[i].Body}
 		}
 	}
 	if len(again) > 0 {
@@ -235,17 +235,17 @@ func (c *Client) unload(riders []*rider, payload []byte, err error) {
 	}
 }
 
-// lacksBundles reports whether a bundle has not run because a node went back to an earlier release. A primary of such a
+// bundlesUnsupported reports whether a bundle has not run because a node went back to an earlier release. A primary of such a
 // release does not know the operation.
-func lacksBundles(err error) bool {
+func bundlesUnsupported(err error) bool {
 	return OutcomeOf(err) == NotApplied && (refused(err, galgo.CodeFeatureUnavailable) || refused(err, galgo.CodeInvalidCommand))
 }
 
-// answersTo reads the answers to the first riders, at least one.
-func answersTo(riders []*rider, payload []byte) (schema.Bundle, error) {
+// decodeResults reads the answers to the first riders, at least one.
+func decodeResults(ops []*queuedOp, payload []byte) (schema.Bundle, error) {
 	answers, err := schema.DecodeBundle(payload)
 	for i := 0; err == nil && i < len(answers); i++ {
-		if i == len(riders) || requestOperation(wire.Operation(answers[i].Operation)) != riders[i].call.header.Operation {
+		if i == len(ops) || requestOperation(wire.Operation(answers[i].Operation)) != ops[i].call.header.Operation {
 			err = fmt.Errorf("result %d of a bundle is for an operation that was not sent: %v", i, answers[i].Operation)
 		}
 	}

@@ -159,7 +159,7 @@ func TestServerWithoutBundles(t *testing.T) {
 
 				offerBundles(s)
 				s.Handle(wire.CommandBundle, first())
-				time.Sleep(bundlesAskAgain)
+				time.Sleep(bundleProbeInterval)
 				q = queued(t, s, c, "c", "d")
 				close(q.release)
 				q.succeed("c", "d")

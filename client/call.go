@@ -7,20 +7,20 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// replayRule says whether a call may be sent again after its connection was lost.
-type replayRule uint8
+// retryRule says whether a call may be sent again after its connection was lost.
+type retryRule uint8
 
 const (
-	// replayFreely: a read, or a change that can be made twice without harm.
-	replayFreely replayRule = iota
-	// replayNumbered: a send. The server recognises it by client id and number, in any
+	// retryAlways: a read, or a change that can be made twice without harm.
+	retryAlways retryRule = iota
+	// retryIdempotent: a send. The server recognises it by client id and number, in any
 	// session.
-	replayNumbered
-	// replayInSession: an operation on metadata. The server recognises it as long as it
+	retryIdempotent
+	// retryInSession: an operation on metadata. The server recognises it as long as it
 	// has the session.
-	replayInSession
-	// replayNever: a poll that commits, which would skip messages, and the sign-out.
-	replayNever
+	retryInSession
+	// retryNever: a poll that commits, which would skip messages, and the sign-out.
+	retryNever
 )
 
 // callKey finds the call of an answer. A number alone does not, as some operations are
@@ -30,9 +30,9 @@ type callKey struct {
 	number    uint64
 }
 
-// answer is how a round of a call ended. A round is one attempt to get an answer; the
+// response is how a round of a call ended. A round is one attempt to get an answer; the
 // server can ask for another.
-type answer struct {
+type response struct {
 	header  wire.ReplyHeader
 	payload []byte // aliases the frame that was read
 	frame   []byte
@@ -47,20 +47,20 @@ type call struct {
 	name   string
 	header wire.RequestHeader // without session and number
 	frame  []byte             // room for the header, then the body
-	rule   replayRule
-	reply  []byte      // a buffer to read the answer into, if it is large enough
-	done   chan answer // of capacity 1: how the round ended
-	// unattended: a heartbeat, for which nobody waits. It has no slot.
-	unattended bool
+	rule   retryRule
+	reply  []byte        // a buffer to read the answer into, if it is large enough
+	done   chan response // of capacity 1: how the round ended
+	// detached: a heartbeat, for which nobody waits. It has no slot.
+	detached bool
 	// hasTurn: the bundler has taken the turn of the metadata for it.
 	hasTurn bool
 
 	// -----
 
-	number  uint64 // 0 until submitted; a send has one before
-	seq     uint64 // order of the first submission, also after a reconnect
-	sentAt  time.Time
-	lineage uint64 // of the session under which it was first written
+	number       uint64 // 0 until submitted; a send has one before
+	seq          uint64 // order of the first submission, also after a reconnect
+	sentAt       time.Time
+	sessionEpoch uint64 // of the session under which it was first written
 	// queued: it waits to be written. writing: its frame is being written.
 	queued, writing bool
 	// sent: it was written, at least in part, to the present connection.
@@ -78,13 +78,13 @@ func (k *call) key() callKey { return callKey{k.header.Operation, k.number} }
 // is the server's answer.
 func (k *call) outcome(err error, answered bool) Outcome {
 	switch {
-	case k.rule == replayFreely && k.header.Operation == wire.OperationNonReplicated:
+	case k.rule == retryAlways && k.header.Operation == wire.OperationNonReplicated:
 		return NotApplied // a read
 	case !answered:
 		return unknownIf(k.maybeApplied || k.sent)
 	case refused(err, galgo.CodeTransientNotCommitted):
 		return Unknown
-	case k.rule != replayInSession, k.header.Operation == wire.OperationBundle: // the log refuses no bundle as a whole
+	case k.rule != retryInSession, k.header.Operation == wire.OperationBundle: // the log refuses no bundle as a whole
 		return unknownIf(k.maybeApplied || refused(err, galgo.CodeRequestAlreadyApplied))
 	case refused(err, galgo.CodeRequestAlreadyApplied):
 		return Unknown // the server has forgotten whether it succeeded
@@ -94,8 +94,8 @@ func (k *call) outcome(err error, answered bool) Outcome {
 
 // succeededWithoutResult reports whether the call succeeded and its result was too long to be kept.
 // Such an answer names the op; one that is forgotten does not.
-func (k *call) succeededWithoutResult(a *answer) bool {
-	return a.err != nil && k.rule == replayInSession && a.header.Op != 0 && refused(a.err, galgo.CodeRequestAlreadyApplied)
+func (k *call) succeededWithoutResult(a *response) bool {
+	return a.err != nil && k.rule == retryInSession && a.header.Op != 0 && refused(a.err, galgo.CodeRequestAlreadyApplied)
 }
 
 func unknownIf(markMaybeApplied bool) Outcome {

@@ -71,7 +71,7 @@ func Dial(ctx context.Context, addr string, opts ...Option) (*Client, error) {
 
 // connectAny tries each address once. It returns the first connection, or the errors of
 // all addresses.
-func (c *Client) connectAny(ctx context.Context) (*link, error) {
+func (c *Client) connectAny(ctx context.Context) (*serverConn, error) {
 	var all error
 	for _, addr := range c.opts.addresses {
 		l, err := c.connect(ctx, addr)
@@ -90,9 +90,9 @@ func (c *Client) ID() galgo.ClientID { return c.id }
 // for an answer end with [ErrClosed]. Close may be called more than once.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
-		if c.opts.signsIn() {
+		if c.opts.hasCredentials() {
 			ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-			c.signOut(ctx)
+			c.logout(ctx)
 			cancel()
 		}
 		c.pending.fail(ErrClosed)
@@ -102,14 +102,14 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// signOut ends the session at the server. Without a connection it does nothing: the
+// logout ends the session at the server. Without a connection it does nothing: the
 // server ends the session when it misses the client.
-func (c *Client) signOut(ctx context.Context) {
+func (c *Client) logout(ctx context.Context) {
 	if c.pending.terminalErr() != nil || c.pending.connErr() != nil {
 		return
 	}
 	k := c.newCall("sign out", wire.CommandLogout, nil)
-	k.rule = replayNever
+	k.rule = retryNever
 	_, _ = c.do(ctx, k)
 }
 
@@ -136,14 +136,14 @@ func (c *Client) newFramedCall(name string, command wire.Command, frame []byte) 
 		name:   name,
 		header: wire.RequestHeader{Client: c.id, Operation: command.Operation()},
 		frame:  frame,
-		done:   make(chan answer, 1),
+		done:   make(chan response, 1),
 	}
 	switch command.Plane() {
 	case wire.PlaneMetadata:
-		k.rule = replayInSession
+		k.rule = retryInSession
 	case wire.PlanePartition:
 		if command == wire.CommandSendMessages {
-			k.rule = replayNumbered
+			k.rule = retryIdempotent
 		}
 	}
 	if k.header.Operation == wire.OperationNonReplicated {
@@ -162,7 +162,7 @@ func (c *Client) releaseAbandoned(k *call) {
 	if !k.writing {
 		c.frames.put(k.frame)
 	}
-	if !k.unattended {
+	if !k.detached {
 		<-c.slots
 	}
 }

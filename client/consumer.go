@@ -54,12 +54,12 @@ type ConsumerSpec struct {
 // one skips the new messages up to that offset.
 type Consumer struct {
 	spec        ConsumerSpec
-	clock       commitPolicy
+	policy      commitPolicy
 	strategy    galgo.PollingStrategy
 	batch       Batch
 	position    position
 	beforeBatch position // position before the batch
-	place       place
+	cursor      cursor
 	awaitsStart bool // the partition has not reached the offset of Start yet
 }
 
@@ -70,9 +70,9 @@ func (c *Client) NewConsumer(spec ConsumerSpec) *Consumer {
 	}
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &Consumer{
-		spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start,
+		spec: spec, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start,
 		awaitsStart: spec.Start.Kind == galgo.PollFromOffset && !spec.Resumes,
-		place: place{client: c, request: PollRequest{
+		cursor: cursor{client: c, request: PollRequest{
 			Consumer: spec.Consumer, Stream: spec.Stream, Topic: spec.Topic, Partition: spec.Partition,
 			Count: spec.Count, AutoCommit: spec.Commit == CommitOnPoll,
 		}},
@@ -91,13 +91,13 @@ func pollDefaults(count *uint32, interval *time.Duration) {
 // Next waits for messages and returns the next batch, which has at least one. The batch is
 // valid until the next call of Next, which also takes it for processed.
 func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
-	if k.clock.dueOnNext() {
-		if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
+	if k.policy.dueOnNext() {
+		if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 			return nil, err
 		}
 	}
 	for delay := pollDelayMin; ; delay = min(2*delay, k.spec.PollInterval) {
-		if err := outlast(ctx, k.spec.OnOutage, k.poll); err != nil {
+		if err := retryOutages(ctx, k.spec.OnOutage, k.poll); err != nil {
 			return nil, err
 		}
 		if k.batch.Len() > 0 {
@@ -114,23 +114,23 @@ func (k *Consumer) poll(ctx context.Context) error {
 	if k.awaitsStart {
 		return k.awaitStart(ctx)
 	}
-	v, err := k.place.poll(ctx, k.strategy, &k.batch)
+	v, err := k.cursor.poll(ctx, k.strategy, &k.batch)
 	if v == bookmark.Anew {
-		k.strategy, k.position, k.place.read = galgo.FromFirst(), position{}, bookmark.Bookmark{}
+		k.strategy, k.position, k.cursor.bookmark = galgo.FromFirst(), position{}, bookmark.Bookmark{}
 	}
 	return k.failure(v, err)
 }
 
 // awaitStart polls, and takes a partition that ends before Start for one that has yet to grow.
 func (k *Consumer) awaitStart(ctx context.Context) error {
-	if _, err := k.place.fetch(ctx, k.strategy, &k.batch); err != nil {
+	if _, err := k.cursor.fetch(ctx, k.strategy, &k.batch); err != nil {
 		return err
 	}
 	if k.batch.Len() == 0 && k.batch.CurrentOffset+1 < k.strategy.Value {
 		return nil
 	}
 	k.awaitsStart = false
-	return k.failure(k.place.judge(ctx, k.strategy, &k.batch))
+	return k.failure(k.cursor.classify(ctx, k.strategy, &k.batch))
 }
 
 // failure is the error of a poll or a store, with ErrPartitionChanged where that is the cause.
@@ -138,7 +138,7 @@ func (k *Consumer) failure(v bookmark.Verdict, err error) error {
 	if v == bookmark.Changed {
 		return &Error{Call: describe("consume", k.spec.Stream, "/", k.spec.Topic, "/", k.spec.Partition), Err: ErrPartitionChanged}
 	}
-	if e, ok := err.(*Error); ok && isGone(err) && k.place.read.Covers(0) {
+	if e, ok := err.(*Error); ok && isGone(err) && k.cursor.bookmark.Covers(0) {
 		e.Err = fmt.Errorf("%w: %w", e.Err, ErrPartitionChanged)
 	}
 	return err
@@ -157,7 +157,7 @@ func (k *Consumer) Commit(ctx context.Context) error {
 	if err := k.commit(ctx, false); err != nil {
 		return err
 	}
-	return k.place.settle(ctx)
+	return k.cursor.finishCheck(ctx)
 }
 
 func (k *Consumer) commitBeforePoll(ctx context.Context) error { return k.commit(ctx, true) }
@@ -169,7 +169,7 @@ func (k *Consumer) commit(ctx context.Context, pollFollows bool) error {
 		}
 		k.position.dirty = false
 	}
-	k.clock.done()
+	k.policy.done()
 	return nil
 }
 
@@ -180,8 +180,8 @@ func (k *Consumer) CommitOffset(ctx context.Context, offset uint64) error {
 }
 
 func (k *Consumer) store(ctx context.Context, offset uint64, pollFollows bool) error {
-	v, err := k.place.store(ctx, offset, pollFollows)
-	if refused(err, galgo.CodeInvalidOffset) && k.place.read.Covers(offset) {
+	v, err := k.cursor.store(ctx, offset, pollFollows)
+	if refused(err, galgo.CodeInvalidOffset) && k.cursor.bookmark.Covers(offset) {
 		return nil // the message was there: the next poll finds out what has happened
 	}
 	return k.failure(v, err)
@@ -198,7 +198,7 @@ func (k *Consumer) Run(ctx context.Context, handle func(context.Context, galgo.M
 			err = k.handle(ctx, b, handle)
 		}
 		if err != nil {
-			return k.clock.finish(ctx, err, k.Commit)
+			return k.policy.finish(ctx, err, k.Commit)
 		}
 	}
 }
@@ -216,8 +216,8 @@ func (k *Consumer) handle(ctx context.Context, b *Batch, handle func(context.Con
 		if keeps {
 			k.position.mark(m.Offset)
 		}
-		if k.clock.dueOnMessage() {
-			if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
+		if k.policy.dueOnMessage() {
+			if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 				k.strategy = k.position.next()
 				return err
 			}

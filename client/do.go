@@ -16,17 +16,17 @@ const (
 
 // do runs a call to its end: until the server has answered and does not ask to repeat
 // it, ctx ends or the retry budget is spent. The caller owns the answer's frame.
-func (c *Client) do(ctx context.Context, k *call) (answer, error) {
+func (c *Client) do(ctx context.Context, k *call) (response, error) {
 	if c.mayBundle(k) {
-		return c.ride(ctx, k)
+		return c.doBundled(ctx, k)
 	}
 	return c.doAlone(ctx, k)
 }
 
 // doAlone is do for a call that is a request of its own.
-func (c *Client) doAlone(ctx context.Context, k *call) (answer, error) {
+func (c *Client) doAlone(ctx context.Context, k *call) (response, error) {
 	if err := c.begin(ctx, k); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	return c.finish(ctx, k)
 }
@@ -64,10 +64,10 @@ func (c *Client) acquire(ctx context.Context, k *call) error {
 
 func (c *Client) acquireTurn(ctx context.Context, k *call) bool {
 	switch k.rule {
-	case replayNumbered:
+	case retryIdempotent:
 		k.number = c.window.acquire(ctx, c.done)
 		return k.number != 0
-	case replayInSession:
+	case retryInSession:
 		select {
 		case c.metadataTurn <- struct{}{}:
 		case <-ctx.Done():
@@ -90,9 +90,9 @@ func (c *Client) interrupted(ctx context.Context) error {
 // passTurn lets the next call of the kind go out. This one is not repeated any more.
 func (c *Client) passTurn(k *call) {
 	switch k.rule {
-	case replayNumbered:
+	case retryIdempotent:
 		c.window.release(k.number)
-	case replayInSession:
+	case retryInSession:
 		<-c.metadataTurn
 	}
 }
@@ -107,7 +107,7 @@ func (c *Client) releaseCall(k *call) {
 }
 
 // finish waits for the answer to a call that begin submitted.
-func (c *Client) finish(ctx context.Context, k *call) (answer, error) {
+func (c *Client) finish(ctx context.Context, k *call) (response, error) {
 	budget := time.NewTimer(c.opts.retryBudget)
 	defer budget.Stop()
 	delay := retryDelayMin
@@ -115,23 +115,23 @@ func (c *Client) finish(ctx context.Context, k *call) (answer, error) {
 		a, err := c.await(ctx, k, budget.C)
 		if err != nil { // the call stays pending, with its slot, until it is answered
 			c.passTurn(k)
-			return answer{}, err
+			return response{}, err
 		}
-		if a.err == nil || a.final || !c.repeats(k, a) {
+		if a.err == nil || a.final || !c.shouldRetry(k, a) {
 			return c.result(k, a)
 		}
-		if err := c.pause(ctx, jitter(delay), budget.C); err != nil {
-			return c.result(k, answer{err: fmt.Errorf("%w: %w", err, a.err)})
+		if err := c.backOff(ctx, jitter(delay), budget.C); err != nil {
+			return c.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
 		}
 		delay = min(2*delay, retryDelayMax)
 		if err := c.pending.submit(k); err != nil {
-			return c.result(k, answer{err: fmt.Errorf("%w: %w", err, a.err)})
+			return c.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
 		}
 	}
 }
 
 // await waits for the end of a round. After an error the call is abandoned.
-func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (answer, error) {
+func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (response, error) {
 	var err error
 	select {
 	case a := <-k.done:
@@ -145,7 +145,7 @@ func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (a
 	if ended {
 		return a, nil
 	}
-	return answer{}, &Error{Call: k.name, Outcome: outcome, Err: c.withConnErr(err)}
+	return response{}, &Error{Call: k.name, Outcome: outcome, Err: c.withConnErr(err)}
 }
 
 // withConnErr adds to the end of a wait why there is no connection, if there is none.
@@ -156,7 +156,7 @@ func (c *Client) withConnErr(err error) error {
 	return err
 }
 
-func (c *Client) pause(ctx context.Context, d time.Duration, budget <-chan time.Time) error {
+func (c *Client) backOff(ctx context.Context, d time.Duration, budget <-chan time.Time) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -171,13 +171,13 @@ func (c *Client) pause(ctx context.Context, d time.Duration, budget <-chan time.
 	}
 }
 
-// repeats reports whether the call should be sent again after this answer, and prepares
+// shouldRetry reports whether the call should be sent again after this answer, and prepares
 // for it.
-func (c *Client) repeats(k *call, a answer) bool {
+func (c *Client) shouldRetry(k *call, a response) bool {
 	code, _ := galgo.CodeOf(a.err)
 	switch {
 	case code == galgo.CodeTransientNotCommitted:
-		if k.rule == replayNever {
+		if k.rule == retryNever {
 			return false
 		}
 		c.pending.markMaybeApplied(k)
@@ -186,7 +186,7 @@ func (c *Client) repeats(k *call, a answer) bool {
 		return true
 	case code == galgo.CodeUnauthenticated || code == galgo.CodeStaleClient:
 		// The server does not have the session, so it has done nothing. Sign in again.
-		if !c.opts.signsIn() {
+		if !c.opts.hasCredentials() {
 			return false
 		}
 		select {
@@ -199,7 +199,7 @@ func (c *Client) repeats(k *call, a answer) bool {
 }
 
 // result ends a call and returns what its caller gets.
-func (c *Client) result(k *call, a answer) (answer, error) {
+func (c *Client) result(k *call, a response) (response, error) {
 	answered := a.header.Operation != 0
 	outcome := k.outcome(a.err, answered)
 	if k.succeededWithoutResult(&a) {
@@ -207,7 +207,7 @@ func (c *Client) result(k *call, a answer) (answer, error) {
 	}
 	c.releaseCall(k)
 	if a.err != nil {
-		return answer{}, &Error{Call: k.name, Outcome: outcome, Err: a.err}
+		return response{}, &Error{Call: k.name, Outcome: outcome, Err: a.err}
 	}
 	return a, nil
 }

@@ -109,12 +109,12 @@ func ExampleClient_SendMessages() {
 	}
 	defer c.Close()
 
-	placed, err := c.SendMessages(ctx, galgo.NamedID("shop"), galgo.NamedID("orders"),
+	placement, err := c.SendMessages(ctx, galgo.NamedID("shop"), galgo.NamedID("orders"),
 		galgo.ByKey([]byte("customer 7")), []galgo.Message{{Payload: []byte("one apple")}})
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("partition", placed.PartitionID, "offset", placed.BaseOffset)
+	fmt.Println("partition", placement.PartitionID, "offset", placement.BaseOffset)
 	// Output: partition 0 offset 0
 }
 
@@ -140,8 +140,8 @@ func ExampleClient_NewProducer() {
 	if err := p.Close(ctx); err != nil { // waits until all are stored
 		log.Fatal(err)
 	}
-	placed, err := last.Wait(ctx)
-	fmt.Println(placed.BaseOffset, err)
+	placement, err := last.Wait(ctx)
+	fmt.Println(placement.BaseOffset, err)
 	// Output: 99 <nil>
 }
 

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// assignmentFresh is how long a member uses its assignment before it asks again. It asks
+	// assignmentTTL is how long a member uses its assignment before it asks again. It asks
 	// sooner if a poll shows that the assignment has changed.
-	assignmentFresh = 5 * time.Second
-	// assignmentFreshIfEmpty is the same for an assignment without partitions.
-	assignmentFreshIfEmpty = time.Second
+	assignmentTTL = 5 * time.Second
+	// emptyAssignmentTTL is the same for an assignment without partitions.
+	emptyAssignmentTTL = time.Second
 )
 
 // GroupConsumerSpec says what a GroupConsumer reads.
@@ -53,28 +53,28 @@ type GroupConsumerSpec struct {
 type GroupConsumer struct {
 	client *Client
 	spec   GroupConsumerSpec
-	clock  commitPolicy
+	policy commitPolicy
 	batch  Batch
 
 	assigned    []uint32
 	generation  uint64
 	syncedAt    time.Time // zero: the assignment is not known
 	turn        int       // index in assigned of the next partition to poll
-	positions   map[uint32]*markedPosition
+	positions   map[uint32]*partitionState
 	beforeBatch position // position in the batch's partition before the batch
 }
 
-// markedPosition is a position, and what tells whether the partition is still the same.
-type markedPosition struct {
+// partitionState is a position, and what tells whether the partition is still the same.
+type partitionState struct {
 	position
-	place
+	cursor
 }
 
 // NewGroupConsumer makes a consumer. It joins the group with the first Next or Run.
 func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &GroupConsumer{
-		client: c, spec: spec, clock: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*markedPosition{},
+		client: c, spec: spec, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*partitionState{},
 	}
 }
 
@@ -82,14 +82,14 @@ func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 // PartitionID tells the partition. The batch is valid until the next call of Next, which
 // also takes it for processed.
 func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
-	if k.clock.dueOnNext() {
-		if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
+	if k.policy.dueOnNext() {
+		if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 			return nil, err
 		}
 	}
 	for delay := pollDelayMin; ; delay = min(2*delay, k.spec.PollInterval) {
 		found := false
-		err := outlast(ctx, k.spec.OnOutage, func(ctx context.Context) error {
+		err := retryOutages(ctx, k.spec.OnOutage, func(ctx context.Context) error {
 			err := k.refresh(ctx)
 			if err == nil {
 				found, err = k.round(ctx)
@@ -137,7 +137,7 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 	if p.dirty {
 		strategy = p.next()
 	} else if !p.stored || k.spec.Commit == CommitOnPoll {
-		p.read = bookmark.Bookmark{} // the server drops stored offsets with their messages
+		p.bookmark = bookmark.Bookmark{} // the server drops stored offsets with their messages
 	}
 	v, err := p.poll(ctx, strategy, &k.batch)
 	if v.Lost() {
@@ -154,10 +154,10 @@ func (k *GroupConsumer) consumer() galgo.Consumer {
 	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: k.spec.Group}
 }
 
-func (k *GroupConsumer) positionOf(partition uint32) *markedPosition {
+func (k *GroupConsumer) positionOf(partition uint32) *partitionState {
 	p := k.positions[partition]
 	if p == nil {
-		p = &markedPosition{place: place{client: k.client, request: PollRequest{
+		p = &partitionState{cursor: cursor{client: k.client, request: PollRequest{
 			Consumer: k.consumer(), Stream: k.spec.Stream, Topic: k.spec.Topic, Partition: partition,
 			Count: k.spec.Count, AutoCommit: k.spec.Commit == CommitOnPoll,
 		}}}
@@ -169,9 +169,9 @@ func (k *GroupConsumer) positionOf(partition uint32) *markedPosition {
 // refresh asks for the assignment if it is not known or too old, and joins the group if the
 // client is not a member.
 func (k *GroupConsumer) refresh(ctx context.Context) error {
-	fresh := assignmentFresh
+	fresh := assignmentTTL
 	if len(k.assigned) == 0 {
-		fresh = assignmentFreshIfEmpty
+		fresh = emptyAssignmentTTL
 	}
 	if !k.syncedAt.IsZero() && time.Since(k.syncedAt) < fresh {
 		return nil
@@ -224,7 +224,7 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 	if a.Generation != k.generation {
 		k.turn = 0
 	}
-	maps.DeleteFunc(k.positions, func(partition uint32, _ *markedPosition) bool {
+	maps.DeleteFunc(k.positions, func(partition uint32, _ *partitionState) bool {
 		return slices.Contains(a.Partitions, partition) && !slices.Contains(k.assigned, partition)
 	})
 	k.assigned, k.generation, k.syncedAt = a.Partitions, a.Generation, time.Now()
@@ -232,12 +232,12 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 		if slices.Contains(k.assigned, partition) {
 			continue
 		}
-		if k.clock.dueAtEnd() {
+		if k.policy.dueAtEnd() {
 			if err := k.commit(ctx, p, false); err != nil {
 				return err
 			}
 		}
-		if !p.dirty || k.clock.dueAtEnd() {
+		if !p.dirty || k.policy.dueAtEnd() {
 			delete(k.positions, partition)
 		}
 	}
@@ -257,16 +257,16 @@ func (k *GroupConsumer) commitAll(ctx context.Context, pollFollows bool) error {
 			return err
 		}
 	}
-	k.clock.done()
+	k.policy.done()
 	return nil
 }
 
-func (k *GroupConsumer) commit(ctx context.Context, p *markedPosition, pollFollows bool) error {
+func (k *GroupConsumer) commit(ctx context.Context, p *partitionState, pollFollows bool) error {
 	if !p.dirty {
 		if pollFollows {
 			return nil
 		}
-		return p.settle(ctx)
+		return p.finishCheck(ctx)
 	}
 	_, err := p.store(ctx, p.last, pollFollows)
 	switch {
@@ -292,7 +292,7 @@ func (k *GroupConsumer) Run(ctx context.Context, handle func(ctx context.Context
 			err = k.handle(ctx, b, handle)
 		}
 		if err != nil {
-			return k.clock.finish(ctx, err, k.Commit)
+			return k.policy.finish(ctx, err, k.Commit)
 		}
 	}
 }
@@ -309,8 +309,8 @@ func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(contex
 		if keeps {
 			k.positionOf(b.PartitionID).mark(m.Offset)
 		}
-		if k.clock.dueOnMessage() {
-			if err := outlast(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
+		if k.policy.dueOnMessage() {
+			if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
 				return err
 			}
 		}
@@ -322,7 +322,7 @@ func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(contex
 // the group: other members get its partitions at once. The client stays open.
 func (k *GroupConsumer) Close(ctx context.Context) error {
 	var err error
-	if k.clock.dueAtEnd() {
+	if k.policy.dueAtEnd() {
 		err = k.Commit(ctx)
 	}
 	k.assigned, k.syncedAt = nil, time.Time{}

@@ -176,7 +176,7 @@ func TestGroupConsumerCommitsWhatItLoses(t *testing.T) {
 		}
 		q.partitions, q.generation = []uint32{0}, 2
 		q.shelves[0].payloads = []string{"a", "b"}
-		time.Sleep(assignmentFresh)
+		time.Sleep(assignmentTTL)
 		if got := next(t, k); !slices.Equal(got, []string{"b"}) {
 			t.Errorf("got %v", got)
 		}
@@ -326,7 +326,7 @@ func TestGroupConsumerCommitsManuallyWhatIsTakenAway(t *testing.T) {
 		next(t, k)
 		q.partitions, q.generation = []uint32{0}, 2
 		q.shelves[0].payloads = []string{"a", "b"}
-		time.Sleep(assignmentFresh)
+		time.Sleep(assignmentTTL)
 		next(t, k)
 		if err := k.Commit(t.Context()); err != nil {
 			t.Fatal(err)
@@ -359,15 +359,15 @@ func TestGroupConsumerGoesOnWhereTheGroupIs(t *testing.T) {
 				change(q, s)
 				q.shelves[0].stored = []uint64{4} // by who had the partition meanwhile
 				if len(q.partitions) == 0 {
-					time.Sleep(assignmentFresh)
-					ctx, cancel := context.WithTimeout(t.Context(), assignmentFreshIfEmpty/2)
+					time.Sleep(assignmentTTL)
+					ctx, cancel := context.WithTimeout(t.Context(), emptyAssignmentTTL/2)
 					defer cancel()
 					if _, err := k.Next(ctx); err == nil {
 						t.Fatal("a batch of no partition")
 					}
 					q.partitions, q.generation = []uint32{0}, 3
 				}
-				time.Sleep(assignmentFresh)
+				time.Sleep(assignmentTTL)
 				if got := next(t, k); !slices.Equal(got, []string{"f"}) {
 					t.Errorf("got %v, want what the group has not committed", got)
 				}

@@ -24,8 +24,8 @@ const (
 	loginRetryDelay = 50 * time.Millisecond
 )
 
-// link is one connection that is signed in. One goroutine reads from it and one writes.
-type link struct {
+// serverConn is one connection that is signed in. One goroutine reads from it and one writes.
+type serverConn struct {
 	conn    transport.Conn
 	in      *bufio.Reader
 	addr    string
@@ -61,12 +61,12 @@ func (r progressConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// refusal is a sign-in that the server will always refuse, such as one with a wrong
+// fatalLoginError is a sign-in that the server will always refuse, such as one with a wrong
 // password. The client does not try again.
-type refusal struct{ err error }
+type fatalLoginError struct{ err error }
 
-func (r *refusal) Error() string { return r.err.Error() }
-func (r *refusal) Unwrap() error { return r.err }
+func (r *fatalLoginError) Error() string { return r.err.Error() }
+func (r *fatalLoginError) Unwrap() error { return r.err }
 
 // eviction is the server's message that it has ended the session. The connection ends,
 // too.
@@ -86,19 +86,19 @@ func (e *eviction) terminal() bool {
 }
 
 // connect dials addr and signs in, within the connect timeout.
-func (c *Client) connect(ctx context.Context, addr string) (*link, error) {
+func (c *Client) connect(ctx context.Context, addr string) (*serverConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.connectTimeout)
 	defer cancel()
 	conn, err := c.opts.connect(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("%w: dial %s: %w", ErrDisconnected, addr, err)
 	}
-	l := &link{conn: conn, addr: addr}
+	l := &serverConn{conn: conn, addr: addr}
 	l.in = bufio.NewReaderSize(progressConn{conn, &l.readProgress}, readBufferSize)
-	if !c.opts.signsIn() {
+	if !c.opts.hasCredentials() {
 		return l, nil
 	}
-	if err := c.signIn(ctx, l); err != nil {
+	if err := c.login(ctx, l); err != nil {
 		conn.Close()
 		if ctx.Err() != nil && !errors.Is(err, context.Cause(ctx)) {
 			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
@@ -108,8 +108,8 @@ func (c *Client) connect(ctx context.Context, addr string) (*link, error) {
 	return l, nil
 }
 
-// signIn signs in on a new connection. It repeats that as long as the server asks for it.
-func (c *Client) signIn(ctx context.Context, l *link) (err error) {
+// login signs in on a new connection. It repeats that as long as the server asks for it.
+func (c *Client) login(ctx context.Context, l *serverConn) (err error) {
 	var refused error // why the server asked for that last
 	defer func() {
 		if err != nil && refused != nil && ctx.Err() != nil {
@@ -166,7 +166,7 @@ func parseRegister(frame []byte) ([]byte, error) {
 		}
 		e := &eviction{h}
 		if e.terminal() || h.Reason == wire.EvictionSessionError {
-			return nil, &refusal{e}
+			return nil, &fatalLoginError{e}
 		}
 		return nil, e // for example, another sign-in of this client came first
 	}
@@ -179,18 +179,18 @@ func parseRegister(frame []byte) ([]byte, error) {
 	case code.Retriable(), errors.Is(err, wire.ErrHeader), errors.Is(err, codec.ErrUndecodable):
 		return nil, err
 	}
-	return nil, &refusal{err}
+	return nil, &fatalLoginError{err}
 }
 
 // acceptSession keeps the session that the server gave. The context field of a galgo
 // server's reply has the incarnation of the client.
-func (l *link) acceptSession(frame, payload []byte) error {
+func (l *serverConn) acceptSession(frame, payload []byte) error {
 	r, err := wire.DecodeRegisterReply(payload)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if r.Session == 0 {
-		return &refusal{galgo.Errorf(galgo.CodeInvalidSession, "the server gave session 0")}
+		return &fatalLoginError{galgo.Errorf(galgo.CodeInvalidSession, "the server gave session 0")}
 	}
 	l.session = r.Session
 	l.incarnation = binary.LittleEndian.Uint64(frame[offReplyContext:])
@@ -206,7 +206,7 @@ const offReplyContext = 144
 const bytesPerSecondMin = 64 << 10
 
 // write sends the frames of the calls, in one system call if the connection can do that.
-func (l *link) write(batch []*call, bufs net.Buffers, timeout time.Duration) error {
+func (l *serverConn) write(batch []*call, bufs net.Buffers, timeout time.Duration) error {
 	bufs = bufs[:0]
 	for _, k := range batch {
 		bufs = append(bufs, k.frame)
@@ -223,7 +223,7 @@ func (l *link) write(batch []*call, bufs net.Buffers, timeout time.Duration) err
 
 // read hands answers to the calls that wait for them, until the connection ends. Its
 // error is never nil.
-func (l *link) read(g *pendingCalls, frameMax uint32) error {
+func (l *serverConn) read(g *pendingCalls, frameMax uint32) error {
 	limits := wire.FrameLimits{SizeMax: frameMax, Allocate: func(n int) []byte { return l.allocate(g, n) }}
 	for {
 		frame, err := wire.ReadFrame(l.in, l.header[:], limits)
@@ -238,7 +238,7 @@ func (l *link) read(g *pendingCalls, frameMax uint32) error {
 }
 
 // allocate returns a buffer for the frame whose header was just read.
-func (l *link) allocate(g *pendingCalls, n int) []byte {
+func (l *serverConn) allocate(g *pendingCalls, n int) []byte {
 	l.readProgress.inFrame.Store(true)
 	h, err := wire.DecodeReplyHeader(l.header[:])
 	if err != nil {
@@ -247,7 +247,7 @@ func (l *link) allocate(g *pendingCalls, n int) []byte {
 	return g.buffer(callKey{requestOperation(h.Operation), h.Request}, n)
 }
 
-func (l *link) dispatch(g *pendingCalls, frame []byte) error {
+func (l *serverConn) dispatch(g *pendingCalls, frame []byte) error {
 	if wire.FrameCommandOf(frame) == wire.FrameEviction {
 		h, err := wire.DecodeEvictionHeader(frame)
 		if err != nil {
@@ -259,12 +259,12 @@ func (l *link) dispatch(g *pendingCalls, frame []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	a := answer{header: h, frame: frame}
+	a := response{header: h, frame: frame}
 	_, a.payload, a.err = wire.ParseReply(frame)
 	if errors.Is(a.err, wire.ErrHeader) || errors.Is(a.err, codec.ErrUndecodable) {
 		return fmt.Errorf("%w: %w", ErrProtocol, a.err)
 	}
-	if !g.answered(callKey{requestOperation(h.Operation), h.Request}, a) {
+	if !g.deliver(callKey{requestOperation(h.Operation), h.Request}, a) {
 		return fmt.Errorf("%w: a response to request %d of %s, which was not sent on this connection", ErrProtocol, h.Request, h.Operation)
 	}
 	return nil

@@ -185,8 +185,8 @@ func (o *options) validateLogin() error {
 	return nil
 }
 
-// signsIn reports whether there is anything to sign in with.
-func (o *options) signsIn() bool { return o.username != "" || o.token != "" }
+// hasCredentials reports whether there is anything to sign in with.
+func (o *options) hasCredentials() bool { return o.username != "" || o.token != "" }
 
 func badOption(format string, args ...any) error {
 	return &galgo.Error{Code: galgo.CodeInvalidConfiguration, Detail: "client: " + fmt.Sprintf(format, args...)}

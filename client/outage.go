@@ -8,16 +8,16 @@ import (
 	"galgo"
 )
 
-// outlast calls do until it ends otherwise than by an outage. Each time that an outage has
+// retryOutages calls do until it ends otherwise than by an outage. Each time that an outage has
 // ended it, tell is called with the error, if there is one to be called.
-func outlast(ctx context.Context, tell func(error), do func(context.Context) error) error {
+func retryOutages(ctx context.Context, onOutage func(error), do func(context.Context) error) error {
 	for {
 		err := do(ctx)
 		if ctx.Err() != nil || !isOutage(err) {
 			return err
 		}
-		if tell != nil {
-			tell(err)
+		if onOutage != nil {
+			onOutage(err)
 		}
 		if ended := sleep(ctx, retryDelayMax); ended != nil {
 			return fmt.Errorf("%w: %w", ended, err)

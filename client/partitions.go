@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// topicFresh is how long the client uses the number of partitions of a topic before it
+	// topicCacheTTL is how long the client uses the number of partitions of a topic before it
 	// reads it again. New partitions get no messages until then.
-	topicFresh = 30 * time.Second
+	topicCacheTTL = 30 * time.Second
 	// topicsCachedMax is how many topics topicCache has at most.
 	topicsCachedMax = 4096
 )
@@ -33,8 +33,8 @@ type cachedTopic struct {
 
 func newTopicCache() topicCache { return topicCache{topics: make(map[topicKey]*cachedTopic)} }
 
-// forget has the next balanced or keyed send read the topic from the server.
-func (t *topicCache) forget(key topicKey) {
+// invalidate has the next balanced or keyed send read the topic from the server.
+func (t *topicCache) invalidate(key topicKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.topics[key]; e != nil {
@@ -42,7 +42,7 @@ func (t *topicCache) forget(key topicKey) {
 	}
 }
 
-func (t *topicCache) learn(key topicKey, partitions uint32) {
+func (t *topicCache) put(key topicKey, partitions uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.topics[key]
@@ -62,7 +62,7 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.topics[key]
-	if e == nil || e.partitions == 0 || time.Since(e.readAt) > topicFresh {
+	if e == nil || e.partitions == 0 || time.Since(e.readAt) > topicCacheTTL {
 		return 0, false
 	}
 	if p.Kind == galgo.PartitioningKey {
@@ -90,7 +90,7 @@ func (c *Client) resolve(ctx context.Context, key topicKey, p galgo.Partitioning
 		return 0, &Error{Call: describe("send to", key.stream, "/", key.topic),
 			Err: galgo.Errorf(galgo.CodeNoPartitions, "the topic has no partitions: create some")}
 	}
-	c.topics.learn(key, topic.PartitionsCount)
+	c.topics.put(key, topic.PartitionsCount)
 	partition, _ := c.topics.pick(key, p)
 	return partition, nil
 }

@@ -26,11 +26,11 @@ type pendingCalls struct {
 	mu    sync.Mutex
 	calls map[callKey]*call
 	queue []*call
-	// lineage grows with each session in which the server may not recognise operations of
+	// sessionEpoch grows with each session in which the server may not recognise operations of
 	// the session before.
-	lineage     uint64
-	connections uint64 // so far
-	seq         uint64
+	sessionEpoch uint64
+	connections  uint64 // so far
+	seq          uint64
 	// The last numbers given out. The server remembers those of operations on metadata, so
 	// they are counted apart. Sends get their numbers from the window.
 	metadata, others uint64
@@ -105,11 +105,11 @@ func (l *pendingCalls) take(session uint64, now time.Time, batch []*call) []*cal
 		}
 		n++
 		k.queued = false
-		if k.rule == replayInSession && k.maybeApplied && k.lineage != l.lineage {
-			l.finish(k, answer{err: ErrSessionLost, final: true})
+		if k.rule == retryInSession && k.maybeApplied && k.sessionEpoch != l.sessionEpoch {
+			l.finish(k, response{err: ErrSessionLost, final: true})
 			continue
 		}
-		k.prepare(session, l.lineage, now)
+		k.prepare(session, l.sessionEpoch, now)
 		batch = append(batch, k)
 		bytes += len(k.frame)
 	}
@@ -117,11 +117,11 @@ func (l *pendingCalls) take(session uint64, now time.Time, batch []*call) []*cal
 	return batch
 }
 
-func (k *call) prepare(session, lineage uint64, now time.Time) {
+func (k *call) prepare(session, sessionEpoch uint64, now time.Time) {
 	k.header.Size = uint32(len(k.frame))
 	k.header.Request, k.header.Session = k.number, session
 	k.header.Put(k.frame[:wire.HeaderSize])
-	k.sent, k.writing, k.sentAt, k.lineage = true, true, now, lineage
+	k.sent, k.writing, k.sentAt, k.sessionEpoch = true, true, now, sessionEpoch
 }
 
 // written notes that the calls that take returned were written, or that this failed. The
@@ -146,9 +146,9 @@ func (l *pendingCalls) buffer(key callKey, n int) []byte {
 	return make([]byte, n)
 }
 
-// answered ends a round of the call with this key. It returns false if no such call was
+// deliver ends a round of the call with this key. It returns false if no such call was
 // sent over this connection.
-func (l *pendingCalls) answered(key callKey, a answer) bool {
+func (l *pendingCalls) deliver(key callKey, a response) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k := l.calls[key]
@@ -160,12 +160,12 @@ func (l *pendingCalls) answered(key callKey, a answer) bool {
 }
 
 // finish ends a round. The call is not in the queue.
-func (l *pendingCalls) finish(k *call, a answer) {
+func (l *pendingCalls) finish(k *call, a response) {
 	delete(l.calls, k.key())
 	if a.header.Operation != 0 {
 		k.sent = false // the answer tells whether this round took effect
 	}
-	if k.abandoned || k.unattended {
+	if k.abandoned || k.detached {
 		l.release(k)
 		return
 	}
@@ -184,10 +184,10 @@ func (l *pendingCalls) disconnected(cause error) {
 		}
 		k.sent, k.maybeApplied = false, true
 		switch {
-		case k.abandoned || k.unattended:
-			l.finish(k, answer{})
-		case k.rule == replayNever:
-			l.finish(k, answer{err: cause, final: true})
+		case k.abandoned || k.detached:
+			l.finish(k, response{})
+		case k.rule == retryNever:
+			l.finish(k, response{err: cause, final: true})
 		default:
 			l.enqueue(k)
 		}
@@ -202,7 +202,7 @@ func (l *pendingCalls) connected(continued bool) {
 	l.connFailure = nil
 	l.connections++
 	if !continued {
-		l.lineage++
+		l.sessionEpoch++
 	}
 }
 
@@ -245,7 +245,7 @@ func (l *pendingCalls) inOrder() []*call {
 
 // abandon ends the wait of a caller for its call, and returns whether the call took
 // effect. If the call's round has ended in the meantime, it returns that answer instead.
-func (l *pendingCalls) abandon(k *call) (a answer, ended bool, outcome Outcome) {
+func (l *pendingCalls) abandon(k *call) (a response, ended bool, outcome Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	select {
@@ -258,9 +258,9 @@ func (l *pendingCalls) abandon(k *call) (a answer, ended bool, outcome Outcome) 
 	if k.queued {
 		k.queued = false
 		l.queue = slices.DeleteFunc(l.queue, func(q *call) bool { return q == k })
-		l.finish(k, answer{})
+		l.finish(k, response{})
 	}
-	return answer{}, false, outcome
+	return response{}, false, outcome
 }
 
 // markMaybeApplied notes that the call may have taken effect in a round that has ended.
@@ -288,7 +288,7 @@ func (l *pendingCalls) fail(err error) {
 	l.queue = nil
 	for _, k := range l.inOrder() {
 		k.queued = false
-		l.finish(k, answer{err: l.failed, final: true})
+		l.finish(k, response{err: l.failed, final: true})
 	}
 }
 

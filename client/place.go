@@ -14,21 +14,21 @@ import (
 var ErrPartitionChanged = errors.New("client: the partition has changed since it was read: it is deleted, has another message at the consumer's position, " +
 	"or ends before that position; create a new consumer with a Start")
 
-// place polls and stores for one consumer in one partition, and notices when the partition begins anew.
+// cursor polls and stores for one consumer in one partition, and notices when the partition begins anew.
 //
 // The protocol cannot make a store depend on that. So an offset may land in a new partition, behind
 // messages that nobody has read. The next poll finds that out, and deletes the offset.
-type place struct {
-	client  *Client
-	request PollRequest // without a strategy
-	read    bookmark.Bookmark
+type cursor struct {
+	client   *Client
+	request  PollRequest // without a strategy
+	bookmark bookmark.Bookmark
 
 	stored    bool // an offset may have been stored since a poll last found the same partition
 	unchecked bool // and that store has left its check to the next poll
 }
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
-func (p *place) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+func (p *cursor) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
 	v, err := p.pollChecked(ctx, from, b)
 	if v == bookmark.Same {
 		p.stored, p.unchecked = false, false
@@ -38,37 +38,37 @@ func (p *place) poll(ctx context.Context, from galgo.PollingStrategy, b *Batch) 
 	if err != nil {
 		return v, err
 	}
-	return p.retract(ctx, v)
+	return p.undoStore(ctx, v)
 }
 
-func (p *place) pollChecked(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
-	if newer, ok := p.read.Newer(from); ok {
+func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+	if newer, ok := p.bookmark.Newer(from); ok {
 		if served, err := p.fetch(ctx, newer, b); !served {
 			return bookmark.Unsure, err
 		}
-		if p.read.GotNewer(b.Len(), b.last) {
+		if p.bookmark.GotNewer(b.Len(), b.last) {
 			return bookmark.Same, nil
 		}
 	}
 	if served, err := p.fetch(ctx, from, b); !served {
 		return bookmark.Unsure, err
 	}
-	return p.judge(ctx, from, b)
+	return p.classify(ctx, from, b)
 }
 
-// judge says whether a batch that was polled from a place continues what was read before.
-func (p *place) judge(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
+// classify says whether a batch that was polled from a place continues what was read before.
+func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
 	for first := range b.Messages() {
-		return p.read.Got(p.peek(ctx), first, b.last)
+		return p.bookmark.Got(p.peek(ctx), first, b.last)
 	}
-	if p.stored && p.read.Covers(0) {
-		return p.read.Confirm(p.peek(ctx))
+	if p.stored && p.bookmark.Covers(0) {
+		return p.bookmark.Confirm(p.peek(ctx))
 	}
-	return p.read.GotNone(p.peek(ctx), from, b.CurrentOffset)
+	return p.bookmark.GotNone(p.peek(ctx), from, b.CurrentOffset)
 }
 
 // fetch polls once. A member of a group that has lost the partition is not served.
-func (p *place) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, err error) {
+func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, err error) {
 	r := p.request
 	r.Strategy = from
 	err = p.client.PollInto(ctx, r, b)
@@ -76,12 +76,12 @@ func (p *place) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch)
 	if err != nil || b.Len() == 0 && b.PartitionID != r.Partition {
 		return false, err
 	}
-	p.read.EndsAt(b.CurrentOffset)
+	p.bookmark.EndsAt(b.CurrentOffset)
 	return true, nil
 }
 
 // peek reads single messages. It never polls as the member of a group, which would have to commit them.
-func (p *place) peek(ctx context.Context) bookmark.Peek {
+func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 	return func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
 		r := p.request
 		r.Consumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
@@ -93,14 +93,14 @@ func (p *place) peek(ctx context.Context) bookmark.Peek {
 
 // store stores an offset, unless the verdict is that the place is lost. If the partition was seen
 // a moment ago the store waits for no check: that is left to the poll that follows, or runs beside it.
-func (p *place) store(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
-	r, fresh := p.request, p.read.Fresh()
+func (p *cursor) store(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
+	r, fresh := p.request, p.bookmark.Fresh()
 	write := func() error { return p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset) }
 	if !fresh {
 		if v, err := p.check(ctx); err != nil {
 			return v, err
 		} else if v.Lost() {
-			return p.retract(ctx, v)
+			return p.undoStore(ctx, v)
 		}
 	}
 	p.stored, p.unchecked = true, fresh
@@ -113,25 +113,25 @@ func (p *place) store(ctx context.Context, offset uint64, pollFollows bool) (boo
 	if err := <-written; !v.Lost() {
 		return v, err
 	}
-	return p.retract(ctx, v)
+	return p.undoStore(ctx, v)
 }
 
-// settle makes up for a check that was left to a poll, when none may follow.
-func (p *place) settle(ctx context.Context) error {
+// finishCheck makes up for a check that was left to a poll, when none may follow.
+func (p *cursor) finishCheck(ctx context.Context) error {
 	if !p.unchecked {
 		return nil
 	}
 	v, err := p.check(ctx)
 	if err == nil {
-		_, err = p.retract(ctx, v)
+		_, err = p.undoStore(ctx, v)
 	}
 	return err
 }
 
 // check looks at the partition for a store. Where the look is refused, as in a deleted partition,
 // the store gives the answer that counts.
-func (p *place) check(ctx context.Context) (bookmark.Verdict, error) {
-	v, err := p.read.Confirm(p.peek(ctx))
+func (p *cursor) check(ctx context.Context) (bookmark.Verdict, error) {
+	v, err := p.bookmark.Confirm(p.peek(ctx))
 	if _, refusal := galgo.CodeOf(err); err != nil && (!refusal || isOutage(err)) {
 		return v, err
 	}
@@ -139,8 +139,8 @@ func (p *place) check(ctx context.Context) (bookmark.Verdict, error) {
 	return v, nil
 }
 
-// retract deletes the offset that may have been stored in a partition that has begun anew.
-func (p *place) retract(ctx context.Context, v bookmark.Verdict) (bookmark.Verdict, error) {
+// undoStore deletes the offset that may have been stored in a partition that has begun anew.
+func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Verdict, error) {
 	if v != bookmark.Anew || !p.stored {
 		return v, nil
 	}

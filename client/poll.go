@@ -96,7 +96,7 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 		Strategy: r.Strategy, Count: r.Count, AutoCommit: r.AutoCommit,
 	})
 	if r.AutoCommit {
-		k.rule = replayNever
+		k.rule = retryNever
 	}
 	k.reply = b.buffer
 	*b = Batch{}
@@ -125,7 +125,7 @@ func (r *PollRequest) check() error {
 
 // decode fills the Batch from an answer. It checks all that Messages relies on, but not
 // the checksums; see Verify.
-func (b *Batch) decode(a answer) error {
+func (b *Batch) decode(a response) error {
 	p, records, err := wire.DecodePollPrefix(a.payload)
 	if err != nil {
 		return err

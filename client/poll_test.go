@@ -109,7 +109,7 @@ func FuzzBatch(f *testing.F) {
 	f.Add(poll(7, "a", "bb"))
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		var b Batch
-		if b.decode(answer{payload: payload}) != nil {
+		if b.decode(response{payload: payload}) != nil {
 			return
 		}
 		n, last := 0, uint64(0)
@@ -126,7 +126,7 @@ func FuzzBatch(f *testing.F) {
 
 func TestMessagesDoNotAllocate(t *testing.T) {
 	var b Batch
-	if err := b.decode(answer{payload: poll(0, "a", "b", "c")}); err != nil {
+	if err := b.decode(response{payload: poll(0, "a", "b", "c")}); err != nil {
 		t.Fatal(err)
 	}
 	sum := 0

@@ -40,7 +40,7 @@ type Producer struct {
 
 	mu         sync.Mutex
 	open       *producerBatch // what Send adds to; nil if it would be empty
-	room       chan struct{}  // closed when the open batch is sent
+	drained    chan struct{}  // closed when the open batch is sent
 	unfinished map[*producerBatch]struct{}
 	firstErr   error // since the last Flush
 	closed     bool
@@ -48,11 +48,11 @@ type Producer struct {
 
 // producerBatch is a batch and, once done is closed, its result.
 type producerBatch struct {
-	messages []galgo.Message
-	bytes    int
-	done     chan struct{} // closed when placed or err is set
-	placed   Placement
-	err      error
+	messages  []galgo.Message
+	bytes     int
+	done      chan struct{} // closed when placed or err is set
+	placement Placement
+	err       error
 }
 
 // ProducerOption changes how a Producer works.
@@ -113,9 +113,9 @@ func (r Receipt) Wait(ctx context.Context) (Placement, error) {
 	case <-ctx.Done():
 		return Placement{}, context.Cause(ctx)
 	}
-	placed := r.batch.placed
-	placed.BaseOffset += uint64(r.index)
-	return placed, r.batch.err
+	placement := r.batch.placement
+	placement.BaseOffset += uint64(r.index)
+	return placement, r.batch.err
 }
 
 // Send adds a message to the next batch, and waits if that is full. Do not change the
@@ -146,14 +146,14 @@ func (p *Producer) add(m galgo.Message) (Receipt, <-chan struct{}, error) {
 	b := p.open
 	if b == nil {
 		b = &producerBatch{done: make(chan struct{})}
-		p.open, p.room = b, make(chan struct{})
+		p.open, p.drained = b, make(chan struct{})
 		p.unfinished[b] = struct{}{}
 		select {
 		case p.wake <- struct{}{}:
 		default:
 		}
 	} else if len(b.messages) >= p.messagesMax || b.bytes+size > p.bytesMax {
-		return Receipt{}, p.room, nil
+		return Receipt{}, p.drained, nil
 	}
 	b.messages = append(b.messages, m)
 	b.bytes += size
@@ -174,8 +174,8 @@ func (p *Producer) loop(ctx context.Context) {
 		}
 		wg.Go(func() {
 			a, err := p.client.finish(ctx, k)
-			placed, err := placement(p.key, partition, a, err)
-			p.end(b, placed, err)
+			placement, err := decodePlacement(p.key, partition, a, err)
+			p.end(b, placement, err)
 		})
 	}
 }
@@ -185,7 +185,7 @@ func (p *Producer) take() *producerBatch {
 	defer p.mu.Unlock()
 	b := p.open
 	p.open = nil
-	close(p.room)
+	close(p.drained)
 	return b
 }
 
@@ -206,14 +206,14 @@ func (p *Producer) submit(ctx context.Context, b *producerBatch) (*call, uint32,
 	return k, partition, nil
 }
 
-func (p *Producer) end(b *producerBatch, placed Placement, err error) {
+func (p *Producer) end(b *producerBatch, placement Placement, err error) {
 	<-p.inFlight
 	if refused(err, galgo.CodeResourceNotFound) {
-		p.client.topics.forget(p.key)
+		p.client.topics.invalidate(p.key)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	b.placed, b.err, b.messages = placed, err, nil
+	b.placement, b.err, b.messages = placement, err, nil
 	if p.firstErr == nil {
 		p.firstErr = err
 	}

@@ -19,7 +19,7 @@ const (
 
 // run serves one connection after the other, until ctx ends or a server refuses the
 // client for good.
-func (c *Client) run(ctx context.Context, l *link) {
+func (c *Client) run(ctx context.Context, l *serverConn) {
 	var r redial
 	incarnation := l.incarnation
 	for {
@@ -43,7 +43,7 @@ func (c *Client) run(ctx context.Context, l *link) {
 }
 
 // serve works on a connection until it is lost, and returns why it was.
-func (c *Client) serve(ctx context.Context, l *link) error {
+func (c *Client) serve(ctx context.Context, l *serverConn) error {
 	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
 	defer stop()
 	read := make(chan error, 1)
@@ -66,7 +66,7 @@ func (c *Client) serve(ctx context.Context, l *link) error {
 
 // write sends queued calls and pings until the connection is lost. If the reader ended
 // first, readErr is its error.
-func (c *Client) write(ctx context.Context, l *link, read <-chan error) (err, readErr error) {
+func (c *Client) write(ctx context.Context, l *serverConn, read <-chan error) (err, readErr error) {
 	tick := time.NewTicker(c.tickInterval())
 	defer tick.Stop()
 	var batch []*call
@@ -92,7 +92,7 @@ func (c *Client) write(ctx context.Context, l *link, read <-chan error) (err, re
 				return fmt.Errorf("%w: the server does not know session %d", ErrDisconnected, session), nil
 			}
 		case <-tick.C:
-			if err := c.checkLink(l, lastWrite); err != nil {
+			if err := c.checkLiveness(l, lastWrite); err != nil {
 				return err, nil
 			}
 		case <-ctx.Done():
@@ -109,9 +109,9 @@ func (c *Client) tickInterval() time.Duration {
 	return max(d, time.Millisecond)
 }
 
-// checkLink returns an error if a request has waited too long for its answer. It sends a
+// checkLiveness returns an error if a request has waited too long for its answer. It sends a
 // ping over a connection that is idle.
-func (c *Client) checkLink(l *link, lastWrite time.Time) error {
+func (c *Client) checkLiveness(l *serverConn, lastWrite time.Time) error {
 	now := time.Now()
 	then := now.Add(-c.opts.answerTimeout)
 	if name, found := c.pending.overdue(then); found && !l.readProgress.since(then) {
@@ -119,7 +119,7 @@ func (c *Client) checkLink(l *link, lastWrite time.Time) error {
 	}
 	if h := c.opts.heartbeat; h > 0 && now.Sub(lastWrite) >= h && c.pending.idle() {
 		ping := c.newCall("heartbeat", wire.CommandPing, nil)
-		ping.unattended = true
+		ping.detached = true
 		return c.pending.submit(ping)
 	}
 	return nil
@@ -134,7 +134,7 @@ type redial struct {
 
 // reconnect tries the addresses in turn until it has a connection. It gives up when ctx
 // ends, with ErrClosed, or when a server refuses the client for good.
-func (c *Client) reconnect(ctx context.Context, r *redial) (*link, error) {
+func (c *Client) reconnect(ctx context.Context, r *redial) (*serverConn, error) {
 	for {
 		if sleep(ctx, jitter(r.delay)) != nil {
 			return nil, ErrClosed
@@ -148,7 +148,7 @@ func (c *Client) reconnect(ctx context.Context, r *redial) (*link, error) {
 		if ctx.Err() != nil {
 			return nil, ErrClosed
 		}
-		if _, final := errors.AsType[*refusal](err); final {
+		if _, final := errors.AsType[*fatalLoginError](err); final {
 			return nil, err
 		}
 		c.pending.setConnErr(err)

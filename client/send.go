@@ -40,12 +40,12 @@ func (c *Client) SendMessages(ctx context.Context, stream, topic galgo.Identifie
 		if err != nil {
 			return Placement{}, err
 		}
-		placed, err := c.sendTo(ctx, key, partition, messages)
+		placement, err := c.sendTo(ctx, key, partition, messages)
 		if retried || p.Kind == galgo.PartitioningPartition || !refused(err, galgo.CodeResourceNotFound) || OutcomeOf(err) != NotApplied {
-			return placed, err
+			return placement, err
 		}
 		// The partition may have been removed since its topic was read.
-		c.topics.forget(key)
+		c.topics.invalidate(key)
 	}
 }
 
@@ -78,7 +78,7 @@ func (c *Client) sendTo(ctx context.Context, key topicKey, partition uint32, mes
 		return Placement{}, sendError(key, partition, err)
 	}
 	a, err := c.do(ctx, k)
-	return placement(key, partition, a, err)
+	return decodePlacement(key, partition, a, err)
 }
 
 // newSend makes the call that stores messages in a partition, as they are.
@@ -93,7 +93,7 @@ func (c *Client) newSend(key topicKey, partition uint32, messages []galgo.Messag
 	return c.newFramedCall("send messages", wire.CommandSendMessages, frame), nil
 }
 
-func placement(key topicKey, partition uint32, a answer, err error) (Placement, error) {
+func decodePlacement(key topicKey, partition uint32, a response, err error) (Placement, error) {
 	if err != nil {
 		return Placement{}, sendError(key, partition, err)
 	}

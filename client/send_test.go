@@ -189,7 +189,7 @@ func TestBalancedAndKeyedSends(t *testing.T) {
 		if n := len(s.Requests(wire.CommandGetTopic)); n != 1 {
 			t.Fatalf("topic read %d times, want once", n)
 		}
-		time.Sleep(topicFresh + 1)
+		time.Sleep(topicCacheTTL + 1)
 		s.Script(wire.CommandGetTopic, clienttest.OK(topicReply(0)))
 		_, err := c.SendMessages(t.Context(), orders, events, galgo.Balanced(), []galgo.Message{message("a")})
 		wantCode(t, err, galgo.CodeNoPartitions, NotApplied)
@@ -319,8 +319,8 @@ func TestProducerGathersWhileABatchIsInFlight(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, r := range receipts {
-			if placed, err := r.Wait(t.Context()); err != nil || placed.BaseOffset != uint64(i) {
-				t.Errorf("message %d: offset %d, %v", i, placed.BaseOffset, err)
+			if placement, err := r.Wait(t.Context()); err != nil || placement.BaseOffset != uint64(i) {
+				t.Errorf("message %d: offset %d, %v", i, placement.BaseOffset, err)
 			}
 		}
 		if n := len(s.Requests(wire.CommandSendMessages)); n != 2 {

@@ -43,7 +43,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 	if life < 0 {
 		return "", &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidPersonalAccessTokenExpiry, "the lifetime of a token cannot be negative: %v", life)}
 	}
-	k := c.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: lifeOf(life)})
+	k := c.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: ceilMicros(life)})
 	a, err := c.do(ctx, k)
 	if refused(err, galgo.CodePersonalAccessTokenAlreadyExists) && k.maybeApplied {
 		return "", &Error{Call: call, Outcome: Unknown, Err: err}
@@ -58,8 +58,8 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 	return created.Token, nil
 }
 
-// lifeOf is a duration in µs, rounded up: 0 is for ever.
-func lifeOf(d time.Duration) uint64 {
+// ceilMicros is a duration in µs, rounded up: 0 is for ever.
+func ceilMicros(d time.Duration) uint64 {
 	return uint64((d + time.Microsecond - 1) / time.Microsecond)
 }
 

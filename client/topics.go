@@ -189,7 +189,7 @@ func (c *Client) DeletePartitions(ctx context.Context, stream, topic galgo.Ident
 // changePartitions runs a command that may change the number of partitions of a topic.
 func (c *Client) changePartitions(ctx context.Context, call string, command wire.Command, body schema.Body, stream, topic galgo.Identifier) error {
 	err := c.change(ctx, call, command, body)
-	c.topics.forget(topicKey{stream, topic})
+	c.topics.invalidate(topicKey{stream, topic})
 	return err
 }
 
