@@ -1,6 +1,6 @@
 package galgo
 
-// codeInfo is what people are told about a code.
+// codeInfo is the name and the description of a code.
 type codeInfo struct {
 	code Code
 	name string // as every SDK of the protocol spells it

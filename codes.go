@@ -1,7 +1,7 @@
 package galgo
 
-// Code is the reason of a failure, as a number of the protocol; 0 is success. A number never
-// gets another meaning. Some codes are only used by clients, and no server sends them.
+// Code is an error code of the protocol; 0 is success. The meaning of a number never changes. Some
+// codes are only used by clients, and no server sends them.
 type Code uint32
 
 // The codes of the protocol. [Code.Text] says what each means.

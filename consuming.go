@@ -2,7 +2,7 @@ package galgo
 
 import "fmt"
 
-// ConsumerKind says whether a Consumer is a single one or a group.
+// ConsumerKind says whether a Consumer is a single consumer or a group.
 type ConsumerKind uint8
 
 // The kinds of consumers.
@@ -11,7 +11,7 @@ const (
 	ConsumerGroup  ConsumerKind = 2
 )
 
-// String is the kind in a word.
+// String returns the name of the kind.
 func (k ConsumerKind) String() string {
 	switch k {
 	case ConsumerSingle:
@@ -29,10 +29,9 @@ type Consumer struct {
 	ID   Identifier
 }
 
-// OffsetKey is the number under which a partition stores the consumer's offset: its number,
-// or the hash of its name. So consumer 7 shares its offset with a consumer whose name has the
-// hash 7. For a group that is given by name ok is false: its key is its number, which only
-// the server knows.
+// OffsetKey returns the key under which a partition stores the consumer's offset: its number, or
+// the hash of its name. So consumer 7 shares its offset with a consumer whose name hashes to 7. For
+// a group that is given by name ok is false: its key is its number, which only the server knows.
 func (c Consumer) OffsetKey() (key uint32, ok bool) {
 	if c.ID.Kind == IdentifierNumeric {
 		return c.ID.ID, true
@@ -43,7 +42,7 @@ func (c Consumer) OffsetKey() (key uint32, ok bool) {
 	return 0, false
 }
 
-// String is the kind and the id.
+// String returns the kind and the id.
 func (c Consumer) String() string { return c.Kind.String() + " " + c.ID.String() }
 
 // PollingKind says how the start of a poll is given.
@@ -53,7 +52,7 @@ type PollingKind uint8
 const (
 	PollFromOffset    PollingKind = 1 // at an offset
 	PollFromTimestamp PollingKind = 2 // at the first batch stored at a time or later
-	PollFirst         PollingKind = 3 // at the first message that there is
+	PollFirst         PollingKind = 3 // at the oldest retained message
 	PollLast          PollingKind = 4 // for the last messages
 	PollNext          PollingKind = 5 // after the stored offset
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// String is the name of the code, the same in every SDK of the protocol.
+// String returns the name of the code, which is the same in every SDK of the protocol.
 func (c Code) String() string {
 	if c == CodeOK {
 		return "Ok"
@@ -18,7 +18,7 @@ func (c Code) String() string {
 	return fmt.Sprintf("Code(%d)", uint32(c))
 }
 
-// Text says in one line what the code means.
+// Text returns a one-line description of the code.
 func (c Code) Text() string {
 	if info, ok := c.info(); ok {
 		return info.text
@@ -32,10 +32,9 @@ func (c Code) Known() bool {
 	return ok
 }
 
-// Retriable reports whether the server asks to repeat the request. After
-// CodeTransientNotCommitted the request may take effect later, so it may be repeated only
-// with the same number in the same session. After CodeTransientNotAccepted it has no effect,
-// and may be repeated at any server.
+// Retriable reports whether the request should be retried. After CodeTransientNotCommitted the
+// outcome is unknown, so the retry must have the same request number and session. After
+// CodeTransientNotAccepted the request has no effect, and may be retried on any server.
 func (c Code) Retriable() bool {
 	return c == CodeTransientNotCommitted || c == CodeTransientNotAccepted
 }
@@ -48,10 +47,10 @@ func (c Code) info() (codeInfo, bool) {
 	return codeTable[i], true
 }
 
-// Error is a refusal with a code. [errors.Is] matches Errors by their code.
+// Error is an error with a protocol code. [errors.Is] matches Errors by their code.
 type Error struct {
 	Code   Code   // servers send it to clients
-	Detail string // for people, without secrets; servers do not send it
+	Detail string // human-readable, without secrets; servers do not send it
 }
 
 // Errorf returns an Error with a formatted detail. It does not wrap.
@@ -59,8 +58,8 @@ func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Detail: fmt.Sprintf(format, args...)}
 }
 
-// Error is the name of the code, its number, and the detail. Without a detail it says what
-// the code means.
+// Error returns the name and number of the code, and the detail or else the description of the
+// code.
 func (e *Error) Error() string {
 	detail := e.Detail
 	if detail == "" {

@@ -29,8 +29,8 @@ func NumericID(id uint32) Identifier { return Identifier{Kind: IdentifierNumeric
 // NamedID returns the identifier with this name. It does not check the name; see Validate.
 func NamedID(name string) Identifier { return Identifier{Kind: IdentifierNamed, Name: name} }
 
-// ParseIdentifier reads an identifier that a person has typed: a decimal number below 2^32
-// is a number, and anything else a name. For a name of digits use NamedID.
+// ParseIdentifier parses user input: a decimal number below 2^32 is a number, and anything else is
+// a name. For a name that consists of digits, use NamedID.
 func ParseIdentifier(text string) (Identifier, error) {
 	if id, err := strconv.ParseUint(text, 10, 32); err == nil {
 		return NumericID(uint32(id)), nil
@@ -62,7 +62,7 @@ func ValidateName(name string) error {
 	return nil
 }
 
-// String is the number in digits, or the name.
+// String returns the number in decimal, or the name.
 func (i Identifier) String() string {
 	switch i.Kind {
 	case IdentifierNumeric:

@@ -16,8 +16,8 @@ const (
 
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
-	DurabilityReplicated = "replicated" // as the server's partition.durability says
-	DurabilityPersisted  = "persisted"  // synced on a quorum before the answer, in any case
+	DurabilityReplicated = "replicated" // the server's partition.durability applies
+	DurabilityPersisted  = "persisted"  // always synced on a quorum before it is acknowledged
 )
 
 // Bounds and defaults of topic options. Sizes are bytes.
@@ -37,7 +37,7 @@ const (
 	PreallocatedMax = 64 << 30 // segment size times partitions
 )
 
-// OptionScope says whether options of topics, streams or users are meant.
+// OptionScope selects the options of topics, streams or users.
 type OptionScope uint8
 
 // The scopes. Streams and users have no options.

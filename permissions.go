@@ -12,7 +12,7 @@ type Permissions struct {
 	Streams []StreamPermissions // each id once
 }
 
-// GlobalPermissions hold for the server and all streams and topics.
+// GlobalPermissions apply to the server and to all streams and topics.
 type GlobalPermissions struct {
 	ManageServers bool
 	ReadServers   bool
@@ -26,7 +26,7 @@ type GlobalPermissions struct {
 	SendMessages  bool
 }
 
-// StreamPermissions hold for one stream and its topics.
+// StreamPermissions apply to one stream and its topics.
 type StreamPermissions struct {
 	StreamID     uint32
 	ManageStream bool
@@ -38,7 +38,7 @@ type StreamPermissions struct {
 	Topics       []TopicPermissions // each id once
 }
 
-// TopicPermissions hold for one topic.
+// TopicPermissions apply to one topic.
 type TopicPermissions struct {
 	TopicID      uint32
 	ManageTopic  bool

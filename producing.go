@@ -1,6 +1,6 @@
 package galgo
 
-// KeyMax is the most bytes of a message key; a key has at least 1.
+// KeyMax is the maximum length of a message key in bytes; the minimum is 1.
 const KeyMax = 255
 
 // PartitioningKind says who picks the partition of a batch.
@@ -8,7 +8,7 @@ type PartitioningKind uint8
 
 // The kinds of partitioning.
 const (
-	PartitioningBalanced  PartitioningKind = 1 // the server, in turn
+	PartitioningBalanced  PartitioningKind = 1 // the server, round-robin
 	PartitioningPartition PartitioningKind = 2 // the caller
 	PartitioningKey       PartitioningKind = 3 // the hash of a key
 )
@@ -20,7 +20,7 @@ type Partitioning struct {
 	Key         []byte // of PartitioningKey, 1..255 bytes
 }
 
-// Balanced lets the server pick partitions in turn.
+// Balanced lets the server pick partitions round-robin.
 func Balanced() Partitioning { return Partitioning{Kind: PartitioningBalanced} }
 
 // ToPartition picks the partition numbered id.
@@ -39,12 +39,12 @@ func KeyPartition(key []byte, count uint32) uint32 { return HashKey(key) % count
 // MessageID is an id that the producer gives a message. The server does not use it.
 type MessageID [16]byte
 
-// Message is a message to send, or one that was polled. The slices of a polled message share
-// the memory of the poll's answer.
+// Message is a message to send, or one that was polled. The slices of a polled message alias the
+// buffer of the poll's response.
 type Message struct {
 	ID          MessageID
 	Payload     []byte
-	UserHeaders []byte // as client.EncodeHeaders makes them, or nothing
+	UserHeaders []byte // encoded by client.EncodeHeaders, or empty
 	Timestamp   uint64 // µs, by the producer's clock
 
 	// Only polled messages have these.

@@ -53,7 +53,7 @@ func byteUnit(unit string) (scale uint64, ok bool) {
 	return scale, true
 }
 
-// scaleDecimal is number times scale. It is not ok unless that is whole and below 2^64.
+// scaleDecimal returns number times scale, and false unless that is an integer below 2^64.
 func scaleDecimal(number string, scale uint64) (uint64, bool) {
 	whole, fraction, point := strings.Cut(number, ".")
 	if point && fraction == "" {
@@ -72,7 +72,7 @@ func scaleDecimal(number string, scale uint64) (uint64, bool) {
 	return sum, ok && carry == 0
 }
 
-// fractionOf is 0.fraction times scale. It is not ok unless that is whole.
+// fractionOf returns 0.fraction times scale, and false unless that is an integer.
 func fractionOf(fraction string, scale uint64) (uint64, bool) {
 	if fraction == "" {
 		return 0, true
@@ -94,7 +94,7 @@ func fractionOf(fraction string, scale uint64) (uint64, bool) {
 	return quotient, remainder == 0
 }
 
-// DurationTextMax is the longest duration that ParseDuration takes, in seconds.
+// DurationTextMax is the longest duration that ParseDuration accepts, in seconds.
 const DurationTextMax = 1<<32 - 1
 
 // durationUnits are in nanoseconds. A month is 30.44 days, a year 365.25.

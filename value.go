@@ -45,7 +45,7 @@ var valueKinds = [...]struct {
 	KindFloat32: {"float32", 4}, KindFloat64: {"float64", 8},
 }
 
-// String is the name of the kind.
+// String returns the name of the kind.
 func (k ValueKind) String() string {
 	if k.Known() {
 		return valueKinds[k].name
@@ -139,8 +139,8 @@ func Float64Value(v float64) Value {
 
 var le = binary.LittleEndian
 
-// String is the value as text. Raw bytes are in hexadecimal, and so is data whose width does
-// not fit its kind.
+// String formats the value. Raw bytes, and data whose length does not match its kind, are shown in
+// hexadecimal.
 func (v Value) String() string {
 	if w := v.Kind.Width(); w != 0 && w != len(v.Data) {
 		return hex.EncodeToString(v.Data)

@@ -15,45 +15,48 @@ import (
 )
 
 const (
-	// bundleBytesMax bounds the bodies of a bundle, far below the smallest limit that a server may set for a frame.
+	// bundleBytesMax limits the total size of the operations in a bundle. It is far below the
+	// smallest frame limit that a server can have.
 	bundleBytesMax = 16 << 10
-	// bundleFrameMin is more than the longest reply to a bundle, in bytes.
+	// bundleFrameMin is larger than any response to a bundle, in bytes.
 	bundleFrameMin = 64 << 10
-	// bundleProbeInterval is how long a server's "no bundles" holds. A cluster takes them when its last node is upgraded.
+	// bundleProbeInterval is how long the client remembers that a server does not support bundles.
+	// A cluster starts to support them when its last node is upgraded.
 	bundleProbeInterval = time.Minute
 )
 
-// bundler has the changes that wait while another is in flight. The server runs one request of a session at a
-// time, so they go out together, as a bundle: one number, one op, one sync. A change that need not wait goes alone.
+// bundler batches metadata operations. The server runs one metadata request per session at a time,
+// so operations that queue up behind the one in flight are sent together as a bundle: one request
+// number, one log entry, one sync. An operation that finds nothing in flight is sent alone.
 //
-// While any wait, one goroutine runs Client.carry.
+// While operations are queued, one goroutine runs flush.
 type bundler struct {
 	mu       sync.Mutex
 	waiting  []*queuedOp
 	flushing bool
 
-	// What the server has said about bundles, and when and over which connection it was asked.
+	// The result of the last probe for bundle support, its time, and the number of its connection.
 	supported  bool
 	probedAt   time.Time
 	connection uint64
 }
 
-// queuedOp is a change in the hands of the bundler.
+// queuedOp is a metadata operation that waits in the bundler.
 type queuedOp struct {
 	call      *call
-	done      chan opResult // of capacity 1; sent to under the mutex
-	inFlight  *inFlight     // nil while it waits
-	abandoned bool          // its caller waits no longer
+	done      chan opResult // capacity 1; written with the mutex held
+	inFlight  *inFlight     // nil while the operation is queued
+	abandoned bool          // the caller has stopped waiting
 }
 
-// opResult is the end of a rider's wait.
+// opResult ends the wait of a queuedOp.
 type opResult struct {
-	alone   bool // it has the turn, and is to run as a call of its own
+	alone   bool // the operation holds the metadata turn, and its caller must send it as a separate request
 	payload []byte
 	err     error
 }
 
-// inFlight is a bundle in flight. It is given up when all its callers have gone.
+// inFlight is a bundle that was sent. It is cancelled when all its callers have stopped waiting.
 type inFlight struct {
 	callers int
 	cancel  context.CancelFunc
@@ -63,7 +66,7 @@ func (c *Client) mayBundle(k *call) bool {
 	return schema.Operation(k.header.Operation).Bundles() && len(k.frame) <= bundleBytesMax && c.opts.frameMax >= bundleFrameMin
 }
 
-// doBundled runs a change in a bundle, or alone.
+// doBundled runs a metadata operation, in a bundle if it has to wait and otherwise alone.
 func (c *Client) doBundled(ctx context.Context, k *call) (response, error) {
 	end := opResult{alone: true}
 	if r := c.enqueueOp(k); r != nil {
@@ -81,7 +84,8 @@ func (c *Client) doBundled(ctx context.Context, k *call) (response, error) {
 	return response{payload: end.payload}, end.err
 }
 
-// enqueueOp has a change wait. It returns nil if it got the turn instead.
+// enqueueOp queues an operation. It returns nil if the metadata turn was free: the caller then
+// holds it.
 func (c *Client) enqueueOp(k *call) *queuedOp {
 	b := &c.bundler
 	b.mu.Lock()
@@ -101,8 +105,8 @@ func (c *Client) enqueueOp(k *call) *queuedOp {
 	return r
 }
 
-// probeSupport asks the server of the present connection, unless that was done. No change waits for the answer.
-// The mutex is held.
+// probeSupport asks the server in the background whether it supports bundles, unless that is known
+// for this connection. No operation waits for the response. The caller holds the mutex.
 func (c *Client) probeSupport() {
 	b, connection := &c.bundler, c.pending.connection()
 	if b.connection == connection && (b.supported || time.Since(b.probedAt) < bundleProbeInterval) {
@@ -110,7 +114,7 @@ func (c *Client) probeSupport() {
 	}
 	b.supported, b.probedAt, b.connection = false, time.Now(), connection
 	go func() {
-		// Apache Iggy and earlier releases refuse the command.
+		// Apache Iggy and earlier releases of galgo refuse this command.
 		abilities, err := query(context.Background(), c, "get abilities", wire.CommandGetAbilities, nil, wire.DecodeAbilities)
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -120,7 +124,7 @@ func (c *Client) probeSupport() {
 	}()
 }
 
-// abandonOp ends the wait of a caller whose context has ended.
+// abandonOp ends the wait of a caller whose context is done.
 func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
 	b := &c.bundler
 	b.mu.Lock()
@@ -143,11 +147,11 @@ func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
 	return opResult{err: err}
 }
 
-// flush sends the changes that wait, whenever it is their turn, until there are none.
+// flush sends the queued operations, each time it gets the metadata turn, until the queue is empty.
 func (c *Client) flush() {
 	for more := true; more; {
 		c.metadataTurn <- struct{}{}
-		runtime.Gosched() // callers that were just answered come with their next changes, and can share this bundle
+		runtime.Gosched() // callers that just got their results can queue their next operations for this bundle
 		ctx, cancel := context.WithCancel(context.Background())
 		var ops []*queuedOp
 		var k *call
@@ -159,7 +163,9 @@ func (c *Client) flush() {
 	}
 }
 
-// nextRequest passes the turn on: to the bundle that it returns, to a change that goes alone, or back if none waits.
+// nextRequest passes on the metadata turn, which the caller holds: to the bundle that it returns,
+// or to the first queued operation, which is then sent alone. If the queue is empty it releases the
+// turn.
 func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedOp, more bool) {
 	b := &c.bundler
 	b.mu.Lock()
@@ -171,7 +177,7 @@ func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedO
 	}
 	c.probeSupport()
 	parts := b.next()
-	if len(parts) < 2 || c.pending.connErr() != nil { // the next server may be of another kind
+	if len(parts) < 2 || c.pending.connErr() != nil { // the next server may not support bundles
 		b.waiting[0].done <- opResult{alone: true}
 		b.waiting[0], b.waiting = nil, b.waiting[1:]
 		return nil, nil, true
@@ -188,7 +194,7 @@ func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedO
 	return k, ops, true
 }
 
-// next returns as many of the first changes as fit into a bundle.
+// next returns the longest prefix of the queue that fits into a bundle.
 func (b *bundler) next() (parts schema.Bundle) {
 	if !b.supported {
 		return nil
@@ -204,7 +210,8 @@ func (b *bundler) next() (parts schema.Bundle) {
 	return parts
 }
 
-// complete tells the riders how their bundle has ended. Those that did not run wait again, before all others.
+// complete delivers the results of a bundle. Operations that the server did not run return to the
+// front of the queue.
 func (c *Client) complete(ops []*queuedOp, payload []byte, err error) {
 	var answers schema.Bundle
 	if err == nil {
@@ -235,13 +242,13 @@ func (c *Client) complete(ops []*queuedOp, payload []byte, err error) {
 	}
 }
 
-// bundlesUnsupported reports whether a bundle has not run because a node went back to an earlier release. A primary of such a
-// release does not know the operation.
+// bundlesUnsupported reports whether a bundle was refused because a node was downgraded. The
+// primary of an earlier release does not know the operation.
 func bundlesUnsupported(err error) bool {
 	return OutcomeOf(err) == NotApplied && (refused(err, galgo.CodeFeatureUnavailable) || refused(err, galgo.CodeInvalidCommand))
 }
 
-// decodeResults reads the answers to the first riders, at least one.
+// decodeResults decodes the response to a bundle. It has results for a non-empty prefix of ops.
 func decodeResults(ops []*queuedOp, payload []byte) (schema.Bundle, error) {
 	answers, err := schema.DecodeBundle(payload)
 	for i := 0; err == nil && i < len(answers); i++ {
@@ -255,8 +262,8 @@ func decodeResults(ops []*queuedOp, payload []byte) (schema.Bundle, error) {
 	return answers, nil
 }
 
-// failedInBundle is the error of a change whose bundle has failed as a whole. That a bundle was applied says nothing of
-// one change.
+// failedInBundle returns the error of an operation whose whole bundle failed. Even if the bundle
+// was applied, the outcome of the single operation is unknown.
 func failedInBundle(k *call, err error) error {
 	outcome := unknownIf(OutcomeOf(err) != NotApplied)
 	if e, ok := errors.AsType[*Error](err); ok {

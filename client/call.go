@@ -7,75 +7,74 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// retryRule says whether a call may be sent again after its connection was lost.
+// retryRule says whether a call may be sent again after its connection is lost.
 type retryRule uint8
 
 const (
-	// retryAlways: a read, or a change that can be made twice without harm.
+	// retryAlways is for reads and naturally idempotent writes.
 	retryAlways retryRule = iota
-	// retryIdempotent: a send. The server recognises it by client id and number, in any
-	// session.
+	// retryIdempotent is for sends. The server deduplicates them by client id and request number,
+	// across sessions.
 	retryIdempotent
-	// retryInSession: an operation on metadata. The server recognises it as long as it
-	// has the session.
+	// retryInSession is for metadata operations. The server deduplicates them as long as it has the
+	// session.
 	retryInSession
-	// retryNever: a poll that commits, which would skip messages, and the sign-out.
+	// retryNever is for logouts, and for polls with auto-commit, whose retry would skip messages.
 	retryNever
 )
 
-// callKey finds the call of an answer. A number alone does not, as some operations are
-// numbered apart from others.
+// callKey matches a response to its call. The request number alone is not unique, because sends,
+// metadata operations and other requests are numbered separately.
 type callKey struct {
 	operation wire.Operation
 	number    uint64
 }
 
-// response is how a round of a call ended. A round is one attempt to get an answer; the
-// server can ask for another.
+// response is the result of one attempt of a call. The server can request another attempt.
 type response struct {
 	header  wire.ReplyHeader
 	payload []byte // aliases the frame that was read
 	frame   []byte
-	err     error // the server's refusal, or why there is no answer
-	// final: there is no point in another round.
+	err     error // the server's error, or the reason why there is no response
+	// final means that the call must not be retried.
 	final bool
 }
 
-// call is one request and its state. The fields above the line are set before it is
-// submitted; those below it are guarded by the mutex of pendingCalls.
+// call is one request and its state. The fields above the line are set before it is submitted. The
+// mutex of pendingCalls guards those below.
 type call struct {
 	name   string
 	header wire.RequestHeader // without session and number
-	frame  []byte             // room for the header, then the body
+	frame  []byte             // space for the header, then the body
 	rule   retryRule
-	reply  []byte        // a buffer to read the answer into, if it is large enough
-	done   chan response // of capacity 1: how the round ended
-	// detached: a heartbeat, for which nobody waits. It has no slot.
+	reply  []byte        // a buffer for the response, used if it is large enough
+	done   chan response // capacity 1: the result of the attempt
+	// detached marks a heartbeat. No caller waits for it, and it takes no slot.
 	detached bool
-	// hasTurn: the bundler has taken the turn of the metadata for it.
+	// hasTurn means that the bundler has already acquired the metadata turn for this call.
 	hasTurn bool
 
 	// -----
 
-	number       uint64 // 0 until submitted; a send has one before
-	seq          uint64 // order of the first submission, also after a reconnect
+	number       uint64 // 0 until submitted, except for a send, which gets its number from the window
+	seq          uint64 // position in the order of first submission; kept across reconnects
 	sentAt       time.Time
-	sessionEpoch uint64 // of the session under which it was first written
-	// queued: it waits to be written. writing: its frame is being written.
+	sessionEpoch uint64 // of the session in which the call was last written
+	// queued is set while the call waits to be written, writing while its frame is being written.
 	queued, writing bool
-	// sent: it was written, at least in part, to the present connection.
+	// sent means that at least a part of the frame was written to the current connection.
 	sent bool
-	// maybeApplied: an earlier round may have taken effect.
+	// maybeApplied means that an earlier attempt may have taken effect.
 	maybeApplied bool
-	// abandoned: its caller has gone. It stays until its answer comes or the connection
-	// is lost.
+	// abandoned means that the caller has stopped waiting. The call stays pending until its
+	// response arrives or the connection is lost.
 	abandoned bool
 }
 
 func (k *call) key() callKey { return callKey{k.header.Operation, k.number} }
 
-// outcome tells whether a call that ended with err took effect. answered says that err
-// is the server's answer.
+// outcome reports whether a call that failed with err took effect. answered says that err came from
+// the server.
 func (k *call) outcome(err error, answered bool) Outcome {
 	switch {
 	case k.rule == retryAlways && k.header.Operation == wire.OperationNonReplicated:
@@ -84,16 +83,16 @@ func (k *call) outcome(err error, answered bool) Outcome {
 		return unknownIf(k.maybeApplied || k.sent)
 	case refused(err, galgo.CodeTransientNotCommitted):
 		return Unknown
-	case k.rule != retryInSession, k.header.Operation == wire.OperationBundle: // the log refuses no bundle as a whole
+	case k.rule != retryInSession, k.header.Operation == wire.OperationBundle: // a bundle that reaches the log never fails as a whole
 		return unknownIf(k.maybeApplied || refused(err, galgo.CodeRequestAlreadyApplied))
 	case refused(err, galgo.CodeRequestAlreadyApplied):
-		return Unknown // the server has forgotten whether it succeeded
+		return Unknown // the server no longer has the result
 	}
-	return NotApplied // the server knows all rounds by their number and answers for all
+	return NotApplied // the server deduplicates all attempts by number, so its response covers them all
 }
 
-// succeededWithoutResult reports whether the call succeeded and its result was too long to be kept.
-// Such an answer names the op; one that is forgotten does not.
+// succeededWithoutResult reports whether the call succeeded, but its result was too large for the
+// server to cache. Such a response has the op number; the response for an evicted result does not.
 func (k *call) succeededWithoutResult(a *response) bool {
 	return a.err != nil && k.rule == retryInSession && a.header.Op != 0 && refused(a.err, galgo.CodeRequestAlreadyApplied)
 }
@@ -105,8 +104,8 @@ func unknownIf(markMaybeApplied bool) Outcome {
 	return NotApplied
 }
 
-// requestOperation is the operation of the request that a reply answers. Three
-// operations are replicated as others, and the reply names those.
+// requestOperation maps the operation in a response to that of its request. They differ for three
+// requests, which the server replicates as other operations.
 func requestOperation(reply wire.Operation) wire.Operation {
 	switch reply {
 	case wire.OperationCreateTopicWithAssignments:

@@ -14,21 +14,21 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Client is a connection to a galgo server, which is made again when it is lost; see
-// the package comment. Its methods are safe for concurrent use.
+// Client is a connection to a galgo server. It reconnects when the connection is lost; see the
+// package comment. Its methods are safe for concurrent use.
 type Client struct {
 	opts    options
 	id      galgo.ClientID
 	pending *pendingCalls
 	topics  topicCache
 
-	slots chan struct{} // one token per call that waits for an answer
-	// metadataTurn holds a token while an operation on metadata is in flight. The server
-	// runs one of a client at a time, and recognises a repeated one only if it is the last.
+	slots chan struct{} // one token per call in flight
+	// metadataTurn holds a token while a metadata operation is in flight. The server runs one per
+	// client at a time, and deduplicates only the latest.
 	metadataTurn   chan struct{}
 	bundler        bundler
 	window         *window
-	unknownSession chan uint64 // capacity 1: a session that the server says it does not have
+	unknownSession chan uint64 // capacity 1: a session that the server reports as unknown
 	frames         framePool
 
 	stop      context.CancelFunc
@@ -36,9 +36,9 @@ type Client struct {
 	closeOnce sync.Once
 }
 
-// Dial connects to the server at addr, a host:port, and signs in if there is a
-// [WithPassword] or [WithToken]. It tries each address once, until ctx ends. Later the
-// client connects again by itself, until [Client.Close].
+// Dial connects to the server at addr, a host:port, and logs in if [WithPassword] or [WithToken] is
+// given. It tries each address once, until ctx is done. After that the client reconnects
+// automatically, until [Client.Close].
 func Dial(ctx context.Context, addr string, opts ...Option) (*Client, error) {
 	o, err := newOptions(addr, opts)
 	if err != nil {
@@ -83,11 +83,11 @@ func (c *Client) connectAny(ctx context.Context) (*serverConn, error) {
 	return nil, all
 }
 
-// ID is the id under which servers know the client. It stays the same over reconnects.
+// ID returns the id by which servers identify the client. It does not change on a reconnect.
 func (c *Client) ID() galgo.ClientID { return c.id }
 
-// Close signs out, which takes 2 s at most, and closes the connection. Calls that wait
-// for an answer end with [ErrClosed]. Close may be called more than once.
+// Close logs out, which takes at most 2 s, and closes the connection. Calls in flight fail with
+// [ErrClosed]. Close may be called more than once.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		if c.opts.hasCredentials() {
@@ -102,8 +102,8 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// logout ends the session at the server. Without a connection it does nothing: the
-// server ends the session when it misses the client.
+// logout ends the session on the server. Without a connection it does nothing: the server ends the
+// session when it notices that the client is gone.
 func (c *Client) logout(ctx context.Context) {
 	if c.pending.terminalErr() != nil || c.pending.connErr() != nil {
 		return
@@ -120,7 +120,7 @@ func newClientID() (id galgo.ClientID) {
 	return id
 }
 
-// newCall makes the call of a command; body may be nil.
+// newCall returns the call for a command; body may be nil.
 func (c *Client) newCall(name string, command wire.Command, body schema.Body) *call {
 	frame := c.frames.get()[:wire.HeaderSize]
 	if body != nil {
@@ -129,8 +129,8 @@ func (c *Client) newCall(name string, command wire.Command, body schema.Body) *c
 	return c.newFramedCall(name, command, frame)
 }
 
-// newFramedCall makes a call of a frame, which has room for the header and then the
-// body. The plane of the command decides whether the call may be repeated.
+// newFramedCall returns the call for a frame that has space for the header, followed by the body.
+// The plane of the command determines the retry rule.
 func (c *Client) newFramedCall(name string, command wire.Command, frame []byte) *call {
 	k := &call{
 		name:   name,
@@ -150,14 +150,14 @@ func (c *Client) newFramedCall(name string, command wire.Command, frame []byte) 
 		k.header.Command = command
 		return k
 	}
-	// With a checksum the server refuses a frame that was damaged on the way, and
-	// recognises a send that is repeated.
+	// The checksum lets the server reject a frame that was corrupted in transit, and deduplicate a
+	// retried send.
 	k.header.RequestChecksum = wire.RequestChecksum(frame[wire.HeaderSize:])
 	return k
 }
 
-// releaseAbandoned frees the frame and the slot of a call whose caller has gone.
-// pendingCalls calls it with its mutex held.
+// releaseAbandoned frees the frame and the slot of a call for which no caller waits. pendingCalls
+// calls it with its mutex held.
 func (c *Client) releaseAbandoned(k *call) {
 	if !k.writing {
 		c.frames.put(k.frame)
@@ -167,10 +167,10 @@ func (c *Client) releaseAbandoned(k *call) {
 	}
 }
 
-// frameKeepMax is the largest frame, in bytes, that is kept for the next call.
+// frameKeepMax is the size in bytes of the largest frame buffer that is pooled.
 const frameKeepMax = 4 << 20
 
-// framePool keeps the memory of frames. The zero value is empty.
+// framePool recycles frame buffers. The zero value is ready to use.
 type framePool struct{ pool sync.Pool }
 
 func (p *framePool) get() []byte {
@@ -194,10 +194,10 @@ func (c *Client) checkSize(k *call) error {
 	return nil
 }
 
-// now is the time that messages without a timestamp get, in µs.
+// now returns the current time in µs, for messages without a timestamp.
 func now() uint64 { return uint64(time.Now().UnixMicro()) }
 
-// describe makes the name of a call for errors, such as "delete stream orders".
+// describe returns the name of a call for errors, such as "delete stream orders".
 func describe(verb string, parts ...any) string {
 	var b strings.Builder
 	b.WriteString(verb + " ")

@@ -6,16 +6,16 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// ClusterMetadata is the roster of a cluster.
+// ClusterMetadata is the membership of a cluster.
 type ClusterMetadata struct {
 	Name  string
 	Nodes []ClusterNode
 }
 
-// Append appends the roster as a server sends it.
+// Append appends the wire encoding of m to b.
 func (m ClusterMetadata) Append(b []byte) []byte { return clusterToWire(m).Append(b) }
 
-// ClusterNode is a node of the roster. A port of 0 is not offered.
+// ClusterNode is a node of a cluster. A port of 0 means that the transport is disabled.
 type ClusterNode struct {
 	Name      string
 	Address   string // IP address or host name that clients can dial
@@ -27,7 +27,7 @@ type ClusterNode struct {
 	Status    NodeStatus
 }
 
-// NodeRole is what a node is in its cluster: RoleLeader or RoleFollower.
+// NodeRole is the role of a node in its cluster: RoleLeader or RoleFollower.
 type NodeRole uint8
 
 // The roles of nodes.
@@ -36,10 +36,10 @@ const (
 	RoleFollower NodeRole = 1
 )
 
-// String is the role in a word.
+// String returns the name of the role.
 func (r NodeRole) String() string { return wire.NodeRole(r).String() }
 
-// NodeStatus is how a node is.
+// NodeStatus is the health of a node.
 type NodeStatus uint8
 
 // The states of nodes.
@@ -51,16 +51,16 @@ const (
 	NodeMaintenance NodeStatus = 4
 )
 
-// String is the status in a word.
+// String returns the name of the status.
 func (s NodeStatus) String() string { return wire.NodeStatus(s).String() }
 
 // NodeGroups are the consensus groups of a node.
 type NodeGroups struct {
-	Replica uint8 // number of the node in the roster
+	Replica uint8 // replica number of the node
 	Groups  []GroupStatus
 }
 
-// Append appends the groups as a server sends them.
+// Append appends the wire encoding of g to b.
 func (g NodeGroups) Append(b []byte) []byte { return nodeGroupsToWire(g).Append(b) }
 
 // GroupStatus is a consensus group as one node sees it. There is one for each
@@ -77,10 +77,10 @@ type GroupStatus struct {
 	CommitMax uint64 // last op that the node knows to be committed
 	State     GroupState
 	Flags     GroupFlags
-	Leader    uint8 // replica that leads View
+	Leader    uint8 // the primary of View
 }
 
-// GroupState is where a node stands in the protocol of a consensus group.
+// GroupState is the Viewstamped Replication status of a node in a consensus group.
 type GroupState uint8
 
 // The states of a node in a consensus group.
@@ -90,21 +90,21 @@ const (
 	GroupRecovering GroupState = 2
 )
 
-// String is the state in a word.
+// String returns the name of the state.
 func (s GroupState) String() string { return wire.GroupState(s).String() }
 
-// GroupFlags say what a node is in a consensus group.
+// GroupFlags describe the role and health of a node in a consensus group.
 type GroupFlags uint8
 
 // The flags of a group.
 const (
-	GroupPrimary      GroupFlags = 1 << iota // the node leads the group and takes writes
-	GroupLed                                 // the group has a leader, as far as the node knows
-	GroupReadable                            // what the node has applied is current
-	GroupTransferring                        // the node takes a checkpoint from another one
+	GroupPrimary      GroupFlags = 1 << iota // the node is the primary and accepts writes
+	GroupLed                                 // the node knows of a live primary
+	GroupReadable                            // the node's applied state is up to date
+	GroupTransferring                        // the node is receiving a checkpoint from a peer
 )
 
-// SteppedDown tells whether a node hands over a consensus group.
+// SteppedDown is the result of a step-down for one consensus group.
 type SteppedDown struct {
 	Group     uint64
 	Outcome   StepDownOutcome
@@ -116,16 +116,16 @@ type StepDownOutcome uint8
 
 // The outcomes of StepDown.
 const (
-	StepDownBegun       StepDownOutcome = 0 // the successor takes over, or another node
-	StepDownNotPrimary  StepDownOutcome = 1 // the node does not lead the group
-	StepDownNoSuccessor StepDownOutcome = 2 // no other node is reached and caught up
+	StepDownBegun       StepDownOutcome = 0 // the successor, or another node, becomes the primary
+	StepDownNotPrimary  StepDownOutcome = 1 // the node is not the primary
+	StepDownNoSuccessor StepDownOutcome = 2 // no other node is reachable and caught up
 	StepDownUnknown     StepDownOutcome = 3 // the node does not have the group
 )
 
-// String is the outcome in words.
+// String describes the outcome.
 func (o StepDownOutcome) String() string { return wire.StepDownOutcome(o).String() }
 
-// ClusterMetadata reads the roster.
+// ClusterMetadata returns the nodes of the cluster and their roles.
 func (c *Client) ClusterMetadata(ctx context.Context) (ClusterMetadata, error) {
 	return query(ctx, c, "cluster metadata", wire.CommandGetClusterMetadata, nil, decodeAs(wire.DecodeClusterMetadata, clusterOf))
 }
@@ -135,8 +135,8 @@ func (c *Client) Groups(ctx context.Context) (NodeGroups, error) {
 	return query(ctx, c, "groups of the node", wire.CommandGetGroups, nil, decodeAs(wire.DecodeNodeGroups, nodeGroupsOf))
 }
 
-// StepDown has the node that the client is connected to hand over the consensus groups that
-// it leads to other nodes: all, or only the given ones. Group 0 is the metadata.
+// StepDown asks the connected node to hand over the consensus groups whose primary it is: the given
+// groups, or all if none is given. Group 0 is the metadata.
 func (c *Client) StepDown(ctx context.Context, groups ...uint64) ([]SteppedDown, error) {
 	asked := []wire.StepDownRequest{{All: true}}
 	if len(groups) > 0 {

@@ -10,29 +10,29 @@ import (
 // CommitMode says when a consumer stores its offset at the server.
 type CommitMode uint8
 
-// The modes. With CommitOnPoll a crash can skip messages. With the others it skips none,
-// and messages may be delivered again.
+// The commit modes. CommitOnPoll is at-most-once: a crash can skip messages. The others are
+// at-least-once: a crash skips none, but messages may be redelivered.
 const (
-	// CommitOnNext stores the offset of a batch at the next call of Next, and at the end
-	// of Run and Close. It takes the batch for processed then.
+	// CommitOnNext stores the offset of a batch at the next call of Next, and when Run or Close
+	// returns. The batch then counts as processed.
 	CommitOnNext CommitMode = iota
 	// CommitManually stores nothing; call Commit.
 	CommitManually
 	// CommitEach has Run store the offset of each message before it handles the next one.
 	// Without Run it is CommitOnNext.
 	CommitEach
-	// CommitAtIntervals stores the offset if CommitInterval has passed since the last time,
-	// after each message of Run and at each call of Next.
+	// CommitAtIntervals stores the offset if CommitInterval has passed since the last commit. It
+	// checks after each message of Run and at each call of Next.
 	CommitAtIntervals
-	// CommitOnPoll has the server store the offset as it returns the messages. Messages that
-	// are not processed then are skipped.
+	// CommitOnPoll makes the server store the offset when it returns the messages. Messages that
+	// the consumer then fails to process are skipped.
 	CommitOnPoll
 )
 
 // commitIntervalDefault is the interval of CommitAtIntervals if none is set.
 const commitIntervalDefault = time.Second
 
-// commitPolicy tells when an offset is to be stored.
+// commitPolicy decides when a consumer stores its offset.
 type commitPolicy struct {
 	mode     CommitMode
 	interval time.Duration
@@ -57,15 +57,15 @@ func (c *commitPolicy) dueOnMessage() bool { return c.mode == CommitEach || c.pa
 // dueAtEnd reports whether to store the offset when the consumer ends.
 func (c *commitPolicy) dueAtEnd() bool { return c.mode != CommitManually && c.mode != CommitOnPoll }
 
-// finish calls commit if the mode wants that at the end, even if ctx has ended. It returns
-// cause, which is why the consumer ends.
+// finish makes the final commit if the mode has one, even if ctx is done. It returns cause, the
+// error that ends the consumer.
 func (c *commitPolicy) finish(ctx context.Context, cause error, commit func(context.Context) error) error {
 	if !c.dueAtEnd() {
 		return cause
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	_ = commit(ctx) // the cause matters more; messages that are not committed come again
+	_ = commit(ctx) // cause is the more useful error; uncommitted messages are redelivered
 	return cause
 }
 
@@ -75,13 +75,13 @@ func (c *commitPolicy) passed() bool {
 
 func (c *commitPolicy) done() { c.last = time.Now() }
 
-// position is how far a consumer has come in a partition.
+// position is the progress of a consumer in a partition.
 type position struct {
 	last  uint64 // offset of the last message that was processed
 	dirty bool   // last is not stored at the server
 }
 
-// mark notes that all messages up to the offset were processed.
+// mark records that all messages up to offset are processed.
 func (p *position) mark(offset uint64) { p.last, p.dirty = offset, true }
 
 // next is where the next poll begins.

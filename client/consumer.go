@@ -28,30 +28,31 @@ type ConsumerSpec struct {
 	Commit CommitMode
 	// CommitInterval is the interval of CommitAtIntervals; 0 is 1 s.
 	CommitInterval time.Duration
-	// Count is the most messages of a batch; 0 is 1000.
+	// Count is the maximum number of messages per batch; 0 is 1000.
 	Count uint32
 	// PollInterval is the longest pause between polls while there are no messages; 0 is
 	// 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
-	// OnOutage is called with the reason each time that the client has tried in vain for its
-	// retry budget. The consumer goes on trying, until the context ends.
+	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
+	// consumer keeps retrying until the context is done.
 	OnOutage func(error)
-	// Resumes says that the offset of Start is a place that was reached before, for example one
-	// kept in a database. If the partition ends before it for 10 s, calls return
-	// [ErrPartitionChanged]. Without Resumes the consumer waits until that offset comes.
+	// Resumes says that the offset in Start was reached before, for example if it was saved in a
+	// database. If the partition ends before that offset for 10 s, calls return
+	// [ErrPartitionChanged]. Without Resumes the consumer waits for the partition to reach the
+	// offset.
 	Resumes bool
 }
 
-// Consumer reads the messages of one partition in order. It outlasts any outage of the
-// servers. Only one goroutine may use it.
+// Consumer reads the messages of one partition in order. It retries through any outage of the
+// servers. It is not safe for concurrent use.
 //
-// If the partition is purged, or it or its topic is made anew, the consumer goes on with the
-// first new message. If the partition has lost only some of what was read, as after a restore,
-// or a poll finds it deleted, calls return [ErrPartitionChanged].
+// If the partition is purged, or the partition or its topic is recreated, the consumer continues
+// with the first new message. If the partition has lost only some of the messages that were read,
+// as after a restore, or a poll finds it deleted, calls return [ErrPartitionChanged].
 //
-// If a partition is purged and filled again during a commit or in the 100 ms before it, the old
-// offset may be stored. The next poll deletes it. If the process ends before that poll, the next
-// one skips the new messages up to that offset.
+// If a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
+// may be stored. The next poll deletes it. If the process exits before that poll, the next consumer
+// skips the new messages up to that offset.
 type Consumer struct {
 	spec        ConsumerSpec
 	policy      commitPolicy
@@ -63,7 +64,7 @@ type Consumer struct {
 	awaitsStart bool // the partition has not reached the offset of Start yet
 }
 
-// NewConsumer makes a consumer. It asks the server for nothing until Next or Run.
+// NewConsumer returns a consumer. It sends no request until Next or Run is called.
 func (c *Client) NewConsumer(spec ConsumerSpec) *Consumer {
 	if spec.Start == (galgo.PollingStrategy{}) {
 		spec.Start = galgo.FromNext()
@@ -88,8 +89,8 @@ func pollDefaults(count *uint32, interval *time.Duration) {
 	}
 }
 
-// Next waits for messages and returns the next batch, which has at least one. The batch is
-// valid until the next call of Next, which also takes it for processed.
+// Next waits for messages and returns the next batch, which is never empty. The batch is valid
+// until the next call of Next, which also marks it as processed.
 func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 	if k.policy.dueOnNext() {
 		if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
@@ -121,7 +122,8 @@ func (k *Consumer) poll(ctx context.Context) error {
 	return k.failure(v, err)
 }
 
-// awaitStart polls, and takes a partition that ends before Start for one that has yet to grow.
+// awaitStart polls. If the partition ends before Start, it assumes that the partition has not grown
+// that far yet.
 func (k *Consumer) awaitStart(ctx context.Context) error {
 	if _, err := k.cursor.fetch(ctx, k.strategy, &k.batch); err != nil {
 		return err
@@ -133,7 +135,8 @@ func (k *Consumer) awaitStart(ctx context.Context) error {
 	return k.failure(k.cursor.classify(ctx, k.strategy, &k.batch))
 }
 
-// failure is the error of a poll or a store, with ErrPartitionChanged where that is the cause.
+// failure returns the error of a poll or a commit, wrapping ErrPartitionChanged if that is the
+// cause.
 func (k *Consumer) failure(v bookmark.Verdict, err error) error {
 	if v == bookmark.Changed {
 		return &Error{Call: describe("consume", k.spec.Stream, "/", k.spec.Topic, "/", k.spec.Partition), Err: ErrPartitionChanged}
@@ -144,8 +147,8 @@ func (k *Consumer) failure(v bookmark.Verdict, err error) error {
 	return err
 }
 
-// advance moves the consumer behind the batch. Next polls continue by offset, so they do
-// not depend on the offset that is stored.
+// advance moves the consumer past the batch. Later polls continue by offset, so they do not depend
+// on the stored offset.
 func (k *Consumer) advance() {
 	k.beforeBatch = k.position
 	k.position.last, k.position.dirty = k.batch.LastOffset(), k.spec.Commit != CommitOnPoll
@@ -173,8 +176,8 @@ func (k *Consumer) commit(ctx context.Context, pollFollows bool) error {
 	return nil
 }
 
-// CommitOffset stores an offset, for example when only a part of a batch was processed.
-// It stores nothing if the partition has begun anew since the last batch.
+// CommitOffset stores an offset, for example when only a part of a batch was processed. It stores
+// nothing if the partition was purged or recreated since the last batch.
 func (k *Consumer) CommitOffset(ctx context.Context, offset uint64) error {
 	return k.store(ctx, offset, false)
 }
@@ -182,15 +185,15 @@ func (k *Consumer) CommitOffset(ctx context.Context, offset uint64) error {
 func (k *Consumer) store(ctx context.Context, offset uint64, pollFollows bool) error {
 	v, err := k.cursor.store(ctx, offset, pollFollows)
 	if refused(err, galgo.CodeInvalidOffset) && k.cursor.bookmark.Covers(offset) {
-		return nil // the message was there: the next poll finds out what has happened
+		return nil // the offset existed, so the partition has changed; the next poll detects how
 	}
 	return k.failure(v, err)
 }
 
-// Run calls handle for each message, until handle returns an error or ctx ends, and returns
-// that error. The memory of a message is used again after handle returns. Before Run returns
-// it stores the offset of the last message that was handled, if the mode does not forbid it;
-// after the end of ctx this takes 2 s at most.
+// Run calls handle for each message, until handle returns an error or ctx is done, and returns that
+// error. The memory of a message is reused after handle returns. Before Run returns it stores the
+// offset of the last handled message, unless the mode is CommitManually or CommitOnPoll. If ctx is
+// done, this takes at most 2 s.
 func (k *Consumer) Run(ctx context.Context, handle func(context.Context, galgo.Message) error) error {
 	for {
 		b, err := k.Next(ctx)
@@ -210,7 +213,7 @@ func (k *Consumer) handle(ctx context.Context, b *Batch, handle func(context.Con
 	}
 	for m := range b.Messages() {
 		if err := handle(ctx, m); err != nil {
-			k.strategy = galgo.FromOffset(m.Offset) // it was not handled: it comes again
+			k.strategy = galgo.FromOffset(m.Offset) // redeliver the message that failed
 			return err
 		}
 		if keeps {

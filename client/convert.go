@@ -5,10 +5,10 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// The types of this package that servers answer with have the fields of those in
-// internal/protocol/iggy/wire. Here one becomes the other.
+// The public response types of this package mirror those of internal/protocol/iggy/wire. This file
+// converts between them.
 
-// decodeAs is a decoder of answers whose result is converted.
+// decodeAs composes a response decoder with a conversion.
 func decodeAs[W, T any](decode func([]byte) (W, error), convert func(W) T) func([]byte) (T, error) {
 	return func(payload []byte) (T, error) {
 		w, err := decode(payload)

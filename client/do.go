@@ -8,14 +8,14 @@ import (
 	"galgo"
 )
 
-// Delays before a call is repeated because the server asks for it.
+// Bounds of the backoff before a retry that the server has requested.
 const (
 	retryDelayMin = 10 * time.Millisecond
 	retryDelayMax = 250 * time.Millisecond
 )
 
-// do runs a call to its end: until the server has answered and does not ask to repeat
-// it, ctx ends or the retry budget is spent. The caller owns the answer's frame.
+// do runs a call until the server sends a response that is not retriable, ctx is done, or the retry
+// budget is exhausted. The caller owns the frame of the response.
 func (c *Client) do(ctx context.Context, k *call) (response, error) {
 	if c.mayBundle(k) {
 		return c.doBundled(ctx, k)
@@ -23,7 +23,7 @@ func (c *Client) do(ctx context.Context, k *call) (response, error) {
 	return c.doAlone(ctx, k)
 }
 
-// doAlone is do for a call that is a request of its own.
+// doAlone runs a call as a separate request, without bundling.
 func (c *Client) doAlone(ctx context.Context, k *call) (response, error) {
 	if err := c.begin(ctx, k); err != nil {
 		return response{}, err
@@ -31,8 +31,8 @@ func (c *Client) doAlone(ctx context.Context, k *call) (response, error) {
 	return c.finish(ctx, k)
 }
 
-// begin submits a call as soon as it may go out. After an error the call is over;
-// otherwise finish must follow.
+// begin waits until a call may be sent, and submits it. If begin succeeds, the caller must call
+// finish.
 func (c *Client) begin(ctx context.Context, k *call) error {
 	if err := c.checkSize(k); err != nil {
 		return &Error{Call: k.name, Err: err}
@@ -47,7 +47,8 @@ func (c *Client) begin(ctx context.Context, k *call) error {
 	return nil
 }
 
-// acquire waits until a call may go out: for its turn among its kind, and for a slot.
+// acquire waits for a slot, and before that for the call's turn: the metadata turn, or a number
+// from the send window.
 func (c *Client) acquire(ctx context.Context, k *call) error {
 	if !k.hasTurn && !c.acquireTurn(ctx, k) {
 		return c.interrupted(ctx)
@@ -79,7 +80,7 @@ func (c *Client) acquireTurn(ctx context.Context, k *call) bool {
 	return true
 }
 
-// interrupted is why a wait ended: the client's end or that of ctx.
+// interrupted returns why a wait ended: the client has failed or is closed, or ctx is done.
 func (c *Client) interrupted(ctx context.Context) error {
 	if err := c.pending.terminalErr(); err != nil {
 		return err
@@ -87,7 +88,7 @@ func (c *Client) interrupted(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// passTurn lets the next call of the kind go out. This one is not repeated any more.
+// passTurn releases the metadata turn or the send number of a call that will not be retried.
 func (c *Client) passTurn(k *call) {
 	switch k.rule {
 	case retryIdempotent:
@@ -106,14 +107,14 @@ func (c *Client) releaseCall(k *call) {
 	c.passTurn(k)
 }
 
-// finish waits for the answer to a call that begin submitted.
+// finish waits for the response to a call that begin has submitted, and retries as needed.
 func (c *Client) finish(ctx context.Context, k *call) (response, error) {
 	budget := time.NewTimer(c.opts.retryBudget)
 	defer budget.Stop()
 	delay := retryDelayMin
 	for {
 		a, err := c.await(ctx, k, budget.C)
-		if err != nil { // the call stays pending, with its slot, until it is answered
+		if err != nil { // the call stays pending, and keeps its slot, until its response arrives
 			c.passTurn(k)
 			return response{}, err
 		}
@@ -130,7 +131,7 @@ func (c *Client) finish(ctx context.Context, k *call) (response, error) {
 	}
 }
 
-// await waits for the end of a round. After an error the call is abandoned.
+// await waits for the result of one attempt. After an error the call is abandoned.
 func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (response, error) {
 	var err error
 	select {
@@ -148,7 +149,7 @@ func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (r
 	return response{}, &Error{Call: k.name, Outcome: outcome, Err: c.withConnErr(err)}
 }
 
-// withConnErr adds to the end of a wait why there is no connection, if there is none.
+// withConnErr adds the connection error to err, if the client is disconnected.
 func (c *Client) withConnErr(err error) error {
 	if connErr := c.pending.connErr(); connErr != nil {
 		return fmt.Errorf("%w: %w", err, connErr)
@@ -171,8 +172,8 @@ func (c *Client) backOff(ctx context.Context, d time.Duration, budget <-chan tim
 	}
 }
 
-// shouldRetry reports whether the call should be sent again after this answer, and prepares
-// for it.
+// shouldRetry reports whether the call should be retried after this response, and prepares the
+// retry.
 func (c *Client) shouldRetry(k *call, a response) bool {
 	code, _ := galgo.CodeOf(a.err)
 	switch {
@@ -185,20 +186,20 @@ func (c *Client) shouldRetry(k *call, a response) bool {
 	case code == galgo.CodeTransientNotAccepted:
 		return true
 	case code == galgo.CodeUnauthenticated || code == galgo.CodeStaleClient:
-		// The server does not have the session, so it has done nothing. Sign in again.
+		// The server does not have the session, so it has applied nothing. Log in again.
 		if !c.opts.hasCredentials() {
 			return false
 		}
 		select {
 		case c.unknownSession <- k.header.Session:
-		default: // another call has reported a session
+		default: // another call has already reported a session
 		}
 		return true
 	}
 	return false
 }
 
-// result ends a call and returns what its caller gets.
+// result releases a call and returns the result for its caller.
 func (c *Client) result(k *call, a response) (response, error) {
 	answered := a.header.Operation != 0
 	outcome := k.outcome(a.err, answered)

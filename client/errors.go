@@ -7,23 +7,23 @@ import (
 	"galgo"
 )
 
-// Errors of calls that ended without an answer from the server. An [*Error] wraps them.
+// Errors of calls that ended without a response from the server. An [*Error] wraps them.
 var (
-	// ErrClosed: the client was closed.
+	// ErrClosed means that the client was closed.
 	ErrClosed = errors.New("client: closed")
-	// ErrDisconnected: there is no connection, or it was lost and the call must not be
-	// repeated.
+	// ErrDisconnected means that there is no connection, or that it was lost during a call that
+	// must not be retried.
 	ErrDisconnected = errors.New("client: connection lost")
-	// ErrSessionLost: the connection was lost during a change of metadata, and the server
-	// does not have the session any more, so the client could not repeat the call safely.
-	// See whether the change was made before you repeat it.
+	// ErrSessionLost means that the connection was lost during a metadata operation and the server
+	// no longer has the session, so the client could not retry safely. Check whether the operation
+	// was applied before you retry it.
 	ErrSessionLost = errors.New("client: the server no longer has the session")
-	// ErrRetryBudget: the time of [WithRetryBudget] is over.
+	// ErrRetryBudget means that the time set by [WithRetryBudget] has passed.
 	ErrRetryBudget = errors.New("client: retry budget exhausted")
-	// ErrAnswerTimeout: a request had no answer in the time of [WithAnswerTimeout], so the
-	// connection was closed.
+	// ErrAnswerTimeout means that a request got no response within the time set by
+	// [WithAnswerTimeout], so the client closed the connection.
 	ErrAnswerTimeout = errors.New("client: response timeout")
-	// ErrProtocol: the server sent what the protocol does not allow.
+	// ErrProtocol means that the server violated the protocol.
 	ErrProtocol = errors.New("client: malformed response")
 )
 
@@ -40,7 +40,7 @@ const (
 	Applied
 )
 
-// String is the outcome in words.
+// String describes the outcome.
 func (o Outcome) String() string {
 	switch o {
 	case NotApplied:
@@ -53,14 +53,14 @@ func (o Outcome) String() string {
 	return fmt.Sprintf("Outcome(%d)", uint8(o))
 }
 
-// Error is a call that did not succeed.
+// Error is the error of a failed call.
 type Error struct {
 	Call    string // what was called, such as "create stream orders"
 	Outcome Outcome
 	Err     error // a *galgo.Error, a context error or one of the errors above, wrapped
 }
 
-// Error names the call, what is known of its outcome and the reason.
+// Error returns the name of the call, its outcome unless that is NotApplied, and the cause.
 func (e *Error) Error() string {
 	if e.Outcome == NotApplied {
 		return fmt.Sprintf("%s: %v", e.Call, e.Err)
@@ -68,11 +68,11 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (%s): %v", e.Call, e.Outcome, e.Err)
 }
 
-// Unwrap is the reason.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// OutcomeOf tells whether the call that returned err took effect. It is Applied for nil,
-// and Unknown for an error that is not from a call.
+// OutcomeOf reports whether the call that returned err took effect. It returns Applied for nil, and
+// Unknown for an error that does not come from a call.
 func OutcomeOf(err error) Outcome {
 	if err == nil {
 		return Applied
@@ -83,7 +83,7 @@ func OutcomeOf(err error) Outcome {
 	return Unknown
 }
 
-// refused reports whether err is an answer of the server with this code.
+// refused reports whether err is a server error with this code.
 func refused(err error, code galgo.Code) bool {
 	got, ok := galgo.CodeOf(err)
 	return ok && got == code

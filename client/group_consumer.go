@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// assignmentTTL is how long a member uses its assignment before it asks again. It asks
-	// sooner if a poll shows that the assignment has changed.
+	// assignmentTTL is how long a member caches its assignment. It refreshes sooner if a poll shows
+	// that the assignment has changed.
 	assignmentTTL = 5 * time.Second
 	// emptyAssignmentTTL is the same for an assignment without partitions.
 	emptyAssignmentTTL = time.Second
@@ -29,27 +29,26 @@ type GroupConsumerSpec struct {
 	Commit CommitMode
 	// CommitInterval is the interval of CommitAtIntervals; 0 is 1 s.
 	CommitInterval time.Duration
-	// Count is the most messages of a batch; 0 is 1000.
+	// Count is the maximum number of messages per batch; 0 is 1000.
 	Count uint32
 	// PollInterval is the longest pause between polls while there are no messages; 0 is
 	// 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
-	// OnOutage is called with the reason each time that the client has tried in vain for its
-	// retry budget. The consumer goes on trying, until the context ends.
+	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
+	// consumer keeps retrying until the context is done.
 	OnOutage func(error)
 }
 
-// GroupConsumer is a member of a consumer group. It reads the partitions that the group
-// assigns to it, one batch of one partition at a time. It joins the group by itself, also
-// after a lost connection, and outlasts any outage of the servers. When a partition goes to another member, it stores how far it
-// has come there. Only one goroutine may use it.
+// GroupConsumer is a member of a consumer group. It reads its assigned partitions, one batch of one
+// partition at a time. It joins the group automatically, also after a reconnect, and retries
+// through any outage of the servers. When a partition is reassigned, it commits its position there.
+// It is not safe for concurrent use.
 //
-// A client is one member of a group. To have two GroupConsumers in the same group, use two
-// clients.
+// A client is one member of a group. To have two GroupConsumers in the same group, use two clients.
 //
-// If a partition is purged and filled again during a commit or in the 100 ms before it, the old
-// offset may be stored. The member's next poll of that partition deletes it. If the member ends or
-// loses the partition before that poll, the group skips the new messages up to that offset.
+// If a partition is purged and refilled during a commit or in the 100 ms before it, the old offset
+// may be stored. The member's next poll of that partition deletes it. If the member exits or loses
+// the partition before that poll, the group skips the new messages up to that offset.
 type GroupConsumer struct {
 	client *Client
 	spec   GroupConsumerSpec
@@ -64,13 +63,13 @@ type GroupConsumer struct {
 	beforeBatch position // position in the batch's partition before the batch
 }
 
-// partitionState is a position, and what tells whether the partition is still the same.
+// partitionState is the member's position in a partition, and the cursor that detects a purge.
 type partitionState struct {
 	position
 	cursor
 }
 
-// NewGroupConsumer makes a consumer. It joins the group with the first Next or Run.
+// NewGroupConsumer returns a consumer, which joins the group at the first call of Next or Run.
 func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &GroupConsumer{
@@ -78,9 +77,9 @@ func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 	}
 }
 
-// Next waits for messages and returns the next batch, which has at least one; its
-// PartitionID tells the partition. The batch is valid until the next call of Next, which
-// also takes it for processed.
+// Next waits for messages and returns the next batch, which is never empty; its PartitionID
+// identifies the partition. The batch is valid until the next call of Next, which also marks it as
+// processed.
 func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 	if k.policy.dueOnNext() {
 		if err := retryOutages(ctx, k.spec.OnOutage, k.commitBeforePoll); err != nil {
@@ -116,7 +115,7 @@ func (k *GroupConsumer) round(ctx context.Context) (found bool, err error) {
 		if err := k.poll(ctx, partition); err != nil {
 			return false, err
 		}
-		if k.batch.PartitionID != partition { // the partition is not this member's any more
+		if k.batch.PartitionID != partition { // the partition was reassigned
 			k.syncedAt = time.Time{}
 			return false, nil
 		}
@@ -137,11 +136,11 @@ func (k *GroupConsumer) poll(ctx context.Context, partition uint32) error {
 	if p.dirty {
 		strategy = p.next()
 	} else if !p.stored || k.spec.Commit == CommitOnPoll {
-		p.bookmark = bookmark.Bookmark{} // the server drops stored offsets with their messages
+		p.bookmark = bookmark.Bookmark{} // a purge deletes the stored offset too, so there is nothing to check
 	}
 	v, err := p.poll(ctx, strategy, &k.batch)
 	if v.Lost() {
-		p.dirty, p.stored = false, false // it goes on behind the stored offset
+		p.dirty, p.stored = false, false // continue after the stored offset
 	}
 	if isGone(err) { // deleted between the poll and its check
 		k.syncedAt = time.Time{}
@@ -166,8 +165,8 @@ func (k *GroupConsumer) positionOf(partition uint32) *partitionState {
 	return p
 }
 
-// refresh asks for the assignment if it is not known or too old, and joins the group if the
-// client is not a member.
+// refresh fetches the assignment if it is unknown or stale, and joins the group if the client is
+// not a member.
 func (k *GroupConsumer) refresh(ctx context.Context) error {
 	fresh := assignmentTTL
 	if len(k.assigned) == 0 {
@@ -201,8 +200,7 @@ func (k *GroupConsumer) join(ctx context.Context) error {
 	return err
 }
 
-// joinOrCreate joins the group, and creates it first if there is none and the caller wants
-// that.
+// joinOrCreate joins the group. If the group does not exist and Create is set, it creates it first.
 func (k *GroupConsumer) joinOrCreate(ctx context.Context) error {
 	err := k.client.JoinConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group)
 	if !k.spec.Create || k.spec.Group.Kind != galgo.IdentifierNamed || !refused(err, galgo.CodeConsumerGroupIDNotFound) {
@@ -217,9 +215,10 @@ func (k *GroupConsumer) joinOrCreate(ctx context.Context) error {
 
 // assign replaces the assignment.
 //
-//   - Of partitions that go to other members it stores the offsets: their next owners wait
-//     for that. If the caller commits, the positions stay until it has.
-//   - Of new partitions it forgets the positions: other members may have read further.
+//   - It commits the offsets of revoked partitions, because their next owners wait for
+//     that. With CommitManually it keeps the positions until the caller commits.
+//   - It drops the positions of newly assigned partitions, because other members may have
+//     read further.
 func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 	if a.Generation != k.generation {
 		k.turn = 0
@@ -244,9 +243,8 @@ func (k *GroupConsumer) assign(ctx context.Context, a GroupAssignment) error {
 	return nil
 }
 
-// Commit stores how far the consumer has come in each partition, if it is not stored yet.
-// A partition that another member has taken over is skipped without an error: that member
-// processes its messages again.
+// Commit stores the consumer's position in each partition, if it is not stored yet. It skips a
+// partition that was reassigned, without an error: the new owner processes those messages again.
 func (k *GroupConsumer) Commit(ctx context.Context) error { return k.commitAll(ctx, false) }
 
 func (k *GroupConsumer) commitBeforePoll(ctx context.Context) error { return k.commitAll(ctx, true) }
@@ -273,7 +271,7 @@ func (k *GroupConsumer) commit(ctx context.Context, p *partitionState, pollFollo
 	case err == nil:
 		p.dirty = false
 		return nil
-	case refused(err, galgo.CodeResourceNotFound), refused(err, galgo.CodeInvalidOffset): // lost, or purged
+	case refused(err, galgo.CodeResourceNotFound), refused(err, galgo.CodeInvalidOffset): // reassigned, or purged
 		p.dirty = false // the bookmark stays, for the rest of the batch
 		k.syncedAt = time.Time{}
 		return nil
@@ -281,10 +279,10 @@ func (k *GroupConsumer) commit(ctx context.Context, p *partitionState, pollFollo
 	return err
 }
 
-// Run calls handle for each message, until handle returns an error or ctx ends, and returns
-// that error. The memory of a message is used again after handle returns. Before Run returns
-// it stores the offsets of the last messages that were handled, if the mode does not forbid
-// it; after the end of ctx this takes 2 s at most. The client stays a member until Close.
+// Run calls handle for each message, until handle returns an error or ctx is done, and returns that
+// error. The memory of a message is reused after handle returns. Before Run returns it stores the
+// offsets of the last handled messages, unless the mode is CommitManually or CommitOnPoll. If ctx
+// is done, this takes at most 2 s. The client stays a member until Close.
 func (k *GroupConsumer) Run(ctx context.Context, handle func(ctx context.Context, partition uint32, m galgo.Message) error) error {
 	for {
 		b, err := k.Next(ctx)
@@ -318,8 +316,9 @@ func (k *GroupConsumer) handle(ctx context.Context, b *Batch, handle func(contex
 	return nil
 }
 
-// Close stores the offsets of what was processed, if the mode does not forbid it, and leaves
-// the group: other members get its partitions at once. The client stays open.
+// Close stores the offsets of the processed messages, unless the mode is CommitManually or
+// CommitOnPoll, and leaves the group, so that its partitions are reassigned immediately. The client
+// stays open.
 func (k *GroupConsumer) Close(ctx context.Context) error {
 	var err error
 	if k.policy.dueAtEnd() {
@@ -330,7 +329,7 @@ func (k *GroupConsumer) Close(ctx context.Context) error {
 	left := k.client.LeaveConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group)
 	for _, code := range []galgo.Code{galgo.CodeConsumerGroupMemberNotFound, galgo.CodeConsumerGroupIDNotFound} {
 		if refused(left, code) {
-			left = nil // the client is not a member, as it should be
+			left = nil // the client is already not a member
 		}
 	}
 	return errors.Join(err, left)

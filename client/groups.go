@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// GroupInfo is a consumer group in lists.
+// GroupInfo is the summary of a consumer group.
 type GroupInfo struct {
 	ID              uint32
 	PartitionsCount uint32 // of the topic
@@ -23,7 +23,7 @@ type GroupDetails struct {
 	Members []GroupMember
 }
 
-// Append appends the group as a server sends it; MembersCount is the length of Members.
+// Append appends the wire encoding of d to b, with the length of Members as MembersCount.
 func (d GroupDetails) Append(b []byte) []byte { return groupDetailsToWire(d).Append(b) }
 
 // GroupMember is a member of a consumer group and its partitions.
@@ -32,13 +32,13 @@ type GroupMember struct {
 	Partitions []uint32
 }
 
-// GroupAssignment is what a member of a consumer group may poll.
+// GroupAssignment lists the partitions that are assigned to a member of a consumer group.
 type GroupAssignment struct {
 	Generation uint64 // grows with each change of the group's assignments
 	Partitions []uint32
 }
 
-// Append appends the assignment as a server sends it.
+// Append appends the wire encoding of a to b.
 func (a GroupAssignment) Append(b []byte) []byte { return schema.GroupAssignment(a).Append(b) }
 
 // ConsumerGroups lists the consumer groups of a topic.
@@ -81,9 +81,9 @@ func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group g
 	return c.changeGroup(ctx, "delete group", wire.CommandDeleteConsumerGroup, stream, topic, group)
 }
 
-// JoinConsumerGroup makes this client a member. It stays a member until it leaves, signs
-// out, loses its connection or sends nothing for too long. A [GroupConsumer] joins by
-// itself, and again if it has to.
+// JoinConsumerGroup makes this client a member. It stays a member until it leaves, logs out, loses
+// its connection or misses the heartbeat timeout. A [GroupConsumer] joins and rejoins
+// automatically.
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
 	err := c.changeGroup(ctx, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {

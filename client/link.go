@@ -19,29 +19,28 @@ import (
 
 const (
 	readBufferSize = 64 << 10
-	// loginRetryDelay is how long the client waits before it repeats a sign-in that the
-	// server asks to repeat.
+	// loginRetryDelay is the wait before a login is retried after a retriable error.
 	loginRetryDelay = 50 * time.Millisecond
 )
 
-// serverConn is one connection that is signed in. One goroutine reads from it and one writes.
+// serverConn is one logged-in connection. One goroutine reads from it and another writes.
 type serverConn struct {
 	conn    transport.Conn
 	in      *bufio.Reader
 	addr    string
-	session uint64 // 0 without a sign-in
-	// incarnation stays the same as long as the server remembers the client's earlier
-	// requests, over all its sessions; 0 if the server does not tell.
+	session uint64 // 0 without a login
+	// incarnation is constant across sessions for as long as the server remembers the client's
+	// earlier requests. It is 0 if the server does not report it.
 	incarnation  uint64
-	header       [wire.HeaderSize]byte // scratch of the reader
+	header       [wire.HeaderSize]byte // scratch space of the reader
 	readProgress readProgress
 }
 
-// readProgress tells whether bytes of a frame still arrive: a large answer over a slow
-// network takes long, and the connection is not dead.
+// readProgress tracks whether bytes of a frame are still arriving. A large response on a slow
+// network may exceed the response timeout although the connection is alive.
 type readProgress struct {
 	inFrame atomic.Bool  // between a header and the end of its body
-	last    atomic.Int64 // when bytes came last, ns since the epoch
+	last    atomic.Int64 // when bytes last arrived, in ns since the epoch
 }
 
 // since reports whether bytes of a frame have arrived after then.
@@ -49,7 +48,7 @@ func (a *readProgress) since(then time.Time) bool {
 	return a.inFrame.Load() && a.last.Load() > then.UnixNano()
 }
 
-// progressConn notes when bytes arrive.
+// progressConn records when bytes arrive.
 type progressConn struct {
 	net.Conn
 	note *readProgress
@@ -61,21 +60,19 @@ func (r progressConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// fatalLoginError is a sign-in that the server will always refuse, such as one with a wrong
-// password. The client does not try again.
+// fatalLoginError is a login failure that a retry cannot fix, such as a wrong password.
 type fatalLoginError struct{ err error }
 
 func (r *fatalLoginError) Error() string { return r.err.Error() }
 func (r *fatalLoginError) Unwrap() error { return r.err }
 
-// eviction is the server's message that it has ended the session. The connection ends,
-// too.
+// eviction is the server's notice that it has ended the session. The connection closes too.
 type eviction struct{ header wire.EvictionHeader }
 
 func (e *eviction) Error() string { return e.header.Err().Error() }
 func (e *eviction) Unwrap() error { return e.header.Err() }
 
-// terminal reports whether there is no point in signing in again.
+// terminal reports whether logging in again would fail too.
 func (e *eviction) terminal() bool {
 	switch e.header.Reason {
 	case wire.EvictionNoSession, wire.EvictionSessionTooLow, wire.EvictionSessionReleaseMismatch,
@@ -85,7 +82,7 @@ func (e *eviction) terminal() bool {
 	return true
 }
 
-// connect dials addr and signs in, within the connect timeout.
+// connect dials addr and logs in, within the connect timeout.
 func (c *Client) connect(ctx context.Context, addr string) (*serverConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.connectTimeout)
 	defer cancel()
@@ -108,9 +105,9 @@ func (c *Client) connect(ctx context.Context, addr string) (*serverConn, error) 
 	return l, nil
 }
 
-// login signs in on a new connection. It repeats that as long as the server asks for it.
+// login logs in on a new connection, and retries as long as the error is retriable.
 func (c *Client) login(ctx context.Context, l *serverConn) (err error) {
-	var refused error // why the server asked for that last
+	var refused error // the last retriable error
 	defer func() {
 		if err != nil && refused != nil && ctx.Err() != nil {
 			err = fmt.Errorf("%w: %w", err, refused)
@@ -156,8 +153,8 @@ func (c *Client) registerFrame() []byte {
 	return h.AppendFrame(nil, body)
 }
 
-// parseRegister returns the payload of the answer to a sign-in. The error is a refusal,
-// unless it makes sense to try again.
+// parseRegister returns the payload of a login response. Unless a retry may succeed, its error is a
+// fatalLoginError.
 func parseRegister(frame []byte) ([]byte, error) {
 	if wire.FrameCommandOf(frame) == wire.FrameEviction {
 		h, err := wire.DecodeEvictionHeader(frame)
@@ -168,7 +165,7 @@ func parseRegister(frame []byte) ([]byte, error) {
 		if e.terminal() || h.Reason == wire.EvictionSessionError {
 			return nil, &fatalLoginError{e}
 		}
-		return nil, e // for example, another sign-in of this client came first
+		return nil, e // for example, a concurrent login of this client won
 	}
 	h, payload, err := wire.ParseReply(frame)
 	switch code, _ := galgo.CodeOf(err); {
@@ -182,8 +179,8 @@ func parseRegister(frame []byte) ([]byte, error) {
 	return nil, &fatalLoginError{err}
 }
 
-// acceptSession keeps the session that the server gave. The context field of a galgo
-// server's reply has the incarnation of the client.
+// acceptSession stores the session of a login response. A galgo server puts the client's
+// incarnation into the context field of the header.
 func (l *serverConn) acceptSession(frame, payload []byte) error {
 	r, err := wire.DecodeRegisterReply(payload)
 	if err != nil {
@@ -201,8 +198,8 @@ func (l *serverConn) acceptSession(frame, payload []byte) error {
 // replies of Apache Iggy's server.
 const offReplyContext = 144
 
-// bytesPerSecondMin is the speed at which a request must get through: large ones have
-// more time than the answer timeout.
+// bytesPerSecondMin is the lowest write throughput that the client tolerates. It extends the write
+// deadline of large requests beyond the response timeout.
 const bytesPerSecondMin = 64 << 10
 
 // write sends the frames of the calls, in one system call if the connection can do that.
@@ -221,8 +218,7 @@ func (l *serverConn) write(batch []*call, bufs net.Buffers, timeout time.Duratio
 	return nil
 }
 
-// read hands answers to the calls that wait for them, until the connection ends. Its
-// error is never nil.
+// read delivers responses to their calls until the connection ends. It always returns an error.
 func (l *serverConn) read(g *pendingCalls, frameMax uint32) error {
 	limits := wire.FrameLimits{SizeMax: frameMax, Allocate: func(n int) []byte { return l.allocate(g, n) }}
 	for {

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Offset is how far a consumer has come in a partition.
+// Offset is the position of a consumer in a partition.
 type Offset struct {
 	PartitionID uint32
 	Current     uint64 // of the last message of the partition
@@ -32,8 +32,8 @@ func (c *Client) Offset(ctx context.Context, consumer galgo.Consumer, stream, to
 	return offset, found && err == nil, err
 }
 
-// StoreOffset stores that a consumer has processed all messages up to offset. The offset
-// may be less than the stored one. If no message has it yet, the error has
+// StoreOffset commits that a consumer has processed all messages up to and including offset, which
+// may be lower than the stored one. If the partition has not reached the offset, the error has
 // CodeInvalidOffset.
 func (c *Client) StoreOffset(ctx context.Context, consumer galgo.Consumer, stream, topic galgo.Identifier, partition uint32, offset uint64) error {
 	call := describe("store offset of", consumer, " in ", stream, "/", topic, "/", partition)
@@ -45,7 +45,7 @@ func (c *Client) StoreOffset(ctx context.Context, consumer galgo.Consumer, strea
 	})
 }
 
-// DeleteOffset forgets the offset of a consumer. If none is stored the error has
+// DeleteOffset deletes the stored offset of a consumer. If none is stored the error has
 // CodeConsumerOffsetNotFound.
 func (c *Client) DeleteOffset(ctx context.Context, consumer galgo.Consumer, stream, topic galgo.Identifier, partition uint32) error {
 	call := describe("delete offset of", consumer, " in ", stream, "/", topic, "/", partition)
@@ -57,7 +57,7 @@ func (c *Client) DeleteOffset(ctx context.Context, consumer galgo.Consumer, stre
 	})
 	_, err := c.do(ctx, k)
 	if refused(err, galgo.CodeConsumerOffsetNotFound) && k.maybeApplied {
-		return nil // this call has deleted it before it was repeated
+		return nil // an earlier attempt of this call has deleted it
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// Bounds of what the options take.
+// Limits and defaults of the options.
 const (
 	// InFlightMax bounds WithMaxInFlight.
 	InFlightMax = 1024
@@ -28,7 +28,7 @@ const (
 // Dialer opens a connection to an address.
 type Dialer func(ctx context.Context, addr string) (net.Conn, error)
 
-// Transport is what a client connects over.
+// Transport is the network protocol of a client's connection.
 type Transport uint8
 
 // The transports.
@@ -43,9 +43,9 @@ type options struct {
 	username       string
 	password       string
 	token          string
-	dial           Dialer // nil: over transport
+	dial           Dialer // nil: use transport
 	transport      Transport
-	secure         *tls.Config // nil: without TLS, which QUIC never is
+	secure         *tls.Config // nil: no TLS, except for QUIC
 	connectTimeout time.Duration
 	answerTimeout  time.Duration
 	retryBudget    time.Duration
@@ -55,18 +55,16 @@ type options struct {
 	name, version  string
 }
 
-// Option changes how a Client works. If two options set the same thing, the last one
-// counts.
+// Option configures a Client. If two options set the same thing, the last one wins.
 type Option func(*options)
 
-// WithPassword signs in with a user name (3..50 bytes) and a password (3..100
-// bytes). It replaces WithToken. Without either the client does not sign in, and
-// servers answer nothing but Ping.
+// WithPassword logs in with a user name (3..50 bytes) and a password (3..100 bytes). It replaces
+// WithToken. Without either the client does not log in, and servers accept only Ping.
 func WithPassword(username, password string) Option {
 	return func(o *options) { o.username, o.password, o.token = username, password, "" }
 }
 
-// WithToken signs in with a personal access token. It replaces WithPassword.
+// WithToken logs in with a personal access token. It replaces WithPassword.
 func WithToken(token string) Option {
 	return func(o *options) { o.token, o.username, o.password = token, "", "" }
 }
@@ -77,11 +75,11 @@ func WithAddresses(addrs ...string) Option {
 	return func(o *options) { o.addresses = append(o.addresses, addrs...) }
 }
 
-// WithDialer has the client connect through dial. It replaces WithTransport and WithTLS.
+// WithDialer makes the client connect through dial. It replaces WithTransport and WithTLS.
 func WithDialer(dial Dialer) Option { return func(o *options) { o.dial = dial } }
 
-// WithTransport sets the transport; the default is TCP. A server has another address for
-// each transport. It replaces WithDialer.
+// WithTransport sets the transport; the default is TCP. A server has a separate address for each
+// transport. It replaces WithDialer.
 func WithTransport(t Transport) Option {
 	return func(o *options) { o.transport, o.dial = t, nil }
 }
@@ -98,33 +96,31 @@ func WithTLS(config *tls.Config) Option {
 	}
 }
 
-// WithConnectTimeout sets how long one attempt to connect and sign in may take; the
-// default is 10 s.
+// WithConnectTimeout sets the timeout of one attempt to connect and log in; the default is 10 s.
 func WithConnectTimeout(d time.Duration) Option { return func(o *options) { o.connectTimeout = d } }
 
-// WithAnswerTimeout sets how long a request may wait for its answer before the client
-// takes the connection for dead and makes a new one; the default is 30 s.
+// WithAnswerTimeout sets the response timeout: when a request exceeds it, the client considers the
+// connection dead and reconnects. The default is 30 s.
 func WithAnswerTimeout(d time.Duration) Option { return func(o *options) { o.answerTimeout = d } }
 
-// WithRetryBudget sets how long after its start a call may still be repeated; the
-// default is 30 s. The context of the call may end it sooner.
+// WithRetryBudget sets how long after its start a call may still be retried; the default is 30 s.
+// The context of the call may end it sooner.
 func WithRetryBudget(d time.Duration) Option { return func(o *options) { o.retryBudget = d } }
 
-// WithHeartbeat sets after what time without a request the client sends a ping; the
-// default is 5 s, and 0 sends none.
+// WithHeartbeat sets the idle time after which the client sends a ping. The default is 5 s, and 0
+// disables pings.
 func WithHeartbeat(d time.Duration) Option { return func(o *options) { o.heartbeat = d } }
 
-// WithMaxInFlight sets how many calls may wait for an answer at the same time,
-// 1..InFlightMax; the default is 64. More calls wait until one has ended. Of sends, at
-// most SendsInFlightMax are in flight.
+// WithMaxInFlight sets the maximum number of calls in flight, 1..InFlightMax; the default is 64.
+// Further calls block until one completes. At most SendsInFlightMax of the calls are sends.
 func WithMaxInFlight(n int) Option { return func(o *options) { o.inFlight = n } }
 
-// WithFrameMax sets the largest request and the largest answer in bytes; the default is
-// 64 MiB, which is also the largest that servers accept.
+// WithFrameMax sets the maximum size of a request or a response in bytes. The default is 64 MiB,
+// which is also the most that servers accept.
 func WithFrameMax(n uint32) Option { return func(o *options) { o.frameMax = n } }
 
-// WithName sets the name and the version that the client gives when it signs in, of
-// 1..255 bytes each. The default name is galgo-go.
+// WithName sets the name and the version that the client reports at login, 1..255 bytes each. The
+// default name is galgo-go.
 func WithName(name, version string) Option {
 	return func(o *options) { o.name, o.version = name, version }
 }
@@ -185,7 +181,6 @@ func (o *options) validateLogin() error {
 	return nil
 }
 
-// hasCredentials reports whether there is anything to sign in with.
 func (o *options) hasCredentials() bool { return o.username != "" || o.token != "" }
 
 func badOption(format string, args ...any) error {

@@ -8,8 +8,8 @@ import (
 	"galgo"
 )
 
-// retryOutages calls do until it ends otherwise than by an outage. Each time that an outage has
-// ended it, tell is called with the error, if there is one to be called.
+// retryOutages calls do until it succeeds, fails with an error that is not an outage, or ctx is
+// done. It reports each outage to onOutage, which may be nil.
 func retryOutages(ctx context.Context, onOutage func(error), do func(context.Context) error) error {
 	for {
 		err := do(ctx)
@@ -25,8 +25,8 @@ func retryOutages(ctx context.Context, onOutage func(error), do func(context.Con
 	}
 }
 
-// isOutage reports whether a call may succeed later as it is: no server could be reached, or
-// none could decide.
+// isOutage reports whether the same call may succeed later: no server was reachable, or the cluster
+// could not commit.
 func isOutage(err error) bool {
 	code, _ := galgo.CodeOf(err)
 	return code.Retriable() || errors.Is(err, ErrRetryBudget) || errors.Is(err, ErrDisconnected) || errors.Is(err, ErrSessionLost)

@@ -9,17 +9,17 @@ import (
 )
 
 const (
-	// topicCacheTTL is how long the client uses the number of partitions of a topic before it
-	// reads it again. New partitions get no messages until then.
+	// topicCacheTTL is how long the client caches the partition count of a topic. New partitions
+	// get no messages until it expires.
 	topicCacheTTL = 30 * time.Second
-	// topicsCachedMax is how many topics topicCache has at most.
+	// topicsCachedMax is the capacity of a topicCache.
 	topicsCachedMax = 4096
 )
 
 type topicKey struct{ stream, topic galgo.Identifier }
 
-// topicCache has the number of partitions of topics, and the partition of each that the
-// next balanced send goes to.
+// topicCache caches the partition count of each topic, and its round-robin position for balanced
+// sends.
 type topicCache struct {
 	mu     sync.Mutex
 	topics map[topicKey]*cachedTopic
@@ -33,7 +33,7 @@ type cachedTopic struct {
 
 func newTopicCache() topicCache { return topicCache{topics: make(map[topicKey]*cachedTopic)} }
 
-// invalidate has the next balanced or keyed send read the topic from the server.
+// invalidate makes the next balanced or keyed send fetch the topic from the server.
 func (t *topicCache) invalidate(key topicKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -56,8 +56,8 @@ func (t *topicCache) put(key topicKey, partitions uint32) {
 	e.partitions, e.readAt = partitions, time.Now()
 }
 
-// pick picks the partition of a balanced or keyed send. It is not ok if the topic has to
-// be read first.
+// pick picks the partition of a balanced or keyed send. ok is false if the topic has to be fetched
+// first.
 func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,8 +73,8 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 	return partition, true
 }
 
-// resolve picks the partition of a send. The server could pick it as well, but then a
-// repeated send might go to another partition, which does not recognise it.
+// resolve picks the partition of a send. The server could pick it too, but then a retry might go to
+// another partition, which could not deduplicate it.
 func (c *Client) resolve(ctx context.Context, key topicKey, p galgo.Partitioning) (uint32, error) {
 	if p.Kind == galgo.PartitioningPartition {
 		return p.PartitionID, nil

@@ -16,23 +16,23 @@ const (
 	writeBytesMax = 4 << 20
 )
 
-// pendingCalls has every call without an answer. It outlives connections. Callers submit
-// and abandon calls, the writer takes them, and the reader answers them. Nothing blocks
+// pendingCalls holds every call that has no response yet. It outlives connections. Callers submit
+// and abandon calls, the writer takes them, and the reader delivers their responses. Nothing blocks
 // while the mutex is held.
 //
-// A call is in calls from submit until its round ends. While it waits to be written it is
-// in queue, too, in order of seq.
+// A call is in calls from submit until its attempt ends. While it waits to be written it is also in
+// queue, which is sorted by seq.
 type pendingCalls struct {
 	mu    sync.Mutex
 	calls map[callKey]*call
 	queue []*call
-	// sessionEpoch grows with each session in which the server may not recognise operations of
-	// the session before.
+	// sessionEpoch is incremented for each new session in which the server may not deduplicate the
+	// operations of the previous one.
 	sessionEpoch uint64
-	connections  uint64 // so far
+	connections  uint64 // number of connections so far
 	seq          uint64
-	// The last numbers given out. The server remembers those of operations on metadata, so
-	// they are counted apart. Sends get their numbers from the window.
+	// The last request numbers that were assigned. The server remembers those of metadata
+	// operations, so they have their own sequence. Sends get their numbers from the window.
 	metadata, others uint64
 	failed           error // terminal: no call can succeed any more
 	// connFailure is why there is no connection; nil while there is one.
@@ -46,8 +46,8 @@ func newPendingCalls(release func(*call)) *pendingCalls {
 	return &pendingCalls{connections: 1, calls: make(map[callKey]*call), wake: make(chan struct{}, 1), release: release}
 }
 
-// submit starts a round of a call. In its first round a call gets its number, unless it
-// is a send, which has one.
+// submit starts an attempt of a call. On its first attempt a call gets its request number, unless
+// it is a send, which already has one.
 func (l *pendingCalls) submit(k *call) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,8 +78,8 @@ func (l *pendingCalls) nextNumber(k *call) uint64 {
 	return *counter
 }
 
-// enqueue puts a call into the queue, in order of seq: a repeated call goes out before
-// those that were first submitted after it.
+// enqueue inserts a call into the queue by seq, so that a retry is sent before calls that were
+// first submitted after it.
 func (l *pendingCalls) enqueue(k *call) {
 	k.queued = true
 	at := len(l.queue)
@@ -93,8 +93,8 @@ func (l *pendingCalls) enqueue(k *call) {
 	}
 }
 
-// take returns the next calls to write, with the headers that session needs. They count
-// as sent. Their frames must not be reused until written is called.
+// take returns the next calls to write, with their headers encoded for session, and marks them as
+// sent. Their frames must not be reused until written is called.
 func (l *pendingCalls) take(session uint64, now time.Time, batch []*call) []*call {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,8 +124,8 @@ func (k *call) prepare(session, sessionEpoch uint64, now time.Time) {
 	k.sent, k.writing, k.sentAt, k.sessionEpoch = true, true, now, sessionEpoch
 }
 
-// written notes that the calls that take returned were written, or that this failed. The
-// time that they wait for their answers begins.
+// written records that the write of the calls from take has completed or failed. Their response
+// timeout starts now.
 func (l *pendingCalls) written(batch []*call, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,7 +134,7 @@ func (l *pendingCalls) written(batch []*call, now time.Time) {
 	}
 }
 
-// buffer returns n bytes to read the answer with this key into.
+// buffer returns an n-byte buffer for the response with this key.
 func (l *pendingCalls) buffer(key callKey, n int) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -146,8 +146,8 @@ func (l *pendingCalls) buffer(key callKey, n int) []byte {
 	return make([]byte, n)
 }
 
-// deliver ends a round of the call with this key. It returns false if no such call was
-// sent over this connection.
+// deliver ends the attempt of the call with this key. It returns false if no such call was sent on
+// this connection.
 func (l *pendingCalls) deliver(key callKey, a response) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,11 +159,11 @@ func (l *pendingCalls) deliver(key callKey, a response) bool {
 	return true
 }
 
-// finish ends a round. The call is not in the queue.
+// finish ends an attempt. The call must not be in the queue.
 func (l *pendingCalls) finish(k *call, a response) {
 	delete(l.calls, k.key())
 	if a.header.Operation != 0 {
-		k.sent = false // the answer tells whether this round took effect
+		k.sent = false // the response says whether this attempt took effect
 	}
 	if k.abandoned || k.detached {
 		l.release(k)
@@ -172,8 +172,8 @@ func (l *pendingCalls) finish(k *call, a response) {
 	k.done <- a
 }
 
-// disconnected handles the calls that were sent over the lost connection: it queues those
-// that may be repeated, and ends the others.
+// disconnected handles the calls that were sent on the lost connection: it requeues those that may
+// be retried, and fails the others.
 func (l *pendingCalls) disconnected(cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -194,8 +194,8 @@ func (l *pendingCalls) disconnected(cause error) {
 	}
 }
 
-// connected notes a new connection. continued says that the server still recognises
-// operations that were sent over earlier ones.
+// connected records a new connection. continued says that the server still deduplicates operations
+// that were sent on earlier connections.
 func (l *pendingCalls) connected(continued bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -213,7 +213,7 @@ func (l *pendingCalls) connection() uint64 {
 	return l.connections
 }
 
-// setConnErr notes why the last attempt to connect failed.
+// setConnErr records why the last attempt to connect failed.
 func (l *pendingCalls) setConnErr(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -243,8 +243,8 @@ func (l *pendingCalls) inOrder() []*call {
 	return all
 }
 
-// abandon ends the wait of a caller for its call, and returns whether the call took
-// effect. If the call's round has ended in the meantime, it returns that answer instead.
+// abandon ends a caller's wait for its call, and returns the call's outcome. If the attempt has
+// ended in the meantime, it returns that response instead.
 func (l *pendingCalls) abandon(k *call) (a response, ended bool, outcome Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -263,15 +263,15 @@ func (l *pendingCalls) abandon(k *call) (a response, ended bool, outcome Outcome
 	return response{}, false, outcome
 }
 
-// markMaybeApplied notes that the call may have taken effect in a round that has ended.
+// markMaybeApplied records that a finished attempt of the call may have taken effect.
 func (l *pendingCalls) markMaybeApplied(k *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	k.maybeApplied = true
 }
 
-// writing reports whether the frame of a call that has ended is still being written. A
-// server can answer before it has read the whole request.
+// writing reports whether the frame of a finished call is still being written. A server can respond
+// before it has read the whole request.
 func (l *pendingCalls) writing(k *call) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -299,7 +299,7 @@ func (l *pendingCalls) idle() bool {
 	return len(l.calls) == 0
 }
 
-// overdue returns the name of a call that was sent before then and has no answer.
+// overdue returns the name of a call that was sent before then and has no response.
 func (l *pendingCalls) overdue(then time.Time) (name string, found bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,22 +9,24 @@ import (
 	"galgo/internal/bookmark"
 )
 
-// ErrPartitionChanged ends a [Consumer] whose place is not one of the partition, as after a
-// restore from a backup. Only the caller knows which messages it wants again.
+// ErrPartitionChanged ends a [Consumer] whose position is no longer valid in the partition, as
+// after a restore from a backup. Only the caller can decide which messages to read again.
 var ErrPartitionChanged = errors.New("client: the partition has changed since it was read: it is deleted, has another message at the consumer's position, " +
 	"or ends before that position; create a new consumer with a Start")
 
-// cursor polls and stores for one consumer in one partition, and notices when the partition begins anew.
+// cursor polls and commits for one consumer in one partition, and detects when the partition's
+// offsets restart because it was purged or recreated.
 //
-// The protocol cannot make a store depend on that. So an offset may land in a new partition, behind
-// messages that nobody has read. The next poll finds that out, and deletes the offset.
+// The protocol has no conditional commit. So a commit that races with a purge may store an old
+// offset in the new partition, past messages that nobody has read. The next poll detects that and
+// deletes the offset.
 type cursor struct {
 	client   *Client
 	request  PollRequest // without a strategy
 	bookmark bookmark.Bookmark
 
-	stored    bool // an offset may have been stored since a poll last found the same partition
-	unchecked bool // and that store has left its check to the next poll
+	stored    bool // an offset may have been stored since a poll last confirmed the partition
+	unchecked bool // that commit has deferred its check to the next poll
 }
 
 // poll fills a batch. It leaves it empty unless the messages continue those that were read before.
@@ -56,7 +58,8 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 	return p.classify(ctx, from, b)
 }
 
-// classify says whether a batch that was polled from a place continues what was read before.
+// classify reports whether a batch that was polled at from continues the messages that were read
+// before.
 func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
 	for first := range b.Messages() {
 		return p.bookmark.Got(p.peek(ctx), first, b.last)
@@ -67,7 +70,8 @@ func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Ba
 	return p.bookmark.GotNone(p.peek(ctx), from, b.CurrentOffset)
 }
 
-// fetch polls once. A member of a group that has lost the partition is not served.
+// fetch polls once. served is false after an error, and for a group member whose partition was
+// reassigned.
 func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch) (served bool, err error) {
 	r := p.request
 	r.Strategy = from
@@ -80,7 +84,8 @@ func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch
 	return true, nil
 }
 
-// peek reads single messages. It never polls as the member of a group, which would have to commit them.
+// peek reads single messages. It never polls as a group member, which would then have to commit
+// them.
 func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 	return func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
 		r := p.request
@@ -91,8 +96,8 @@ func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 	}
 }
 
-// store stores an offset, unless the verdict is that the place is lost. If the partition was seen
-// a moment ago the store waits for no check: that is left to the poll that follows, or runs beside it.
+// store commits an offset, unless the partition has changed. If the partition was confirmed very
+// recently, the commit does not wait for a check: the next poll makes it, or it runs concurrently.
 func (p *cursor) store(ctx context.Context, offset uint64, pollFollows bool) (bookmark.Verdict, error) {
 	r, fresh := p.request, p.bookmark.Fresh()
 	write := func() error { return p.client.StoreOffset(ctx, r.Consumer, r.Stream, r.Topic, r.Partition, offset) }
@@ -109,14 +114,15 @@ func (p *cursor) store(ctx context.Context, offset uint64, pollFollows bool) (bo
 	}
 	written := make(chan error, 1)
 	go func() { written <- write() }()
-	v, _ := p.check(ctx) // after an error the store is still unchecked
+	v, _ := p.check(ctx) // after an error the commit remains unchecked
 	if err := <-written; !v.Lost() {
 		return v, err
 	}
 	return p.undoStore(ctx, v)
 }
 
-// finishCheck makes up for a check that was left to a poll, when none may follow.
+// finishCheck makes the check that a commit has deferred to the next poll, for when no poll may
+// follow.
 func (p *cursor) finishCheck(ctx context.Context) error {
 	if !p.unchecked {
 		return nil
@@ -128,18 +134,18 @@ func (p *cursor) finishCheck(ctx context.Context) error {
 	return err
 }
 
-// check looks at the partition for a store. Where the look is refused, as in a deleted partition,
-// the store gives the answer that counts.
+// check verifies for a commit that the partition has not changed. If the server refuses the check,
+// as for a deleted partition, the error is dropped: the commit reports its own.
 func (p *cursor) check(ctx context.Context) (bookmark.Verdict, error) {
 	v, err := p.bookmark.Confirm(p.peek(ctx))
 	if _, refusal := galgo.CodeOf(err); err != nil && (!refusal || isOutage(err)) {
 		return v, err
 	}
-	p.unchecked = p.unchecked && v == bookmark.Anew // until it is retracted
+	p.unchecked = p.unchecked && v == bookmark.Anew // stays set until undoStore has run
 	return v, nil
 }
 
-// undoStore deletes the offset that may have been stored in a partition that has begun anew.
+// undoStore deletes the offset that may have been stored in a purged or recreated partition.
 func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Verdict, error) {
 	if v != bookmark.Anew || !p.stored {
 		return v, nil
@@ -153,7 +159,8 @@ func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Ve
 	return v, nil
 }
 
-// isGone reports whether a call was refused as its partition does not exist, or is another member's.
+// isGone reports whether a call was refused because its partition does not exist, or is assigned to
+// another member.
 func isGone(err error) bool {
 	switch code, _ := galgo.CodeOf(err); code {
 	case galgo.CodeStreamIDNotFound, galgo.CodeStreamNameNotFound, galgo.CodeTopicIDNotFound, galgo.CodeTopicNameNotFound,

@@ -19,9 +19,9 @@ type PollRequest struct {
 	Topic     galgo.Identifier
 	Partition uint32
 	Strategy  galgo.PollingStrategy
-	Count     uint32 // the most messages to return
-	// AutoCommit has the server store the offset of the last message as it returns them.
-	// Each message is delivered at most once.
+	Count     uint32 // maximum number of messages to return
+	// AutoCommit makes the server store the offset of the last message when it returns them. Each
+	// message is delivered at most once.
 	AutoCommit bool
 }
 
@@ -85,8 +85,8 @@ func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
 	return b, c.PollInto(ctx, r, b)
 }
 
-// PollInto is Poll with a Batch whose memory is used again. The messages that it had are
-// not valid any more, even after an error.
+// PollInto is like Poll, but reuses the memory of b. The previous messages of b become invalid,
+// even after an error.
 func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 	if err := r.check(); err != nil {
 		return &Error{Call: "poll", Err: err}
@@ -123,7 +123,7 @@ func (r *PollRequest) check() error {
 	return errors.Join(r.Consumer.ID.Validate(), r.Stream.Validate(), r.Topic.Validate())
 }
 
-// decode fills the Batch from an answer. It checks all that Messages relies on, but not
+// decode fills the Batch from a response. It validates everything that Messages relies on, but not
 // the checksums; see Verify.
 func (b *Batch) decode(a response) error {
 	p, records, err := wire.DecodePollPrefix(a.payload)
@@ -177,9 +177,9 @@ func (b *Batch) Verify() error {
 	return nil
 }
 
-// Flush asks the server to write the messages of a partition that it has only in memory;
-// with fsync to stable storage. A galgo server writes messages before it answers a send, and
-// refuses the call with CodeFeatureUnavailable.
+// Flush asks the server to write the buffered messages of a partition, and with fsync to sync them.
+// A galgo server writes messages before it acknowledges a send, and refuses the call with
+// CodeFeatureUnavailable.
 func (c *Client) Flush(ctx context.Context, stream, topic galgo.Identifier, partition uint32, fsync bool) error {
 	call := describe("flush", stream, "/", topic, "/", partition)
 	if err := checkTarget(call, stream, topic); err != nil {

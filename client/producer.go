@@ -16,16 +16,15 @@ const (
 	batchesInFlight      = 1
 )
 
-// ErrProducerClosed: the producer was closed before the message was accepted.
+// ErrProducerClosed means that the producer was closed before it accepted the message.
 var ErrProducerClosed = errors.New("client: producer closed")
 
-// Producer sends messages to one topic, in batches. A batch is sent as soon as the one
-// before is stored, with all messages that have come since. So a message does not wait for
-// others while the server is idle, and batches are larger while it is busy.
+// Producer sends messages to one topic in batches. It sends the next batch, with all messages that
+// have accumulated, as soon as the previous one is acknowledged. So there is no linger time while
+// the server is idle, and batches grow while it is busy.
 //
-// With one batch in flight, the default, the messages of a partition are stored in the
-// order of Send. With more, a batch can be stored before an earlier one, if the server
-// asked to repeat that (code 58).
+// With one batch in flight, the default, the messages of a partition are stored in the order of
+// Send. With more, a batch can overtake an earlier one that is retried (code 58).
 type Producer struct {
 	client *Client
 	key    topicKey
@@ -39,7 +38,7 @@ type Producer struct {
 	ended       chan struct{} // loop has returned
 
 	mu         sync.Mutex
-	open       *producerBatch // what Send adds to; nil if it would be empty
+	open       *producerBatch // the batch that Send adds to; nil if no message is waiting
 	drained    chan struct{}  // closed when the open batch is sent
 	unfinished map[*producerBatch]struct{}
 	firstErr   error // since the last Flush
@@ -58,15 +57,15 @@ type producerBatch struct {
 // ProducerOption changes how a Producer works.
 type ProducerOption func(*Producer)
 
-// WithBatchMessages sets the most messages of a batch; the default is 1000.
+// WithBatchMessages sets the maximum number of messages per batch; the default is 1000.
 func WithBatchMessages(n int) ProducerOption { return func(p *Producer) { p.messagesMax = max(n, 1) } }
 
-// WithBatchBytes sets the most bytes of a batch, headers included; the default is 1 MiB. A
-// larger message is a batch of its own.
+// WithBatchBytes sets the maximum size of a batch, headers included; the default is 1 MiB. A larger
+// message is sent in its own batch.
 func WithBatchBytes(n int) ProducerOption { return func(p *Producer) { p.bytesMax = max(n, 1) } }
 
-// WithBatchesInFlight sets how many batches may wait for an answer at the same time,
-// 1..SendsInFlightMax; the default is 1. They count for WithMaxInFlight, too.
+// WithBatchesInFlight sets the maximum number of batches in flight, 1..SendsInFlightMax; the
+// default is 1. They also count towards WithMaxInFlight.
 func WithBatchesInFlight(n int) ProducerOption {
 	return func(p *Producer) { p.inFlight = make(chan struct{}, min(max(n, 1), SendsInFlightMax)) }
 }
@@ -97,13 +96,13 @@ func (c *Client) NewProducer(stream, topic galgo.Identifier, to galgo.Partitioni
 	return p, nil
 }
 
-// Receipt tells what becomes of a message that was given to Send.
+// Receipt is the future result of a message that was passed to Send.
 type Receipt struct {
 	batch *producerBatch
 	index int
 }
 
-// Done is closed when the message is stored, or has failed for good.
+// Done returns a channel that is closed when the message is stored or has failed permanently.
 func (r Receipt) Done() <-chan struct{} { return r.batch.done }
 
 // Wait waits until the message is stored, and returns where. BaseOffset is its offset.
@@ -134,8 +133,8 @@ func (p *Producer) Send(ctx context.Context, m galgo.Message) (Receipt, error) {
 	}
 }
 
-// add adds the message to the open batch. If that is full, it returns a channel that is
-// closed when there is room again.
+// add adds the message to the open batch. If that is full, it returns a channel that is closed when
+// the batch is sent.
 func (p *Producer) add(m galgo.Message) (Receipt, <-chan struct{}, error) {
 	size := batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
 	p.mu.Lock()
@@ -189,7 +188,7 @@ func (p *Producer) take() *producerBatch {
 	return b
 }
 
-// submit starts the send of a batch. When it returns, the next batch can only follow.
+// submit starts to send a batch. Once it returns, the batch is queued ahead of any later one.
 func (p *Producer) submit(ctx context.Context, b *producerBatch) (*call, uint32, error) {
 	partition, err := p.client.resolve(ctx, p.key, p.to)
 	if err != nil {

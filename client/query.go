@@ -12,7 +12,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// query runs a command and decodes its answer.
+// query runs a command and decodes its response.
 func query[T any](ctx context.Context, c *Client, name string, command wire.Command, body schema.Body, decode func([]byte) (T, error)) (T, error) {
 	var none T
 	a, err := c.do(ctx, c.newCall(name, command, body))
@@ -26,8 +26,8 @@ func query[T any](ctx context.Context, c *Client, name string, command wire.Comm
 	return v, nil
 }
 
-// get runs a command that reads one thing. An empty answer means that there is none, and
-// becomes an error with the code missing.
+// get runs a command that reads one object. An empty response means that the object does not exist,
+// and becomes an error with the code missing.
 func get[T any](ctx context.Context, c *Client, name string, command wire.Command, body schema.Body, missing galgo.Code, decode func([]byte) (T, error)) (T, error) {
 	return query(ctx, c, name, command, body, func(payload []byte) (T, error) {
 		if len(payload) == 0 {
@@ -38,14 +38,14 @@ func get[T any](ctx context.Context, c *Client, name string, command wire.Comman
 	})
 }
 
-// change runs a command whose answer is empty.
+// change runs a command whose response is empty.
 func (c *Client) change(ctx context.Context, name string, command wire.Command, body schema.Body) error {
 	_, err := c.do(ctx, c.newCall(name, command, body))
 	return err
 }
 
-// undecodable is the error of a call whose answer does not decode, or says that there is
-// nothing. The server has done what was asked.
+// undecodable returns the error of a call whose response cannot be decoded, or is empty. The server
+// has executed the request.
 func undecodable(name string, command wire.Command, err error) error {
 	outcome := Applied
 	if command.Plane() == wire.PlaneLocal {
@@ -57,7 +57,7 @@ func undecodable(name string, command wire.Command, err error) error {
 	return &Error{Call: name, Outcome: outcome, Err: err}
 }
 
-// checkTarget refuses identifiers that no request can have.
+// checkTarget refuses invalid identifiers.
 func checkTarget(name string, ids ...galgo.Identifier) error {
 	for _, id := range ids {
 		if err := id.Validate(); err != nil {
@@ -67,7 +67,7 @@ func checkTarget(name string, ids ...galgo.Identifier) error {
 	return nil
 }
 
-// checkName refuses a new name that no request can have.
+// checkName refuses an invalid new name.
 func checkName(call, name string) error {
 	if err := galgo.ValidateName(name); err != nil {
 		return &Error{Call: call, Err: err}

@@ -11,19 +11,20 @@ import (
 
 // Earlier releases refuse the calls of this file with CodeInvalidCommand.
 
-// TopicRetention explains what a topic keeps.
+// TopicRetention describes what holds back the retention of a topic, and which of its settings have
+// an effect.
 type TopicRetention struct {
 	HeldBytes    uint64        `json:"held_bytes,omitempty"` // beyond the retention, and kept because they are unread
-	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten that hold most
+	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten consumers that hold the most
 	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
-	// WithoutEffect has the keys of options that ask for something that the server does not do.
+	// WithoutEffect lists the options that request something that the server does not do.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
 }
 
 // Holder is a consumer or group that keeps messages of a topic beyond its retention.
 type Holder struct {
 	Kind      string `json:"kind"` // "consumer" or "group"
-	Name      string `json:"name"` // of a single consumer: its number
+	Name      string `json:"name"` // for a single consumer, its number
 	HeldBytes uint64 `json:"held_bytes"`
 }
 
@@ -51,7 +52,8 @@ type TopicOffset struct {
 	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
 }
 
-// TopicRetention tells who keeps messages of a topic beyond its retention, and which settings have an effect.
+// TopicRetention reports which consumers keep messages of a topic beyond its retention, and which
+// settings have an effect.
 func (c *Client) TopicRetention(ctx context.Context, stream, topic galgo.Identifier) (TopicRetention, error) {
 	call := describe("get retention", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {

@@ -17,8 +17,8 @@ const (
 	reconnectDelayMax = time.Second
 )
 
-// run serves one connection after the other, until ctx ends or a server refuses the
-// client for good.
+// run serves one connection after another, until ctx is done or a server permanently refuses the
+// client.
 func (c *Client) run(ctx context.Context, l *serverConn) {
 	var r redial
 	incarnation := l.incarnation
@@ -42,14 +42,14 @@ func (c *Client) run(ctx context.Context, l *serverConn) {
 	}
 }
 
-// serve works on a connection until it is lost, and returns why it was.
+// serve runs the reader and the writer of a connection until it is lost, and returns the cause.
 func (c *Client) serve(ctx context.Context, l *serverConn) error {
 	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
 	defer stop()
 	read := make(chan error, 1)
 	go func() {
 		err := l.read(c.pending, c.opts.frameMax)
-		l.conn.Close() // a writer may be blocked, as the server does not read
+		l.conn.Close() // unblocks a writer whose server has stopped reading
 		read <- err
 	}()
 	err, readErr := c.write(ctx, l, read)
@@ -57,7 +57,7 @@ func (c *Client) serve(ctx context.Context, l *serverConn) error {
 	if readErr == nil {
 		readErr = <-read
 	}
-	// An eviction tells more than the write that failed after it.
+	// An eviction is more informative than the write error that follows it.
 	if _, ok := errors.AsType[*eviction](readErr); ok || err == nil {
 		return readErr
 	}
@@ -109,8 +109,8 @@ func (c *Client) tickInterval() time.Duration {
 	return max(d, time.Millisecond)
 }
 
-// checkLiveness returns an error if a request has waited too long for its answer. It sends a
-// ping over a connection that is idle.
+// checkLiveness returns an error if a request has exceeded the response timeout. It sends a ping if
+// the connection is idle.
 func (c *Client) checkLiveness(l *serverConn, lastWrite time.Time) error {
 	now := time.Now()
 	then := now.Add(-c.opts.answerTimeout)
@@ -125,15 +125,15 @@ func (c *Client) checkLiveness(l *serverConn, lastWrite time.Time) error {
 	return nil
 }
 
-// redial is the state of the attempts to connect. A connection that is lost at once does
-// not reset the delay: a server that accepts and closes connections is not flooded.
+// redial is the backoff state of reconnects. A connection that is lost immediately does not reset
+// the delay, so the client does not flood a server that accepts and then closes connections.
 type redial struct {
 	at    int           // index of the next address, modulo their number
 	delay time.Duration // before the next attempt
 }
 
-// reconnect tries the addresses in turn until it has a connection. It gives up when ctx
-// ends, with ErrClosed, or when a server refuses the client for good.
+// reconnect tries the addresses in turn until it has a connection. It gives up with ErrClosed when
+// ctx is done, or with the error of a server that permanently refuses the client.
 func (c *Client) reconnect(ctx context.Context, r *redial) (*serverConn, error) {
 	for {
 		if sleep(ctx, jitter(r.delay)) != nil {
@@ -155,6 +155,6 @@ func (c *Client) reconnect(ctx context.Context, r *redial) (*serverConn, error) 
 	}
 }
 
-// jitter is a random time between half of d and d, so that the clients of a server that
-// was restarted do not all come back at the same moment.
+// jitter returns a random time between d/2 and d, so that the clients of a restarted server do not
+// all reconnect at the same moment.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }

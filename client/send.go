@@ -21,14 +21,14 @@ type Placement struct {
 	BaseOffset  uint64
 }
 
-// SendMessages stores messages in one partition of a topic, in their order: all of them
-// or none. When it returns nil, they are as durable as the topic is configured.
+// SendMessages atomically appends messages to one partition of a topic, in order. When it succeeds,
+// they have the durability that the topic is configured for.
 //
-// A message without an ID gets a random one, and a message without a Timestamp the
-// current time. The caller's messages do not change.
+// A message without an ID gets a random one, and a message without a Timestamp gets the current
+// time. The caller's messages are not modified.
 //
-// With [galgo.Balanced] and [galgo.ByKey] the client picks the partition. It reads the
-// number of partitions from the server every 30 s.
+// With [galgo.Balanced] and [galgo.ByKey] the client picks the partition. It refreshes the
+// partition count from the server every 30 s.
 func (c *Client) SendMessages(ctx context.Context, stream, topic galgo.Identifier, p galgo.Partitioning, messages []galgo.Message) (Placement, error) {
 	if err := checkSend(stream, topic, p); err != nil {
 		return Placement{}, err
@@ -81,7 +81,7 @@ func (c *Client) sendTo(ctx context.Context, key topicKey, partition uint32, mes
 	return decodePlacement(key, partition, a, err)
 }
 
-// newSend makes the call that stores messages in a partition, as they are.
+// newSend returns the call that stores messages, unmodified, in a partition.
 func (c *Client) newSend(key topicKey, partition uint32, messages []galgo.Message) (*call, error) {
 	frame := c.frames.get()[:wire.HeaderSize]
 	target := galgo.ToPartition(partition)
@@ -107,8 +107,8 @@ func decodePlacement(key topicKey, partition uint32, a response, err error) (Pla
 	return Placement(confirmed[0]), nil
 }
 
-// sendError names a call that failed by its target. Most sends succeed, so the name is
-// made only here.
+// sendError adds the target partition to the error of a send. The name is built only on failure, to
+// keep the allocation off the fast path.
 func sendError(key topicKey, partition uint32, err error) error {
 	if e, ok := err.(*Error); ok {
 		e.Call = describe("send to", key.stream, "/", key.topic, "/", partition)

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Stream is a stream and what it holds.
+// Stream is a stream and its totals.
 type Stream struct {
 	ID            uint32
 	Name          string

@@ -39,10 +39,10 @@ type Stats struct {
 	TotalDiskSpace      uint64
 }
 
-// Append appends the stats as a server sends them.
+// Append appends the wire encoding of s to b.
 func (s Stats) Append(b []byte) []byte { return statsToWire(s).Append(b) }
 
-// CacheMetric is how well the cache of a partition works. A galgo server tells of none.
+// CacheMetric is the cache statistics of a partition. A galgo server reports none.
 type CacheMetric struct {
 	StreamID    uint32
 	TopicID     uint32
@@ -55,16 +55,17 @@ type CacheMetric struct {
 // ClientInfo is a connection to a server.
 type ClientInfo struct {
 	ClientID    uint32 // number of the connection on its node, from 1
-	UserID      uint32 // UserIDNone before the sign-in
+	UserID      uint32 // UserIDNone before the login
 	Transport   ConnectionTransport
 	Address     string // of the client, ip:port
 	GroupsCount uint32 // consumer groups that the client is a member of
 }
 
-// UserIDNone is the user of a connection that has not signed in.
+// UserIDNone is the user of a connection that has not logged in.
 const UserIDNone = 0xFFFFFFFF
 
-// ConnectionTransport is what a connection to a server goes over. TLS does not show.
+// ConnectionTransport is the transport of a connection to a server. It does not show whether TLS is
+// used.
 type ConnectionTransport uint8
 
 // The transports of connections.
@@ -75,7 +76,7 @@ const (
 	ConnectionWebSocket ConnectionTransport = 4
 )
 
-// String is the transport in a word.
+// String returns the name of the transport.
 func (t ConnectionTransport) String() string { return wire.Transport(t).String() }
 
 // ClientDetails is a connection and the consumer groups that it is a member of.
@@ -84,7 +85,7 @@ type ClientDetails struct {
 	Groups []GroupMembership
 }
 
-// Append appends the details as a server sends them; GroupsCount is the length of Groups.
+// Append appends the wire encoding of d to b, with the length of Groups as GroupsCount.
 func (d ClientDetails) Append(b []byte) []byte { return clientDetailsToWire(d).Append(b) }
 
 // GroupMembership is a consumer group that a client is a member of.
@@ -97,7 +98,7 @@ type GroupMembership struct {
 // SnapshotSection is a part of a snapshot.
 type SnapshotSection uint8
 
-// The sections of snapshots. SnapshotAll stands alone.
+// The sections of snapshots. SnapshotAll cannot be combined with others.
 const (
 	SnapshotFilesystem   SnapshotSection = 1
 	SnapshotProcesses    SnapshotSection = 2
@@ -108,10 +109,10 @@ const (
 	SnapshotAll          SnapshotSection = 100
 )
 
-// SnapshotMethod is how the sections of a snapshot are packed.
+// SnapshotMethod is the compression of a snapshot.
 type SnapshotMethod uint8
 
-// The methods that galgo's server has.
+// The methods that a galgo server supports.
 const (
 	SnapshotStored   SnapshotMethod = 1 // not compressed
 	SnapshotDeflated SnapshotMethod = 2
@@ -124,7 +125,7 @@ type OptionDescription struct {
 	Description string
 }
 
-// Ping sends a request that the server only answers. It works without a sign-in.
+// Ping checks that the server responds. It needs no login.
 func (c *Client) Ping(ctx context.Context) error {
 	return c.change(ctx, "ping", wire.CommandPing, nil)
 }
@@ -144,7 +145,7 @@ func (c *Client) Snapshot(ctx context.Context, method SnapshotMethod, sections .
 	return query(ctx, c, "snapshot", wire.CommandGetSnapshot, body, func(b []byte) ([]byte, error) { return b, nil })
 }
 
-// DescribeOptions lists the options of topics, streams or users, as scope says.
+// DescribeOptions lists the options of a scope: topics, streams or users.
 func (c *Client) DescribeOptions(ctx context.Context, scope galgo.OptionScope) ([]OptionDescription, error) {
 	return query(ctx, c, "describe options", wire.CommandDescribeOptions, wire.DescribeOptionsRequest{Scope: scope},
 		decodeAs(wire.DecodeOptionDescriptions, optionsOf))

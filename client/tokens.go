@@ -29,12 +29,12 @@ func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
 	})
 }
 
-// CreateToken creates an access token and returns it. Keep it: nobody can read it again. It
-// is valid for the time life; 0 is for ever.
+// CreateToken creates an access token and returns it. Save it: it cannot be read again. The token
+// expires after life, or never if life is 0.
 //
-// If the name is taken the error has CodePersonalAccessTokenAlreadyExists. If the outcome of
-// that error is [Unknown], this call may have created the token, and the answer was lost:
-// delete the token and create another.
+// If the name is taken the error has CodePersonalAccessTokenAlreadyExists. If the outcome of that
+// error is [Unknown], this call may have created the token and lost the response: delete the token
+// and create another.
 func (c *Client) CreateToken(ctx context.Context, name string, life time.Duration) (token string, err error) {
 	call := describe("create token", name)
 	if err := checkName(call, name); err != nil {
@@ -58,7 +58,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 	return created.Token, nil
 }
 
-// ceilMicros is a duration in µs, rounded up: 0 is for ever.
+// ceilMicros returns a duration in µs. It rounds up, because 0 means no expiry.
 func ceilMicros(d time.Duration) uint64 {
 	return uint64((d + time.Microsecond - 1) / time.Microsecond)
 }

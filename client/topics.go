@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Topic is a topic and what it holds.
+// Topic is a topic and its totals.
 type Topic struct {
 	ID              uint32
 	Name            string
@@ -20,7 +20,7 @@ type Topic struct {
 	MaxSize         uint64 // bytes, or galgo.Never
 	Size            uint64 // bytes
 	MessagesCount   uint64
-	// Options are those that somebody has set, DefaultOptions all others.
+	// Options were set explicitly; DefaultOptions has all others.
 	Options        []galgo.Header
 	DefaultOptions []galgo.Header
 }
@@ -122,8 +122,8 @@ func (c *Client) CreateTopic(ctx context.Context, stream galgo.Identifier, spec 
 	return query(ctx, c, call, wire.CommandCreateTopic, body, decodeTopic)
 }
 
-// UpdateTopic sets the name of a topic, which may be the one that it has, and new values of
-// options. [galgo.TopicOptionCatalogue] tells which options can change.
+// UpdateTopic sets the name of a topic, which may be its current name, and the given options.
+// [galgo.TopicOptionCatalogue] lists which options can be updated.
 func (c *Client) UpdateTopic(ctx context.Context, stream, topic galgo.Identifier, name string, options ...galgo.Header) error {
 	call := describe("update topic", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {

@@ -16,7 +16,7 @@ type User struct {
 	Status    galgo.UserStatus
 }
 
-// UserDetails is a user with its permissions. Without any the user can only sign in.
+// UserDetails is a user with its permissions. Without any, the user can only log in.
 type UserDetails struct {
 	User
 	Permissions *galgo.Permissions
@@ -26,8 +26,8 @@ type UserDetails struct {
 type UserSpec struct {
 	Name     string // 3..50 bytes
 	Password string // 3..100 bytes
-	Inactive bool   // the user cannot sign in
-	// Permissions are what the user may do. With nil the user can only sign in.
+	Inactive bool   // the user cannot log in
+	// Permissions are what the user may do. With nil the user can only log in.
 	Permissions *galgo.Permissions
 }
 
@@ -86,8 +86,7 @@ func (c *Client) CreateUser(ctx context.Context, spec UserSpec) (UserDetails, er
 	}, decodeUser)
 }
 
-// UpdateUser renames a user, or changes whether it may sign in. A user that becomes
-// inactive keeps its open sessions.
+// UpdateUser renames, activates or deactivates a user. A deactivated user keeps its open sessions.
 func (c *Client) UpdateUser(ctx context.Context, user galgo.Identifier, update UserUpdate) error {
 	call := describe("update user", user)
 	if err := checkTarget(call, user); err != nil {

@@ -5,19 +5,21 @@ import (
 	"sync"
 )
 
-// SendsInFlightMax is how many sends of a client may wait for an answer at the same time,
-// and how far apart their numbers may be. A galgo server remembers the last 64 sends of a
-// client in a partition. Of the sends that are stored after one that waits, at most 31 have
-// higher numbers and 31 lower ones, so the server still remembers it when it is repeated.
+// SendsInFlightMax is the maximum number of sends that a client has in flight, and the width of the
+// window of their request numbers.
+//
+// A galgo server deduplicates the last 64 sends of a client in each partition. While one send is
+// unacknowledged, at most 31 sends with higher numbers and 31 with lower numbers can be stored
+// after it, so the server still remembers that send when it is retried.
 const SendsInFlightMax = 32
 
-// window gives sends their numbers, from 1 on. A number is less than SendsInFlightMax
-// above the lowest one that is in use.
+// window is a sliding window of send numbers, starting at 1. It only assigns numbers that are less
+// than SendsInFlightMax above the lowest one in use.
 type window struct {
 	mu       sync.Mutex
 	low      uint64 // lowest number in use; next if there is none
 	next     uint64
-	returned [SendsInFlightMax]bool // whether number n is not in use any more, at n modulo the length
+	returned [SendsInFlightMax]bool // whether number n was released, at index n modulo the length
 	moved    chan struct{}          // closed when low grows; nil while nobody waits
 }
 
@@ -53,7 +55,7 @@ func (w *window) try() (number uint64, moved <-chan struct{}) {
 	return w.next - 1, nil
 }
 
-// release ends the use of a number: its send is not repeated any more.
+// release frees the number of a send that will not be retried.
 func (w *window) release(number uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,6 +1,6 @@
-// Package clienttest is a scripted server for tests of clients. A test says how it answers
-// each command; it can also lose answers, close connections and end sessions. It stores
-// nothing. For tests with a real server there is the package galgotest.
+// Package clienttest is a scripted server for testing clients. A test sets the response to each
+// command, and can drop responses, close connections and end sessions. The server stores nothing.
+// For tests against a real server, use package galgotest.
 package clienttest
 
 import (
@@ -15,18 +15,18 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Version is the version that the server gives when a client signs in.
+// Version is the version that the server reports at login.
 const Version = "0.9.0-test"
 
-// Request is a frame that the server got.
+// Request is a frame that the server received.
 type Request struct {
 	wire.RequestHeader
 	Body []byte
-	// Link counts connections from 1.
+	// Link is the number of the connection, from 1.
 	Link int
 }
 
-// Answer is what the server does about a request. The zero value is an empty success.
+// Answer is the server's reaction to a request. The zero value is an empty success.
 type Answer struct {
 	payload []byte
 	code    galgo.Code
@@ -38,31 +38,31 @@ type Answer struct {
 	late    <-chan struct{}
 }
 
-// OK answers with a payload. The server adds the result section if the operation has one.
+// OK responds with a payload. The server adds the result section if the operation has one.
 func OK(payload []byte) Answer { return Answer{payload: payload} }
 
-// Deny answers with a code in the status field.
+// Deny responds with a code in the status field.
 func Deny(code galgo.Code) Answer { return Answer{code: code} }
 
-// Reject answers with a code in a result section.
+// Reject responds with a code in a result section.
 func Reject(code galgo.Code) Answer { return Answer{code: code, result: true} }
 
 // Evict ends the session.
 func Evict(reason wire.EvictionReason) Answer { return Answer{reason: reason} }
 
-// Silence does not answer.
+// Silence sends no response.
 func Silence() Answer { return Answer{silent: true} }
 
-// HangUp closes the connection instead of answering.
+// HangUp closes the connection instead of responding.
 func HangUp() Answer { return Answer{hangUp: true} }
 
 // Edit changes the payload.
 func (a Answer) Edit(f func(payload []byte)) Answer { f(a.payload); return a }
 
-// At names the op of the log at which the request was run.
+// At sets the op number at which the request was applied.
 func (a Answer) At(op uint64) Answer { a.op = op; return a }
 
-// After answers when ready is closed. Later requests are answered in the meantime.
+// After delays the response until ready is closed. Later requests are served in the meantime.
 func (a Answer) After(ready <-chan struct{}) Answer { a.late = ready; return a }
 
 // Handler returns the answer to a request. It is called for one request at a time, and must
@@ -87,8 +87,8 @@ type Server struct {
 	wg           sync.WaitGroup
 }
 
-// New makes a server that accepts every sign-in and answers pings. It refuses all other
-// commands with CodeFeatureUnavailable until Handle or Script says how to answer them.
+// New returns a server that accepts every login and responds to pings. It refuses any other command
+// with CodeFeatureUnavailable until Handle or Script sets a response for it.
 func New() *Server {
 	return &Server{
 		handlers:     make(map[wire.Command]Handler),
@@ -97,8 +97,8 @@ func New() *Server {
 	}
 }
 
-// Handle sets the handler of a command. CommandLoginRegister is that of all sign-ins; the
-// usual answer to one is OK(nil).
+// Handle sets the handler of a command. The handler of CommandLoginRegister gets all logins, and
+// usually returns OK(nil).
 func (s *Server) Handle(c wire.Command, h Handler) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,15 +115,15 @@ func (s *Server) Script(c wire.Command, answers ...Answer) {
 	})
 }
 
-// Refuse has Dial fail with err from now on; nil lets it work again.
+// Refuse makes Dial fail with err from now on; nil restores it.
 func (s *Server) Refuse(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refuse = err
 }
 
-// Forget has the server forget all clients, as a server does whose client table is full:
-// after their next sign-in it does not recognise their earlier requests.
+// Forget evicts all clients, as a server with a full client table does: after their next login it
+// does not deduplicate their earlier requests.
 func (s *Server) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +139,7 @@ func (s *Server) HangUp() {
 	}
 }
 
-// Push sends a frame that answers no request to all connections.
+// Push sends an unsolicited frame on all connections.
 func (s *Server) Push(frame []byte) {
 	s.mu.Lock()
 	var conns []net.Conn
@@ -159,7 +159,7 @@ func (s *Server) Requests(c wire.Command) []Request {
 	return slices.DeleteFunc(slices.Clone(s.requests), func(r Request) bool { return r.EffectiveCommand() != c })
 }
 
-// Links is how many connections the server has had.
+// Links returns the number of connections accepted so far.
 func (s *Server) Links() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -226,8 +226,8 @@ func (s *Server) serve(c net.Conn) {
 	s.wg.Go(l.run)
 }
 
-// serverLink is one connection. It queues any number of answers: a pipe has no buffer, so a
-// server that waited until its client reads an answer could not read the next request.
+// serverLink is one connection. Its response queue is unbounded: a pipe has no buffer, so a server
+// that waited for the client to read a response could not read the next request.
 type serverLink struct {
 	server *Server
 	conn   net.Conn
@@ -328,7 +328,7 @@ func (s *Server) decide(r *Request) Answer {
 	return Deny(galgo.CodeFeatureUnavailable)
 }
 
-// frame makes the frame that answers a request.
+// frame encodes the response to a request.
 func (s *Server) frame(r *Request, a Answer) []byte {
 	if a.reason != 0 {
 		e := wire.Eviction(r.Client, a.reason)
@@ -372,8 +372,8 @@ func (s *Server) signIn(r *Request, h wire.ReplyHeader) []byte {
 	return frame
 }
 
-// TellNothing has the server answer sign-ins like Apache Iggy's server, which does not tell
-// whether it recognises earlier requests of the client.
+// TellNothing makes the server respond to logins like Apache Iggy's server, which does not report
+// whether it still knows the client's earlier requests.
 func (s *Server) TellNothing() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,6 +1,5 @@
-// Package galgotest runs a galgo node in the process of a test, for tests of programs
-// that use galgo: the real server, on a free port of the loopback interface, with data
-// that goes away with the test.
+// Package galgotest runs an in-process galgo node for tests of programs that use galgo. The node is
+// the real server, on a free loopback port, and its data is deleted when the test ends.
 package galgotest
 
 import (
@@ -29,8 +28,8 @@ type Node struct {
 	t    testing.TB
 }
 
-// Start runs a node until the test ends. It fails the test if the node does not
-// start, or does not stop in order.
+// Start runs a node until the test ends. It fails the test if the node does not start, or does not
+// stop cleanly.
 func Start(t testing.TB) *Node {
 	t.Helper()
 	addr, stop, err := run(t.TempDir(), t.Output())
@@ -45,8 +44,8 @@ func Start(t testing.TB) *Node {
 	return &Node{addr: addr, t: t}
 }
 
-// Open runs a node where there is no testing.TB, as in TestMain. It returns the
-// host:port that clients connect to, and what stops the node and removes its data.
+// Open runs a node without a testing.TB, as in TestMain. It returns the host:port for clients, and
+// a function that stops the node and deletes its data.
 func Open() (addr string, stop func() error, err error) {
 	dir, err := os.MkdirTemp("", "galgotest")
 	if err != nil {
@@ -88,7 +87,7 @@ func run(dir string, log io.Writer) (addr string, stop func() error, err error) 
 // Addr is the host:port that clients connect to.
 func (n *Node) Addr() string { return n.addr }
 
-// Client returns a client that is signed in as root, closed when the test ends.
+// Client returns a client that is logged in as root. It is closed when the test ends.
 func (n *Node) Client(opts ...client.Option) *client.Client {
 	n.t.Helper()
 	c, err := client.Dial(context.Background(), n.addr, append([]client.Option{client.WithPassword(Username, Password)}, opts...)...)
