@@ -60,7 +60,7 @@ func (e *env) tellAddress() {
 			}
 		}
 		if others != "" {
-			e.say("At %s, as %s says%s.", printable(sources[0].address), sources[0].name, printable(others))
+			e.say("Connecting to %s, set by %s%s.", printable(sources[0].address), sources[0].name, printable(others))
 		}
 	})
 }
@@ -71,7 +71,7 @@ func (e *env) checkAddress() error {
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		host, port, _ := net.SplitHostPort(address)
 		if _, err := net.LookupPort("tcp", port); err != nil || strings.ContainsAny(host, "/@ ") || len(host) > 1 && isID(host) {
-			return usagef("the address of the server: want host or host:port, such as %s, or several with commas between; no URL", defaultAddress)
+			return usagef("invalid server address: want host or host:port, such as %s, or a comma-separated list; no URL", defaultAddress)
 		}
 	}
 	e.tellAddress()

@@ -54,7 +54,7 @@ func TestContextThatWinsIsNamed(t *testing.T) {
 		tells          bool
 	}{{"me", other, true}, {"me", addr, false}, {"me", "", false}, {"me -a " + addr, other, false}, {"me -q", other, false}} {
 		r := must(t, []string{home, "GALGO_ADDRESS=" + tc.variable}, tc.line)
-		if got := strings.Contains(r.stderr, "At "+addr+", as context prod says; GALGO_ADDRESS is "+other); got != tc.tells {
+		if got := strings.Contains(r.stderr, "Connecting to "+addr+", set by context prod; GALGO_ADDRESS is "+other); got != tc.tells {
 			t.Errorf("galgo %s with %q says %q, want where it goes: %t", tc.line, tc.variable, r.stderr, tc.tells)
 		}
 	}
@@ -76,7 +76,7 @@ func TestServerThatHangsUp(t *testing.T) {
 		}
 	}()
 	environ := []string{"GALGO_HOME=" + t.TempDir()}
-	wantExit(t, environ, "me -a "+l.Addr().String(), ExitUnreachable, "A server is there", "--tls")
+	wantExit(t, environ, "me -a "+l.Addr().String(), ExitUnreachable, "The server closed the connection", "--tls")
 	l.Close()
 	wantExit(t, environ, "me -a "+l.Addr().String(), ExitUnreachable, "Is a server running there?")
 }
@@ -84,13 +84,13 @@ func TestServerThatHangsUp(t *testing.T) {
 func TestAnyTwoAddressesThatDifferAreNamed(t *testing.T) {
 	addr, other := galgotest.Start(t).Addr(), closedPort(t)
 	home := "GALGO_HOME=" + t.TempDir()
-	wantExit(t, []string{home, "GALGO_ADDRESS=" + other}, "ping -a "+addr, ExitOK, "At "+addr+", as the command line says; GALGO_ADDRESS is "+other)
+	wantExit(t, []string{home, "GALGO_ADDRESS=" + other}, "ping -a "+addr, ExitOK, "Connecting to "+addr+", set by the command line; GALGO_ADDRESS is "+other)
 	if r := must(t, []string{home, "GALGO_ADDRESS=" + addr + ","}, "ping -a "+addr); r.stderr != "" {
 		t.Errorf("the same address in two spellings: %s", r.stderr)
 	}
 	must(t, []string{home}, "context create prod -a "+other)
 	must(t, []string{home}, "context use prod")
-	wantExit(t, []string{home}, "me -a "+addr, ExitOK, "At "+addr+", as the command line says; context prod is "+other)
+	wantExit(t, []string{home}, "me -a "+addr, ExitOK, "Connecting to "+addr+", set by the command line; context prod is "+other)
 }
 
 func TestWhatIsNoAddress(t *testing.T) {

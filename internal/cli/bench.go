@@ -30,14 +30,14 @@ type benchFlags struct {
 
 func benchCommand() *command {
 	return &command{
-		use: "bench", short: "Measure a server", connects: true,
-		long: `Measure a server with clients that keep it busy: each sends or polls batches,
-or makes operations on metadata, one after the other. Reports messages and bytes a
-second and how long a batch took. MB are 10^6 bytes of payload.
+		use: "bench", short: "Benchmark a server", connects: true,
+		long: `Benchmark a server with closed-loop clients: each sends batches, polls batches or
+changes metadata. Reports messages and bytes per second, and the latency of a
+batch. MB are 10^6 bytes of payload.
 
-Clients are pinned: each has partitions of its own, if there are enough. With
+Clients are pinned: each has its own partitions, if there are enough. With
 --balanced each producer sends to all partitions in turn. With --group the
-consumers are the members of one consumer group, and the server keeps their offsets.
+consumers are the members of one consumer group, and the server stores their offsets.
 "send to poll" is the time from the start of a send until a consumer has the batch.`,
 		subs: []*command{
 			benchSubcommand("producer", "Send batches", benchProduce, benchBalancedFlag, benchRateFlag),
@@ -74,15 +74,15 @@ func benchSubcommand(use, short string, run benchRun, more ...func(*benchFlags, 
 func (f *benchFlags) register(fs *flagSet) {
 	fs.StringVar(&f.stream, "stream", "bench", "stream to use")
 	fs.StringVar(&f.topic, "topic", "bench", "topic to use")
-	fs.IntVarP(&f.clients, "clients", "c", 4, "connections, of producers and of consumers each")
+	fs.IntVarP(&f.clients, "clients", "c", 4, "number of producer connections, and of consumer connections")
 	fs.Uint32Var(&f.partitions, "partitions", 0, "partitions of the topic (default: as many as clients)")
-	fs.IntVar(&f.inFlight, "in-flight", 1, "batches that a client has in flight")
-	fs.IntVarP(&f.size, "message-size", "m", 1000, "bytes of a payload")
-	fs.IntVarP(&f.batch, "messages-per-batch", "b", 1000, "messages of a batch")
+	fs.IntVar(&f.inFlight, "in-flight", 1, "batches in flight per client")
+	fs.IntVarP(&f.size, "message-size", "m", 1000, "payload size in bytes")
+	fs.IntVarP(&f.batch, "messages-per-batch", "b", 1000, "messages per batch")
 	fs.Uint64VarP(&f.count, "count", "n", 1_000_000, "messages in total")
 	fs.StringArrayVar(&f.set, "set", nil, "KEY=VALUE, an option of the topic (repeat)")
 	fs.BoolVar(&f.reuse, "reuse", false, "use the stream and the topic if they exist")
-	fs.BoolVar(&f.keep, "keep", false, "do not delete the stream in the end")
+	fs.BoolVar(&f.keep, "keep", false, "do not delete the stream afterwards")
 }
 
 func benchBalancedFlag(f *benchFlags, fs *flagSet) {
@@ -98,13 +98,13 @@ func benchConsumersFlag(f *benchFlags, fs *flagSet) {
 }
 
 func benchRateFlag(f *benchFlags, fs *flagSet) {
-	fs.StringVar(&f.rateText, "rate-limit", "", "bytes of payload a second of all clients together, such as 50MB (default: no limit)")
+	fs.StringVar(&f.rateText, "rate-limit", "", "payload bytes per second of all clients together, such as 50MB (default: no limit)")
 }
 
 func (f *benchFlags) check(kind string) (err error) {
 	if f.rateText != "" {
 		if f.rate, err = galgo.ParseByteSize(f.rateText); err != nil {
-			return usagef("--rate-limit %q: want bytes a second, such as 50MB, or 0 for no limit", f.rateText)
+			return usagef("--rate-limit %q: want bytes per second, such as 50MB, or 0 for no limit", f.rateText)
 		}
 	}
 	if f.partitions == 0 {
@@ -122,7 +122,7 @@ func (f *benchFlags) check(kind string) (err error) {
 	case f.size < 1 || f.batch < 1 || f.count < 1:
 		return usagef("--message-size, --messages-per-batch and --count must be above 0")
 	case f.size > benchBatchBytes || f.batch > benchBatchBytes/f.size:
-		return usagef("%d messages of %d bytes do not fit into a frame: want at most %d bytes a batch", f.batch, f.size, benchBatchBytes)
+		return usagef("%d messages of %d bytes do not fit into a frame: want at most %d bytes per batch", f.batch, f.size, benchBatchBytes)
 	}
 	return nil
 }
@@ -263,12 +263,12 @@ func (b *bench) partitionsOf(number int) []uint32 {
 func benchMetadataCommand() *command {
 	f := benchFlags{}
 	return &command{
-		use: "metadata", short: "Make operations on metadata: create streams and delete them", args: exactly(0), connects: true,
+		use: "metadata", short: "Create and delete streams", args: exactly(0), connects: true,
 		flags: func(fs *flagSet) {
 			fs.IntVarP(&f.clients, "clients", "c", 64, "connections")
-			fs.IntVar(&f.inFlight, "in-flight", 1, "operations that a connection has in flight")
+			fs.IntVar(&f.inFlight, "in-flight", 1, "operations in flight per connection")
 			fs.Uint64VarP(&f.count, "count", "n", 1000, "operations in total")
-			fs.StringVar(&f.stream, "stream", "bench", "start of the names of the streams: no more exist at a time than operations are in flight")
+			fs.StringVar(&f.stream, "stream", "bench", "prefix of the stream names; each operation in flight uses one stream")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if f.clients < 1 || f.clients > benchClientsMax || f.count < 1 {

@@ -24,20 +24,22 @@ type statusFilter struct {
 func clusterStatusCommand() *command {
 	var f statusFilter
 	return &command{
-		use: "status", aliases: []string{"s"}, short: "Ask every node how it sees the cluster and stands in its groups", args: exactly(0), connects: true,
-		long: `Ask every node of the roster how it sees the cluster, and how it stands in each consensus
-group: role, view, log view, commit point, lag behind the others. Group 0 is the metadata, every
-partition has one. The exit status is 1 unless all nodes answer, agree about who leads, and are well
-in all groups. JSON has nodes and groups. A cluster without a majority signs nobody in: then it shows
-which of the addresses of --tcp-server-address answer. Below the table each node tells when its scrub
-last came round, what it has mended, and what it has not; that too makes the exit status 1. The last
-lines have the level of the cluster, and the nodes that keep it from being raised.`,
+		use: "status", aliases: []string{"s"}, short: "Show each node's view of the cluster and of its consensus groups", args: exactly(0), connects: true,
+		long: `Query every node for its view of the cluster and its state in each consensus group: role,
+view, log view, commit point and replication lag. Group 0 is the metadata; every partition
+has its own group. The exit status is 1 unless all nodes respond, agree on the leader, and are
+healthy in all groups. JSON output has both nodes and groups. A cluster without a majority
+accepts no logins: then the command shows which addresses of --tcp-server-address respond.
+
+Below the table, each node reports its last complete scrub and the corruption that it has and
+has not repaired; unrepaired corruption also makes the exit status 1. The last lines show the
+feature level of the cluster and the nodes that block an upgrade of the level.`,
 		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
-			fs.UintSliceVar(&f.only, "group", nil, "show only groups of these numbers (with --groups)")
-			fs.BoolVar(&f.unwell, "unwell", false, "show only what is not well (with --groups)")
-			fs.StringVar(&f.node, "node", "", "show only what this node says")
+			fs.UintSliceVar(&f.only, "group", nil, "show only these groups (with --groups)")
+			fs.BoolVar(&f.unwell, "unwell", false, "show only unhealthy replicas (with --groups)")
+			fs.StringVar(&f.node, "node", "", "show only this node's report")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error { return clusterStatus(ctx, e, &f) },
 	}
@@ -75,7 +77,7 @@ type groupAnswer struct {
 	known     uint64
 }
 
-var errUnwell = errors.New("the cluster is not well: not all nodes answer, they do not agree about who leads, or a node is not well in a group")
+var errUnwell = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, or a replica is unhealthy")
 
 func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 	e.globals.timeout = min(e.globals.timeout, 2*askTimeout)
@@ -270,7 +272,7 @@ func askStanding(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 	}
 	groups, err := c.Groups(ctx)
 	if err != nil {
-		return fmt.Errorf("its groups: %w", err)
+		return fmt.Errorf("get consensus groups: %w", err)
 	}
 	for _, g := range groups.Groups {
 		a.Groups = append(a.Groups, groupAnswerOf(g))

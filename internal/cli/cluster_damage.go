@@ -10,7 +10,7 @@ import (
 	"galgo/client"
 )
 
-var errDamaged = errors.New("a node has damage that is not mended")
+var errDamaged = errors.New("a node has unrepaired corruption")
 
 // askDamage leaves the answer empty for a node of an earlier release.
 func askDamage(ctx context.Context, c *client.Client, a *nodeAnswer) error {
@@ -19,7 +19,7 @@ func askDamage(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("its damage: %w", err)
+		return fmt.Errorf("get corruption report: %w", err)
 	}
 	a.Damage = &damage
 	return nil
@@ -32,16 +32,16 @@ func (e *env) tellDamage(answers []nodeAnswer) (err error) {
 		if d == nil {
 			continue
 		}
-		round := "has not come round yet"
+		round := "has not completed yet"
 		if !d.Scrubbed.IsZero() {
-			round = "last came round at " + d.Scrubbed.Format(time.RFC3339)
+			round = "last completed at " + d.Scrubbed.Format(time.RFC3339)
 		}
-		e.say("%s: the scrub %s; %d mended since the start, %d not mended", name, round, d.Mended, len(d.Waiting))
+		e.say("%s: the scrub %s; %d repaired since the start, %d not repaired", name, round, d.Mended, len(d.Waiting))
 		for _, f := range d.Lately {
-			e.say("%s: mended: %s", name, findingText(f))
+			e.say("%s: repaired: %s", name, findingText(f))
 		}
 		for _, f := range d.Waiting {
-			e.say("%s: NOT MENDED: %s", name, findingText(f))
+			e.say("%s: NOT REPAIRED: %s", name, findingText(f))
 			err = errDamaged
 		}
 	}

@@ -16,7 +16,7 @@ func askLevel(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("its level: %w", err)
+		return fmt.Errorf("get feature level: %w", err)
 	}
 	a.Level = &level
 	return nil
@@ -50,7 +50,7 @@ func levelLines(answers []nodeAnswer) (lines []string) {
 func (a *nodeAnswer) holdsLevel(level int) string {
 	switch {
 	case a.Level == nil && a.Error != "":
-		return "it does not answer"
+		return "it does not respond"
 	case a.Level == nil || a.Level.Known <= level:
 		return "it runs an earlier release"
 	case a.Level.Allowed <= level:

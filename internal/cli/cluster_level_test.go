@@ -24,7 +24,7 @@ func TestLevelLines(t *testing.T) {
 			},
 			[]string{
 				"level 2 of 3", "b keeps the level from being raised: its cluster.level_max is 2",
-				"c keeps the level from being raised: it runs an earlier release", "d keeps the level from being raised: it does not answer",
+				"c keeps the level from being raised: it runs an earlier release", "d keeps the level from being raised: it does not respond",
 			},
 		},
 	} {

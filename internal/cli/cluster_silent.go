@@ -44,11 +44,11 @@ func whyNoSignIn(answers []nodeAnswer) string {
 	}
 	switch {
 	case len(answers) < 3: // not a whole cluster
-		return "The server answers, but has not stored the sign-in in time. " + hintStalled
+		return "The server responds, but did not commit the login in time. " + hintStalled
 	case 2*len(silent) >= len(answers):
-		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not answer. Start these nodes."
+		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not respond. Start these nodes."
 	}
-	return "Most nodes answer, but have not stored the sign-in in time. Their disks may be full, or they do not reach each other: galgo health on each, and its log, say what it waits for."
+	return "Most nodes respond, but did not commit the login in time. Their disks may be full, or they cannot reach each other: see galgo health and the log on each node."
 }
 
 // showWhoAnswers is the status of a cluster that signs nobody in.
@@ -57,7 +57,7 @@ func (e *env) showWhoAnswers(answers []nodeAnswer) error {
 	for _, a := range answers {
 		t.add(a.Address, a.took(), a.Error)
 	}
-	return errors.Join(e.print(answers, t), withHint(errors.New("no node signs a client in"), whyNoSignIn(answers)))
+	return errors.Join(e.print(answers, t), withHint(errors.New("no node accepts a login"), whyNoSignIn(answers)))
 }
 
 // askLife sends the one request that needs no sign-in.

@@ -120,9 +120,9 @@ func build(c *command, e *env) *cobra.Command {
 func (r argRange) check(use string, n int) error {
 	switch {
 	case n < r.min:
-		return usagef("%d arguments are too few: %s", n, use)
+		return usagef("too few arguments (%d): %s", n, use)
 	case r.max >= 0 && n > r.max:
-		return usagef("%d arguments are too many: %s", n, use)
+		return usagef("too many arguments (%d): %s", n, use)
 	}
 	return nil
 }

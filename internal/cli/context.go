@@ -12,20 +12,20 @@ import (
 
 func contextCommand() *command {
 	return &command{
-		use: "context", aliases: []string{"ctx"}, short: "Servers with a name",
+		use: "context", aliases: []string{"ctx"}, short: "Named server connections",
 		subs: []*command{
 			{
-				use: "create NAME", aliases: []string{"c"}, short: "Remember where a server is and as whom to sign in", args: exactly(1), connects: true, plain: true,
-				long: `Remember where a server is and as whom to sign in there, under a name. It is what the
-flags of this command say. Passwords and tokens are kept as they are, in a file in
-GALGO_HOME or ~/.galgo that only its owner can read.`,
+				use: "create NAME", aliases: []string{"c"}, short: "Save a server's address and credentials", args: exactly(1), connects: true, plain: true,
+				long: `Save the address and credentials in this command's flags under a name. Passwords
+and tokens are stored in plain text, in a file in GALGO_HOME or ~/.galgo that only
+its owner can read.`,
 				example: "  galgo context create prod -a broker.example.com:8090 -u ann\n  galgo context use prod",
 				run:     contextCreate,
 			},
 			{use: "list", aliases: []string{"l"}, short: "List the contexts", args: exactly(0), run: contextList},
-			{use: "use NAME", aliases: []string{"u"}, short: "Use a context, or none with default", args: exactly(1), plain: true, run: contextUse},
+			{use: "use NAME", aliases: []string{"u"}, short: "Switch to a context; default selects none", args: exactly(1), plain: true, run: contextUse},
 			{use: "show NAME", aliases: []string{"s"}, short: "Show a context, without its secrets", args: exactly(1), run: contextShow},
-			{use: "delete NAME", aliases: []string{"d"}, short: "Forget a context", args: exactly(1), plain: true, run: contextDelete},
+			{use: "delete NAME", aliases: []string{"d"}, short: "Delete a context", args: exactly(1), plain: true, run: contextDelete},
 		},
 	}
 }
@@ -43,7 +43,7 @@ func checkContextName(name string) error {
 	return nil
 }
 
-var errNoContext = errors.New("there is no context of this name; galgo context list shows those there are")
+var errNoContext = errors.New("there is no context with this name; see galgo context list")
 
 func contextCreate(_ context.Context, e *env, args []string) error {
 	if err := checkContextName(args[0]); err != nil {
@@ -55,13 +55,13 @@ func contextCreate(_ context.Context, e *env, args []string) error {
 	}
 	return e.changeProfile(func(p *profile) error {
 		if _, taken := p.Contexts[args[0]]; taken {
-			return usagef("context %q is there already; delete it first", args[0])
+			return usagef("context %q already exists; delete it first", args[0])
 		}
 		if p.Contexts == nil {
 			p.Contexts = map[string]profileContext{}
 		}
 		p.Contexts[args[0]] = profileContext{e.flagAddress(), g.username, g.password, g.token}
-		e.say("Context %s is made.", args[0])
+		e.say("Context %s is created.", args[0])
 		return nil
 	})
 }
@@ -90,7 +90,7 @@ func contextDelete(_ context.Context, e *env, args []string) error {
 		if p.Active == args[0] {
 			p.Active = ""
 		}
-		e.say("Context %s is forgotten.", args[0])
+		e.say("Context %s is deleted.", args[0])
 		return nil
 	})
 }

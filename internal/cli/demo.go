@@ -36,17 +36,17 @@ const (
 func demoCommand() *command {
 	d := &demo{}
 	return &command{
-		use: "demo", short: "Run a cluster on this machine and kill its primary again and again", args: exactly(0),
-		long: `Run a cluster of processes on this machine, with producers and consumers, and kill
-its primary again and again. Every message is numbered and read back, and in the end the
-files of all nodes are verified and compared. The exit status is 0 only if nothing
-acknowledged was lost, repeated or out of order, on any node or disk.`,
+		use: "demo", short: "Run a local cluster and kill its primary repeatedly", args: exactly(0),
+		long: `Run a cluster of local processes with producers and consumers, and kill its primary
+repeatedly. Every message is numbered and read back, and at the end the files of all
+nodes are verified and compared. The exit status is 0 only if no acknowledged message
+was lost, duplicated or reordered, on any node or disk.`,
 		example: "  galgo demo\n  galgo demo --duration 5m --nodes 5 --every 3s",
 		flags: func(fs *flagSet) {
 			fs.DurationVar(&d.duration, "duration", time.Minute, "how long to run")
 			fs.DurationVar(&d.every, "every", 5*time.Second, "how often the primary is killed")
 			fs.IntVar(&d.nodes, "nodes", 3, "nodes of the cluster: 3, 5 or 7")
-			fs.StringVar(&d.dir, "dir", "", "where the data and logs go; kept (default: a temporary directory, removed if all is well)")
+			fs.StringVar(&d.dir, "dir", "", "directory for data and logs, which is kept (default: a temporary directory, removed on success)")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if d.nodes < 3 || d.nodes > 7 || d.nodes%2 == 0 {
@@ -284,8 +284,8 @@ func (d *demo) verify(ctx context.Context) error {
 		return err
 	}
 	if !r.Sound {
-		return fmt.Errorf("the files of the nodes are not as they must be: %s; galgo verify tells more", printable(r.Problems[0].String()))
+		return fmt.Errorf("the files of the nodes failed verification: %s; see galgo verify", printable(r.Problems[0].String()))
 	}
-	d.event("all nodes are killed, and their files are sound and equal: %d messages on %s", r.Directories[0].Messages, d.fleet[0].name)
+	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.fleet[0].name)
 	return nil
 }

@@ -106,7 +106,7 @@ func (n *demoNode) serves(ctx context.Context) error {
 		}
 		select {
 		case <-n.ended:
-			return fmt.Errorf("%s has ended; its log is %s", n.name, n.log)
+			return fmt.Errorf("%s has exited; its log is %s", n.name, n.log)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-time.After(10 * time.Millisecond):

@@ -73,7 +73,7 @@ func (p *demoPartition) poll(ctx context.Context, c *client.Client, stream, topi
 	for m := range b.Messages() {
 		want := fmt.Sprintf("partition %d, message %d", p.id, next+n)
 		if m.Offset != uint64(next+n) || string(m.Payload) != want {
-			return 0, fmt.Errorf("lost, repeated or out of order: offset %d of partition %d holds %q, where %q was sent", m.Offset, p.id, m.Payload, want)
+			return 0, fmt.Errorf("lost, duplicated or reordered: offset %d of partition %d holds %q, where %q was sent", m.Offset, p.id, m.Payload, want)
 		}
 		n++
 	}

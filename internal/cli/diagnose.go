@@ -20,7 +20,7 @@ const (
 	// diskFullBelow is the free space below which a server may be unable to make the next file of its log.
 	diskFullBelow = 256 << 20
 
-	hintStalled = "Its disk may be full, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes answer; galgo health on the node, and its log, say what it waits for."
+	hintStalled = "Its disk may be full, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes respond; galgo health and the node's log show what it is waiting for."
 )
 
 // isTransient reports whether the server has asked to repeat the request until the time was over.
@@ -50,9 +50,9 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	s, unknown := c.Stats(ctx)
 	switch {
 	case unknown != nil || s.TotalDiskSpace == 0:
-		return withHint(err, "The server does not go on, and does not tell this user why. "+hintStalled)
+		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled)
 	case s.FreeDiskSpace < diskFullBelow:
-		return withHint(err, fmt.Sprintf("The disk of the server %s is full: %s of %s are free. Make room there; the server then goes on by itself.",
+		return withHint(err, fmt.Sprintf("The disk of the server %s is full: %s of %s are free. Free some disk space; the server then resumes by itself.",
 			printable(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))
 	}
 	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
@@ -94,9 +94,9 @@ func (e *env) wrongTLS(ctx context.Context) string {
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		switch secure := e.usesTLS(); {
 		case !secure && speaksTLS(ctx, address):
-			return "The server at " + address + " wants TLS: add --tls, or --tls-ca-file FILE if its certificate is from an authority of your own."
+			return "The server at " + address + " wants TLS: add --tls, or --tls-ca-file FILE if its certificate is signed by a private CA."
 		case secure && answersPlain(ctx, address, t):
-			return "The server at " + address + " does not use TLS: switch it on there, or leave out the --tls flags and the GALGO_TLS variables."
+			return "The server at " + address + " does not use TLS: enable TLS there, or omit the --tls flags and the GALGO_TLS variables."
 		}
 	}
 	return ""

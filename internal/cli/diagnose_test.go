@@ -60,10 +60,10 @@ func TestWhyNothingIsAccepted(t *testing.T) {
 			nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b", Status: away}, {Name: "c", Address: "c", Status: away}}
 			s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "three", Nodes: nodes}.Append(nil)))
 		},
-		"does not tell this user why": func(s *clienttest.Server) {
+		"this user cannot read the reason": func(s *clienttest.Server) {
 			s.Script(wire.CommandGetStats, clienttest.Deny(galgo.CodeUnauthorized))
 		},
-		"has not stored the sign-in in time. Its disk may be full": func(s *clienttest.Server) {
+		"did not commit the login in time. Its disk may be full": func(s *clienttest.Server) {
 			s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))
 		},
 	} {
@@ -89,5 +89,5 @@ func TestStatusWhileSignInsAreRefused(t *testing.T) {
 	}
 	b, c := closedPort(t), closedPort(t)
 	environ[0] += "," + b + "," + c
-	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "no majority: "+b+" and "+c+" do not answer")
+	wantExit(t, environ, "cluster status --timeout 1s", ExitError, "no majority: "+b+" and "+c+" do not respond")
 }

@@ -141,17 +141,17 @@ func hintFor(err error) string {
 	case code == galgo.CodeInvalidCredentials:
 		return "Give --username and --password, or set GALGO_USERNAME and GALGO_PASSWORD."
 	case isCall(err) && client.OutcomeOf(err) == client.Unknown:
-		return "It may have been done or not: look at the state before doing it again."
+		return "The outcome is unknown: check whether the change was applied before you retry."
 	case code == galgo.CodeUnauthorized:
-		return "This user lacks the right: galgo user get USER shows its rights, and galgo user grant adds to them."
+		return "This user lacks the permission: galgo user get USER shows the permissions, and galgo user grant adds to them."
 	case isTransient(err):
-		return "The server takes no requests of this kind now. " + hintStalled
+		return "The server cannot accept this request now. " + hintStalled
 	case isCertificate(err):
-		return "The server's certificate is not accepted: give --tls-ca-file with who vouches for it, or --tls-domain with its name. Of a server for development on this machine any is good: --tls-insecure."
+		return "The server's certificate is not trusted: give its CA with --tls-ca-file, or its name with --tls-domain. For a local development server, --tls-insecure skips verification."
 	case errors.Is(err, client.ErrDisconnected) && errors.Is(err, context.DeadlineExceeded):
-		return "There was no answer in time. If the server is one of a cluster, galgo cluster status shows which nodes answer."
+		return "The request timed out. If the server is part of a cluster, galgo cluster status shows which nodes respond."
 	case errors.Is(err, client.ErrDisconnected) && !isDial(err):
-		return "A server is there, but has ended the connection. Is this its port for clients, and do --transport and --tls fit that port? Its log has the reason."
+		return "The server closed the connection. Is this its client port, and do --transport and --tls match that port? Its log has the reason."
 	case errors.Is(err, client.ErrDisconnected):
 		return "Is a server running there? Start one with: galgo server"
 	}

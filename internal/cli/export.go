@@ -23,9 +23,9 @@ func topicExportCommand() *command {
 	var f exportFlags
 	return &command{
 		use: "export STREAM TOPIC [FILE]", short: "Write the messages of a topic as lines of JSON",
-		long: `Write the messages that all partitions of a topic have now to a new FILE, or to
-stdout, a line of JSON each. The first and the last line let galgo topic import
-notice an export that is cut off. It stores no offsets and joins no group.
+		long: `Write the current messages of all partitions of a topic to a new FILE, or to
+stdout, one JSON object per line. The first and the last line let galgo topic import
+detect a truncated export. The command stores no offsets and joins no group.
 
 After any interruption, --resume completes the FILE.`,
 		example:  "  galgo topic export orders events events.ndjson\n  galgo topic export orders events | gzip > events.ndjson.gz",
@@ -33,7 +33,7 @@ After any interruption, --resume completes the FILE.`,
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.resume, "resume", false, "complete the export in FILE, if there is one")
-			fs.BoolVar(&f.skipRemoved, "skip-removed", false, "go on if retention removes messages before they are exported")
+			fs.BoolVar(&f.skipRemoved, "skip-removed", false, "continue if retention deletes messages before they are exported")
 		},
 		run: f.run,
 	}
@@ -50,7 +50,7 @@ func fileArgument(args []string) string {
 func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 	file := fileArgument(args)
 	if f.resume && file == "" {
-		return usagef("--resume needs the FILE with what was written so far: what has arrived from stdout cannot be known")
+		return usagef("--resume needs the FILE with the partial export: an export to stdout cannot be resumed")
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
 		x := exporter{exportFlags: f, topic: place{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
@@ -138,7 +138,7 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 		if err := x.write(ctx, f); errors.Is(err, errPurged) {
 			return err
 		} else if err != nil {
-			return fmt.Errorf("%w\n%s is not complete; --resume goes on with it", err, name)
+			return fmt.Errorf("%w\n%s is not complete; --resume continues it", err, name)
 		}
 	}
 	return f.Sync()
@@ -148,12 +148,12 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 // of an export, so no moment of a kill can make two records disagree.
 func (x *exporter) takeUp(ctx context.Context, f *os.File) (complete bool, err error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return false, errors.Join(err, fmt.Errorf("%s is no regular file: leave FILE out to write to stdout", f.Name()))
+		return false, errors.Join(err, fmt.Errorf("%s is not a regular file: omit FILE to write to stdout", f.Name()))
 	}
 	r := newExportReader(f.Name(), f)
 	r.wholeLines = true
 	if first, _ := r.in.Peek(len(exportBegins)); !strings.HasPrefix(exportBegins, string(first)) {
-		return false, fmt.Errorf("%s does not begin as an export does, and is left as it is: give another FILE", f.Name())
+		return false, fmt.Errorf("%s is not an export, and was not changed: give another FILE", f.Name())
 	}
 	if err := r.each(func(inputMessage) error { return ctx.Err() }); err != nil && !errors.Is(err, errCutOff) {
 		return false, err
@@ -199,7 +199,7 @@ func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
 	return x.out.Encode(exportMark{End: true})
 }
 
-var errPurged = errors.New("it was purged or made anew since the export began; begin a new export")
+var errPurged = errors.New("it was purged or recreated since the export began; start a new export")
 
 // writeSome writes the messages of one poll, and takes them off r.
 func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
@@ -235,7 +235,7 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 func (x *exporter) skip(r *offsetRange, end uint64) error {
 	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
 	if !x.skipRemoved {
-		return errors.New(what + ": --skip-removed goes on without them")
+		return errors.New(what + ": --skip-removed continues without them")
 	}
 	x.progress.e.say("warning: %s", what)
 	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}

@@ -56,7 +56,7 @@ func (p *exportPlan) check() error {
 	}
 	for i, r := range p.Partitions {
 		if int(r.Partition) != i || r.First > r.End {
-			return errors.New("the list of partitions is damaged")
+			return errors.New("the list of partitions is corrupt")
 		}
 	}
 	return nil
@@ -77,7 +77,7 @@ func (p *exportPlan) take(got offsetRange) error {
 	return nil
 }
 
-var errCutOff = errors.New("is cut off")
+var errCutOff = errors.New("is truncated")
 
 // exportReader reads the messages of an export, or lines of messages without marks, and checks them.
 type exportReader struct {
@@ -155,7 +155,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 	case r.ended:
 		return nil, errors.New("the export has ended before this line; import one export at a time")
 	case l.exportMark != exportMark{} && l.Payload != nil:
-		return nil, errors.New("a message and a mark of an export in one line")
+		return nil, errors.New("a message and an export marker on one line")
 	case l.exportMark != exportMark{}:
 		return nil, r.mark(l.exportMark)
 	}

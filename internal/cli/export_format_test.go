@@ -59,7 +59,7 @@ func TestInputsAsPeopleSaveThem(t *testing.T) {
 		{`{"payload":{"text":"ab"},"length":1}`, `"length" is 1`},
 		{`{"payload":{},"id":"12"}`, "32 hexadecimal digits"},
 		{`{"payload":{},"origin_timestamp":"01/02/2026"}`, "with its zone"},
-		{`{"payload":{},"headers":[{"key":"k","kind":"uint128","value":"-1"}]}`, "no value of kind uint128"},
+		{`{"payload":{},"headers":[{"key":"k","kind":"uint128","value":"-1"}]}`, "not a value of kind uint128"},
 	} {
 		if _, err := readExport(tc[0]); err == nil || !strings.Contains(err.Error(), tc[1]) {
 			t.Errorf("%.60q: %v, want %q", tc[0], err, tc[1])

@@ -111,7 +111,7 @@ func (l *messageLine) userHeaders() ([]byte, error) {
 	}
 	keyed := record.AppendKeyed(nil, headers, l.Key.bytes())
 	if len(keyed) == len(headers) {
-		return nil, errors.New(`the headers have no room for "key"; shorten it, or remove it`)
+		return nil, errors.New(`"key" does not fit into the headers; shorten it, or remove it`)
 	}
 	return keyed, nil
 }
@@ -168,7 +168,7 @@ func wideValue(kind galgo.ValueKind, s string) (galgo.Value, error) {
 		slices.Reverse(n.Mod(n, new(big.Int).Lsh(big.NewInt(1), 128)).FillBytes(v.Data))
 	}
 	if v.String() != s {
-		return v, fmt.Errorf("%.40q is no value of kind %s", s, kind)
+		return v, fmt.Errorf("%.40q is not a value of kind %s", s, kind)
 	}
 	return v, nil
 }

@@ -189,14 +189,14 @@ func TestExportRefuses(t *testing.T) {
 		}
 	}
 	refused(begun, "from", "exists")
-	refused("my notes", "from --resume", "does not begin as an export")
+	refused("my notes", "from --resume", "is not an export")
 	refused(begun, "to --resume", "another topic")
 	x.must("partition delete s from 2")
 	x.must("partition create s from 2")
 	refused(begun, "from --resume", "purged")
 	x.small()
 	refused(begun, "from --resume", "purged")
-	x.pipe("", "topic export s from --resume", ExitUsage, "cannot be known")
+	x.pipe("", "topic export s from --resume", ExitUsage, "cannot be resumed")
 }
 
 func TestRetentionDuringExportAndImport(t *testing.T) {
@@ -212,5 +212,5 @@ func TestRetentionDuringExportAndImport(t *testing.T) {
 	x.pipe("", "topic export s from --resume --skip-removed "+x.file, ExitOK, "warning")
 	x.must("topic import s to " + x.file)
 	x.wantCopy()
-	x.pipe(whole, "topic import s from --resume", ExitError, "cannot be known: offset 0 of partition 0 was removed")
+	x.pipe(whole, "topic import s from --resume", ExitError, "already imported: offset 0 of partition 0 was removed")
 }

@@ -108,6 +108,6 @@ func (w *memoryWatch) look() {
 	w.allowed = allowed
 	limit := memoryLimit(w.config, allowed)
 	debug.SetMemoryLimit(limit)
-	w.log.Info("the process may use another amount of memory; system.memory_budget is as at the start",
+	w.log.Info("the memory limit of the process has changed; system.memory_budget stays as at the start",
 		"memory", config.ByteSize(allowed).String(), "limit", config.ByteSize(limit).String(), "system.memory_budget", w.config.System.MemoryBudget.String())
 }

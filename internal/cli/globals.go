@@ -34,19 +34,19 @@ type globals struct {
 }
 
 func (g *globals) outputFlags(fs *flagSet) {
-	fs.StringVarP(&g.output, "output", "o", orElse(g.output, outputTable), "how to print data: table, words or json")
-	fs.BoolVarP(&g.quiet, "quiet", "q", g.quiet, "say nothing on stderr but errors")
+	fs.StringVarP(&g.output, "output", "o", orElse(g.output, outputTable), "output format: table, words or json")
+	fs.BoolVarP(&g.quiet, "quiet", "q", g.quiet, "print only errors to stderr")
 }
 
 func (g *globals) connectFlags(fs *flagSet) {
-	fs.StringVarP(&g.address, "tcp-server-address", "a", g.address, "host:port of the server, or several with commas between (GALGO_ADDRESS; default "+defaultAddress+", or the transport's)")
+	fs.StringVarP(&g.address, "tcp-server-address", "a", g.address, "host:port of the server, or a comma-separated list (GALGO_ADDRESS; default "+defaultAddress+", or the transport's)")
 	fs.StringVar(&g.address, "address", g.address, "")
 	_ = fs.MarkHidden("address") // it is there
 	g.transportFlags.flags(fs)
 	fs.StringVarP(&g.username, "username", "u", g.username, "user name (GALGO_USERNAME, IGGY_USERNAME)")
-	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); asked for if missing")
+	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); prompted for if missing")
 	fs.StringVarP(&g.token, "token", "t", g.token, "personal access token, instead of user name and password (GALGO_TOKEN)")
-	fs.DurationVar(&g.timeout, "timeout", max(g.timeout, 30*time.Second), "how long to try before giving up")
+	fs.DurationVar(&g.timeout, "timeout", max(g.timeout, 30*time.Second), "timeout, including retries")
 }
 
 // otherEnv has the variables that this package reads. The server must not take them for misspelt keys

@@ -14,17 +14,17 @@ func userPermissionsCommand() *command {
 	var rights rightsFlags
 	var none, yes bool
 	return &command{
-		use: "permissions USER", aliases: []string{"p"}, short: "Show or replace what a user may do", args: exactly(1), connects: true,
-		long: `Without flags, show what a user may do. With them, replace all its rights; galgo user
-grant and revoke change single ones. In a script, where stdin is no terminal, no flags
-mean --none: there galgo user get shows the rights.
+		use: "permissions USER", aliases: []string{"p"}, short: "Show or replace a user's permissions", args: exactly(1), connects: true,
+		long: `Without flags, show a user's permissions. With flags, replace all of them; galgo user
+grant and revoke change single ones. In a script, where stdin is not a terminal, no
+flags mean --none: use galgo user get there to show the permissions.
 
 ` + rightsHelp,
 		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s 1:m_str",
 		flags: func(fs *flagSet) {
 			rights.register(fs)
-			fs.BoolVar(&none, "none", false, "take all rights away")
-			fs.BoolVarP(&yes, "yes", "y", false, "do not ask; without a terminal nobody is asked anyway")
+			fs.BoolVar(&none, "none", false, "revoke all permissions")
+			fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			p, err := rights.permissions()
@@ -32,9 +32,9 @@ mean --none: there galgo user get shows the rights.
 			case err != nil:
 				return err
 			case p != nil && none:
-				return usagef("--none excludes the flags that give rights")
+				return usagef("--none excludes the flags that grant permissions")
 			case p == nil && !none && isTerminal(e.program.Stdin):
-				defer e.say("Nothing is changed. galgo user grant and revoke change single rights; --none takes all away.")
+				defer e.say("Nothing is changed. galgo user grant and revoke change single permissions; --none revokes all.")
 				return userGet(ctx, e, args)
 			}
 			return e.replacePermissions(ctx, args[0], p, yes)
@@ -54,7 +54,7 @@ func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Perm
 			lost = lostRights(u.Permissions, to, scopeNames{limited, c})
 		}
 		loss := func(context.Context) (string, error) {
-			return fmt.Sprintf("these rights of user %s: %s", spelled(user), strings.Join(lost, "; ")), nil
+			return fmt.Sprintf("these permissions of user %s: %s", spelled(user), strings.Join(lost, "; ")), nil
 		}
 		return e.lose(ctx, limited, len(lost) == 0, loss, func(ctx context.Context) error {
 			if err := c.UpdatePermissions(ctx, user, to); err != nil {
@@ -153,15 +153,15 @@ func lostRights(from, to *galgo.Permissions, names scopeNames) (lost []string) {
 
 // userGrantCommand is grant if to is true, and else revoke.
 func userGrantCommand(to bool) *command {
-	name, short := "revoke", "Take rights from a user, and keep its others"
+	name, short := "revoke", "Revoke permissions from a user, keeping the others"
 	if to {
-		name, short = "grant", "Give rights to a user, and keep its others"
+		name, short = "grant", "Grant permissions to a user, keeping the others"
 	}
 	return &command{
 		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
-		long: short + `. They are on everything, or on a
-stream or topic that exists. The command reads all rights and writes them again, so do not
-run two for one user at the same time.
+		long: short + `. They apply globally, or to an
+existing stream or topic. The command reads all permissions and writes them back, so do
+not run it twice concurrently for one user.
 
 ` + rightNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop orders\n  galgo user %[1]s ann read_servers", name),
@@ -198,7 +198,7 @@ func (e *env) changeRights(ctx context.Context, c *client.Client, user galgo.Ide
 	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
 		return err
 	}
-	e.say("User %s has on %s: %s.", spelled(user), names.of(s), orElse(strings.Join(s.rightsIn(p), ", "), "no rights"))
+	e.say("User %s has on %s: %s.", spelled(user), names.of(s), orElse(strings.Join(s.rightsIn(p), ", "), "no permissions"))
 	for i := range s {
 		if wider := s[:i].rightsIn(p); !to && len(wider) > 0 {
 			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(s[:i]))

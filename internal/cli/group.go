@@ -118,7 +118,7 @@ func shareOf(share, only []uint32) ([]uint32, error) {
 	}
 	for _, p := range only {
 		if !slices.Contains(share, p) {
-			return nil, fmt.Errorf("partition %d is another member's, or on its way to this one: its share is %v; leave PARTITION away to poll that", p, share)
+			return nil, fmt.Errorf("partition %d is assigned to another member, or is being reassigned: this member has %v; omit PARTITION to poll those", p, share)
 		}
 	}
 	return only, nil

@@ -15,17 +15,17 @@ import (
 func groupLagCommand() *command {
 	over := int64(-1)
 	return &command{
-		use: "lag [STREAM [TOPIC [GROUP]]]", short: "Show how far consumer groups are behind",
-		long: `Show how far consumer groups are behind: those of everything, of a stream or of a
-topic, or one. For each partition the messages that the group can still read, and
-how long ago the server took the oldest of them. A group without a stored offset
-has all messages before it; what retention has removed does not count. Where a
-group of Kafka clients has no commit, its lag is unknown and counts as none.`,
+		use: "lag [STREAM [TOPIC [GROUP]]]", short: "Show the lag of consumer groups",
+		long: `Show the lag of all consumer groups, of those of a stream or topic, or of one group.
+For each partition it prints the number of unread messages and the age of the oldest.
+Without a stored offset all messages are unread; messages that retention has deleted
+do not count. Where a group of Kafka clients has no commit, its lag is unknown and
+counts as 0.`,
 		example:  "  galgo group lag orders\n  galgo group lag orders events workers --over 1000 || echo workers are slow",
 		args:     between(0, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
-			fs.Int64Var(&over, "over", over, "exit with status 1 if a group is more messages behind, in all its partitions together")
+			fs.Int64Var(&over, "over", over, "exit with status 1 if a group's total lag exceeds this many messages")
 			takeGrouped(fs, "over")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {

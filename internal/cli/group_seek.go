@@ -23,27 +23,27 @@ type seekFlags struct {
 func groupSeekCommand() *command {
 	var f seekFlags
 	return &command{
-		use: "seek [STREAM TOPIC] GROUP", aliases: []string{"s"}, short: "Have a consumer group go on from elsewhere",
-		long: `Have a consumer group go on from elsewhere, in all partitions or in those of
---partition: from where exactly one of --to, --first, --end, --offset, --timestamp
-and --by says. Where a partition does not reach that far, from its first message or
-its end. Prints from where to where, and how many messages the group gets again
-or passes over. The name of the group is enough if no other topic has one of that
-name; with --to it may also stand before STREAM and TOPIC.
+		use: "seek [STREAM TOPIC] GROUP", aliases: []string{"s"}, short: "Reset the offsets of a consumer group",
+		long: `Reset the offsets of a consumer group, in all partitions or in those of --partition.
+Give the target with exactly one of --to, --first, --end, --offset, --timestamp and
+--by. A target outside a partition is clamped to its first message or its end.
+Prints the old and new offsets, and how many messages are redelivered or skipped.
+GROUP alone is enough if no other topic has a group of that name; with --to it may
+also come before STREAM and TOPIC.
 
-The group must have no members: they would go on from where they are. The command
-is a member itself for a moment. A group that is sent to offset 0 has no offset
-stored, like a new one, and retention does not wait for it.`,
+The group must have no members, as they would keep their positions. The command
+joins the group briefly. A group that is reset to offset 0 has no stored offset,
+like a new group, and retention does not wait for it.`,
 		example:  "  galgo group seek orders events workers --to start --dry-run\n  galgo group seek workers --to \"1h ago\"\n  galgo group seek orders events workers --by -100 --partition 0",
 		args:     between(1, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.to, "to", "", `start, end, an offset (17), a time (yesterday, "1h ago", -1h), or messages from here (-100, +100)`)
-			fs.BoolVar(&f.first, "first", false, "to the first message that there is")
-			fs.BoolVar(&f.end, "end", false, "behind the last message")
-			fs.StringVar(&f.offset, "offset", "", "to this offset: it is the next one to be read")
+			fs.BoolVar(&f.first, "first", false, "to the oldest retained message")
+			fs.BoolVar(&f.end, "end", false, "to the end, after the last message")
+			fs.StringVar(&f.offset, "offset", "", "to this offset, which is read next")
 			fs.StringVar(&f.timestamp, "timestamp", "", "to the first batch stored then or later; times as for message poll")
-			fs.StringVar(&f.by, "by", "", "by so many messages, -100 back or 100 on")
+			fs.StringVar(&f.by, "by", "", "by this many messages: -100 is back, 100 is forward")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "print what would be done, and do nothing")
 		},
@@ -161,7 +161,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 			if !f.dryRun {
 				for _, s := range steps {
 					if err := s.do(ctx, group); err != nil {
-						return fmt.Errorf("partition %d, and those after it, stay where they are: %w", s.Partition, err)
+						return fmt.Errorf("the offsets of partition %d and later ones are unchanged: %w", s.Partition, err)
 					}
 				}
 			}

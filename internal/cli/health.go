@@ -37,9 +37,9 @@ type healthFlags struct {
 func healthCommand() *command {
 	var f healthFlags
 	return &command{
-		use: "health [ADDRESS]", short: "Ask a node whether it is ready, or live", args: between(0, 1),
-		long: `Ask a node whether it is ready to serve, and print what it waits for if it is not.
-The exit status is 0 or 1, as health checks of containers need it. It needs no sign-in.
+		use: "health [ADDRESS]", short: "Check whether a node is ready, or live", args: between(0, 1),
+		long: `Check whether a node is ready to serve, and print what it is waiting for if not.
+The exit status is 0 or 1, as container health checks require. No login is needed.
 
 ADDRESS is the node's admin.address. Without it, that setting is read from the
 server's file and variables, as galgo config does.`,
@@ -48,8 +48,8 @@ server's file and variables, as galgo config does.`,
 			f.server.fs = fs
 			fs.String("config", "", "the server's configuration file")
 			fs.StringArrayVar(&f.server.set, "set", nil, "KEY=VALUE, as it is given to the server (repeat)")
-			fs.BoolVar(&f.live, "live", false, "ask whether the process works (/livez), not whether it serves (/readyz)")
-			fs.DurationVar(&f.timeout, "timeout", healthTimeout, "how long to wait for the answer")
+			fs.BoolVar(&f.live, "live", false, "check liveness (/livez) instead of readiness (/readyz)")
+			fs.DurationVar(&f.timeout, "timeout", healthTimeout, "how long to wait for the response")
 		},
 		run: f.run,
 	}
@@ -128,12 +128,12 @@ func askHealth(ctx context.Context, url string) (s healthAnswer, err error) {
 	}
 	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return s, fmt.Errorf("ask %s: %w", url, err)
+		return s, fmt.Errorf("GET %s: %w", url, err)
 	}
 	defer answer.Body.Close()
 	err = json.NewDecoder(io.LimitReader(answer.Body, healthAnswerMax)).Decode(&s)
 	if err != nil || s.Phase == "" || s.OK != (answer.StatusCode == http.StatusOK) {
-		return s, fmt.Errorf("ask %s: the answer, with status %d, is not the health of a node", url, answer.StatusCode)
+		return s, fmt.Errorf("GET %s: the response, with status %d, is not a galgo health report", url, answer.StatusCode)
 	}
 	return s, nil
 }

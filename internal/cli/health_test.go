@@ -48,5 +48,5 @@ func TestHealthSaysWhatTheNodeWaitsFor(t *testing.T) {
 	if r := must(t, nil, "health "+serve(http.StatusOK, `{"ok":true,"phase":"serving","warnings":["full"]}`)); r.stdout != "ready: serving\nwarning: full\n" {
 		t.Errorf("printed %q", r.stdout)
 	}
-	wantExit(t, nil, "health "+serve(http.StatusOK, "<html>"), ExitError, "not the health of a node")
+	wantExit(t, nil, "health "+serve(http.StatusOK, "<html>"), ExitError, "not a galgo health report")
 }

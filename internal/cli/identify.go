@@ -17,8 +17,8 @@ const (
 )
 
 // identifierHelp is in the help of commands that take such arguments.
-const identifierHelp = `An argument names a thing by its name or its id. Digits that are the name of one
-and the id of another are refused: write name:7 for the name, id:7 for the id.`
+const identifierHelp = `An argument is a name or an id. Digits that are the name of one object and the id
+of another are refused: write name:7 for the name, id:7 for the id.`
 
 // parseID reads an identifier: a number or a name, or one of them behind its prefix. Commands that can ask
 // the server use a resolver, as digits may be meant as a name.
@@ -102,7 +102,7 @@ func resolvePrefixed(what, arg string, id galgo.Identifier, look lookUp) (galgo.
 	if id.Kind == galgo.IdentifierNumeric {
 		otherWay = namePrefix + printable(name)
 	}
-	return id, usagef("%s %s is the whole name of one and asks for another: write %s%s for the first, or %s for the second",
+	return id, usagef("%s %s is ambiguous, as it is both a literal name and a prefixed identifier: write %s%s for the first, or %s for the second",
 		what, printable(arg), namePrefix, printable(arg), otherWay)
 }
 

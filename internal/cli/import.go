@@ -34,8 +34,8 @@ what the topic has, and sends the rest.`,
 		args:     between(2, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
-			fs.BoolVar(&f.resume, "resume", false, "pass over the messages that the topic has already")
-			fs.BoolVar(&f.append, "append", false, "add all messages behind those that the topic has")
+			fs.BoolVar(&f.resume, "resume", false, "skip the messages that the topic already has")
+			fs.BoolVar(&f.append, "append", false, "append all messages to those that the topic has")
 			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
 			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
 		},
@@ -85,7 +85,7 @@ type importer struct {
 func (m *importer) open(ctx context.Context) error {
 	if m.resume {
 		if err := awaitEarlierSends(ctx, m.topic); err != nil {
-			return fmt.Errorf("what the earlier import has stored cannot be known now: %w", err)
+			return fmt.Errorf("cannot determine what the earlier import has stored: %w", err)
 		}
 	}
 	has, err := planExport(ctx, m.topic)

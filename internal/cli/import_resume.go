@@ -108,11 +108,11 @@ func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error)
 func (s *storedMessages) differs(m inputMessage) error {
 	hint := "Is this the same input? If it is, and others send to this topic too, add --from-offsets with where the import began in each partition, such as 0,0,0."
 	if !m.identified() {
-		hint = "Without an id, a message cannot be told from those of other producers. " + hintAnew
+		hint = "Without an id, a message cannot be distinguished from those of other producers. " + hintAnew
 	} else if s.shared {
 		hint = "They have the same id: the input has changed. " + hintAnew
 	}
-	return withHint(fmt.Errorf("what is imported cannot be known: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
+	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
 }
 
 func (s *storedMessages) readAhead(ctx context.Context) error {
@@ -121,7 +121,7 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 		return err
 	}
 	if b.Len() == 0 || b.LastOffset()+1 != s.next+uint64(b.Len()) {
-		return withHint(fmt.Errorf("what is imported cannot be known: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintAnew)
+		return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintAnew)
 	}
 	for m := range b.Messages() {
 		s.ahead = append(s.ahead, fingerprintOf(m))

@@ -20,7 +20,7 @@ func TestImportResumesAnywhere(t *testing.T) {
 	lines := slices.Collect(strings.Lines(whole))
 	for n := range lines {
 		x.anew()
-		x.pipe(strings.Join(lines[:n], ""), "topic import s to", ExitError, "is cut off")
+		x.pipe(strings.Join(lines[:n], ""), "topic import s to", ExitError, "is truncated")
 		if got := len(x.messages("to")); got != max(n-1, 0) {
 			t.Fatalf("%d lines have left %d messages", n, got)
 		}
@@ -37,12 +37,12 @@ func TestImportRefuses(t *testing.T) {
 	x.fill(0, printableMessages()...) // several batches
 	whole := x.small()
 	x.write(whole[:len(whole)-30])
-	x.pipe("", "topic import s to "+x.file, ExitError, "is cut off")
+	x.pipe("", "topic import s to "+x.file, ExitError, "is truncated")
 	x.pipe(whole, "topic import s to --partition 2", ExitNotFound, "which has partitions 0 to 1")
 	x.pipe("", "topic import s to testdata", ExitUsage, "is a directory")
 	x.must("message send s to -p 0 other")
 	x.pipe(whole, "topic import s to", ExitError, "--append")
-	x.pipe(whole, "topic import s to --resume", ExitError, "cannot be known: offset 0 of partition 0 is not the message of line 2")
+	x.pipe(whole, "topic import s to --resume", ExitError, "already imported: offset 0 of partition 0 is not the message of line 2")
 	x.pipe(whole, "topic import s to --resume --append", ExitUsage, "--from-offsets")
 	x.pipe(`{"payload":{}}`, "topic import s to --resume --from-offsets 0,0", ExitError, "Without an id")
 	if got := x.messages("to"); len(got) != 1 {

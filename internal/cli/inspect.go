@@ -21,15 +21,14 @@ const dataDirDefault = "local_data"
 
 func inspectCommand() *command {
 	return &command{
-		use: "inspect", short: "Read a data directory and say what is wrong with it",
-		long: `Read a data directory and say what is wrong with it. Nothing is changed and
-no lock is taken. What a server that runs is just writing may look torn; stop it for a
-verdict. The exit status is 1 if there is anything that a start would refuse.
-
-What is sealed is verified without a key, and opened as well with those of the
-server: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
+		use: "inspect", short: "Check a data directory for corruption",
+		long: `Check a data directory for corruption. Nothing is changed and no lock is taken.
+Writes in progress on a running server may look torn; stop the server for a reliable
+result. The exit status is 1 if a server would refuse to start on the directory.
+Encrypted data is verified without a key, and also decrypted if the server's keys
+are given: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
 		subs: []*command{
-			inspectSubcommand("superblock", "Show what the node is and has promised", nil, inspectSuperblock),
+			inspectSubcommand("superblock", "Show the node's identity and its durable consensus state", nil, inspectSuperblock),
 			inspectWALCommand(),
 			inspectSubcommand("snapshot", "Verify the checkpoints", nil, inspectSnapshots),
 			inspectSegmentCommand(),
@@ -77,7 +76,7 @@ func (e *env) keys(file string) (*cipher.Ring, error) {
 
 // keyFileFlag is the flag for the keys of commands that read data directories.
 func keyFileFlag(fs *flagSet, file *string) {
-	fs.StringVar(file, "key-file", "", "file of the keys that the data are sealed under, one in a line")
+	fs.StringVar(file, "key-file", "", "file with the encryption keys, one per line")
 }
 
 // note counts n parts that are sealed under key.
@@ -94,10 +93,10 @@ func (in *inspection) note(key cipher.ID, n uint64) {
 // saySealed prints which keys are still needed.
 func (in *inspection) saySealed() {
 	for _, id := range slices.SortedFunc(maps.Keys(in.sealed), func(a, b cipher.ID) int { return slices.Compare(a[:], b[:]) }) {
-		in.e.say("%d pieces are sealed under key %v.", in.sealed[id], id)
+		in.e.say("%d items are encrypted with key %v.", in.sealed[id], id)
 	}
 	if len(in.sealed) > 0 && in.vault == nil {
-		in.e.say("They are verified and were not opened; --key-file opens them.")
+		in.e.say("They were verified but not decrypted; --key-file decrypts them.")
 	}
 }
 
@@ -221,7 +220,7 @@ func inspectSuperblock(_ context.Context, in *inspection) error {
 		in.problem(state.CheckNode(layout.Metadata, id.Cluster, id.Replica, id.ReplicaCount))
 	}
 	if state == nil && r.Outcome == superblock.Empty.String() && idErr == nil {
-		in.problem(fmt.Errorf("superblock: %s is empty beside a %s file, which is written after it: it was lost", layout.Metadata, superblock.IdentityName))
+		in.problem(fmt.Errorf("superblock: %s is empty although the %s file, which is written after it, exists: the superblock was lost", layout.Metadata, superblock.IdentityName))
 	}
 	return in.e.print(r, t)
 }

@@ -254,7 +254,7 @@ func inspectSegmentCommand() *command {
 	group := ""
 	return inspectSubcommand("segment", "Verify the messages of the partitions",
 		func(fs *flagSet) {
-			fs.StringVar(&group, "group", "", "number of the only group to look at (default: all)")
+			fs.StringVar(&group, "group", "", "check only this consensus group (default: all)")
 		},
 		func(ctx context.Context, in *inspection) error {
 			dirs, err := in.dirs(layout.Groups)

@@ -237,14 +237,14 @@ func TestInspectOfASealedDirectory(t *testing.T) {
 			status        int
 			says          string
 		}{
-			"no key":  {nil, nil, 0, "not opened"},
+			"no key":  {nil, nil, 0, "not decrypted"},
 			"a file":  {[]string{"--key-file", file}, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other}, 0, "Nothing is wrong"},
 			"its key": {nil, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + key}, 0, "Nothing is wrong"},
 			"older":   {nil, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other, "GALGO_SYSTEM_ENCRYPTION_OLDER_KEYS=" + key}, 0, "Nothing is wrong"},
 			"another": {nil, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other}, int(ExitError), "older_keys"},
 		} {
 			r := run(append([]string{"inspect", kind, dir}, c.args...), c.environ, "")
-			if r.status != c.status || !strings.Contains(r.stderr, c.says) || !strings.Contains(r.stderr, "sealed under key "+k.ID().String()) {
+			if r.status != c.status || !strings.Contains(r.stderr, c.says) || !strings.Contains(r.stderr, "encrypted with key "+k.ID().String()) {
 				t.Errorf("%s, %s: exit %d, %s%s", kind, name, r.status, r.stdout, r.stderr)
 			}
 		}

@@ -16,11 +16,10 @@ const (
 
 func loginCommand() *command {
 	return &command{
-		use: "login [EXPIRY...]", aliases: []string{"li"}, short: "Stay signed in at a server for a while", args: atLeast(0), connects: true, plain: true,
-		long: `Sign in, have the server make an access token, and remember it for the commands that
-follow at this address: for 15 minutes, or EXPIRY. It is kept in GALGO_HOME or
-~/.galgo, in a file that only its owner can read. Flags that say as whom to sign in
-go before it.`,
+		use: "login [EXPIRY...]", aliases: []string{"li"}, short: "Log in to a server and save the session", args: atLeast(0), connects: true, plain: true,
+		long: `Log in, create an access token, and save it for later commands to this address, for
+15 minutes or EXPIRY. The token is stored in GALGO_HOME or ~/.galgo, in a file that
+only its owner can read. Credentials in flags take precedence over it.`,
 		example: "  galgo login -u ann 8h\n  galgo stream list\n  galgo logout",
 		run:     login,
 	}
@@ -28,16 +27,16 @@ go before it.`,
 
 func logoutCommand() *command {
 	return &command{
-		use: "logout", aliases: []string{"lo"}, short: "Forget the login at a server, and delete its token", args: exactly(0), connects: true, plain: true,
+		use: "logout", aliases: []string{"lo"}, short: "Log out of a server and delete the session's token", args: exactly(0), connects: true, plain: true,
 		run: logout,
 	}
 }
 
 func sessionCommand() *command {
 	return &command{
-		use: "session", aliases: []string{"sess"}, short: "The login that is remembered", connects: true,
+		use: "session", aliases: []string{"sess"}, short: "The saved login", connects: true,
 		subs: []*command{{
-			use: "status", aliases: []string{"s"}, short: "Say whether a login at the server is remembered", args: exactly(0), connects: true, run: sessionStatus,
+			use: "status", aliases: []string{"s"}, short: "Show whether a login to the server is saved", args: exactly(0), connects: true, run: sessionStatus,
 		}},
 	}
 }
@@ -94,7 +93,7 @@ func logout(ctx context.Context, e *env, _ []string) error {
 	}
 	session, ok := p.Sessions[e.serverAddress()]
 	if !ok {
-		e.say("No login at %s is remembered.", e.serverAddress())
+		e.say("No login at %s is saved.", e.serverAddress())
 		return nil
 	}
 	if session.holds(time.Now()) {

@@ -15,7 +15,7 @@ func losing(c *command, run func(ctx context.Context, e *env, yes bool, args []s
 	yes := false
 	c.connects = true
 	c.flags = func(fs *flagSet) {
-		fs.BoolVarP(&yes, "yes", "y", false, "do not ask; without a terminal nobody is asked anyway")
+		fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
 	}
 	c.run = func(ctx context.Context, e *env, args []string) error { return run(ctx, e, yes, args) }
 	return c
@@ -43,7 +43,7 @@ const answerMax = 1024
 
 // agree returns an error unless the answer to the question is yes.
 func (e *env) agree(ctx context.Context, what string) error {
-	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nGo on? [y/N] ", escapeLines(what))
+	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escapeLines(what))
 	answer := make(chan string, 1)
 	go func() { // an interrupt does not end a read
 		b := make([]byte, answerMax)

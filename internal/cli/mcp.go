@@ -24,12 +24,12 @@ func mcpCommand() *command {
 		long: `Serve the Model Context Protocol on stdin and stdout: streams, topics, groups and
 their lag, reading and searching messages. The assistant's program starts it.
 
-The tools use the server's HTTP API, with the rights of the user who signs in.
-The server is asked for that port, unless --url names it. Credentials in variables
-go before a remembered login and the context.`,
+The tools use the server's HTTP API, with the permissions of the logged-in user.
+The HTTP port is discovered, unless --url gives it. Credentials in variables
+take precedence over a saved login and the context.`,
 		example: "  galgo mcp\n  GALGO_TOKEN=... galgo mcp --url https://galgo.example.com:3000 --allow-send",
 		flags: func(fs *flagSet) {
-			fs.StringVar(&f.url, "url", "", "of the server's HTTP API, in place of its address")
+			fs.StringVar(&f.url, "url", "", "URL of the server's HTTP API, instead of its address")
 			fs.BoolVar(&f.send, "allow-send", false, "also offer the tool that sends messages")
 		},
 		run: f.run,

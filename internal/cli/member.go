@@ -40,7 +40,7 @@ func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo
 			return err
 		}
 		if others := len(d.Members) - members; others > 0 {
-			return fmt.Errorf("consumer group %s of topic %v of stream %v has members (%d), who would go on from where they are: stop them and try again; galgo group get %v %v %v shows them",
+			return fmt.Errorf("consumer group %s of topic %v of stream %v has members (%d), which would keep their positions: stop them and try again; galgo group get %v %v %v shows them",
 				d.Name, topic, stream, others, stream, topic, group)
 		}
 		return nil

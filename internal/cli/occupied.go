@@ -61,7 +61,7 @@ func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) err
 			return fmt.Errorf("%w (waited %v)", err, occupiedMax)
 		}
 		if first {
-			log.Warn("the start waits for something that is not free", "err", err, "at most", occupiedMax)
+			log.Warn("waiting for an address or the lock of the data directory", "err", err, "at most", occupiedMax)
 		}
 		select {
 		case <-ctx.Done():

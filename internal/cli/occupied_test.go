@@ -46,7 +46,7 @@ func TestStartWaitsUntilFree(t *testing.T) {
 				if got := statusOf(err); got != tc.status || err != nil && !errors.Is(err, tc.err) {
 					t.Errorf("got %v with status %d, want %d", err, got, tc.status)
 				}
-				if got := strings.Count(log.String(), "the start waits"); (got == 1) != tc.waits || got > 1 {
+				if got := strings.Count(log.String(), "waiting for an address"); (got == 1) != tc.waits || got > 1 {
 					t.Errorf("the log has %d lines, want one: %t\n%s", got, tc.waits, &log)
 				}
 			})

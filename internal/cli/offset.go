@@ -14,7 +14,7 @@ func offsetCommand() *command {
 			offsetListCommand(),
 			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "g", "Show the stored offset of a consumer", 4, offsetGet),
 			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "s", "Store the offset of a consumer", 5, offsetSet),
-			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "d", "Forget the offset of a consumer", 4, offsetDelete),
+			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "d", "Delete the stored offset of a consumer", 4, offsetDelete),
 		},
 	}
 }

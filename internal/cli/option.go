@@ -109,7 +109,7 @@ func whyRefused(key string, code galgo.Code) string {
 	case !known:
 		return "there is no such option; galgo options topic lists them"
 	case code == galgo.CodeUnsupportedOptionKey:
-		return "it is set when a topic is created, and stays"
+		return "it can only be set when a topic is created"
 	}
 	return "want " + forms
 }

@@ -73,7 +73,7 @@ func TestRefusedOptionsAreNamed(t *testing.T) {
 		"topic create shop x 1 --set enforce_fsync=maybe":                            "enforce_fsync=maybe: want true or false",
 		"topic create shop x 1 none never --set colour=red":                          "colour=red: there is no such option",
 		"topic update shop invoices invoices none soon":                              "message_expiry=soon: want a time with its unit",
-		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1MiB: it is set when a topic is created",
+		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1MiB: it can only be set when a topic is created",
 	} {
 		wantExit(t, environ, line, ExitError, says)
 	}

@@ -88,7 +88,7 @@ func parseValue(kind, s string) (v galgo.Value, err error) {
 		return v, usagef("kind %q: want raw, string, bool, int8..int64, uint8..uint64, float32 or float64", kind)
 	}
 	if err != nil {
-		return v, usagef("%q is no value of kind %s", s, kind)
+		return v, usagef("%q is not a value of kind %s", s, kind)
 	}
 	return v, nil
 }

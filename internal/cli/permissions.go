@@ -60,7 +60,7 @@ func setRights[T any](to *T, rights []right[T], list string, value bool) error {
 			for _, r := range rights {
 				known = append(known, r.short+" ("+r.long+")")
 			}
-			return usagef("right %q: want %s", word, strings.Join(known, ", "))
+			return usagef("permission %q: want %s", word, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -84,19 +84,19 @@ type rightsFlags struct {
 }
 
 func (f *rightsFlags) register(fs *flagSet) {
-	fs.StringSliceVarP(&f.global, "global-permissions", "g", nil, "rights on everything, as m_str,r_top (repeat)")
-	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "rights on a stream and its topics by number, as 1:r_str,p_msg or 1#2:m_top#3:p_msg (repeat)")
+	fs.StringSliceVarP(&f.global, "global-permissions", "g", nil, "global permissions, such as m_str,r_top (repeat)")
+	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "permissions on a stream and its topics by id, such as 1:r_str,p_msg or 1#2:m_top#3:p_msg (repeat)")
 }
 
-const rightsHelp = rightNamesHelp + ` Streams and topics are given by number, and nobody checks
+const rightsHelp = rightNamesHelp + ` Streams and topics are given by id, and it is not checked
 that they exist.`
 
-const rightNamesHelp = `Rights on everything: manage_servers (m_srv), read_servers (r_srv), manage_users
+const rightNamesHelp = `Global permissions: manage_servers (m_srv), read_servers (r_srv), manage_users
 (m_usr), read_users (r_usr), manage_streams (m_str), read_streams (r_str),
 manage_topics (m_top), read_topics (r_top), poll_messages (p_msg) and
 send_messages (s_msg). Those on a stream are manage_stream, read_stream and the
 last four; those on a topic manage_topic, read_topic and the last two; with the
-same short words.`
+same abbreviations.`
 
 // permissions returns the permissions that the flags give; nil without these flags.
 func (f *rightsFlags) permissions() (*galgo.Permissions, error) {

@@ -29,16 +29,16 @@ func messagePollCommand() *command {
 	var f pollFlags
 	return &command{
 		use: "poll STREAM TOPIC [PARTITION]", aliases: []string{"p"}, short: "Poll messages",
-		long: `Poll messages of a partition, from where exactly one of --offset, --first,
---last, --next and --timestamp says. With --output json each message is one line.
+		long: `Poll messages of a partition, starting at exactly one of --offset, --first,
+--last, --next and --timestamp. With --output json each message is one line.
 
 A timestamp is 2026-01-31, "2026-01-31 12:00:00" or 2026-01-31T12:00 in the local
 time zone, RFC 3339, "1h ago" or 1h, today, yesterday (both from midnight on), or a
-number of seconds, ms, µs or ns since 1970, told apart by its size.
+number of seconds, ms, µs or ns since 1970, distinguished by its magnitude.
 
-With --group it joins a consumer group, polls its share behind what the group has
-committed, and leaves: other members give up partitions meanwhile. PARTITION is
-needed without it only.`,
+With --group it joins a consumer group, polls its assigned partitions after the offsets
+that the group has committed, and leaves; this causes a rebalance. PARTITION is
+required only without --group.`,
 		example:     "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
 		args:        between(2, 3),
 		connects:    true,
@@ -48,11 +48,11 @@ needed without it only.`,
 			fs.StringVar(&f.offset, "offset", "", "from this offset on")
 			fs.BoolVarP(&f.first, "first", "f", false, "from the first message on")
 			fs.BoolVarP(&f.last, "last", "l", false, "the last messages")
-			fs.BoolVarP(&f.next, "next", "n", false, "behind the consumer's stored offset")
+			fs.BoolVarP(&f.next, "next", "n", false, "after the consumer's stored offset")
 			fs.StringVar(&f.timestamp, "timestamp", "", "from the first batch stored then or later")
-			fs.Uint32VarP(&f.count, "message-count", "m", 1, "the most messages to poll")
+			fs.Uint32VarP(&f.count, "message-count", "m", 1, "maximum number of messages")
 			takeGrouped(fs, "message-count")
-			fs.BoolVar(&f.commit, "auto-commit", false, "store the offset of the last one for the consumer, once all are written")
+			fs.BoolVar(&f.commit, "auto-commit", false, "commit the offset of the last message, after all are written out")
 			fs.StringVarP(&f.consumer, "consumer", "c", idPrefix+"1", "consumer, a number or a name")
 			fs.StringVarP(&f.group, "group", "g", "", "poll as a member of this consumer group, a number or a name")
 			fs.BoolVarP(&f.headers, "show-headers", "s", false, "print user headers, a column each")
@@ -111,7 +111,7 @@ func (f *pollFlags) writeAndCommit(ctx context.Context, e *env, c *client.Client
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
 	if err := commitPolled(ctx, c, r, batches); err != nil {
-		return fmt.Errorf("the messages are written, but will come again, as their offset is not stored: %w", err)
+		return fmt.Errorf("the messages are written, but will be redelivered, as their offset is not stored: %w", err)
 	}
 	return nil
 }

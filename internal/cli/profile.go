@@ -68,7 +68,7 @@ func (e *env) profile() (profile, error) {
 		err = json.Unmarshal(b, &p)
 	}
 	if err != nil {
-		return p, fmt.Errorf("%s: %w; remove or mend the file", path, err)
+		return p, fmt.Errorf("%s: %w; delete or fix the file", path, err)
 	}
 	return p, nil
 }
@@ -78,7 +78,7 @@ func (e *env) profile() (profile, error) {
 func (e *env) changeProfile(change func(*profile) error) error {
 	path := e.profilePath()
 	if path == "" {
-		return errors.New("no place to remember this: set GALGO_HOME or HOME")
+		return errors.New("no directory for the profile: set GALGO_HOME or HOME")
 	}
 	p, err := e.profile()
 	if err != nil {

@@ -45,9 +45,9 @@ func addRetention(t *table, r *client.TopicRetention) {
 func offsetListCommand() *command {
 	return &command{
 		use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the stored offsets of a topic",
-		long: `List the stored offsets of all consumers and groups of a topic. Held is what stays
-beyond the topic's retention because it is unread. A single consumer shows as a
-number, which the other commands take for its name.`,
+		long: `List the stored offsets of all consumers and groups of a topic. Held is the data that
+is kept beyond the topic's retention because it is unread. A single consumer is shown
+as a number, which the other commands accept in place of its name.`,
 		args: exactly(2), connects: true, run: offsetList,
 	}
 }
@@ -100,7 +100,7 @@ func deleteSegments(ctx context.Context, e *env, p place, n uint32) error {
 	switch {
 	case deleted >= n || after.MessagesCount == 0:
 	case after.SegmentsCount == 1:
-		e.say("The last segment stays while it takes messages.")
+		e.say("The active segment is not deleted.")
 	default:
 		return sayWhoHolds(ctx, e, p)
 	}

@@ -38,7 +38,7 @@ func TestSegmentDeleteCounts(t *testing.T) {
 	for range 5 {
 		must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 600<<10))
 	}
-	if r := must(t, environ, "segment delete orders small 0 5 --yes"); !strings.Contains(r.stderr, "Deleted 2 segments with 4 messages") || !strings.Contains(r.stderr, "The last segment stays") {
+	if r := must(t, environ, "segment delete orders small 0 5 --yes"); !strings.Contains(r.stderr, "Deleted 2 segments with 4 messages") || !strings.Contains(r.stderr, "The active segment is not deleted") {
 		t.Error(r.stderr)
 	}
 }

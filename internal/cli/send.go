@@ -36,8 +36,8 @@ func messageSendCommand() *command {
 message, or without either the lines of stdin. Without a partition or a key the
 batches go to the partitions in turn. Prints where the messages were stored.
 
-Every line of stdin is a message, a blank one too: its payload is empty. The end of
-the line is no part of it, be it that of Unix or of Windows.`,
+Every line of stdin is a message; a blank line has an empty payload. The line
+ending, LF or CRLF, is not part of the message.`,
 		example:    "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
 		args:       atLeast(2),
 		connects:   true,

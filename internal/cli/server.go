@@ -58,12 +58,12 @@ func serverCommand() *command {
 		long: `Run a server until it is interrupted. Without a configuration it listens on
 127.0.0.1:8090 and keeps its data in local_data below the working directory.
 galgo config prints what is in effect; SIGINT and SIGTERM stop the server gracefully.
-SIGHUP has it check its certificates, and open a log file that was moved.`,
+SIGHUP reloads the certificates and reopens a log file that was rotated.`,
 		example: "  galgo server --with-default-root-credentials\n  galgo server --config galgo.toml --set tcp.address=0.0.0.0:8090",
 		flags:   s.register,
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if e.program.Server == nil {
-				return errors.New("this program has no server in it")
+				return errors.New("this program was built without a server")
 			}
 			return asUsage(e.program.Server(ctx, s.load(e), e.program.Stdout, e.program.Stderr))
 		},

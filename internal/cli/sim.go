@@ -31,10 +31,10 @@ type simFlags struct {
 func simCommand() *command {
 	f := simFlags{}
 	return &command{
-		use: "sim", short: "Run whole clusters in virtual time, with everything that may go wrong", args: exactly(0), plain: true,
+		use: "sim", short: "Simulate clusters in virtual time, with fault injection", args: exactly(0), plain: true,
 		long: `Run whole clusters in one goroutine and virtual time, with crashes, faulty disks and
-networks, and clients that check every answer. All of a run follows from its seed.
-Many seeds run in processes of their own. docs/simulator.md says what is checked.
+networks, and clients that check every response. The seed determines the whole run.
+A range of seeds runs in worker processes. docs/simulator.md says what is checked.
 
 Faults: all, none, or any of ` + strings.Join(sim.FaultNames(), ", ") + `.`,
 		example: `  galgo sim --seed 7 --trace
@@ -57,15 +57,15 @@ Faults: all, none, or any of ` + strings.Join(sim.FaultNames(), ", ") + `.`,
 }
 
 func (f *simFlags) register(fs *flagSet) {
-	fs.Uint64Var(&f.seed, "seed", 1, "the run to make")
-	fs.StringVar(&f.seeds, "seeds", "", "A..B, many runs; A.. ends at the first failure")
+	fs.Uint64Var(&f.seed, "seed", 1, "seed of the run")
+	fs.StringVar(&f.seeds, "seeds", "", "range of seeds, A..B; A.. runs until the first failure")
 	fs.IntVar(&f.replicas, "replicas", 0, "nodes of the cluster, 1 to 6 (default: drawn from the seed)")
 	fs.IntVar(&f.steps, "steps", 0, "events until all faults end (default: drawn from the seed)")
-	fs.StringVar(&f.faults, "faults", "", "what may go wrong, separated by commas (default: drawn from the seed)")
+	fs.StringVar(&f.faults, "faults", "", "faults to inject, separated by commas (default: drawn from the seed)")
 	fs.BoolVar(&f.trace, "trace", false, "print every event")
-	fs.BoolVar(&f.untilFailure, "until-failure", false, "go on behind the last seed, until one fails")
-	fs.IntVarP(&f.jobs, "jobs", "j", runtime.NumCPU(), "processes")
-	fs.DurationVar(&f.limit, "limit", 5*time.Minute, "of real time for a seed: one that takes longer has failed")
+	fs.BoolVar(&f.untilFailure, "until-failure", false, "continue after the last seed, until one fails")
+	fs.IntVarP(&f.jobs, "jobs", "j", runtime.NumCPU(), "number of worker processes")
+	fs.DurationVar(&f.limit, "limit", 5*time.Minute, "wall-clock timeout per seed; a seed that exceeds it fails")
 	fs.BoolVar(&f.worker, "worker", false, "print results for the process that started this one")
 	_ = fs.MarkHidden("worker")
 }
@@ -214,4 +214,4 @@ func (f *simFlags) work(ctx context.Context, out io.Writer, from, to uint64) err
 }
 
 // errNoSelf: the path of the program is not known, so it cannot start worker processes.
-var errNoSelf = errors.New("many seeds need the program as a file that can be started again")
+var errNoSelf = errors.New("a range of seeds needs the path of the executable, to start worker processes")

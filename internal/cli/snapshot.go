@@ -25,9 +25,9 @@ func snapshotCommand() *command {
 	var sections []string
 	return &command{
 		use: "snapshot", short: "Save diagnostics of the server as a ZIP file", args: exactly(0), connects: true,
-		long: `Save what somebody who looks for a fault wants to see: the files of the data
-directory, processes by name, resources, the newest of the log, the configuration.
-Passwords and keys are left out. The file is named for the time.`,
+		long: `Save diagnostics for troubleshooting: a listing of the data directory, process names,
+resource usage, the end of the log, and the configuration. Passwords and keys are
+omitted. The file name has a timestamp.`,
 		example:    "  galgo snapshot -s server_logs,server_config",
 		oldLetters: map[string]string{"o": "out-dir"},
 		meansOutput: func(value string) bool {
@@ -57,7 +57,7 @@ func saveSnapshot(ctx context.Context, e *env, method string, sections []string,
 		case !ok:
 			return usagef("--snapshot-types %s: unknown; see --help", s)
 		case section == client.SnapshotAll && len(sections) > 1:
-			return usagef("--snapshot-types: all stands alone")
+			return usagef("--snapshot-types: all cannot be combined with other types")
 		}
 		what = append(what, section)
 	}

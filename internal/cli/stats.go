@@ -8,7 +8,7 @@ import (
 
 func statsCommand() *command {
 	return &command{
-		use: "stats", short: "Show the numbers of a server", args: exactly(0), connects: true,
+		use: "stats", short: "Show the statistics of a server", args: exactly(0), connects: true,
 		run: func(ctx context.Context, e *env, _ []string) error {
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 				s, err := c.Stats(ctx)

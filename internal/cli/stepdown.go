@@ -13,15 +13,15 @@ import (
 func stepDownCommand() *command {
 	var groups []uint
 	return &command{
-		use: "step-down NODE", short: "Have a node give up what it leads, before it is stopped", args: exactly(1), connects: true,
-		long: `Have a node, named as in the roster, give up the primaryship of its groups, each to another
-node that is caught up. Nothing that is acknowledged or on its way is lost, and clients go on; it
-takes some milliseconds. Any node may be asked. The node stays what else it was: it goes on as a
-backup, and after cluster.rebalance.settled it may get back what belongs to it. It takes the right
-manage_servers. The exit status is 1 if a group stays with the node.`,
+		use: "step-down NODE", short: "Move all primaries off a node, as before a restart", args: exactly(1), connects: true,
+		long: `Have a node, named as in cluster.nodes, hand over each group whose primary it is to a backup
+that is caught up. No acknowledged or in-flight write is lost, and clients continue; it takes a
+few milliseconds. The command may connect to any node. The node continues as a backup, and after
+cluster.rebalance.settled its preferred groups may move back to it. Requires the permission
+manage_servers. The exit status is 1 if the node remains the primary of a group.`,
 		example: "  galgo cluster step-down n1\n  galgo cluster step-down n1 --group 0 --group 7",
 		flags: func(fs *flagSet) {
-			fs.UintSliceVar(&groups, "group", nil, "numbers of the only groups to give up; 0 is the metadata (default: all)")
+			fs.UintSliceVar(&groups, "group", nil, "hand over only these groups; 0 is the metadata (default: all)")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return stepDown(ctx, e, args[0], groups) },
 	}
@@ -33,7 +33,7 @@ type steppedDownView struct {
 	Successor *uint8 `json:"successor_replica,omitempty"`
 }
 
-var errKept = errors.New("not all of it was given up")
+var errKept = errors.New("the step-down is incomplete")
 
 func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -74,7 +74,7 @@ func addressOf(m client.ClusterMetadata, name string) (string, error) {
 		}
 		names = append(names, n.Name)
 	}
-	return "", usagef("%s is no node of the cluster: it has %v", name, names)
+	return "", usagef("%s is not a node of the cluster, which has %v", name, names)
 }
 
 // printStepDown prints the outcome for each group.
@@ -94,7 +94,7 @@ func (e *env) printStepDown(name string, stepped []client.SteppedDown) error {
 	if err := e.print(all, t); err != nil {
 		return err
 	}
-	e.say("%s has given up %d groups.", name, len(stepped)-kept)
+	e.say("%s has handed over %d groups.", name, len(stepped)-kept)
 	if kept > 0 {
 		return fmt.Errorf("%w: %d of %d groups stay with %s; see galgo cluster status --groups", errKept, kept, len(stepped), name)
 	}

@@ -12,8 +12,8 @@ import (
 func pingCommand() *command {
 	count := 1
 	return &command{
-		use: "ping", short: "Ask a server for a sign of life", args: exactly(0), connects: true,
-		long:  "Ask a server for a sign of life and print how long each answer took. It needs no sign-in.",
+		use: "ping", short: "Ping a server", args: exactly(0), connects: true,
+		long:  "Ping a server and print each round-trip time. No login is needed.",
 		flags: func(fs *flagSet) { fs.IntVarP(&count, "count", "c", count, "how many times") },
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if count < 1 {
@@ -236,7 +236,7 @@ func clusterMetadata(ctx context.Context, e *env, _ []string) error {
 func optionsCommand() *command {
 	return &command{
 		use: "options SCOPE", short: "Describe the options of topics, streams or users", args: exactly(1), connects: true,
-		long: "Describe the options that things of a scope can have: topic, stream or user.",
+		long: "Describe the options of a scope: topic, stream or user.",
 		run:  describeOptions,
 	}
 }

@@ -33,7 +33,7 @@ func newSupervisor(getenv func(string) string, log *slog.Logger) *supervisor {
 	// A name that begins with @ is in the abstract name space; package net knows that.
 	socket, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: name, Net: "unixgram"})
 	if err != nil {
-		log.Warn("systemd is not told how the server is", "NOTIFY_SOCKET", name, "err", err)
+		log.Warn("cannot notify systemd", "NOTIFY_SOCKET", name, "err", err)
 		return s
 	}
 	s.socket = socket
@@ -54,7 +54,7 @@ func (s *supervisor) tell(state string) {
 	}
 	_ = s.socket.SetWriteDeadline(time.Now().Add(tellTimeout)) // Write has the same error
 	if _, err := s.socket.Write([]byte(state)); err != nil {
-		s.log.Warn("systemd is not told how the server is", "state", state, "err", err)
+		s.log.Warn("cannot notify systemd", "state", state, "err", err)
 	}
 }
 

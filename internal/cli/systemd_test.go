@@ -132,7 +132,7 @@ func TestSystemdThatDoesNotRead(t *testing.T) {
 	e := env{program: Program{Environ: []string{"NOTIFY_SOCKET=" + newSystemd(t).name}}}
 	s := newSupervisor(e.getenv, slog.New(slog.NewTextHandler(&log, nil)))
 	defer s.socket.Close()
-	for !strings.Contains(log.String(), "systemd is not told") {
+	for !strings.Contains(log.String(), "cannot notify systemd") {
 		s.tell("WATCHDOG=1")
 	}
 }

@@ -32,15 +32,15 @@ func tailCommand() *command {
 	return &command{
 		use: "tail STREAM TOPIC", short: "Follow the messages of a topic",
 		long: `Print the new messages of all partitions of a topic as they arrive, until it is
-interrupted. Messages that are there already come in the order of their time. It
-stores no offsets and joins no group, so nobody else gets fewer messages. With
+interrupted. Existing messages are merged in timestamp order. It
+stores no offsets and joins no group, so it does not affect other consumers. With
 --output json each message is one line.`,
 		example:  "  galgo tail orders events -n 10\n  galgo tail orders events --since 1h --grep error",
 		args:     exactly(2),
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.since, "since", "", "begin with the messages stored then or later; times as for message poll")
-			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with so many of the last messages")
+			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with the last N messages")
 			takeGrouped(fs, "lines")
 			fs.StringVar(&f.grep, "grep", "", "print only messages whose payload has this text")
 		},
@@ -77,7 +77,7 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic place, since uint6
 	}
 	for err == nil {
 		if err = m.follow(ctx, out); errors.Is(err, client.ErrRetryBudget) {
-			e.say("The server does not serve; tail goes on when it does: %v", err)
+			e.say("The server is unavailable; tail resumes when it is back: %v", err)
 			err = out.out.Flush()
 		}
 	}

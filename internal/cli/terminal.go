@@ -16,7 +16,7 @@ func isTerminal(v any) bool {
 func (e *env) ask(prompt string) (string, error) {
 	f, ok := e.program.Stdin.(*os.File)
 	if !ok || !isTerminal(f) {
-		return "", usagef("%s: give it as an argument, there is no terminal to ask at", prompt)
+		return "", usagef("%s: give it as an argument, since there is no terminal to prompt at", prompt)
 	}
 	e.sayInline("%s: ", prompt)
 	defer e.say("")

@@ -13,11 +13,11 @@ import (
 
 func tokenCommand() *command {
 	return &command{
-		use: "pat", short: "Personal access tokens of the user who signs in", connects: true,
+		use: "pat", short: "Personal access tokens of the logged-in user", connects: true,
 		subs: []*command{
 			{
 				use: "create NAME [EXPIRY...]", aliases: []string{"c"}, short: "Create a token and print it", args: atLeast(1), connects: true,
-				long:    "Create a token and print it, this once: the server keeps a hash of it and cannot show\nit again. Without EXPIRY it holds until it is deleted.",
+				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.",
 				example: "  galgo pat create ci 30 days > token\n  galgo --token \"$(cat token)\" stream list",
 				run:     tokenCreate,
 			},
@@ -62,7 +62,7 @@ func tokenCreate(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		e.say("Token %s is made. It is not shown again.", args[0])
+		e.say("Token %s is created. It is not shown again.", args[0])
 		return e.print(struct {
 			Name  string `json:"name"`
 			Token string `json:"token"`
@@ -97,7 +97,7 @@ func tokenList(ctx context.Context, e *env, _ []string) error {
 func tokenDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		loss := func(context.Context) (string, error) {
-			return "the access tokens " + printable(strings.Join(args, ", ")) + ": what signs in with them no longer can", nil
+			return "the access tokens " + printable(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
 		}
 		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
 			for _, name := range args {

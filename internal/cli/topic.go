@@ -63,7 +63,7 @@ func topicCreateCommand() *command {
 	return &command{
 		use: "create STREAM NAME PARTITIONS [COMPRESSION [EXPIRY...]]", aliases: []string{"c"},
 		short:    "Create a topic",
-		long:     "Create a topic. COMPRESSION is none or gzip; EXPIRY is the age at which messages may go, such as 7 days, or never.",
+		long:     "Create a topic. COMPRESSION is none or gzip; EXPIRY is the age at which messages are deleted, such as 7 days, or never.",
 		example:  "  galgo topic create orders events 3\n  galgo topic create orders audit 1 none 7 days --set durability=persisted",
 		args:     atLeast(3),
 		connects: true,
@@ -103,7 +103,7 @@ func topicUpdateCommand() *command {
 	return &command{
 		use: "update STREAM TOPIC NAME [COMPRESSION [EXPIRY...]]", aliases: []string{"u"},
 		short:    "Rename a topic, or change its options",
-		long:     "Give a topic a name, which may be the one it has, and new values for the options that are named. Others stay as they are.",
+		long:     "Set the name of a topic, which may be its current name, and the given options. Other options do not change.",
 		args:     atLeast(3),
 		connects: true,
 		flags:    s.register,

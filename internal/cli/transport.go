@@ -29,9 +29,9 @@ type transportFlags struct {
 func (c *transportFlags) flags(fs *flagSet) {
 	fs.StringVar(&c.transport, "transport", c.transport, "how to reach the server: tcp, quic or ws (GALGO_TRANSPORT; default tcp)")
 	fs.BoolVar(&c.secure, "tls", c.secure, "use TLS, and check the server's certificate; quic always does (GALGO_TLS=true)")
-	fs.StringVar(&c.caFile, "tls-ca-file", c.caFile, "PEM file of those who vouch for the server, instead of the system's; implies --tls (GALGO_TLS_CA_FILE)")
+	fs.StringVar(&c.caFile, "tls-ca-file", c.caFile, "PEM file of the CAs to trust, instead of the system's; implies --tls (GALGO_TLS_CA_FILE)")
 	fs.StringVar(&c.serverName, "tls-domain", c.serverName, "name that the certificate must have, instead of the host of the address; implies --tls (GALGO_TLS_DOMAIN)")
-	fs.BoolVar(&c.insecure, "tls-insecure", c.insecure, "take any certificate: whoever is in between can read the password; implies --tls")
+	fs.BoolVar(&c.insecure, "tls-insecure", c.insecure, "accept any certificate: a man in the middle can read the password; implies --tls")
 	// The names of these flags in Apache Iggy's command line.
 	fs.StringVar(&c.quic, "quic-server-address", c.quic, "")
 	fs.StringVar(&c.ws, "websocket-server-address", c.ws, "")

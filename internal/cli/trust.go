@@ -15,13 +15,12 @@ import (
 
 func trustCommand() *command {
 	return &command{
-		use: "trust DIRECTORY GROUP", short: "Say that a stopped node has the right state of a group whose replicas differ", args: exactly(2),
-		long: `Say that a stopped node has the right state of a group. This is the last resort when the replicas
-differ and no majority shows. First start the nodes that are away, and restart the others one after
-the other: a start rebuilds the state from the disk. GROUP is the number that the log names; 0 is
-the metadata. Do it for one node only, as the user of the server, and start that node. It serves the
-group again, and replicas that differ give up their states for its state. A majority still outvotes
-it.`,
+		use: "trust DIRECTORY GROUP", short: "Mark a stopped node's state of a diverged group as authoritative", args: exactly(2),
+		long: `Mark a stopped node's state of a group as authoritative. This is the last resort when the replicas
+have diverged and no majority agrees. First start the nodes that are down, and restart the others one
+at a time: a start rebuilds the state from disk. GROUP is the number in the log; 0 is the metadata.
+Run this on one node only, as the server's user, and start that node. It serves the group again, and
+diverged replicas replace their state with this node's. A majority still overrules it.`,
 		example: "  galgo trust /var/lib/galgo 0",
 		run: func(_ context.Context, e *env, args []string) error {
 			group, err := strconv.ParseUint(args[1], 10, 64)
@@ -39,7 +38,7 @@ it.`,
 
 func trust(dir string, group vsr.GroupID) error {
 	if _, err := os.Stat(filepath.Join(dir, layout.Identity)); err != nil { // OpenOS would make the directory
-		return fmt.Errorf("it is no data directory: %w", err)
+		return fmt.Errorf("it is not a data directory: %w", err)
 	}
 	d, err := disk.OpenOS(dir)
 	if err != nil {

@@ -22,7 +22,7 @@ func TestTrust(t *testing.T) {
 	}
 	for _, c := range []struct{ dir, group, refusal string }{
 		{dir, "orders", "GROUP is a number"},
-		{dir + "/absent", "7", "no data directory"},
+		{dir + "/absent", "7", "not a data directory"},
 		{dir, "0", "neither disputed nor wrong"},
 		{dir, "8", "trust another one"},
 		{dir, "7", ""},

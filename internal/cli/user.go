@@ -10,18 +10,18 @@ import (
 
 func userCommand() *command {
 	return &command{
-		use: "user", aliases: []string{"u"}, short: "Users and what they may do", connects: true,
-		long: "Users and what they may do.\n\n" + identifierHelp,
+		use: "user", aliases: []string{"u"}, short: "Users and their permissions", connects: true,
+		long: "Users and their permissions.\n\n" + identifierHelp,
 		subs: []*command{
 			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
 			{use: "list", aliases: []string{"l"}, short: "List the users", args: exactly(0), connects: true, run: userList},
-			{use: "get USER", aliases: []string{"g"}, short: "Show a user and what it may do", args: exactly(1), connects: true, run: userGet},
+			{use: "get USER", aliases: []string{"g"}, short: "Show a user and its permissions", args: exactly(1), connects: true, run: userGet},
 			losing(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
 			{use: "name USER NAME", aliases: []string{"n"}, short: "Rename a user", args: exactly(2), connects: true, run: userName},
-			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Say whether a user may sign in", args: exactly(2), connects: true, run: userStatus},
+			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
 			{
 				use: "password USER [CURRENT NEW]", aliases: []string{"pwd"}, short: "Change the password of a user", args: between(1, 3), connects: true,
-				long: "Change the password of a user, which takes the present one. Passwords that are not\ngiven are asked for.",
+				long: "Change the password of a user, which requires the current one. Prompts for passwords\nthat are not given.",
 				run:  userPassword,
 			},
 		},
@@ -33,7 +33,7 @@ func userCreateCommand() *command {
 	status := "active"
 	return &command{
 		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
-		long:       "Create a user. A password that is not given is asked for.\n\n" + rightsHelp,
+		long:       "Create a user. Prompts for the password if it is not given.\n\n" + rightsHelp,
 		example:    "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
 		oldLetters: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
@@ -169,7 +169,7 @@ func userStatus(ctx context.Context, e *env, args []string) error {
 }
 
 func userPassword(ctx context.Context, e *env, args []string) error {
-	current, err := e.passwordArg(args, 1, "Present password of "+args[0])
+	current, err := e.passwordArg(args, 1, "Current password of "+args[0])
 	if err != nil {
 		return err
 	}

@@ -19,22 +19,21 @@ func verifyCommand() *command {
 	keyFile, repair := "", false
 	return &command{
 		use: "verify DIRECTORY...", short: "Verify the data directories of stopped nodes, and compare them", args: atLeast(1),
-		long: `Verify the data directories of the nodes of a cluster, one or several, while the nodes are
-stopped. Checksums of all files; offsets without a gap; no numbered send stored twice; offsets of
-consumers within the log. Of several: that all hold the same committed operations, the same state at
-the same operation, and the same messages, batch by batch and byte by byte. It
-takes as much memory as the starts of these nodes together. What a log holds and no disk knows to be
-committed is not judged. What is sealed is opened with the keys of --key-file, which may have those
-of several nodes, or of GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS. The exit status is 1 if anything
-is wrong.
+		long: `Verify the data directories of one or more stopped nodes of a cluster. It checks the checksums
+of all files, and that offsets have no gaps, no idempotent send is stored twice, and consumer offsets
+are within the log. With several directories it also checks that all have the same committed
+operations, the same state at the same operation, and the same messages, byte for byte. It needs as
+much memory as starting all these nodes. Log entries that no directory knows to be committed are not
+checked. Encrypted data is decrypted with the keys in --key-file, which may have those of several
+nodes, or in GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS. The exit status is 1 if any check fails.
 
-Nothing is changed without --repair. With it, damaged messages, indexes, records of logs and small
-files are first mended from the other directories or from second copies; of messages that differ,
-those of more than half of the cluster count. Run it as the user of the server.`,
+Nothing is changed without --repair. With it, corrupt messages, indexes, log records and small
+files are first repaired from the other directories or from second copies; where messages differ,
+the version on a majority of the cluster wins. Run it as the server's user.`,
 		example: "  galgo verify /var/lib/galgo\n  galgo verify a/data b/data c/data --output json",
 		flags: func(fs *flagSet) {
 			keyFileFlag(fs, &keyFile)
-			fs.BoolVar(&repair, "repair", false, "first mend what is damaged, from the other directories")
+			fs.BoolVar(&repair, "repair", false, "first repair corruption from the other directories")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			keys, err := e.keys(keyFile)
@@ -78,7 +77,7 @@ func repairDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 	var sources []verify.Source
 	for _, dir := range dirs {
 		if _, err := os.Stat(filepath.Join(dir, layout.Metadata)); err != nil { // OpenOS would make it
-			return nil, fmt.Errorf("%s is no data directory: %w", dir, err)
+			return nil, fmt.Errorf("%s is not a data directory: %w", dir, err)
 		}
 		d, err := disk.OpenOS(dir)
 		if err != nil {
@@ -105,7 +104,7 @@ func (d *readOnly) hold() (release func(), err error) {
 	}
 	defer f.Close()
 	if held {
-		return nil, fmt.Errorf("%w: %s is held by %s; stop that server: only files that nobody writes to can be judged", disk.ErrLocked, d.dir, holderOf(f))
+		return nil, fmt.Errorf("%w: %s is held by %s; stop that server: files cannot be verified while they are written", disk.ErrLocked, d.dir, holderOf(f))
 	}
 	return nil, fmt.Errorf("lock %s in %s: %w", disk.LockName, d.dir, err)
 }
@@ -134,7 +133,7 @@ func (e *env) printReport(r *verify.Report) error {
 		return err
 	}
 	for _, m := range r.Mended {
-		e.say("Mended: %s", printable(m.String()))
+		e.say("Repaired: %s", printable(m.String()))
 	}
 	if r.Sound {
 		e.say("Nothing is wrong.")
