@@ -31,6 +31,8 @@ const (
 //
 // While operations are queued, one goroutine runs flush.
 type bundler struct {
+	calls *dispatcher
+
 	mu       sync.Mutex
 	waiting  []*queuedOp
 	flushing bool
@@ -62,44 +64,43 @@ type inFlight struct {
 	cancel  context.CancelFunc
 }
 
-func (c *Client) mayBundle(k *call) bool {
-	return schema.Operation(k.header.Operation).Bundles() && len(k.frame) <= bundleBytesMax && c.opts.frameMax >= bundleFrameMin
+func (b *bundler) accepts(k *call) bool {
+	return schema.Operation(k.header.Operation).Bundles() && len(k.frame) <= bundleBytesMax && b.calls.frameMax >= bundleFrameMin
 }
 
-// doBundled runs a metadata operation, in a bundle if it has to wait and otherwise alone.
-func (c *Client) doBundled(ctx context.Context, k *call) (response, error) {
+// do runs a metadata operation, in a bundle if it has to wait and otherwise alone.
+func (b *bundler) do(ctx context.Context, k *call) (response, error) {
 	end := opResult{alone: true}
-	if r := c.enqueueOp(k); r != nil {
+	if r := b.enqueue(k); r != nil {
 		select {
 		case end = <-r.done:
 		case <-ctx.Done():
-			end = c.abandonOp(ctx, r)
+			end = b.abandon(ctx, r)
 		}
 	}
 	if end.alone {
 		k.hasTurn = true
-		return c.doAlone(ctx, k)
+		return b.calls.do(ctx, k)
 	}
-	c.frames.put(k.frame)
+	b.calls.frames.put(k.frame)
 	return response{payload: end.payload}, end.err
 }
 
-// enqueueOp queues an operation. It returns nil if the metadata turn was free: the caller then
+// enqueue queues an operation. It returns nil if the metadata turn was free: the caller then
 // holds it.
-func (c *Client) enqueueOp(k *call) *queuedOp {
-	b := &c.bundler
+func (b *bundler) enqueue(k *call) *queuedOp {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.flushing {
 		select {
-		case c.metadataTurn <- struct{}{}:
+		case b.calls.metadataTurn <- struct{}{}:
 			return nil
 		default:
 		}
 		b.flushing = true
-		go c.flush()
+		go b.flush()
 	}
-	c.probeSupport()
+	b.probeSupport()
 	r := &queuedOp{call: k, done: make(chan opResult, 1)}
 	b.waiting = append(b.waiting, r)
 	return r
@@ -107,15 +108,14 @@ func (c *Client) enqueueOp(k *call) *queuedOp {
 
 // probeSupport asks the server in the background whether it supports bundles, unless that is known
 // for this connection. No operation waits for the response. The caller holds the mutex.
-func (c *Client) probeSupport() {
-	b, connection := &c.bundler, c.pending.connection()
+func (b *bundler) probeSupport() {
+	connection := b.calls.pending.connection()
 	if b.connection == connection && (b.supported || time.Since(b.probedAt) < bundleProbeInterval) {
 		return
 	}
 	b.supported, b.probedAt, b.connection = false, time.Now(), connection
 	go func() {
-		// Apache Iggy and earlier releases of galgo refuse this command.
-		abilities, err := query(context.Background(), c, "get abilities", wire.CommandGetAbilities, nil, wire.DecodeAbilities)
+		abilities, err := b.abilities()
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.connection == connection {
@@ -124,9 +124,18 @@ func (c *Client) probeSupport() {
 	}()
 }
 
-// abandonOp ends the wait of a caller whose context is done.
-func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
-	b := &c.bundler
+// abilities requests the optional features of the server. Apache Iggy and earlier releases of galgo
+// refuse the command.
+func (b *bundler) abilities() (wire.Abilities, error) {
+	a, err := b.calls.do(context.Background(), b.calls.newCall("get abilities", wire.CommandGetAbilities, nil))
+	if err != nil {
+		return 0, err
+	}
+	return wire.DecodeAbilities(a.payload)
+}
+
+// abandon ends the wait of a caller whose context is done.
+func (b *bundler) abandon(ctx context.Context, r *queuedOp) opResult {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	select {
@@ -135,12 +144,13 @@ func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
 	default:
 	}
 	r.abandoned = true
-	err := &Error{Call: r.call.name, Err: c.withConnErr(c.interrupted(ctx))}
+	err := &Error{Call: r.call.name, Err: b.calls.withConnErr(b.calls.interrupted(ctx))}
 	if r.inFlight == nil {
 		b.waiting = slices.DeleteFunc(b.waiting, func(w *queuedOp) bool { return w == r })
 		return opResult{err: err}
 	}
-	if r.inFlight.callers--; r.inFlight.callers == 0 {
+	r.inFlight.callers--
+	if r.inFlight.callers == 0 {
 		r.inFlight.cancel()
 	}
 	err.Outcome = Unknown
@@ -148,16 +158,17 @@ func (c *Client) abandonOp(ctx context.Context, r *queuedOp) opResult {
 }
 
 // flush sends the queued operations, each time it gets the metadata turn, until the queue is empty.
-func (c *Client) flush() {
+func (b *bundler) flush() {
 	for more := true; more; {
-		c.metadataTurn <- struct{}{}
+		b.calls.metadataTurn <- struct{}{}
 		runtime.Gosched() // callers that just got their results can queue their next operations for this bundle
 		ctx, cancel := context.WithCancel(context.Background())
 		var ops []*queuedOp
 		var k *call
-		if k, ops, more = c.nextRequest(cancel); k != nil {
-			a, err := c.doAlone(ctx, k)
-			c.complete(ops, a.payload, err)
+		k, ops, more = b.nextRequest(cancel)
+		if k != nil {
+			a, err := b.calls.do(ctx, k)
+			b.complete(ops, a.payload, err)
 		}
 		cancel()
 	}
@@ -166,18 +177,17 @@ func (c *Client) flush() {
 // nextRequest passes on the metadata turn, which the caller holds: to the bundle that it returns,
 // or to the first queued operation, which is then sent alone. If the queue is empty it releases the
 // turn.
-func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedOp, more bool) {
-	b := &c.bundler
+func (b *bundler) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedOp, more bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.waiting) == 0 {
 		b.flushing = false
-		<-c.metadataTurn
+		<-b.calls.metadataTurn
 		return nil, nil, false
 	}
-	c.probeSupport()
+	b.probeSupport()
 	parts := b.next()
-	if len(parts) < 2 || c.pending.connErr() != nil { // the next server may not support bundles
+	if len(parts) < 2 || b.calls.pending.connErr() != nil { // the next server may not support bundles
 		b.waiting[0].done <- opResult{alone: true}
 		b.waiting[0], b.waiting = nil, b.waiting[1:]
 		return nil, nil, true
@@ -189,7 +199,7 @@ func (c *Client) nextRequest(cancel context.CancelFunc) (k *call, ops []*queuedO
 	for _, r := range ops {
 		r.inFlight = t
 	}
-	k = c.newCall("bundle", wire.CommandBundle, parts)
+	k = b.calls.newCall("bundle", wire.CommandBundle, parts)
 	k.hasTurn = true
 	return k, ops, true
 }
@@ -202,7 +212,8 @@ func (b *bundler) next() (parts schema.Bundle) {
 	bytes := 0
 	for _, r := range b.waiting[:min(len(b.waiting), schema.BundleMax)] {
 		body := r.call.frame[wire.HeaderSize:]
-		if bytes += len(body); bytes > bundleBytesMax {
+		bytes += len(body)
+		if bytes > bundleBytesMax {
 			break
 		}
 		parts = append(parts, schema.Part{Operation: schema.Operation(r.call.header.Operation), Body: body})
@@ -212,12 +223,11 @@ func (b *bundler) next() (parts schema.Bundle) {
 
 // complete delivers the results of a bundle. Operations that the server did not run return to the
 // front of the queue.
-func (c *Client) complete(ops []*queuedOp, payload []byte, err error) {
-	var answers schema.Bundle
+func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
+	var results schema.Bundle
 	if err == nil {
-		answers, err = decodeResults(ops, payload)
+		results, err = decodeResults(ops, payload)
 	}
-	b := &c.bundler
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if bundlesUnsupported(err) {
@@ -225,16 +235,17 @@ func (c *Client) complete(ops []*queuedOp, payload []byte, err error) {
 	}
 	var again []*queuedOp
 	for i, r := range ops {
-		switch r.inFlight = nil; {
+		r.inFlight = nil
+		switch {
 		case r.abandoned:
 		case err != nil:
 			r.done <- opResult{err: failedInBundle(r.call, err)}
-		case i >= len(answers):
+		case i >= len(results):
 			again = append(again, r)
-		case answers[i].Code != galgo.CodeOK:
-			r.done <- opResult{err: &Error{Call: r.call.name, Err: wire.Rejection(answers[i].Code)}}
+		case results[i].Code != galgo.CodeOK:
+			r.done <- opResult{err: &Error{Call: r.call.name, Err: wire.Rejection(results[i].Code)}}
 		default:
-			r.done <- opResult{payload: answers[i].Body}
+			r.done <- opResult{payload: results[i].Body}
 		}
 	}
 	if len(again) > 0 {
@@ -250,16 +261,16 @@ func bundlesUnsupported(err error) bool {
 
 // decodeResults decodes the response to a bundle. It has results for a non-empty prefix of ops.
 func decodeResults(ops []*queuedOp, payload []byte) (schema.Bundle, error) {
-	answers, err := schema.DecodeBundle(payload)
-	for i := 0; err == nil && i < len(answers); i++ {
-		if i == len(ops) || requestOperation(wire.Operation(answers[i].Operation)) != ops[i].call.header.Operation {
-			err = fmt.Errorf("result %d of a bundle is for an operation that was not sent: %v", i, answers[i].Operation)
+	results, err := schema.DecodeBundle(payload)
+	for i := 0; err == nil && i < len(results); i++ {
+		if i == len(ops) || requestOperation(wire.Operation(results[i].Operation)) != ops[i].call.header.Operation {
+			err = fmt.Errorf("result %d of a bundle is for an operation that was not sent: %v", i, results[i].Operation)
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	return answers, nil
+	return results, nil
 }
 
 // failedInBundle returns the error of an operation whose whole bundle failed. Even if the bundle

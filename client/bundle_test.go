@@ -66,21 +66,21 @@ func created(body []byte) schema.Part {
 func runs(n int) clienttest.Handler {
 	return func(r *clienttest.Request) clienttest.Answer {
 		parts, _ := schema.DecodeBundle(r.Body)
-		var answers schema.Bundle
+		var results schema.Bundle
 		for _, p := range parts[:min(n, len(parts))] {
-			answers = append(answers, created(p.Body))
+			results = append(results, created(p.Body))
 		}
-		return clienttest.OK(answers.Append(nil))
+		return clienttest.OK(results.Append(nil))
 	}
 }
 
 // first answers the first bundles so, and runs all later ones.
-func first(answers ...clienttest.Answer) clienttest.Handler {
+func first(results ...clienttest.Answer) clienttest.Handler {
 	return func(r *clienttest.Request) (a clienttest.Answer) {
-		if len(answers) == 0 {
+		if len(results) == 0 {
 			return runs(schema.BundleMax)(r)
 		}
-		a, answers = answers[0], answers[1:]
+		a, results = results[0], results[1:]
 		return a
 	}
 }
@@ -212,7 +212,7 @@ func TestNoBundleIsMadeWithoutAConnection(t *testing.T) {
 		s.Script(wire.CommandGetAbilities, clienttest.Deny(galgo.CodeInvalidCommand))
 		s.Refuse(io.EOF)
 		s.HangUp()
-		time.Sleep(c.opts.retryBudget + time.Second) // the change before them fails
+		time.Sleep(c.conn.opts.retryBudget + time.Second) // the change before them fails
 		s.Refuse(nil)
 		q.succeed("a", "b")
 		q.wantSent("a", "b")
@@ -224,7 +224,7 @@ func TestBundleOfUnknownOutcome(t *testing.T) {
 	deleted := schema.Part{Operation: schema.OperationDeleteStream}
 	one := created(nil)
 	for name, c := range map[string]struct {
-		answers []clienttest.Answer
+		results []clienttest.Answer
 		want    error
 	}{
 		"refused when it is repeated": {[]clienttest.Answer{clienttest.HangUp(), clienttest.Deny(galgo.CodeFeatureUnavailable)}, &galgo.Error{Code: galgo.CodeFeatureUnavailable}},
@@ -236,12 +236,12 @@ func TestBundleOfUnknownOutcome(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *clienttest.Server, client *Client) {
 				offerBundles(s)
-				s.Handle(wire.CommandBundle, first(c.answers...))
+				s.Handle(wire.CommandBundle, first(c.results...))
 				q := queued(t, s, client, "a", "b")
 				close(q.release)
 				wantErr(t, <-q.ended["a"], c.want, Unknown)
 				wantErr(t, <-q.ended["b"], c.want, Unknown)
-				q.wantSent(slices.Repeat([]string{"a+b"}, len(c.answers))...)
+				q.wantSent(slices.Repeat([]string{"a+b"}, len(c.results))...)
 			})
 		})
 	}

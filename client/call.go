@@ -73,13 +73,13 @@ type call struct {
 
 func (k *call) key() callKey { return callKey{k.header.Operation, k.number} }
 
-// outcome reports whether a call that failed with err took effect. answered says that err came from
+// outcome reports whether a call that failed with err took effect. responded says that err came from
 // the server.
-func (k *call) outcome(err error, answered bool) Outcome {
+func (k *call) outcome(err error, responded bool) Outcome {
 	switch {
 	case k.rule == retryAlways && k.header.Operation == wire.OperationNonReplicated:
 		return NotApplied // a read
-	case !answered:
+	case !responded:
 		return unknownIf(k.maybeApplied || k.sent)
 	case refused(err, galgo.CodeTransientNotCommitted):
 		return Unknown
@@ -97,8 +97,8 @@ func (k *call) succeededWithoutResult(a *response) bool {
 	return a.err != nil && k.rule == retryInSession && a.header.Op != 0 && refused(a.err, galgo.CodeRequestAlreadyApplied)
 }
 
-func unknownIf(markMaybeApplied bool) Outcome {
-	if markMaybeApplied {
+func unknownIf(maybeApplied bool) Outcome {
+	if maybeApplied {
 		return Unknown
 	}
 	return NotApplied

@@ -336,7 +336,7 @@ func TestServerThatDoesNotTellOfSessions(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.TellNothing()
 		s.HangUp()
-		eventually(t, "a new session", func() bool { return s.Links() == 2 && c.pending.connErr() == nil })
+		eventually(t, "a new session", func() bool { return s.Links() == 2 && c.calls.pending.connErr() == nil })
 		s.Script(wire.CommandCreateStream, clienttest.HangUp())
 		_, err := c.CreateStream(t.Context(), "x")
 		wantErr(t, err, ErrSessionLost, Unknown)
@@ -408,11 +408,11 @@ func TestAbandonedCallDoesNotDisturbOthers(t *testing.T) {
 		if err := c.Ping(t.Context()); err != nil {
 			t.Fatalf("ping beside the abandoned send: %v", err)
 		}
-		if got := len(c.slots); got != 1 {
+		if got := len(c.calls.slots); got != 1 {
 			t.Fatalf("%d slots taken, want 1 until the answer comes", got)
 		}
 		close(ready)
-		eventually(t, "the late answer", func() bool { return len(c.slots) == 0 })
+		eventually(t, "the late answer", func() bool { return len(c.calls.slots) == 0 })
 		if err := c.Ping(t.Context()); err != nil || s.Links() != 1 {
 			t.Fatalf("ping after the late answer: %v over %d connections, want 1", err, s.Links())
 		}
@@ -423,7 +423,7 @@ func TestAbandonedBeforeItWasSent(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Refuse(errors.New("down"))
 		s.HangUp()
-		eventually(t, "the loss of the connection", func() bool { return c.pending.connErr() != nil })
+		eventually(t, "the loss of the connection", func() bool { return c.calls.pending.connErr() != nil })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := c.SendMessages(ctx, orders, events, galgo.ToPartition(0), []galgo.Message{message("a")})

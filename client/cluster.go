@@ -138,15 +138,15 @@ func (c *Client) Groups(ctx context.Context) (NodeGroups, error) {
 // StepDown asks the connected node to hand over the consensus groups whose primary it is: the given
 // groups, or all if none is given. Group 0 is the metadata.
 func (c *Client) StepDown(ctx context.Context, groups ...uint64) ([]SteppedDown, error) {
-	asked := []wire.StepDownRequest{{All: true}}
+	requests := []wire.StepDownRequest{{All: true}}
 	if len(groups) > 0 {
-		asked = nil
+		requests = nil
 		for _, g := range groups {
-			asked = append(asked, wire.StepDownRequest{Group: g})
+			requests = append(requests, wire.StepDownRequest{Group: g})
 		}
 	}
 	var all []SteppedDown
-	for _, req := range asked {
+	for _, req := range requests {
 		reply, err := query(ctx, c, "step down", wire.CommandStepDown, req, wire.DecodeStepDownReply)
 		if err != nil {
 			return all, err

@@ -82,77 +82,6 @@ func (e *eviction) terminal() bool {
 	return true
 }
 
-// connect dials addr and logs in, within the connect timeout.
-func (c *Client) connect(ctx context.Context, addr string) (*serverConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.connectTimeout)
-	defer cancel()
-	conn, err := c.opts.connect(ctx, addr)
-	if err != nil {
-		return nil, fmt.Errorf("%w: dial %s: %w", ErrDisconnected, addr, err)
-	}
-	l := &serverConn{conn: conn, addr: addr}
-	l.in = bufio.NewReaderSize(progressConn{conn, &l.readProgress}, readBufferSize)
-	if !c.opts.hasCredentials() {
-		return l, nil
-	}
-	if err := c.login(ctx, l); err != nil {
-		conn.Close()
-		if ctx.Err() != nil && !errors.Is(err, context.Cause(ctx)) {
-			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		}
-		return nil, fmt.Errorf("sign in at %s: %w", addr, err)
-	}
-	return l, nil
-}
-
-// login logs in on a new connection, and retries as long as the error is retriable.
-func (c *Client) login(ctx context.Context, l *serverConn) (err error) {
-	var refused error // the last retriable error
-	defer func() {
-		if err != nil && refused != nil && ctx.Err() != nil {
-			err = fmt.Errorf("%w: %w", err, refused)
-		}
-	}()
-	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
-	defer stop()
-	frame := c.registerFrame()
-	for {
-		if _, err := l.conn.Write(frame); err != nil {
-			return fmt.Errorf("%w: %w", ErrDisconnected, err)
-		}
-		reply, err := wire.ReadFrame(l.in, l.header[:], wire.FrameLimits{SizeMax: c.opts.frameMax})
-		if err != nil {
-			return readError(err)
-		}
-		payload, err := parseRegister(reply)
-		if code, _ := galgo.CodeOf(err); code.Retriable() {
-			refused = err
-			if err := sleep(ctx, loginRetryDelay); err != nil {
-				return err
-			}
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		return l.acceptSession(reply, payload)
-	}
-}
-
-func (c *Client) registerFrame() []byte {
-	r := wire.RegisterRequest{Client: wire.ClientVersion{
-		Protocol: wire.VersionCurrent, SDKName: c.opts.name, SDKVersion: c.opts.version,
-	}}
-	if c.opts.token != "" {
-		r.Token = &wire.TokenLogin{Token: c.opts.token}
-	} else {
-		r.Password = &wire.PasswordLogin{Username: c.opts.username, Password: c.opts.password}
-	}
-	body := r.Append(nil)
-	h := wire.RequestHeader{Client: c.id, Operation: wire.OperationRegister, RequestChecksum: wire.RequestChecksum(body)}
-	return h.AppendFrame(nil, body)
-}
-
 // parseRegister returns the payload of a login response. Unless a retry may succeed, its error is a
 // fatalLoginError.
 func parseRegister(frame []byte) ([]byte, error) {
@@ -172,7 +101,7 @@ func parseRegister(frame []byte) ([]byte, error) {
 	case err == nil && h.Operation == wire.OperationRegister && len(payload) > 0:
 		return payload, nil
 	case err == nil:
-		return nil, fmt.Errorf("%w: sign-in answered by operation %d with %d bytes", ErrProtocol, h.Operation, len(payload))
+		return nil, fmt.Errorf("%w: the login response has operation %d and %d bytes", ErrProtocol, h.Operation, len(payload))
 	case code.Retriable(), errors.Is(err, wire.ErrHeader), errors.Is(err, codec.ErrUndecodable):
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"galgo"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -17,9 +19,18 @@ const (
 	reconnectDelayMax = time.Second
 )
 
+// connector keeps a logged-in connection to one of the client's addresses. It writes the pending calls
+// to that connection, delivers the responses, and reconnects when the connection fails.
+type connector struct {
+	opts         options
+	id           galgo.ClientID
+	pending      *pendingCalls
+	newHeartbeat func() *call
+}
+
 // run serves one connection after another, until ctx is done or a server permanently refuses the
 // client.
-func (c *Client) run(ctx context.Context, l *serverConn) {
+func (c *connector) run(ctx context.Context, l *serverConn) {
 	var r redial
 	incarnation := l.incarnation
 	for {
@@ -43,7 +54,7 @@ func (c *Client) run(ctx context.Context, l *serverConn) {
 }
 
 // serve runs the reader and the writer of a connection until it is lost, and returns the cause.
-func (c *Client) serve(ctx context.Context, l *serverConn) error {
+func (c *connector) serve(ctx context.Context, l *serverConn) error {
 	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
 	defer stop()
 	read := make(chan error, 1)
@@ -66,7 +77,7 @@ func (c *Client) serve(ctx context.Context, l *serverConn) error {
 
 // write sends queued calls and pings until the connection is lost. If the reader ended
 // first, readErr is its error.
-func (c *Client) write(ctx context.Context, l *serverConn, read <-chan error) (err, readErr error) {
+func (c *connector) write(ctx context.Context, l *serverConn, read <-chan error) (err, readErr error) {
 	tick := time.NewTicker(c.tickInterval())
 	defer tick.Stop()
 	var batch []*call
@@ -74,8 +85,9 @@ func (c *Client) write(ctx context.Context, l *serverConn, read <-chan error) (e
 	lastWrite := time.Now()
 	for {
 		now := time.Now()
-		if batch = c.pending.take(l.session, now, batch[:0]); len(batch) > 0 {
-			err := l.write(batch, bufs, c.opts.answerTimeout)
+		batch = c.pending.take(l.session, now, batch[:0])
+		if len(batch) > 0 {
+			err := l.write(batch, bufs, c.opts.responseTimeout)
 			c.pending.written(batch, time.Now())
 			if err != nil {
 				return err, nil
@@ -87,7 +99,7 @@ func (c *Client) write(ctx context.Context, l *serverConn, read <-chan error) (e
 		case <-c.pending.wake:
 		case err := <-read:
 			return nil, err
-		case session := <-c.unknownSession:
+		case session := <-c.pending.unknownSession:
 			if session == l.session {
 				return fmt.Errorf("%w: the server does not know session %d", ErrDisconnected, session), nil
 			}
@@ -101,8 +113,8 @@ func (c *Client) write(ctx context.Context, l *serverConn, read <-chan error) (e
 	}
 }
 
-func (c *Client) tickInterval() time.Duration {
-	d := c.opts.answerTimeout / 4
+func (c *connector) tickInterval() time.Duration {
+	d := c.opts.responseTimeout / 4
 	if h := c.opts.heartbeat; h > 0 {
 		d = min(d, h)
 	}
@@ -111,16 +123,14 @@ func (c *Client) tickInterval() time.Duration {
 
 // checkLiveness returns an error if a request has exceeded the response timeout. It sends a ping if
 // the connection is idle.
-func (c *Client) checkLiveness(l *serverConn, lastWrite time.Time) error {
+func (c *connector) checkLiveness(l *serverConn, lastWrite time.Time) error {
 	now := time.Now()
-	then := now.Add(-c.opts.answerTimeout)
+	then := now.Add(-c.opts.responseTimeout)
 	if name, found := c.pending.overdue(then); found && !l.readProgress.since(then) {
-		return fmt.Errorf("%w: %w: %s waited %v", ErrDisconnected, ErrAnswerTimeout, name, c.opts.answerTimeout)
+		return fmt.Errorf("%w: %w: %s waited %v", ErrDisconnected, ErrAnswerTimeout, name, c.opts.responseTimeout)
 	}
 	if h := c.opts.heartbeat; h > 0 && now.Sub(lastWrite) >= h && c.pending.idle() {
-		ping := c.newCall("heartbeat", wire.CommandPing, nil)
-		ping.detached = true
-		return c.pending.submit(ping)
+		return c.pending.submit(c.newHeartbeat())
 	}
 	return nil
 }
@@ -134,7 +144,7 @@ type redial struct {
 
 // reconnect tries the addresses in turn until it has a connection. It gives up with ErrClosed when
 // ctx is done, or with the error of a server that permanently refuses the client.
-func (c *Client) reconnect(ctx context.Context, r *redial) (*serverConn, error) {
+func (c *connector) reconnect(ctx context.Context, r *redial) (*serverConn, error) {
 	for {
 		if sleep(ctx, jitter(r.delay)) != nil {
 			return nil, ErrClosed
@@ -158,3 +168,88 @@ func (c *Client) reconnect(ctx context.Context, r *redial) (*serverConn, error) 
 // jitter returns a random time between d/2 and d, so that the clients of a restarted server do not
 // all reconnect at the same moment.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
+
+// connectAny tries each address once. It returns the first connection, or the errors of
+// all addresses.
+func (c *connector) connectAny(ctx context.Context) (*serverConn, error) {
+	var all error
+	for _, addr := range c.opts.addresses {
+		l, err := c.connect(ctx, addr)
+		if err == nil {
+			return l, nil
+		}
+		all = errors.Join(all, err)
+	}
+	return nil, all
+}
+
+// connect dials addr and logs in, within the connect timeout.
+func (c *connector) connect(ctx context.Context, addr string) (*serverConn, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.connectTimeout)
+	defer cancel()
+	conn, err := c.opts.connect(ctx, addr)
+	if err != nil {
+		return nil, fmt.Errorf("%w: dial %s: %w", ErrDisconnected, addr, err)
+	}
+	l := &serverConn{conn: conn, addr: addr}
+	l.in = bufio.NewReaderSize(progressConn{conn, &l.readProgress}, readBufferSize)
+	if !c.opts.hasCredentials() {
+		return l, nil
+	}
+	if err := c.login(ctx, l); err != nil {
+		conn.Close()
+		if ctx.Err() != nil && !errors.Is(err, context.Cause(ctx)) {
+			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+		return nil, fmt.Errorf("sign in at %s: %w", addr, err)
+	}
+	return l, nil
+}
+
+// login logs in on a new connection, and retries as long as the error is retriable.
+func (c *connector) login(ctx context.Context, l *serverConn) (err error) {
+	var refused error // the last retriable error
+	defer func() {
+		if err != nil && refused != nil && ctx.Err() != nil {
+			err = fmt.Errorf("%w: %w", err, refused)
+		}
+	}()
+	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
+	defer stop()
+	frame := c.registerFrame()
+	for {
+		if _, err := l.conn.Write(frame); err != nil {
+			return fmt.Errorf("%w: %w", ErrDisconnected, err)
+		}
+		reply, err := wire.ReadFrame(l.in, l.header[:], wire.FrameLimits{SizeMax: c.opts.frameMax})
+		if err != nil {
+			return readError(err)
+		}
+		payload, err := parseRegister(reply)
+		if code, _ := galgo.CodeOf(err); code.Retriable() {
+			refused = err
+			if err := sleep(ctx, loginRetryDelay); err != nil {
+				return err
+			}
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		return l.acceptSession(reply, payload)
+	}
+}
+
+func (c *connector) registerFrame() []byte {
+	r := wire.RegisterRequest{Client: wire.ClientVersion{
+		Protocol: wire.VersionCurrent, SDKName: c.opts.name, SDKVersion: c.opts.version,
+	}}
+	if c.opts.token != "" {
+		r.Token = &wire.TokenLogin{Token: c.opts.token}
+	} else {
+		r.Password = &wire.PasswordLogin{Username: c.opts.username, Password: c.opts.password}
+	}
+	body := r.Append(nil)
+	h := wire.RequestHeader{Client: c.id, Operation: wire.OperationRegister, RequestChecksum: wire.RequestChecksum(body)}
+	return h.AppendFrame(nil, body)
+}

@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Bounds of the backoff before a retry that the server has requested.
@@ -14,34 +17,54 @@ const (
 	retryDelayMax = 250 * time.Millisecond
 )
 
-// do runs a call until the server sends a response that is not retriable, ctx is done, or the retry
-// budget is exhausted. The caller owns the frame of the response.
-func (c *Client) do(ctx context.Context, k *call) (response, error) {
-	if c.mayBundle(k) {
-		return c.doBundled(ctx, k)
-	}
-	return c.doAlone(ctx, k)
+// dispatcher runs calls. It applies flow control, submits each call to pendingCalls, waits for the
+// response, and retries after retriable errors. It never touches a connection: the connector writes
+// what is pending.
+type dispatcher struct {
+	id          galgo.ClientID
+	frameMax    uint32
+	retryBudget time.Duration
+	canLogin    bool            // the client has credentials, so it can replace a lost session
+	done        <-chan struct{} // closed when the connector has stopped
+
+	pending *pendingCalls
+	frames  framePool
+	slots   chan struct{} // one token per call in flight
+	// metadataTurn holds a token while a metadata operation is in flight. The server runs one per
+	// client at a time, and deduplicates only the latest.
+	metadataTurn chan struct{}
+	window       *window
 }
 
-// doAlone runs a call as a separate request, without bundling.
-func (c *Client) doAlone(ctx context.Context, k *call) (response, error) {
-	if err := c.begin(ctx, k); err != nil {
+func newDispatcher(id galgo.ClientID, o *options, done <-chan struct{}) *dispatcher {
+	d := &dispatcher{
+		id: id, frameMax: o.frameMax, retryBudget: o.retryBudget, canLogin: o.hasCredentials(), done: done,
+		slots: make(chan struct{}, o.inFlight), metadataTurn: make(chan struct{}, 1), window: newWindow(),
+	}
+	d.pending = newPendingCalls(d.releaseAbandoned)
+	return d
+}
+
+// do runs a call until the server sends a response that is not retriable, ctx is done, or the retry
+// budget is exhausted. The caller owns the frame of the response.
+func (d *dispatcher) do(ctx context.Context, k *call) (response, error) {
+	if err := d.begin(ctx, k); err != nil {
 		return response{}, err
 	}
-	return c.finish(ctx, k)
+	return d.finish(ctx, k)
 }
 
 // begin waits until a call may be sent, and submits it. If begin succeeds, the caller must call
 // finish.
-func (c *Client) begin(ctx context.Context, k *call) error {
-	if err := c.checkSize(k); err != nil {
+func (d *dispatcher) begin(ctx context.Context, k *call) error {
+	if err := d.checkSize(k); err != nil {
 		return &Error{Call: k.name, Err: err}
 	}
-	if err := c.acquire(ctx, k); err != nil {
+	if err := d.acquire(ctx, k); err != nil {
 		return &Error{Call: k.name, Err: err}
 	}
-	if err := c.pending.submit(k); err != nil {
-		c.releaseCall(k)
+	if err := d.pending.submit(k); err != nil {
+		d.releaseCall(k)
 		return &Error{Call: k.name, Err: err}
 	}
 	return nil
@@ -49,31 +72,31 @@ func (c *Client) begin(ctx context.Context, k *call) error {
 
 // acquire waits for a slot, and before that for the call's turn: the metadata turn, or a number
 // from the send window.
-func (c *Client) acquire(ctx context.Context, k *call) error {
-	if !k.hasTurn && !c.acquireTurn(ctx, k) {
-		return c.interrupted(ctx)
+func (d *dispatcher) acquire(ctx context.Context, k *call) error {
+	if !k.hasTurn && !d.acquireTurn(ctx, k) {
+		return d.interrupted(ctx)
 	}
 	select {
-	case c.slots <- struct{}{}:
+	case d.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-	case <-c.done:
+	case <-d.done:
 	}
-	c.passTurn(k)
-	return c.interrupted(ctx)
+	d.passTurn(k)
+	return d.interrupted(ctx)
 }
 
-func (c *Client) acquireTurn(ctx context.Context, k *call) bool {
+func (d *dispatcher) acquireTurn(ctx context.Context, k *call) bool {
 	switch k.rule {
 	case retryIdempotent:
-		k.number = c.window.acquire(ctx, c.done)
+		k.number = d.window.acquire(ctx, d.done)
 		return k.number != 0
 	case retryInSession:
 		select {
-		case c.metadataTurn <- struct{}{}:
+		case d.metadataTurn <- struct{}{}:
 		case <-ctx.Done():
 			return false
-		case <-c.done:
+		case <-d.done:
 			return false
 		}
 	}
@@ -81,58 +104,58 @@ func (c *Client) acquireTurn(ctx context.Context, k *call) bool {
 }
 
 // interrupted returns why a wait ended: the client has failed or is closed, or ctx is done.
-func (c *Client) interrupted(ctx context.Context) error {
-	if err := c.pending.terminalErr(); err != nil {
+func (d *dispatcher) interrupted(ctx context.Context) error {
+	if err := d.pending.terminalErr(); err != nil {
 		return err
 	}
 	return context.Cause(ctx)
 }
 
 // passTurn releases the metadata turn or the send number of a call that will not be retried.
-func (c *Client) passTurn(k *call) {
+func (d *dispatcher) passTurn(k *call) {
 	switch k.rule {
 	case retryIdempotent:
-		c.window.release(k.number)
+		d.window.release(k.number)
 	case retryInSession:
-		<-c.metadataTurn
+		<-d.metadataTurn
 	}
 }
 
 // releaseCall frees the frame, the slot and the turn of a call that is not pending.
-func (c *Client) releaseCall(k *call) {
-	if !c.pending.writing(k) {
-		c.frames.put(k.frame)
+func (d *dispatcher) releaseCall(k *call) {
+	if !d.pending.writing(k) {
+		d.frames.put(k.frame)
 	}
-	<-c.slots
-	c.passTurn(k)
+	<-d.slots
+	d.passTurn(k)
 }
 
 // finish waits for the response to a call that begin has submitted, and retries as needed.
-func (c *Client) finish(ctx context.Context, k *call) (response, error) {
-	budget := time.NewTimer(c.opts.retryBudget)
+func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
+	budget := time.NewTimer(d.retryBudget)
 	defer budget.Stop()
 	delay := retryDelayMin
 	for {
-		a, err := c.await(ctx, k, budget.C)
+		a, err := d.await(ctx, k, budget.C)
 		if err != nil { // the call stays pending, and keeps its slot, until its response arrives
-			c.passTurn(k)
+			d.passTurn(k)
 			return response{}, err
 		}
-		if a.err == nil || a.final || !c.shouldRetry(k, a) {
-			return c.result(k, a)
+		if a.err == nil || a.final || !d.shouldRetry(k, a) {
+			return d.result(k, a)
 		}
-		if err := c.backOff(ctx, jitter(delay), budget.C); err != nil {
-			return c.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
+		if err := d.backOff(ctx, jitter(delay), budget.C); err != nil {
+			return d.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
 		}
 		delay = min(2*delay, retryDelayMax)
-		if err := c.pending.submit(k); err != nil {
-			return c.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
+		if err := d.pending.submit(k); err != nil {
+			return d.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
 		}
 	}
 }
 
 // await waits for the result of one attempt. After an error the call is abandoned.
-func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (response, error) {
+func (d *dispatcher) await(ctx context.Context, k *call, budget <-chan time.Time) (response, error) {
 	var err error
 	select {
 	case a := <-k.done:
@@ -142,23 +165,23 @@ func (c *Client) await(ctx context.Context, k *call, budget <-chan time.Time) (r
 	case <-budget:
 		err = ErrRetryBudget
 	}
-	a, ended, outcome := c.pending.abandon(k)
+	a, ended, outcome := d.pending.abandon(k)
 	if ended {
 		return a, nil
 	}
-	return response{}, &Error{Call: k.name, Outcome: outcome, Err: c.withConnErr(err)}
+	return response{}, &Error{Call: k.name, Outcome: outcome, Err: d.withConnErr(err)}
 }
 
 // withConnErr adds the connection error to err, if the client is disconnected.
-func (c *Client) withConnErr(err error) error {
-	if connErr := c.pending.connErr(); connErr != nil {
+func (d *dispatcher) withConnErr(err error) error {
+	if connErr := d.pending.connErr(); connErr != nil {
 		return fmt.Errorf("%w: %w", err, connErr)
 	}
 	return err
 }
 
-func (c *Client) backOff(ctx context.Context, d time.Duration, budget <-chan time.Time) error {
-	t := time.NewTimer(d)
+func (d *dispatcher) backOff(ctx context.Context, delay time.Duration, budget <-chan time.Time) error {
+	t := time.NewTimer(delay)
 	defer t.Stop()
 	select {
 	case <-t.C:
@@ -167,48 +190,119 @@ func (c *Client) backOff(ctx context.Context, d time.Duration, budget <-chan tim
 		return context.Cause(ctx)
 	case <-budget:
 		return ErrRetryBudget
-	case <-c.done:
-		return c.pending.terminalErr()
+	case <-d.done:
+		return d.pending.terminalErr()
 	}
 }
 
 // shouldRetry reports whether the call should be retried after this response, and prepares the
 // retry.
-func (c *Client) shouldRetry(k *call, a response) bool {
+func (d *dispatcher) shouldRetry(k *call, a response) bool {
 	code, _ := galgo.CodeOf(a.err)
 	switch {
 	case code == galgo.CodeTransientNotCommitted:
 		if k.rule == retryNever {
 			return false
 		}
-		c.pending.markMaybeApplied(k)
+		d.pending.markMaybeApplied(k)
 		return true
 	case code == galgo.CodeTransientNotAccepted:
 		return true
 	case code == galgo.CodeUnauthenticated || code == galgo.CodeStaleClient:
 		// The server does not have the session, so it has applied nothing. Log in again.
-		if !c.opts.hasCredentials() {
+		if !d.canLogin {
 			return false
 		}
-		select {
-		case c.unknownSession <- k.header.Session:
-		default: // another call has already reported a session
-		}
+		d.pending.reportUnknownSession(k.header.Session)
 		return true
 	}
 	return false
 }
 
 // result releases a call and returns the result for its caller.
-func (c *Client) result(k *call, a response) (response, error) {
-	answered := a.header.Operation != 0
-	outcome := k.outcome(a.err, answered)
+func (d *dispatcher) result(k *call, a response) (response, error) {
+	responded := a.header.Operation != 0
+	outcome := k.outcome(a.err, responded)
 	if k.succeededWithoutResult(&a) {
 		outcome = Applied
 	}
-	c.releaseCall(k)
+	d.releaseCall(k)
 	if a.err != nil {
 		return response{}, &Error{Call: k.name, Outcome: outcome, Err: a.err}
 	}
 	return a, nil
+}
+
+// newCall returns the call for a command; body may be nil.
+func (d *dispatcher) newCall(name string, command wire.Command, body schema.Body) *call {
+	frame := d.frames.get()[:wire.HeaderSize]
+	if body != nil {
+		frame = body.Append(frame)
+	}
+	return d.newFramedCall(name, command, frame)
+}
+
+// newFramedCall returns the call for a frame that has space for the header, followed by the body.
+// The plane of the command determines the retry rule.
+func (d *dispatcher) newFramedCall(name string, command wire.Command, frame []byte) *call {
+	k := &call{
+		name:   name,
+		header: wire.RequestHeader{Client: d.id, Operation: command.Operation()},
+		frame:  frame,
+		done:   make(chan response, 1),
+	}
+	switch command.Plane() {
+	case wire.PlaneMetadata:
+		k.rule = retryInSession
+	case wire.PlanePartition:
+		if command == wire.CommandSendMessages {
+			k.rule = retryIdempotent
+		}
+	}
+	if k.header.Operation == wire.OperationNonReplicated {
+		k.header.Command = command
+		return k
+	}
+	// The checksum lets the server reject a frame that was corrupted in transit, and deduplicate a
+	// retried send.
+	k.header.RequestChecksum = wire.RequestChecksum(frame[wire.HeaderSize:])
+	return k
+}
+
+// checkSize refuses a call whose frame is larger than WithFrameMax.
+func (d *dispatcher) checkSize(k *call) error {
+	if uint64(len(k.frame)) > uint64(d.frameMax) {
+		return galgo.Errorf(galgo.CodeTooBigMessagePayload, "the request is %d bytes, a frame may have %d: send smaller batches", len(k.frame), d.frameMax)
+	}
+	return nil
+}
+
+// releaseAbandoned frees the frame and the slot of a call for which no caller waits. pendingCalls
+// calls it with its mutex held.
+func (d *dispatcher) releaseAbandoned(k *call) {
+	if !k.writing {
+		d.frames.put(k.frame)
+	}
+	if !k.detached {
+		<-d.slots
+	}
+}
+
+// newSend returns the call that stores messages, unmodified, in a partition.
+func (d *dispatcher) newSend(key topicKey, partition uint32, messages []galgo.Message) (*call, error) {
+	frame := d.frames.get()[:wire.HeaderSize]
+	target := galgo.ToPartition(partition)
+	frame = wire.AppendSendTarget(frame, key.stream, key.topic, target, uint32(len(messages)))
+	frame, err := batch.Append(frame, messages)
+	if err != nil {
+		return nil, &Error{Err: err}
+	}
+	return d.newFramedCall("send messages", wire.CommandSendMessages, frame), nil
+}
+
+// newHeartbeat returns a ping for which no caller waits.
+func (d *dispatcher) newHeartbeat() *call {
+	ping := d.newCall("heartbeat", wire.CommandPing, nil)
+	ping.detached = true
+	return ping
 }

@@ -106,7 +106,8 @@ func (c *Client) SyncConsumerGroup(ctx context.Context, stream, topic, group gal
 		return GroupAssignment{}, false, err
 	}
 	a, err = query(ctx, c, call, wire.CommandSyncConsumerGroup, groupRequest(stream, topic, group), func(payload []byte) (GroupAssignment, error) {
-		if member = len(payload) > 0; !member {
+		member = len(payload) > 0
+		if !member {
 			return GroupAssignment{}, nil
 		}
 		a, err := schema.DecodeGroupAssignment(payload)

@@ -23,7 +23,8 @@ func (c *Client) Offset(ctx context.Context, consumer galgo.Consumer, stream, to
 	}
 	body := wire.GetOffsetRequest{Consumer: consumer, Stream: stream, Topic: topic, Partition: codec.Partition(partition)}
 	offset, err = query(ctx, c, call, wire.CommandGetConsumerOffset, body, func(payload []byte) (Offset, error) {
-		if found = len(payload) > 0; !found {
+		found = len(payload) > 0
+		if !found {
 			return Offset{}, nil
 		}
 		o, err := wire.DecodeConsumerOffset(payload)
@@ -52,7 +53,7 @@ func (c *Client) DeleteOffset(ctx context.Context, consumer galgo.Consumer, stre
 	if err := checkTarget(call, consumer.ID, stream, topic); err != nil {
 		return err
 	}
-	k := c.newCall(call, wire.CommandDeleteConsumerOffset, wire.DeleteOffsetRequest{
+	k := c.calls.newCall(call, wire.CommandDeleteConsumerOffset, wire.DeleteOffsetRequest{
 		Consumer: consumer, Stream: stream, Topic: topic, Partition: codec.Partition(partition), Ack: galgo.AckQuorum,
 	})
 	_, err := c.do(ctx, k)

@@ -17,12 +17,12 @@ const (
 	// InFlightMax bounds WithMaxInFlight.
 	InFlightMax = 1024
 
-	connectTimeoutDefault = 10 * time.Second
-	answerTimeoutDefault  = 30 * time.Second
-	retryBudgetDefault    = 30 * time.Second
-	heartbeatDefault      = 5 * time.Second
-	inFlightDefault       = 64
-	closeTimeout          = 2 * time.Second
+	connectTimeoutDefault  = 10 * time.Second
+	responseTimeoutDefault = 30 * time.Second
+	retryBudgetDefault     = 30 * time.Second
+	heartbeatDefault       = 5 * time.Second
+	inFlightDefault        = 64
+	closeTimeout           = 2 * time.Second
 )
 
 // Dialer opens a connection to an address.
@@ -39,20 +39,20 @@ const (
 )
 
 type options struct {
-	addresses      []string
-	username       string
-	password       string
-	token          string
-	dial           Dialer // nil: use transport
-	transport      Transport
-	secure         *tls.Config // nil: no TLS, except for QUIC
-	connectTimeout time.Duration
-	answerTimeout  time.Duration
-	retryBudget    time.Duration
-	heartbeat      time.Duration
-	inFlight       int
-	frameMax       uint32
-	name, version  string
+	addresses       []string
+	username        string
+	password        string
+	token           string
+	dial            Dialer // nil: use transport
+	transport       Transport
+	secure          *tls.Config // nil: no TLS, except for QUIC
+	connectTimeout  time.Duration
+	responseTimeout time.Duration
+	retryBudget     time.Duration
+	heartbeat       time.Duration
+	inFlight        int
+	frameMax        uint32
+	name, version   string
 }
 
 // Option configures a Client. If two options set the same thing, the last one wins.
@@ -101,7 +101,7 @@ func WithConnectTimeout(d time.Duration) Option { return func(o *options) { o.co
 
 // WithAnswerTimeout sets the response timeout: when a request exceeds it, the client considers the
 // connection dead and reconnects. The default is 30 s.
-func WithAnswerTimeout(d time.Duration) Option { return func(o *options) { o.answerTimeout = d } }
+func WithAnswerTimeout(d time.Duration) Option { return func(o *options) { o.responseTimeout = d } }
 
 // WithRetryBudget sets how long after its start a call may still be retried; the default is 30 s.
 // The context of the call may end it sooner.
@@ -127,15 +127,15 @@ func WithName(name, version string) Option {
 
 func newOptions(addr string, opts []Option) (options, error) {
 	o := options{
-		addresses:      []string{addr},
-		connectTimeout: connectTimeoutDefault,
-		answerTimeout:  answerTimeoutDefault,
-		retryBudget:    retryBudgetDefault,
-		heartbeat:      heartbeatDefault,
-		inFlight:       inFlightDefault,
-		frameMax:       wire.FrameSizeMax,
-		name:           "galgo-go",
-		version:        "0.1.0",
+		addresses:       []string{addr},
+		connectTimeout:  connectTimeoutDefault,
+		responseTimeout: responseTimeoutDefault,
+		retryBudget:     retryBudgetDefault,
+		heartbeat:       heartbeatDefault,
+		inFlight:        inFlightDefault,
+		frameMax:        wire.FrameSizeMax,
+		name:            "galgo-go",
+		version:         "0.1.0",
 	}
 	for _, opt := range opts {
 		opt(&o)
@@ -147,7 +147,7 @@ func (o *options) validate() error {
 	switch {
 	case o.inFlight < 1 || o.inFlight > InFlightMax:
 		return badOption("max in flight is %d, want 1..%d", o.inFlight, InFlightMax)
-	case o.connectTimeout <= 0 || o.answerTimeout <= 0 || o.retryBudget <= 0:
+	case o.connectTimeout <= 0 || o.responseTimeout <= 0 || o.retryBudget <= 0:
 		return badOption("timeouts and the retry budget must be above 0")
 	case o.heartbeat < 0:
 		return badOption("heartbeat is %v, want 0 (none) or more", o.heartbeat)

@@ -91,7 +91,7 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 	if err := r.check(); err != nil {
 		return &Error{Call: "poll", Err: err}
 	}
-	k := c.newCall("poll", wire.CommandPollMessages, wire.PollMessagesRequest{
+	k := c.calls.newCall("poll", wire.CommandPollMessages, wire.PollMessagesRequest{
 		Consumer: r.Consumer, Stream: r.Stream, Topic: r.Topic, Partition: codec.Partition(r.Partition),
 		Strategy: r.Strategy, Count: r.Count, AutoCommit: r.AutoCommit,
 	})

@@ -172,7 +172,7 @@ func (p *Producer) loop(ctx context.Context) {
 			continue
 		}
 		wg.Go(func() {
-			a, err := p.client.finish(ctx, k)
+			a, err := p.client.calls.finish(ctx, k)
 			placement, err := decodePlacement(p.key, partition, a, err)
 			p.end(b, placement, err)
 		})
@@ -195,9 +195,9 @@ func (p *Producer) submit(ctx context.Context, b *producerBatch) (*call, uint32,
 		return nil, 0, err
 	}
 	fill(b.messages, now())
-	k, err := p.client.newSend(p.key, partition, b.messages)
+	k, err := p.client.calls.newSend(p.key, partition, b.messages)
 	if err == nil {
-		err = p.client.begin(ctx, k)
+		err = p.client.calls.begin(ctx, k)
 	}
 	if err != nil {
 		return nil, 0, sendError(p.key, partition, err)

@@ -15,7 +15,7 @@ import (
 // query runs a command and decodes its response.
 func query[T any](ctx context.Context, c *Client, name string, command wire.Command, body schema.Body, decode func([]byte) (T, error)) (T, error) {
 	var none T
-	a, err := c.do(ctx, c.newCall(name, command, body))
+	a, err := c.do(ctx, c.calls.newCall(name, command, body))
 	if err != nil {
 		return none, err
 	}
@@ -40,7 +40,7 @@ func get[T any](ctx context.Context, c *Client, name string, command wire.Comman
 
 // change runs a command whose response is empty.
 func (c *Client) change(ctx context.Context, name string, command wire.Command, body schema.Body) error {
-	_, err := c.do(ctx, c.newCall(name, command, body))
+	_, err := c.do(ctx, c.calls.newCall(name, command, body))
 	return err
 }
 

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -73,24 +72,12 @@ func checkSend(stream, topic galgo.Identifier, p galgo.Partitioning) error {
 }
 
 func (c *Client) sendTo(ctx context.Context, key topicKey, partition uint32, messages []galgo.Message) (Placement, error) {
-	k, err := c.newSend(key, partition, messages)
+	k, err := c.calls.newSend(key, partition, messages)
 	if err != nil {
 		return Placement{}, sendError(key, partition, err)
 	}
 	a, err := c.do(ctx, k)
 	return decodePlacement(key, partition, a, err)
-}
-
-// newSend returns the call that stores messages, unmodified, in a partition.
-func (c *Client) newSend(key topicKey, partition uint32, messages []galgo.Message) (*call, error) {
-	frame := c.frames.get()[:wire.HeaderSize]
-	target := galgo.ToPartition(partition)
-	frame = wire.AppendSendTarget(frame, key.stream, key.topic, target, uint32(len(messages)))
-	frame, err := batch.Append(frame, messages)
-	if err != nil {
-		return nil, &Error{Err: err}
-	}
-	return c.newFramedCall("send messages", wire.CommandSendMessages, frame), nil
 }
 
 func decodePlacement(key topicKey, partition uint32, a response, err error) (Placement, error) {

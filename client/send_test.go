@@ -485,7 +485,7 @@ func TestFrameIsNotReusedWhileItIsWritten(t *testing.T) {
 		}
 		ours.Close()
 		go io.Copy(io.Discard, ours)
-		c.pending.fail(ErrClosed) // there is no server to answer the second
+		c.calls.pending.fail(ErrClosed) // there is no server to answer the second
 		<-done
 	})
 }

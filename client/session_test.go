@@ -144,8 +144,8 @@ func TestReconnectKeepsTheClientID(t *testing.T) {
 func TestReconnectBacksOff(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		attempts := 0
-		c.opts.dial = nil // replaced below, before the first reconnect
-		c.opts.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		c.conn.opts.dial = nil // replaced below, before the first reconnect
+		c.conn.opts.dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			attempts++
 			return nil, errors.New("down")
 		}
@@ -307,7 +307,7 @@ func TestCloseDoesNotWaitForADeadServer(t *testing.T) {
 		c := dial(t, s)
 		s.Refuse(errors.New("down"))
 		s.HangUp()
-		eventually(t, "the loss of the connection", func() bool { return c.pending.connErr() != nil })
+		eventually(t, "the loss of the connection", func() bool { return c.calls.pending.connErr() != nil })
 		start := time.Now()
 		c.Close()
 		if took := time.Since(start); took != 0 {

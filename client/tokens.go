@@ -43,7 +43,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 	if life < 0 {
 		return "", &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidPersonalAccessTokenExpiry, "the lifetime of a token cannot be negative: %v", life)}
 	}
-	k := c.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: ceilMicros(life)})
+	k := c.calls.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: ceilMicros(life)})
 	a, err := c.do(ctx, k)
 	if refused(err, galgo.CodePersonalAccessTokenAlreadyExists) && k.maybeApplied {
 		return "", &Error{Call: call, Outcome: Unknown, Err: err}
