@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -20,6 +21,7 @@ import (
 
 // cluster runs the engines of several nodes on one goroutine.
 type cluster struct {
+	homes []metadata.Home // see separateHomes
 	t     testing.TB
 	nodes []*world // nil: down
 	disks []*memdisk.Disk
@@ -68,8 +70,9 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 	c.boot++
 	w := &world{t: c.t, disk: d, rng: rand.New(rand.NewPCG(uint64(i), c.boot)), now: 1_000_000 + c.boot*1000, patience: 4}
 	e, err := Open(d, Options{
-		Keys:   keysOf(i),
-		Config: c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
+		Members: groups.NewMembers(metadata.Home{}, c.cfg.ConsumerGroup.RebalancingTimeout),
+		Keys:    keysOf(i),
+		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
 		Replica: uint8(i), Replicas: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming,
 		Loop: func() Loop {
 			l := &inlineLoop{}
@@ -454,5 +457,15 @@ func TestTransferCutAtEachDiskCall(t *testing.T) {
 			t.Logf("%d crash points", k-1)
 			return
 		}
+	}
+}
+
+// separateHomes gives each node its own home, so that a member is local to only one of them.
+func (c *cluster) separateHomes() {
+	c.homes = make([]metadata.Home, len(c.nodes))
+	for i, w := range c.nodes {
+		c.homes[i] = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
+		*w.groups() = *groups.NewMembers(c.homes[i], c.cfg.ConsumerGroup.RebalancingTimeout)
+		w.groups().Attach(w.engine.View, w.engine.poll)
 	}
 }

@@ -9,7 +9,6 @@
 //     that are made and removed as the metadata says
 //   - open.go: options, formatting, recovery, closing
 //   - forward.go: who leads a group, and whether the state here is current
-//   - deliveries.go: what members of consumer groups were given and have not committed
 //   - members.go: polls and offsets of members, and partitions that move between them
 //   - retention.go: removing old segments, by age, by size or on request
 //   - status.go, stepdown.go: the state of the groups, and giving up leadership

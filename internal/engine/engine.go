@@ -51,17 +51,13 @@ type Engine struct {
 	scrubs sync.Map // numbers of the loops at which a step of the scrub waits
 	files  *partition.FileCache
 
-	deliveries    *deliveries
-	retention     retention
-	segmentSize   uint64 // see Options
-	handOverAfter uint64 // µs until a partition moves although its owner has not committed
+	members     backend.Members
+	retention   retention
+	segmentSize uint64 // see Options
 
 	supports func(schema.Level) bool // see Options
 
-	handOversFrom groupKey // consumer group where the next look for hand-overs begins; metadata loop only
-
 	replica uint8
-	home    metadata.Home
 	durable bool          // partition.durability, for topics that do not set their own
 	leader  atomic.Int32  // replica that leads the metadata; -1 while unknown
 	current atomic.Bool   // the metadata here may be read: see Current
@@ -120,7 +116,7 @@ func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 		case metadata.GroupRemoved:
 			e.onData(c.Group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(c.Group), finish) }, func() {})
 		case metadata.GroupPurged:
-			e.deliveries.forget(c.Group)
+			e.members.ForgetPartition(c.Group)
 			e.onData(c.Group, func(d *data.Shard) { d.Purge(vsr.GroupID(c.Group), c.Generation, finish) }, func() {})
 		case metadata.GroupTruncated:
 			e.onData(c.Group, func(d *data.Shard) {
@@ -152,7 +148,7 @@ func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
 
 func (e *Engine) removeGroup(d *data.Shard, id vsr.GroupID, done func()) {
 	e.stats.Delete(uint64(id))
-	e.deliveries.forget(uint64(id))
+	e.members.ForgetPartition(uint64(id))
 	d.Remove(id, done)
 }
 
@@ -255,7 +251,7 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 		}
 	}
 	run = func() {
-		release, ok := e.holdPollsFor(&req, post)
+		release, ok := e.members.BeginOperation(e.meta.View(), &req, post)
 		if !ok {
 			return
 		}
@@ -280,7 +276,7 @@ func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(par
 			done(r)
 		}
 	}
-	e.onData(req.Group, func(d *data.Shard) { writes[op](d, req, e.ownerCheck(&req), reply) },
+	e.onData(req.Group, func(d *data.Shard) { writes[op](d, req, e.members.OwnerCheck(op, &req), reply) },
 		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
@@ -288,23 +284,19 @@ func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(par
 var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(partition.OffsetReply)){
 	backend.StoreOffset:   (*data.Shard).StoreOffset,
 	backend.DeleteOffset:  (*data.Shard).DeleteOffset,
-	backend.Fence:         claim,
+	backend.Fence:         (*data.Shard).Fence,
 	backend.DeleteRecords: (*data.Shard).DeleteRecords,
 	backend.ReadBarrier:   (*data.Shard).Confirm,
 }
 
 // Stored notes that an offset was stored, here or at the node that leads the partition. A member
 // that is connected to this node may now have committed everything that it was given.
-func (e *Engine) Stored(req partition.OffsetRequest) {
-	if req.Kind == galgo.ConsumerGroup {
-		e.deliveries.commit(deliveryKey{req.Group, req.Key}, req.Offset)
-	}
-}
+func (e *Engine) Stored(req partition.OffsetRequest) { e.members.Stored(req) }
 
 // Poll implements backend.Backend.
 func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	if req.Kind == galgo.ConsumerGroup {
-		e.pollAsMember(req, done)
+		e.members.Poll(req, done)
 		return
 	}
 	e.poll(req, done)

@@ -149,7 +149,10 @@ func TestSegmentsGoOnEveryNode(t *testing.T) {
 // signInAt signs a client in at a node.
 func (c *cluster) signInAt(client byte, node int) *session {
 	c.t.Helper()
-	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: c.nodes[node].engine.home}
+	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1}
+	if c.homes != nil {
+		by.Home = c.homes[node]
+	}
 	id := galgo.ClientID{client}
 	return &session{id: id, epoch: c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: by.Append(nil)}).Op}
 }
@@ -162,9 +165,7 @@ func (c *cluster) signInAt(client byte, node int) *session {
 //   - only the node of a member says that the member is done
 func TestHandOversBetweenNodes(t *testing.T) {
 	c := newCluster(t, 3, worldConfig())
-	for i, w := range c.nodes {
-		w.engine.home = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
-	}
+	c.separateHomes()
 	admin, group := c.begin()
 	c.call(admin, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 2}.Append(nil))
 	g := group("t", 1)
@@ -197,10 +198,10 @@ func TestHandOversBetweenNodes(t *testing.T) {
 	c.call(second, schema.OperationJoinConsumerGroup, namedGroup())
 	has(first, 0)
 	has(second)
-	done := make([]*Done, len(c.nodes))
+	done := make([]func() []metadata.Completion, len(c.nodes))
 	for i, w := range c.nodes {
-		done[i] = w.engine.Done()
-		if list := done[i].Next(); len(list) != 0 {
+		done[i] = w.groups().NewScanner()
+		if list := done[i](); len(list) != 0 {
 			t.Errorf("node %d finds the owner done: %+v", i, list)
 		}
 	}
@@ -210,10 +211,10 @@ func TestHandOversBetweenNodes(t *testing.T) {
 	has(second)
 	c.nodes[away].engine.Stored(partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Offset: 0}) // as the router does
 	for i := range c.nodes {
-		if list := done[i].Next(); (len(list) == 1) != (i == away) {
+		if list := done[i](); (len(list) == 1) != (i == away) {
 			t.Fatalf("node %d finds done: %+v", i, list)
 		}
 	}
-	c.metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: done[away].Next()[0].Encode()})
+	c.metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: done[away]()[0].Encode()})
 	has(second, 1)
 }

@@ -143,36 +143,11 @@ func TestWhoseJoinsHoldPolls(t *testing.T) {
 			Operation: schema.OperationJoinConsumerGroup, Client: s.id, Session: s.epoch, Request: s.request, Body: namedGroup(),
 		}, func(metadata.Response) {})
 		g.turn(0)
-		if got := len(g.engine.deliveries.joining) == 1; got != holds {
+		joins, _ := g.groups().Pending()
+		if got := joins == 1; got != holds {
 			t.Errorf("the join of client %d holds polls: %t, want %t", member, got, holds)
 		}
 		g.settle()
-	}
-}
-
-// Polls that wait for a join run before the joins that come after them.
-func TestPollsAndJoinsTakeTurns(t *testing.T) {
-	d := newDeliveries()
-	var order []string
-	note := func(what string) func() { return func() { order = append(order, what) } }
-	first, ok := d.hold(groupKey{}, note("first"))
-	second, ok2 := d.hold(groupKey{}, note("second"))
-	if !ok || !ok2 {
-		t.Fatal("a join waits for nothing")
-	}
-	if d.begin(groupKey{}, deliveryKey{}, galgo.ClientID{1}, note("poll")) != nil {
-		t.Error("a poll begins while a join is being decided")
-	}
-	if _, ok := d.hold(groupKey{}, note("third")); ok {
-		t.Error("a join goes before a poll that waits")
-	}
-	first()
-	if len(order) != 0 {
-		t.Errorf("%v go on while a join is being decided", order)
-	}
-	second()
-	if !slices.Equal(order, []string{"poll", "third"}) {
-		t.Errorf("%v go on, want the poll, then the third join", order)
 	}
 }
 
@@ -198,11 +173,11 @@ func TestLatePollOfAFormerMembership(t *testing.T) {
 	g.must(1, schema.OperationLeaveConsumerGroup, namedGroup())
 	g.begin(&present)
 	g.engine.Polled(former, 2, true)
-	if k := (deliveryKey{former.Group, 0}); !g.engine.deliveries.busy(k, id) {
+	if !g.groups().IsBusy(former.Group, 0, id) {
 		t.Error("the poll that is under way is not known any more")
 	}
 	g.engine.Polled(present, 0, false)
-	if n := len(g.engine.deliveries.open); n != 0 {
+	if _, n := g.groups().Pending(); n != 0 {
 		t.Errorf("%d deliveries are open", n)
 	}
 }
@@ -221,13 +196,13 @@ func TestDeliveriesOfWhatIsGone(t *testing.T) {
 			g.begin(&req)
 			g.engine.Polled(req, 2, true)
 		}
-		if len(g.engine.deliveries.open) != 2 {
-			t.Fatalf("deliveries of %d partitions are open, want 2", len(g.engine.deliveries.open))
+		if _, n := g.groups().Pending(); n != 2 {
+			t.Fatalf("deliveries of %d partitions are open, want 2", n)
 		}
 	}
 	give(0)
 	g.must(0, schema.OperationDeleteConsumerGroup, namedGroup())
-	if n := len(g.engine.deliveries.open); n != 0 {
+	if _, n := g.groups().Pending(); n != 0 {
 		t.Errorf("deliveries of %d partitions are kept of a group that is gone", n)
 	}
 	if !creatingGroup(g.world, c) {
@@ -235,66 +210,7 @@ func TestDeliveriesOfWhatIsGone(t *testing.T) {
 	}
 	give(1)
 	g.must(0, schema.OperationDeleteTopic, schema.TopicRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t")}.Append(nil))
-	if n := len(g.engine.deliveries.open); n != 0 {
+	if _, n := g.groups().Pending(); n != 0 {
 		t.Errorf("deliveries of %d partitions are kept of a topic that is gone", n)
-	}
-}
-
-// A tick looks at a bounded number of partitions that may be handed over, and the next tick
-// continues from there. So no consumer group waits for ever behind a large one.
-func TestHandOversHaveTheirTurn(t *testing.T) {
-	const groups, partitions = 12, 1000 // half of the partitions are to move
-	m, op := metadata.New(), uint64(0)
-	apply := func(in metadata.Input) {
-		t.Helper()
-		op++
-		in.Op, in.Timestamp = op, op
-		if out := m.Apply(in); out.Verdict.Kind != metadata.VerdictNew {
-			t.Fatalf("op %d: %v", op, out.Verdict.Kind)
-		}
-	}
-	body, err := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64}}.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	apply(metadata.Input{Operation: schema.OperationBootstrap, Body: body})
-	clients := []*session{{id: galgo.ClientID{1}}, {id: galgo.ClientID{2}}}
-	for _, c := range clients {
-		apply(metadata.Input{Operation: schema.OperationRegister, Client: c.id, Body: rootPassword()})
-		c.epoch = op
-	}
-	call := func(c *session, kind schema.Operation, b schema.Body) {
-		t.Helper()
-		kind, body, err := metadata.Admit(m.View(), kind, b.Append(nil))
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.request++ // in a join every partition may count as busy
-		apply(metadata.Input{Operation: kind, Client: c.id, Session: c.epoch, Request: c.request, Body: body})
-	}
-	call(clients[0], schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
-	call(clients[0], schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: partitions})
-	for n := range uint32(groups) {
-		call(clients[0], schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Name: string(rune('a' + n))})
-		for _, c := range clients {
-			call(c, schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Group: galgo.NumericID(n)})
-		}
-	}
-	e := &Engine{deliveries: newDeliveries()}
-	seen := map[uint32]bool{}
-	for tick := 1; len(seen) < groups; tick++ {
-		list := e.mayHandOver(m.View(), op)
-		total := 0
-		for _, c := range list {
-			seen[c.Group] = true
-			total += len(c.HandOvers)
-		}
-		if total == 0 || total >= handOversLookedAt+partitions || tick > 2*groups {
-			t.Fatalf("tick %d hands over %d partitions of %d groups; %d groups had their turn", tick, total, len(list), len(seen))
-		}
-	}
-	again := e.mayHandOver(m.View(), op)
-	if len(again) == 0 || again[0].Group != 0 {
-		t.Errorf("the turn does not come round: %d groups", len(again))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -59,8 +60,8 @@ type Options struct {
 
 	Replica  uint8
 	Replicas int // 0 means 1
-	// Home is what the log records as the place of sessions that are connected to this node.
-	Home metadata.Home
+	// Members decides about the members of consumer groups. Open requires it.
+	Members backend.Members
 	// Boot numbers the lives of this replica: see vsr.Config. In a cluster it is not 0.
 	Boot uint64
 	// Replace says that an empty disk replaces one that was lost. The replica neither votes
@@ -114,8 +115,9 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, home: o.Home, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFileCache(d, o.SegmentFiles),
-		deliveries: newDeliveries(), retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}, handOverAfter: uint64(c.ConsumerGroup.RebalancingTimeout.Microseconds())}
+	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFileCache(d, o.SegmentFiles),
+		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
+	e.members.Attach(e.View, e.poll)
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
 		return nil, err
@@ -165,7 +167,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
-		Publish: e.publish, Changed: e.applyChanges, Busy: e.busy, HandOvers: e.mayHandOver, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())
@@ -189,7 +191,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
-		GroupDeleted: e.groupDeleted, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: placeFrom(c.Partition),
+		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: placeFrom(c.Partition),
 		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {

@@ -27,9 +27,9 @@ func TestJoinBehindAChangeOfTheGroup(t *testing.T) {
 		cg, ok := c.nodes[node].engine.View().ConsumerGroupAt(0, 0, 0)
 		return ok && cg.MayPoll(s.id, p)
 	}
-	done := c.nodes[away].engine.Done()
+	done := c.nodes[away].groups().NewScanner()
 	c.until("the first has to give one up", func() bool { return c.nodes[away].engine.View().IsRevoking() })
-	c.metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: done.Next()[0].Encode()})
+	c.metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: done()[0].Encode()})
 	c.until("each has one", func() bool { return may(leader, stays, 0) && may(leader, leaves, 1) })
 
 	// The second member leaves and a third joins at the same time. The join is committed later.

@@ -16,9 +16,7 @@ import (
 func twoShared(t *testing.T) (c *cluster, g uint64) {
 	t.Helper()
 	c = newCluster(t, 3, worldConfig())
-	for i, w := range c.nodes {
-		w.engine.home = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
-	}
+	c.separateHomes()
 	admin, group := c.begin()
 	c.call(admin, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 2}.Append(nil))
 	g = group("t", 1)
@@ -46,9 +44,9 @@ func TestPollAsOfAnEarlierTenure(t *testing.T) {
 	// The request as the broker sends it: claimed, and then delayed before the node handles it.
 	late := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: slow.id, Tenure: tenure(away, slow), Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 	c.call(other, schema.OperationJoinConsumerGroup, namedGroup())
-	done := c.nodes[away].engine.Done()
+	done := c.nodes[away].groups().NewScanner()
 	c.until("another has it", func() bool {
-		for _, h := range done.Next() {
+		for _, h := range done() {
 			c.metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: h.Encode()})
 		}
 		return tenure(c.leader(g), other) != 0

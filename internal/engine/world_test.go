@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/batch"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -91,7 +92,8 @@ func open(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) (
 func start(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) (*world, error) {
 	w := &world{t: t, disk: d, rng: rand.New(rand.NewPCG(seed, 1)), now: now, patience: 4}
 	e, err := Open(d, Options{
-		Keys: worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
+		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
+		Keys:    worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)
@@ -363,3 +365,5 @@ func (w *world) group(stream, topic string, partition uint32) uint64 {
 	}
 	return p.Group
 }
+
+func (w *world) groups() *groups.Members { return w.engine.members.(*groups.Members) }

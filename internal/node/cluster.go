@@ -98,7 +98,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Home, o.Refused = c.home(), c.logInvalid
+	o.Refused = c.logInvalid
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
 }

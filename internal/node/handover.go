@@ -17,12 +17,12 @@ func (n *Node) handOver(work context.Context) {
 	if n.cluster == nil {
 		return
 	}
-	done := n.engine.Done()
+	done := n.members.NewScanner()
 	every(work, handOverInterval, func() {
 		if !n.engine.View().IsRevoking() || n.leads() {
 			return
 		}
-		for _, c := range done.Next() {
+		for _, c := range done() {
 			if err := n.runOperation(work, schema.OperationCompleteGroupRevocation, c.Encode()); err != nil {
 				n.log.Debug("cannot reassign partitions of a consumer group yet", "err", err)
 				break

@@ -16,6 +16,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/observe/logging"
@@ -61,6 +62,7 @@ type Node struct {
 	version string
 	owned   *disk.OS // the data directory, if the node opened it
 	engine  *engine.Engine
+	members *groups.Members
 	backend backend.Backend // The router in a cluster, otherwise the engine.
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // The loop of the metadata, then one for each data shard.

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/node/host"
@@ -79,6 +80,8 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	var e *engine.Engine
 	err = n.retryOnFullDisk(ctx, work, func() (err error) {
 		n.loops = nil // The loops of a failed attempt have never run, so they have sent nothing.
+		n.members = groups.NewMembers(n.cluster.home(), n.cfg.ConsumerGroup.RebalancingTimeout)
+		o.Members = n.members
 		e, err = engine.Open(d, o)
 		return err
 	})

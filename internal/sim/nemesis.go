@@ -4,7 +4,9 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/storage/disk/memdisk"
 )
 
@@ -335,7 +337,8 @@ func (s *nemesis) foreign() bool {
 	before := n.disk.Clone()
 	image := n.disk.Clone()
 	e, err := engine.Open(image, engine.Options{
-		Keys: n.keys, Config: c, Replica: replica, Replicas: replicas, Boot: n.boots + 1, Network: port{n}, Timing: p.timing, Clock: n,
+		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
+		Keys:    n.keys, Config: c, Replica: replica, Replicas: replicas, Boot: n.boots + 1, Network: port{n}, Timing: p.timing, Clock: n,
 		Random: rand.New(rand.NewPCG(s.rng.Uint64(), 1)).Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced,
 		Loop: func() engine.Loop { return &loop{node: n, dead: true} },
 		Fail: func(error) {}, Note: func(string, ...any) {},

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
@@ -195,7 +197,8 @@ func (n *node) start() {
 	w.mark(markNode, uint64(n.id), uint64(n.life))
 	p := &w.plan
 	e, err := engine.Open(n.tap, engine.Options{
-		Keys: n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
+		Members: groups.NewMembers(metadata.Home{}, p.config.ConsumerGroup.RebalancingTimeout),
+		Keys:    n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.chance[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced, SyncApart: p.apart, SegmentSize: p.segments, Producers: p.work.producers,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}

@@ -1,0 +1,39 @@
+package backend
+
+import (
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Members is what the shards of a node must ask about the members of consumer groups. The rules
+// live above the backend, in groups.Members. Unless a method says otherwise, any goroutine may
+// call it. None blocks.
+type Members interface {
+	// Attach is called once, before all other methods. view returns the published metadata, and
+	// plan runs a poll without checking its member.
+	Attach(view func() *metadata.View, plan func(PollRequest, func(PollReply)))
+
+	// Poll, Polled and Stored implement the methods of Backend for a consumer group.
+	Poll(req PollRequest, done func(PollReply))
+	Polled(req PollRequest, last uint64, delivered bool) bool
+	Stored(req partition.OffsetRequest)
+	// OwnerCheck returns the check that a shard makes just before it proposes a write; nil if
+	// there is none.
+	OwnerCheck(op Op, req *partition.OffsetRequest) func() galgo.Code
+	// OffsetsObsolete reports whether a partition must drop the offsets of a consumer group.
+	OffsetsObsolete(partition uint64, group uint32) bool
+	// ForgetPartition is called when a partition is deleted or purged, and ForgetGroup for each
+	// partition when a consumer group is deleted.
+	ForgetPartition(partition uint64)
+	ForgetGroup(partition uint64, group uint32)
+
+	// BeginOperation is called before a metadata operation is submitted, and end after its
+	// response. If ok is false the operation must wait until retry is called, and begin again.
+	BeginOperation(view *metadata.View, req *metadata.Request, retry func()) (end func(), ok bool)
+	// Busy lists the partitions of a group whose owners may have uncommitted messages.
+	Busy(view *metadata.View, g *metadata.ConsumerGroup) []uint32
+	// HandOvers lists the revoked partitions that may move to their next owners at a time, in µs.
+	// Only the loop of the metadata primary may call it.
+	HandOvers(view *metadata.View, now uint64) []metadata.Completion
+}
