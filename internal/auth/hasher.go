@@ -125,9 +125,9 @@ func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool
 	return right, err
 }
 
-// VerifyAnew is Verify that always computes, and remembers nothing. It is for a user who is refused in any case: the
+// VerifyUncached is Verify that always computes, and remembers nothing. It is for a user who is refused in any case: the
 // time of the refusal must not tell that the password was right.
-func (h *Hasher) VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error) {
+func (h *Hasher) VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err
 	}
@@ -139,7 +139,7 @@ func (h *Hasher) VerifyAnew(ctx context.Context, hash string, password []byte) (
 // context. It stands in for users who do not exist, so that the time of an answer does not reveal
 // who does.
 func (h *Hasher) VerifyNothing(ctx context.Context, password []byte) error {
-	_, err := h.VerifyAnew(ctx, h.decoy, password)
+	_, err := h.VerifyUncached(ctx, h.decoy, password)
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -30,13 +31,10 @@ func (b *Broker) metadataLimits() (all []limits.Limit) {
 
 // reportLimits counts and logs the changes in an answer that a limit has refused.
 func (c *Conn) reportLimits(answer *metadata.Response) {
-	results := schema.Bundle{{Operation: answer.Operation, Code: answer.Code}}
-	if answer.Outcome == metadata.OutcomeReply {
-		code, payload, _ := schema.SplitResult(answer.Body)
-		results[0].Code = code
-		if answer.Operation == schema.OperationBundle && code == galgo.CodeOK {
-			results, _ = schema.DecodeBundle(payload)
-		}
+	payload, code := backend.Result(*answer, galgo.CodeError, galgo.CodeError)
+	results := schema.Bundle{{Operation: answer.Operation, Code: code}}
+	if answer.Operation == schema.OperationBundle && code == galgo.CodeOK {
+		results, _ = schema.DecodeBundle(payload)
 	}
 	for _, r := range results {
 		if name := c.broker.limitOf(r.Operation, r.Code); name != "" {

@@ -1,6 +1,10 @@
 package broker
 
 import (
+	"context"
+	"slices"
+	"sync/atomic"
+
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
@@ -70,6 +74,7 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 
 // Batch is a batch to be stored.
 type Batch struct {
+	To PartitionRef
 	// Records is the batch as producers make it: it was checked by batch.Batch.ValidateProduced, and belongs to
 	// the node from now on.
 	Records batch.Batch
@@ -80,17 +85,48 @@ type Batch struct {
 }
 
 // Send hands a batch to the node. done is called once, on a goroutine of the node, and must not block.
-func (c *Conn) Send(s *Session, to PartitionRef, b Batch, done func(partition.SendReply)) {
+func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	c.broker.counters.received(b.Records)
 	c.broker.backend.Send(partition.SendRequest{
-		Group: to.group, Batch: b.Records, Client: s.Client, Request: b.Number, Idempotent: b.Idempotent,
+		Group: b.To.group, Batch: b.Records, Client: s.Client, Request: b.Number, Idempotent: b.Idempotent,
 		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
 	}, done)
 }
 
+// Produce sends batches concurrently, skipping those without records, and waits for their replies. After a timeout all
+// replies have CodeTransientNotCommitted. Retry it with the same partitions and numbers.
+//
+// charge is the memory that the request holds. After a timeout the node still holds the batches, so Produce takes the
+// charge over, sets it to 0, and releases the memory when the last reply has arrived.
+func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches ...Batch) []partition.SendReply {
+	held := *charge
+	replies, ok := Await(ctx, c, func(done func([]partition.SendReply)) {
+		replies := make([]partition.SendReply, len(batches))
+		var completed atomic.Int64
+		for i, b := range batches {
+			complete := func(reply partition.SendReply) {
+				replies[i] = reply
+				if completed.Add(1) == int64(len(replies)) {
+					done(replies)
+				}
+			}
+			if b.Records == nil {
+				complete(partition.SendReply{})
+			} else {
+				c.Send(s, b, complete)
+			}
+		}
+	}, func([]partition.SendReply) { c.Release(held) })
+	if !ok {
+		*charge = 0
+		return slices.Repeat([]partition.SendReply{{Code: galgo.CodeTransientNotCommitted}}, len(batches))
+	}
+	return replies
+}
+
 // RequiresSync reports whether the topic asks for its sends to be synced to disk, whatever the server's default is.
-func (c *Conn) RequiresSync(p PartitionRef) bool {
-	t, err := c.broker.backend.View().Topic(galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+func (p PartitionRef) RequiresSync(view *metadata.View) bool {
+	t, err := view.Topic(galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
 	return err == nil && t.Options.Durability() == schema.DurabilityFsync
 }
 

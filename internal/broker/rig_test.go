@@ -107,8 +107,8 @@ func (r *rig) send(s *broker.Session, p galgo.Partitioning, number uint64, paylo
 	if code != galgo.CodeOK {
 		r.t.Fatal(code)
 	}
-	b := broker.Batch{Records: recordsOf(r.t, payloads...), Number: number, Idempotent: number > 0}
-	reply, _ := broker.Await(r.t.Context(), r.conn, func(done func(partition.SendReply)) { r.conn.Send(s, place, b, done) }, nil)
+	b := broker.Batch{To: place, Records: recordsOf(r.t, payloads...), Number: number, Idempotent: number > 0}
+	reply, _ := broker.Await(r.t.Context(), r.conn, func(done func(partition.SendReply)) { r.conn.Send(s, b, done) }, nil)
 	return reply
 }
 

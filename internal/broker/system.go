@@ -2,7 +2,6 @@ package broker
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"net/netip"
 
@@ -10,6 +9,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Stats are the numbers of this node.
@@ -91,18 +91,18 @@ func (c *Conn) client(view *metadata.View) Client {
 	return told
 }
 
-// Groups tells how this node stands in its consensus groups. That is no matter of the committed state, so it is told
+// ConsensusGroups tells how this node stands in its consensus groups. That is no matter of the committed state, so it is told
 // also by a node that hears nobody.
-func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
-	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleServerInfo, 0, 0) {
+func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
+	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
 	}
 	type answer struct {
 		replica uint8
 		groups  []backend.GroupStatus
 	}
-	reply, ok := Await(ctx, c, func(done func(answer)) {
-		c.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(answer{replica, groups}) })
+	reply, ok := Await(q.ctx, q.conn, func(done func(answer)) {
+		q.conn.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(answer{replica, groups}) })
 	}, nil)
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted
@@ -111,16 +111,50 @@ func (c *Conn) Groups(ctx context.Context, s *Session) (replica uint8, groups []
 }
 
 // StepDown has this node give up what it leads.
-func (c *Conn) StepDown(ctx context.Context, s *Session, which backend.StepDown) (_ []backend.SteppedDown, code galgo.Code) {
+func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code galgo.Code) {
 	defer func() {
-		c.Audit(s.Actor, "step down", code, slog.Bool("all", which.All), slog.Uint64("consensus_group", which.Group))
+		q.conn.Audit(q.by.Actor, "step down", code, slog.Bool("all", which.All), slog.Uint64("consensus_group", which.Group))
 	}()
-	if !c.broker.backend.View().Allows(s.Actor, metadata.RuleManageServer, 0, 0) {
+	if !q.allows(metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	reply, ok := Await(ctx, c, func(done func([]backend.SteppedDown)) { c.broker.backend.StepDown(which, done) }, nil)
+	reply, ok := Await(q.ctx, q.conn, func(done func([]backend.SteppedDown)) { q.conn.broker.backend.StepDown(which, done) }, nil)
 	if !ok {
 		return nil, galgo.CodeTransientNotCommitted
 	}
 	return reply, galgo.CodeOK
+}
+
+// View returns the metadata of this node. It checks no permission.
+func (c *Conn) View() *metadata.View { return c.broker.backend.View() }
+
+// LevelStatus is the level of the cluster as one node sees it. All protocols report it as JSON.
+type LevelStatus struct {
+	Level     schema.Level `json:"level"`
+	Known     schema.Level `json:"highest_known"`
+	Allowed   schema.Level `json:"highest_allowed"`
+	ClusterID string       `json:"cluster_id,omitempty"`
+}
+
+// LevelStatus is reported also by a node that reaches no other.
+func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
+	if !q.allows(metadata.RuleServerInfo, 0, 0) {
+		return LevelStatus{}, galgo.CodeUnauthorized
+	}
+	roster := q.conn.Cluster()
+	return LevelStatus{
+		Level: roster.Levels.Current(), Known: schema.LevelMax, Allowed: roster.Nodes[roster.Self].Level, ClusterID: q.view.ClusterID().String(),
+	}, galgo.CodeOK
+}
+
+// Damage is told also by a node that hears nobody.
+func (q *Query) Damage() (backend.Damage, galgo.Code) {
+	if !q.allows(metadata.RuleServerInfo, 0, 0) {
+		return backend.Damage{}, galgo.CodeUnauthorized
+	}
+	damage, ok := Await(q.ctx, q.conn, func(done func(backend.Damage)) { q.conn.broker.backend.Damage(done) }, nil)
+	if !ok {
+		return backend.Damage{}, galgo.CodeTransientNotAccepted
+	}
+	return damage, galgo.CodeOK
 }

@@ -19,8 +19,7 @@ func reaches(view *metadata.View, s *Session, t *metadata.Topic) bool {
 }
 
 // FindTopic finds a topic on which the session has any right. CodeTopicIDNotFound is the code for a missing stream too.
-func (c *Conn) FindTopic(s *Session, stream, topic galgo.Identifier) (Entry, galgo.Code) {
-	view := c.broker.backend.View()
+func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) (Entry, galgo.Code) {
 	t, err := view.Topic(stream, topic)
 	switch {
 	case err != nil:
@@ -32,19 +31,13 @@ func (c *Conn) FindTopic(s *Session, stream, topic galgo.Identifier) (Entry, gal
 	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
 }
 
-// Allows reports whether the user of a session passes a rule. stream and topic matter only for rules about them.
-func (c *Conn) Allows(s *Session, rule metadata.Rule, stream, topic uint32) bool {
-	return c.broker.backend.View().Allows(s.Actor, rule, stream, topic)
-}
-
 // WouldAccess reports whether the session would have any right on a topic that is created at a path.
-func (c *Conn) WouldAccess(s *Session, p Path) bool {
-	return c.WouldAllow(s, metadata.RulePoll, p) || c.WouldAllow(s, metadata.RuleSend, p)
+func WouldAccess(view *metadata.View, s *Session, p Path) bool {
+	return WouldAllow(view, s, metadata.RulePoll, p) || WouldAllow(view, s, metadata.RuleSend, p)
 }
 
 // WouldAllow reports whether the session would pass a rule on a topic that is created at a path.
-func (c *Conn) WouldAllow(s *Session, rule metadata.Rule, p Path) bool {
-	view := c.broker.backend.View()
+func WouldAllow(view *metadata.View, s *Session, rule metadata.Rule, p Path) bool {
 	if stream, ok := view.Stream(galgo.NamedID(p.Stream)); ok {
 		return view.AllowsInStream(s.Actor, rule, stream.ID)
 	}
@@ -52,8 +45,8 @@ func (c *Conn) WouldAllow(s *Session, rule metadata.Rule, p Path) bool {
 }
 
 // AccessibleTopics lists the topics that FindTopic finds, by path.
-func (c *Conn) AccessibleTopics(s *Session) (topics []Entry) {
-	view, all := c.broker.backend.View(), Listing{Of: LevelTopic}
+func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
+	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
 		if reaches(view, s, e.Topic) {
 			topics = append(topics, e)

@@ -24,7 +24,7 @@ import (
 type Passwords interface {
 	Hash(ctx context.Context, password []byte) (string, error)
 	Verify(ctx context.Context, hash string, password []byte) (bool, error)
-	VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error)
+	VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error)
 	VerifyNothing(ctx context.Context, password []byte) error
 	Observe(auth.Observer)
 }
@@ -185,7 +185,7 @@ func (a Authenticator) checkPassword(ctx context.Context, view *metadata.View, g
 	}
 	verify := hasher.Verify
 	if !u.Active {
-		verify = hasher.VerifyAnew
+		verify = hasher.VerifyUncached
 	}
 	right, err := verify(ctx, u.PasswordHash, password)
 	switch {

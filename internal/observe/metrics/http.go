@@ -44,7 +44,9 @@ func (m *Metrics) Route(path string) httpapi.Route {
 			return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
 		}
 		defer places.Release(1)
-		m.serve(r.Writer(), r.Request, func(t *metadata.Topic) bool { return r.Conn.Allows(r.Session, metadata.RuleGetTopic, t.Stream, t.ID) })
+		m.serve(r.Writer(), r.Request, func(t *metadata.Topic) bool {
+			return r.Conn.View().Allows(r.Session.Actor, metadata.RuleGetTopic, t.Stream, t.ID)
+		})
 		return nil
 	}}
 }
@@ -52,7 +54,7 @@ func (m *Metrics) Route(path string) httpapi.Route {
 // authorize asks no other node about a user who has the right here: metrics matter most when there is no quorum.
 func authorize(r *httpapi.Request) error {
 	code := r.Try(func() galgo.Code {
-		if !r.Conn.Allows(r.Session, metadata.RuleServerInfo, 0, 0) {
+		if !r.Conn.View().Allows(r.Session.Actor, metadata.RuleServerInfo, 0, 0) {
 			return galgo.CodeUnauthorized
 		}
 		return galgo.CodeOK

@@ -1,12 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"galgo"
 	"galgo/internal/batch"
@@ -192,10 +192,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 	if !r.stillSignedIn() {
 		return galgo.CodeUnauthenticated, nil
 	}
-	replies, ok := r.submit(batches)
-	if !ok {
-		replies = slices.Repeat([]partition.SendReply{{Code: galgo.CodeTransientNotCommitted}}, len(parts))
-	}
+	replies := r.submit(batches)
 	return s.note(replies), nil
 }
 
@@ -219,33 +216,23 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 	return worst
 }
 
-// submit passes the non-nil batches to the node, and waits for all replies.
-func (r *Request) submit(batches []batch.Batch) ([]partition.SendReply, bool) {
-	s, conn, charge := &r.attempt.send, r.Conn, r.body.charge
+// submit sends the non-nil batches whose partitions the user may still send to, and waits for all replies.
+func (r *Request) submit(records []batch.Batch) []partition.SendReply {
+	s := &r.attempt.send
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
-	replies, ok := broker.Await(r.Context(), conn, func(done func([]partition.SendReply)) {
-		replies := make([]partition.SendReply, len(batches))
-		var completed atomic.Int64
-		for i, records := range batches {
-			reply := func(reply partition.SendReply) {
-				replies[i] = reply
-				if completed.Add(1) == int64(len(replies)) {
-					done(replies)
-				}
-			}
-			if records == nil {
-				reply(partition.SendReply{})
-				continue
-			}
-			if code := conn.Recheck(session, s.parts[i].PartitionRef); code != galgo.CodeOK {
-				reply(partition.SendReply{Code: code})
-				continue
-			}
-			conn.Send(session, s.parts[i].PartitionRef, broker.Batch{Records: records, Number: s.number + uint64(i), Idempotent: true}, reply)
+	batches, refusals := make([]broker.Batch, len(records)), make([]galgo.Code, len(records))
+	for i, p := range s.parts {
+		if records[i] == nil {
+			continue
 		}
-	}, func([]partition.SendReply) { conn.Release(charge) })
-	if !ok {
-		r.body.charge = 0 // the node still holds the messages; the callback above releases the memory
+		refusals[i] = r.Conn.Recheck(session, p.PartitionRef)
+		if refusals[i] == galgo.CodeOK {
+			batches[i] = broker.Batch{To: p.PartitionRef, Records: records[i], Number: s.number + uint64(i), Idempotent: true}
+		}
 	}
-	return replies, ok
+	replies := r.Conn.Produce(r.Context(), session, &r.body.charge, batches...)
+	for i := range replies {
+		replies[i].Code = cmp.Or(replies[i].Code, refusals[i])
+	}
+	return replies
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
@@ -22,20 +23,7 @@ func (c *classicConn) runChange(r *classicRequest, run func(broker.RequestID) me
 	if detached, _ := c.EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
 	}
-	switch a := run(broker.RequestID{Number: r.number}); a.Outcome {
-	case metadata.OutcomeReply:
-		code, payload, err := schema.SplitResult(a.Body)
-		if err != nil {
-			return nil, galgo.CodeError
-		}
-		return payload, code
-	case metadata.OutcomeEvict:
-		return nil, galgo.CodeStaleClient
-	case metadata.OutcomeDrop:
-		return nil, galgo.CodeError
-	default:
-		return nil, a.Code
-	}
+	return backend.Result(run(broker.RequestID{Number: r.number}), galgo.CodeStaleClient, galgo.CodeError)
 }
 
 // replyCreated responds to a create request with the resource in the change's result.

@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -38,15 +37,7 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	if len(records) > wire.PollBatchesMax(int(c.server.options.FrameMax)) {
 		return galgo.CodeTooBigMessagePayload
 	}
-	charge := r.charge
-	reply, ok := broker.Await(ctx, c.Conn, func(done func(partition.SendReply)) {
-		c.Send(r.session, *r.target, broker.Batch{Records: records, Number: r.number, Idempotent: true}, done)
-	}, func(partition.SendReply) { c.Release(charge) })
-	if !ok {
-		r.charge = 0 // the node still holds the messages; the callback above releases the memory
-		return galgo.CodeTransientNotCommitted
-	}
-	return reply.Code
+	return c.Produce(ctx, r.session, &r.charge, broker.Batch{To: *r.target, Records: records, Number: r.number, Idempotent: true})[0].Code
 }
 
 // idsFrom returns a function that counts up from a random id.

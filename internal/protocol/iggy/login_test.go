@@ -416,11 +416,11 @@ func (h *countingHasher) Verify(ctx context.Context, hash string, password []byt
 	return h.Passwords.Verify(ctx, hash, password)
 }
 
-func (h *countingHasher) VerifyAnew(ctx context.Context, hash string, password []byte) (bool, error) {
+func (h *countingHasher) VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error) {
 	if h.anew++; h.err != nil {
 		return false, h.err
 	}
-	return h.Passwords.VerifyAnew(ctx, hash, password)
+	return h.Passwords.VerifyUncached(ctx, hash, password)
 }
 
 func (h *countingHasher) VerifyNothing(ctx context.Context, password []byte) error {

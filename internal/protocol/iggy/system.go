@@ -143,12 +143,12 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 
 // getDamage responds with the corruption that this node has found and repaired.
 func (c *conn) getDamage(ctx context.Context, r *request) {
-	damage, code := c.Damage(ctx, r.session)
+	damage, code := c.QueryNode(ctx, r.session).Damage()
 	c.respondJSON(ctx, r, damage, code)
 }
 
 func (c *conn) getLevel(ctx context.Context, r *request) {
-	level, code := c.LevelStatus(r.session)
+	level, code := c.QueryNode(ctx, r.session).LevelStatus()
 	c.respondJSON(ctx, r, level, code)
 }
 
@@ -167,7 +167,7 @@ func (c *conn) respondJSON(ctx context.Context, r *request, value any, code galg
 
 // getGroups responds with this node's status in each of its consensus groups.
 func (c *conn) getGroups(ctx context.Context, r *request) {
-	replica, groups, code := c.Groups(ctx, r.session)
+	replica, groups, code := c.QueryNode(ctx, r.session).ConsensusGroups()
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
@@ -201,7 +201,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
-	groups, code := c.StepDown(ctx, r.session, backend.StepDown(m))
+	groups, code := c.QueryNode(ctx, r.session).StepDown(backend.StepDown(m))
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return

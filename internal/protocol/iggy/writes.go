@@ -56,7 +56,7 @@ func (c *conn) send(r *request) galgo.Code {
 		return missingTarget(code)
 	}
 	w := c.sends.begin(r, place, seen)
-	c.Send(r.session, place, broker.Batch{Records: m.Batch, Number: r.Request, Idempotent: idempotent}, w.sent)
+	c.Send(r.session, broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}, w.sent)
 	return galgo.CodeOK
 }
 

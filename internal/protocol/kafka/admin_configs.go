@@ -49,7 +49,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		e, code := r.topic(name, [16]byte{})
-		if code == 0 && !r.conn.Allows(r.session, metadata.RuleGetTopic, e.Stream.ID, e.Topic.ID) {
+		if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleGetTopic, e.Stream.ID, e.Topic.ID) {
 			code = r.code(galgo.CodeUnauthorized)
 		}
 		if code != 0 {

@@ -22,7 +22,7 @@ func (s *Server) replicas() int {
 }
 
 func (r *request) mayReadServer() bool {
-	if r.conn.Allows(r.session, metadata.RuleServerInfo, 0, 0) {
+	if r.conn.View().Allows(r.session.Actor, metadata.RuleServerInfo, 0, 0) {
 		return true
 	}
 	r.outcome = galgo.CodeUnauthorized
@@ -56,7 +56,7 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 		return response
 	}
 	r.refresh()
-	topics := r.conn.AccessibleTopics(r.session)
+	topics := broker.AccessibleTopics(r.conn.View(), r.session)
 	if !r.reserve(partitionsOf(topics)) {
 		return nil
 	}

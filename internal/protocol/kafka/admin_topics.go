@@ -143,7 +143,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
-		if path, _ := pathOf(name); !r.conn.WouldAllow(r.session, metadata.RuleSend, path) {
+		if path, _ := pathOf(name); !broker.WouldAllow(r.conn.View(), r.session, metadata.RuleSend, path) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",

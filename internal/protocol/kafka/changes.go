@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -66,17 +67,8 @@ func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
 	response := r.conn.ChangeOnce(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
 	})
-	switch response.Outcome {
-	case metadata.OutcomeEvict, metadata.OutcomeDrop:
-		return galgo.CodeTransientNotCommitted
-	case metadata.OutcomeReply:
-		code, _, err := schema.SplitResult(response.Body)
-		if err != nil {
-			return galgo.CodeTransientNotCommitted
-		}
-		return code
-	}
-	return response.Code
+	_, code := backend.Result(response, galgo.CodeTransientNotCommitted, galgo.CodeTransientNotCommitted)
+	return code
 }
 
 // retry runs one item of a request, and retries it for a few seconds while it fails without effect.
@@ -105,7 +97,7 @@ func (r *request) retry(try func() apiError) (d apiError) {
 // managed finds a topic that the user may change.
 func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
 	e, code := r.topic(name, id)
-	if code == 0 && !r.conn.Allows(r.session, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
+	if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
 		code = r.code(galgo.CodeUnauthorized)
 	}
 	if code == kerr.TopicAuthorizationFailed.Code {

@@ -16,14 +16,14 @@ import (
 
 // listGroups lists none but at the coordinator: clients ask every node, and put the answers together.
 func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
-	s, a := r.surveyGroups(), new(kmsg.ListGroupsResponse)
+	s, a := r.readGroups(), new(kmsg.ListGroupsResponse)
 	if !r.refresh() {
 		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	}
 	if !s.here {
 		return a
 	}
-	names := slices.Collect(maps.Keys(s.own()))
+	names := slices.Collect(maps.Keys(s.native()))
 	for k := range s.view.CoordinatedGroups() {
 		names = append(names, k.Name)
 	}
@@ -52,30 +52,30 @@ func wordFilter(words []string) func(string) bool {
 }
 
 func describeGroups(r *request, q *kmsg.DescribeGroupsRequest) kmsg.Response {
-	s, a := r.surveyGroups(), new(kmsg.DescribeGroupsResponse)
+	s, a := r.readGroups(), new(kmsg.DescribeGroupsResponse)
 	for _, name := range q.Groups {
 		g, err := s.group(name, false)
-		told := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		result := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
 		switch {
 		case err == nil:
-			describeClassic(g, &told)
+			describeClassic(g, &result)
 		case err != kerr.GroupIDNotFound || q.Version >= 6:
-			told.ErrorCode, told.ErrorMessage = err.Code, &err.Description
+			result.ErrorCode, result.ErrorMessage = err.Code, &err.Description
 		}
-		a.Groups = append(a.Groups, told)
+		a.Groups = append(a.Groups, result)
 	}
 	return a
 }
 
-func describeClassic(g *coordinator.Group, told *kmsg.DescribeGroupsResponseGroup) {
-	told.State, told.ProtocolType = string(g.State), g.Type
+func describeClassic(g *coordinator.Group, result *kmsg.DescribeGroupsResponseGroup) {
+	result.State, result.ProtocolType = string(g.State), g.Type
 	for _, m := range g.Members {
 		member := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.ID, InstanceID: m.Instance, ClientID: m.Name, ClientHost: clientHost(m)}
 		if g.State == coordinator.Stable {
-			told.Protocol, member.MemberAssignment = g.Protocol, m.Assignment
+			result.Protocol, member.MemberAssignment = g.Protocol, m.Assignment
 			member.ProtocolMetadata, _ = m.Metadata(g.Protocol)
 		}
-		told.Members = append(told.Members, member)
+		result.Members = append(result.Members, member)
 	}
 }
 
@@ -86,33 +86,33 @@ func clientHost(m *coordinator.Member) string {
 }
 
 // groupOperations says that who may see a group may do everything with it.
-func groupOperations(asked bool, err *kerr.Error) int32 {
-	if !asked || err != nil && err != kerr.GroupIDNotFound {
+func groupOperations(requested bool, err *kerr.Error) int32 {
+	if !requested || err != nil && err != kerr.GroupIDNotFound {
 		return math.MinInt32
 	}
 	return 1<<kmsg.ACLOperationRead | 1<<kmsg.ACLOperationDelete | 1<<kmsg.ACLOperationDescribe
 }
 
 func consumerGroupDescribe(r *request, q *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
-	s, a := r.surveyGroups(), new(kmsg.ConsumerGroupDescribeResponse)
+	s, a := r.readGroups(), new(kmsg.ConsumerGroupDescribeResponse)
 	for _, name := range q.Groups {
 		g, err := s.group(name, true)
-		told := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		result := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
 		if err == nil {
-			s.describeConsumers(g, &told)
+			s.describeConsumers(g, &result)
 		} else {
-			told.ErrorCode, told.ErrorMessage = err.Code, &err.Description
+			result.ErrorCode, result.ErrorMessage = err.Code, &err.Description
 		}
-		a.Groups = append(a.Groups, told)
+		a.Groups = append(a.Groups, result)
 	}
 	return a
 }
 
-func (s *groupSurvey) describeConsumers(g *coordinator.Group, told *kmsg.ConsumerGroupDescribeResponseGroup) {
+func (s *groupReader) describeConsumers(g *coordinator.Group, result *kmsg.ConsumerGroupDescribeResponseGroup) {
 	const ofConsumerProtocol = 1
-	told.State, told.Epoch, told.AssignmentEpoch, told.AssignorName = string(g.State), g.Generation, g.Generation, g.Protocol
+	result.State, result.Epoch, result.AssignmentEpoch, result.AssignorName = string(g.State), g.Generation, g.Generation, g.Protocol
 	for _, m := range g.Members {
-		told.Members = append(told.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
+		result.Members = append(result.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.ID, InstanceID: m.Instance, RackID: m.Rack, MemberEpoch: m.Epoch, ClientID: m.Name, ClientHost: clientHost(m),
 			SubscribedTopics: m.Topics, SubscribedTopicRegex: &m.Regex, MemberType: ofConsumerProtocol,
 			Assignment: s.assignment(m.Assigned), TargetAssignment: s.assignment(m.Target),
@@ -120,20 +120,20 @@ func (s *groupSurvey) describeConsumers(g *coordinator.Group, told *kmsg.Consume
 	}
 }
 
-func (s *groupSurvey) assignment(share coordinator.Share) (a kmsg.Assignment) {
-	for _, id := range coordinator.SortedIDs(share) {
+func (s *groupReader) assignment(partitions coordinator.Share) (a kmsg.Assignment) {
+	for _, id := range coordinator.SortedIDs(partitions) {
 		if e, _ := s.lookUpID(id); e.Topic != nil {
-			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: topicName(e), Partitions: share[id]})
+			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: topicName(e), Partitions: partitions[id]})
 		}
 	}
 	return a
 }
 
 func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
-	s, a := r.surveyGroups(), new(kmsg.DeleteGroupsResponse)
+	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
-		err := r.tellGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor)] })
-		if err == kerr.GroupIDNotFound && len(s.own()[name]) > 0 { // they share nothing but a name, and are deleted one by one
+		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor)] })
+		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // they partitions nothing but a name, and are deleted one by one
 			err = kerr.GroupAuthorizationFailed
 		}
 		r.auditGroup(name, coordinator.Code(err))

@@ -41,7 +41,7 @@ func (r *request) auditGroup(group string, code int16, about ...slog.Attr) {
 }
 
 // auditOffsets records commits or deletions of offsets that were run with the result err.
-// offsets describes them as the client asked.
+// offsets describes them as the client requested.
 func (r *request) auditOffsets(group string, list []commit, err *kerr.Error, offsets []string) {
 	code := coordinator.Code(err)
 	for i := 0; i < len(list) && code == 0; i++ { // after an error the host may still be setting the codes

@@ -57,20 +57,20 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 
 // commit runs commits, unless the group refuses. It sets their codes; with an error they must not be read any more.
 func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
-	barred := false
-	err := r.tellGroup(group, func(h *groupHost) *kerr.Error {
+	forbidden := false
+	err := r.runOnGroup(group, func(h *groupHost) *kerr.Error {
 		h.BeginCommits(r.session.Actor)
 		err := check(h)
 		for i := range list {
 			c := &list[i]
 			report := func(result metadata.CommitResult) { c.code = coordinator.Code(commitErrors[result]) }
 			if err == nil && c.code == 0 && !h.Commit(c.topic, c.Commit, report) {
-				barred, c.code = true, kerr.GroupAuthorizationFailed.Code
+				forbidden, c.code = true, kerr.GroupAuthorizationFailed.Code
 			}
 		}
 		return err
 	})
-	if err == nil && barred {
+	if err == nil && forbidden {
 		r.refuseGroup(group)
 	}
 	return err
@@ -79,9 +79,9 @@ func (r *request) commit(group string, list []commit, check func(*groupHost) *ke
 func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 	view := r.conn.View()
 	var list []commit
-	for _, asked := range q.Topics {
-		t, code := r.offsetTopic(view, asked.Topic, asked.TopicID)
-		for _, p := range asked.Partitions {
+	for _, requested := range q.Topics {
+		t, code := r.offsetTopic(view, requested.Topic, requested.TopicID)
+		for _, p := range requested.Partitions {
 			list = append(list, commitIn(view, t, code, p))
 		}
 	}
@@ -91,9 +91,9 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 		r.auditOffsets(q.Group, list, err, r.committed(q))
 	}
 	a := new(kmsg.OffsetCommitResponse)
-	for _, asked := range q.Topics {
-		t := kmsg.OffsetCommitResponseTopic{Topic: asked.Topic, TopicID: asked.TopicID}
-		for _, p := range asked.Partitions {
+	for _, requested := range q.Topics {
+		t := kmsg.OffsetCommitResponseTopic{Topic: requested.Topic, TopicID: requested.TopicID}
+		for _, p := range requested.Partitions {
 			code := coordinator.Code(err)
 			if err == nil {
 				code, list = list[0].code, list[1:]
@@ -109,32 +109,32 @@ func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
 	view := r.conn.View()
 	var list []commit
 	var offsets []string
-	for _, asked := range q.Topics {
-		t, code := r.offsetTopic(view, asked.Topic, [16]byte{})
-		for _, p := range asked.Partitions {
+	for _, requested := range q.Topics {
+		t, code := r.offsetTopic(view, requested.Topic, [16]byte{})
+		for _, p := range requested.Partitions {
 			c := commitIn(view, t, code, kmsg.OffsetCommitRequestTopicPartition{Partition: p.Partition})
 			c.Forget = true
-			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", asked.Topic, p.Partition))
+			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", requested.Topic, p.Partition))
 		}
 	}
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().mayForget(list) })
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().mayDeleteOffsets(list) })
 	r.auditOffsets(q.Group, list, err, offsets)
 	if err != nil {
 		return &kmsg.OffsetDeleteResponse{ErrorCode: err.Code}
 	}
 	a := new(kmsg.OffsetDeleteResponse)
-	for _, asked := range q.Topics {
-		t := kmsg.OffsetDeleteResponseTopic{Topic: asked.Topic}
-		for i, p := range asked.Partitions {
+	for _, requested := range q.Topics {
+		t := kmsg.OffsetDeleteResponseTopic{Topic: requested.Topic}
+		for i, p := range requested.Partitions {
 			t.Partitions = append(t.Partitions, kmsg.OffsetDeleteResponseTopicPartition{Partition: p.Partition, ErrorCode: list[i].code})
 		}
-		a.Topics, list = append(a.Topics, t), list[len(asked.Partitions):]
+		a.Topics, list = append(a.Topics, t), list[len(requested.Partitions):]
 	}
 	return a
 }
 
-// mayForget refuses to delete the offsets of topics that members read.
-func (g *hostedGroup) mayForget(list []commit) *kerr.Error {
+// mayDeleteOffsets refuses to delete the offsets of topics that members read.
+func (g *hostedGroup) mayDeleteOffsets(list []commit) *kerr.Error {
 	switch {
 	case !g.host.Exists():
 		return kerr.GroupIDNotFound

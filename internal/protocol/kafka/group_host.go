@@ -53,13 +53,13 @@ var groupErrors = map[groups.Refusal]*kerr.Error{
 	groups.NotFound:       kerr.GroupIDNotFound,
 }
 
-// groupRight is a rule of rights for a Kafka group.
-type groupRight func(view *metadata.View, who metadata.Actor, name string) bool
+// groupRule is a rule of rights for a Kafka group.
+type groupRule func(view *metadata.View, who metadata.Actor, name string) bool
 
 const groupOfAnotherUser = "the group has members or offsets of another user: choose another group.id, or give the user read_topic on the group's topics"
 
 // checkGroup checks the name of a group, and the user's right to it.
-func (r *request) checkGroup(view *metadata.View, name string, may groupRight) *kerr.Error {
+func (r *request) checkGroup(view *metadata.View, name string, may groupRule) *kerr.Error {
 	if galgo.ValidateName(name) != nil {
 		r.outcome = galgo.CodeInvalidIdentifier
 		return kerr.InvalidGroupID
@@ -81,9 +81,9 @@ func (r *request) refuseGroup(name string) {
 	r.conn.Warn("Kafka client may not use a group", slog.String("group", name), slog.String("reason", reason))
 }
 
-// askGroup runs a request on the host of a group, and waits for its answer. That leaves when all is in the log that the
+// callGroup runs a request on the host of a group, and waits for its answer. That leaves when all is in the log that the
 // group has decided until then.
-func askGroup[T any](r *request, name string, run func(h *groupHost, answer func(T))) (none T, _ *kerr.Error) {
+func callGroup[T any](r *request, name string, run func(h *groupHost, respond func(T))) (none T, _ *kerr.Error) {
 	view, here := r.server.broker.Groups().Coordinating()
 	if !here {
 		return none, kerr.NotCoordinator
@@ -102,9 +102,9 @@ func askGroup[T any](r *request, name string, run func(h *groupHost, answer func
 	return response, groupErrors[refusal]
 }
 
-// tellGroup is askGroup for a request whose answer is an error or none.
-func (r *request) tellGroup(name string, run func(*groupHost) *kerr.Error) *kerr.Error {
-	refusal, err := askGroup(r, name, func(h *groupHost, answer func(*kerr.Error)) { answer(run(h)) })
+// runOnGroup is callGroup for a request whose respond is an error or none.
+func (r *request) runOnGroup(name string, run func(*groupHost) *kerr.Error) *kerr.Error {
+	refusal, err := callGroup(r, name, func(h *groupHost, respond func(*kerr.Error)) { respond(run(h)) })
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	case kind == ofTransaction: // the only code that all clients show at once
 		return n, kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions: remove transactional.id; idempotent producers work"
 	case kind != ofGroup:
-		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
+		return n, kerr.InvalidRequest, "galgo has no partitions groups: use a consumer group"
 	case c.primary < 0:
 		return n, kerr.CoordinatorNotAvailable, "no node leads the metadata at the moment: try again"
 	case why == "" && serves:
@@ -74,16 +74,16 @@ func joinGroup(r *request, q *kmsg.JoinGroupRequest) kmsg.Response {
 	if q.ProtocolType == coordinator.ConsumerType && len(q.Protocols) > 0 {
 		topics = coordinator.TopicsIn(q.Protocols[0].Metadata)
 	}
-	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.JoinGroupResponse)) {
+	a, err := callGroup(r, q.Group, func(h *groupHost, respond func(*kmsg.JoinGroupResponse)) {
 		if err, _ := r.checkTopics(h, topics); err != nil {
-			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
+			respond(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
 		if err := r.admit(h); err != nil {
-			answer(coordinator.RefusedJoin(q.MemberID, err.Code))
+			respond(coordinator.RefusedJoin(q.MemberID, err.Code))
 			return
 		}
-		h.Group().Join(r.groupClient(), q, answer)
+		h.Group().Join(r.groupClient(), q, respond)
 	})
 	if err != nil {
 		return coordinator.RefusedJoin(q.MemberID, err.Code)
@@ -136,7 +136,7 @@ func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, w
 }
 
 func syncGroup(r *request, q *kmsg.SyncGroupRequest) kmsg.Response {
-	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.SyncGroupResponse)) { h.Group().Sync(q, answer) })
+	a, err := callGroup(r, q.Group, func(h *groupHost, respond func(*kmsg.SyncGroupResponse)) { h.Group().Sync(q, respond) })
 	if err != nil {
 		return &kmsg.SyncGroupResponse{ErrorCode: err.Code}
 	}
@@ -144,13 +144,13 @@ func syncGroup(r *request, q *kmsg.SyncGroupRequest) kmsg.Response {
 }
 
 func heartbeat(r *request, q *kmsg.HeartbeatRequest) kmsg.Response {
-	err := r.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().Heartbeat(q) })
+	err := r.runOnGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().Heartbeat(q) })
 	return &kmsg.HeartbeatResponse{ErrorCode: coordinator.Code(err)}
 }
 
 func leaveGroup(r *request, q *kmsg.LeaveGroupRequest) kmsg.Response {
 	a := new(kmsg.LeaveGroupResponse)
-	err := r.tellGroup(q.Group, func(h *groupHost) *kerr.Error {
+	err := r.runOnGroup(q.Group, func(h *groupHost) *kerr.Error {
 		if q.Version < 3 {
 			return h.Group().Leave(q.MemberID, nil)
 		}
@@ -167,16 +167,16 @@ func leaveGroup(r *request, q *kmsg.LeaveGroupRequest) kmsg.Response {
 }
 
 func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
-	a, err := askGroup(r, q.Group, func(h *groupHost, answer func(*kmsg.ConsumerGroupHeartbeatResponse)) {
+	a, err := callGroup(r, q.Group, func(h *groupHost, respond func(*kmsg.ConsumerGroupHeartbeatResponse)) {
 		if err, why := r.checkSubscription(h, q); err != nil && q.MemberEpoch >= 0 {
-			answer(coordinator.RefusedBeat(err, why))
+			respond(coordinator.RefusedBeat(err, why))
 			return
 		}
 		if err := r.admit(h); err != nil {
-			answer(coordinator.RefusedBeat(err, refusalTexts[err]))
+			respond(coordinator.RefusedBeat(err, refusalTexts[err]))
 			return
 		}
-		answer(h.Group().Beat(r.groupClient(), q))
+		respond(h.Group().Beat(r.groupClient(), q))
 	})
 	if err != nil {
 		return coordinator.RefusedBeat(err, refusalTexts[err])

@@ -12,13 +12,13 @@ import (
 )
 
 type (
-	askedOffsets = kmsg.OffsetFetchRequestGroupTopic
-	toldOffsets  = kmsg.OffsetFetchResponseGroupTopic
-	toldOffset   = kmsg.OffsetFetchResponseGroupTopicPartition
+	requestedOffsets = kmsg.OffsetFetchRequestGroupTopic
+	fetchedOffsets   = kmsg.OffsetFetchResponseGroupTopic
+	fetchedOffset    = kmsg.OffsetFetchResponseGroupTopicPartition
 )
 
 func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
-	s := r.surveyGroups()
+	s := r.readGroups()
 	if q.Version < 8 {
 		return s.offsetsOfOne(q)
 	}
@@ -31,13 +31,13 @@ func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
 }
 
 // offsetsOfOne serves the versions that ask for one group.
-func (s *groupSurvey) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
+func (s *groupReader) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	g := kmsg.OffsetFetchRequestGroup{Group: q.Group}
 	if q.Topics != nil || q.Version < 2 {
-		g.Topics = []askedOffsets{}
+		g.Topics = []requestedOffsets{}
 	}
 	for _, t := range q.Topics {
-		g.Topics = append(g.Topics, askedOffsets{Topic: t.Topic, Partitions: t.Partitions})
+		g.Topics = append(g.Topics, requestedOffsets{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	topics, err := s.offsets(g)
 	if err != nil && q.Version < 2 { // only partitions have a code
@@ -47,11 +47,11 @@ func (s *groupSurvey) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	}
 	a := &kmsg.OffsetFetchResponse{ErrorCode: coordinator.Code(err)}
 	for _, t := range topics {
-		told := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		result := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			told.Partitions = append(told.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
+			result.Partitions = append(result.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))
 		}
-		a.Topics = append(a.Topics, told)
+		a.Topics = append(a.Topics, result)
 	}
 	return a
 }
@@ -61,9 +61,9 @@ func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
 	return view.AllowsSomewhere(who, metadata.RulePoll)
 }
 
-func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffsets, err *kerr.Error) {
+func (s *groupReader) offsets(q kmsg.OffsetFetchRequestGroup) (list []fetchedOffsets, err *kerr.Error) {
 	if err = s.check(q.Group, mayReadOffsets); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
-		err = s.tellGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().HasEpoch(*q.MemberID, q.MemberEpoch) })
+		err = s.runOnGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().HasEpoch(*q.MemberID, q.MemberEpoch) })
 	}
 	if err != nil {
 		return nil, err
@@ -72,12 +72,12 @@ func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffset
 	if all {
 		q.Topics = s.allPartitions(q.Group)
 	}
-	for _, asked := range q.Topics {
-		t, err := s.offsetsIn(q.Group, asked)
+	for _, requested := range q.Topics {
+		t, err := s.offsetsIn(q.Group, requested)
 		if err != nil {
 			return nil, err
 		}
-		t.Partitions = slices.DeleteFunc(t.Partitions, func(p toldOffset) bool { return all && p.Offset == -1 })
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p fetchedOffset) bool { return all && p.Offset == -1 })
 		if !all || len(t.Partitions) > 0 {
 			list = append(list, t)
 		}
@@ -85,10 +85,10 @@ func (s *groupSurvey) offsets(q kmsg.OffsetFetchRequestGroup) (list []toldOffset
 	return list, nil
 }
 
-func (s *groupSurvey) allPartitions(group string) (topics []askedOffsets) {
+func (s *groupReader) allPartitions(group string) (topics []requestedOffsets) {
 	for _, g := range s.parts(group) {
 		e := s.entryOf(g)
-		t := askedOffsets{Topic: topicName(e), TopicID: topicID(e.Topic)}
+		t := requestedOffsets{Topic: topicName(e), TopicID: topicID(e.Topic)}
 		for p := range int32(e.Topic.Partitions) {
 			t.Partitions = append(t.Partitions, p)
 		}
@@ -97,33 +97,33 @@ func (s *groupSurvey) allPartitions(group string) (topics []askedOffsets) {
 	return topics
 }
 
-func (s *groupSurvey) offsetsIn(group string, asked askedOffsets) (toldOffsets, *kerr.Error) {
-	t, code := s.offsetTopic(s.view, asked.Topic, asked.TopicID)
+func (s *groupReader) offsetsIn(group string, requested requestedOffsets) (fetchedOffsets, *kerr.Error) {
+	t, code := s.offsetTopic(s.view, requested.Topic, requested.TopicID)
 	if code == kerr.UnknownTopicOrPartition.Code {
-		return uncommitted(asked, 0), nil
+		return uncommitted(requested, 0), nil
 	}
-	told := uncommitted(asked, code)
-	for i := 0; i < len(told.Partitions) && code == 0; i++ {
-		p, ok := partitionIn(s.view, t, asked.Partitions[i])
+	result := uncommitted(requested, code)
+	for i := 0; i < len(result.Partitions) && code == 0; i++ {
+		p, ok := partitionIn(s.view, t, requested.Partitions[i])
 		if !ok {
 			continue
 		}
 		switch o, found, code := s.conn.Consumer().Committed(s.ctx, s.view, group, p); {
 		case code != galgo.CodeOK:
-			return told, kerr.CoordinatorLoadInProgress
-		case !s.spend(surveyEntry + len(o.Text)):
-			return told, kerr.InvalidRequest
+			return result, kerr.CoordinatorLoadInProgress
+		case !s.spend(groupEntrySize + len(o.Text)):
+			return result, kerr.InvalidRequest
 		case found:
-			told.Partitions[i] = toldOffset{Partition: int32(p.ID), Offset: p.MonotonicOffset(o.Next), LeaderEpoch: o.Epoch, Metadata: &o.Text}
+			result.Partitions[i] = fetchedOffset{Partition: int32(p.ID), Offset: p.MonotonicOffset(o.Next), LeaderEpoch: o.Epoch, Metadata: &o.Text}
 		}
 	}
-	return told, nil
+	return result, nil
 }
 
-func uncommitted(asked askedOffsets, code int16) toldOffsets {
-	t, none := toldOffsets{Topic: asked.Topic, TopicID: asked.TopicID}, ""
-	for _, p := range asked.Partitions {
-		t.Partitions = append(t.Partitions, toldOffset{Partition: p, Offset: -1, LeaderEpoch: metadata.NoEpoch, Metadata: &none, ErrorCode: code})
+func uncommitted(requested requestedOffsets, code int16) fetchedOffsets {
+	t, none := fetchedOffsets{Topic: requested.Topic, TopicID: requested.TopicID}, ""
+	for _, p := range requested.Partitions {
+		t.Partitions = append(t.Partitions, fetchedOffset{Partition: p, Offset: -1, LeaderEpoch: metadata.NoEpoch, Metadata: &none, ErrorCode: code})
 	}
 	return t
 }

@@ -49,7 +49,7 @@ func (r *request) matching(expression string) (names []string) {
 		return nil
 	}
 	re.Longest()
-	for _, e := range r.conn.AccessibleTopics(r.session) {
+	for _, e := range broker.AccessibleTopics(r.conn.View(), r.session) {
 		if name := topicName(e); re.FindString(name) == name {
 			names = append(names, name)
 		}

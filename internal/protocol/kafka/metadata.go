@@ -28,7 +28,7 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	response := kmsg.NewPtrMetadataResponse()
 	var found []broker.Entry
 	if wantsAllTopics(q) {
-		found = r.conn.AccessibleTopics(r.session)
+		found = broker.AccessibleTopics(r.conn.View(), r.session)
 	} else {
 		found, response.Topics = r.requestedTopics(q)
 	}

@@ -194,7 +194,8 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	}
 	replies := make(chan partition.SendReply, 1)
 	d.reply = replies
-	conn.Send(s, broker.RefOf(d.log.Partition()), b, func(reply partition.SendReply) {
+	b.To = broker.RefOf(d.log.Partition())
+	conn.Send(s, b, func(reply partition.SendReply) {
 		checked.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
 		<-window
 		conn.Release(charge)

@@ -32,8 +32,8 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 		return r.lookUpID(id)
 	}
 	if p, ok := pathOf(name); ok {
-		e, code := r.conn.FindTopic(r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
-		if code == galgo.CodeTopicIDNotFound && !r.conn.WouldAccess(r.session, p) {
+		e, code := broker.FindTopic(r.conn.View(), r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
+		if code == galgo.CodeTopicIDNotFound && !broker.WouldAccess(r.conn.View(), r.session, p) {
 			code = galgo.CodeUnauthorized // as in Kafka, a user without permission does not learn which topics exist
 		}
 		return e, code
@@ -48,7 +48,7 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 
 func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 	stream, topic := numbersOf(id)
-	e, code := r.conn.FindTopic(r.session, galgo.NumericID(stream), galgo.NumericID(topic))
+	e, code := broker.FindTopic(r.conn.View(), r.session, galgo.NumericID(stream), galgo.NumericID(topic))
 	if code == galgo.CodeOK && topicID(e.Topic) != id {
 		return broker.Entry{}, galgo.CodeTopicIDNotFound
 	}

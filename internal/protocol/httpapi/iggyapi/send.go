@@ -28,7 +28,7 @@ func send(r *httpapi.Request) error {
 	case ack == "none": // the send has waited anyway, which limits the data in flight and reports errors
 		header.Set(durabilityHeader, "none")
 		return r.Bytes(http.StatusAccepted, "", nil)
-	case r.Conn.RequiresSync(at.PartitionRef):
+	case at.RequiresSync(r.Conn.View()):
 		header.Set(durabilityHeader, galgo.DurabilityPersisted)
 	default:
 		header.Set(durabilityHeader, galgo.DurabilityReplicated)

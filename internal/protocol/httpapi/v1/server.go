@@ -57,7 +57,7 @@ func (r *request) nodeIndex(replica uint8) int {
 }
 
 func (r *request) cluster() (cluster, error) {
-	_, groups, code := r.Conn.Groups(r.Context(), r.Session)
+	_, groups, code := r.Conn.QueryNode(r.Context(), r.Session).ConsensusGroups()
 	membership, reached := r.Conn.Cluster(), 0
 	c := cluster{Name: membership.Name, Version: r.Server.Broker.Version()}
 	for i, n := range membership.Nodes {
@@ -81,7 +81,7 @@ func (r *request) cluster() (cluster, error) {
 		}
 	}
 	if code == galgo.CodeOK {
-		c.Damage, code = r.Conn.Damage(r.Context(), r.Session)
+		c.Damage, code = r.Conn.QueryNode(r.Context(), r.Session).Damage()
 	}
 	return c, r.Refusal(code)
 }
@@ -98,7 +98,7 @@ func stepDown(r *request) error {
 	var in struct {
 		Node string `json:"node"`
 	}
-	if !r.Conn.Allows(r.Session, metadata.RuleManageServer, 0, 0) {
+	if !r.Conn.View().Allows(r.Session.Actor, metadata.RuleManageServer, 0, 0) {
 		return r.Refusal(galgo.CodeUnauthorized)
 	}
 	if err := r.decode(&in); err != nil {
@@ -107,7 +107,7 @@ func stepDown(r *request) error {
 	if err := checkIsSelf(r.Conn.Cluster(), in.Node); err != nil {
 		return err
 	}
-	groups, code := r.Conn.StepDown(r.Context(), r.Session, backend.StepDown{All: true})
+	groups, code := r.Conn.QueryNode(r.Context(), r.Session).StepDown(backend.StepDown{All: true})
 	if code != galgo.CodeOK {
 		return r.Refusal(code)
 	}
@@ -133,7 +133,7 @@ func checkIsSelf(membership backend.Roster, name string) error {
 }
 
 func getConfig(r *request) error {
-	if !r.Conn.Allows(r.Session, metadata.RuleServerInfo, 0, 0) {
+	if !r.Conn.View().Allows(r.Session.Actor, metadata.RuleServerInfo, 0, 0) {
 		return r.Refusal(galgo.CodeUnauthorized)
 	}
 	var settings []map[string]string

@@ -45,7 +45,7 @@ func TestOnlyARightPasswordIsRemembered(t *testing.T) {
 			}
 		}
 		before := *computed
-		if right, err := h.VerifyAnew(t.Context(), old, []byte("old")); !right || err != nil || *computed == before {
+		if right, err := h.VerifyUncached(t.Context(), old, []byte("old")); !right || err != nil || *computed == before {
 			t.Errorf("anew: right %t, computed %t, %v", right, *computed > before, err)
 		}
 	})

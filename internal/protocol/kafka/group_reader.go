@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// surveyMax bounds an answer about groups, in bytes: a short request may name a large group many times.
-	surveyMax   = 64 << 20
-	surveyEntry = 64 // about what an offset or a member takes
-	// ownProtocol is shown as the assignor of consumer groups that Kafka clients have not used.
-	ownProtocol = "galgo"
+	// groupResponseMax bounds an respond about groups, in bytes: a short request may name a large group many times.
+	groupResponseMax = 64 << 20
+	groupEntrySize   = 64 // about what an offset or a member takes
+	// nativeProtocol is shown as the assignor of consumer groups that Kafka clients have not used.
+	nativeProtocol = "galgo"
 )
 
-// groupSurvey reads groups from the metadata, which any node can. Where no Kafka group has a name, galgo's own consumer
+// groupReader reads groups from the metadata, which any node can. Where no Kafka group has a name, galgo's own consumer
 // groups of that name show as one.
-type groupSurvey struct {
+type groupReader struct {
 	*request
 	view  *metadata.View
 	here  bool // this node coordinates
@@ -34,31 +34,31 @@ type groupSurvey struct {
 	named map[string][]*metadata.ConsumerGroup // see own
 }
 
-func (r *request) surveyGroups() *groupSurvey {
+func (r *request) readGroups() *groupReader {
 	r.refresh()
 	view, here := r.server.broker.Groups().Coordinating()
-	return &groupSurvey{request: r, view: view, here: here}
+	return &groupReader{request: r, view: view, here: here}
 }
 
-func (s *groupSurvey) check(name string, may groupRight) *kerr.Error {
+func (s *groupReader) check(name string, may groupRule) *kerr.Error {
 	switch {
 	case !s.refresh():
 		return kerr.NotCoordinator
-	case s.spent > surveyMax:
+	case s.spent > groupResponseMax:
 		return kerr.InvalidRequest
 	}
 	return s.checkGroup(s.view, name, may)
 }
 
-func (s *groupSurvey) spend(bytes int) bool {
-	if s.spent += bytes; s.spent > surveyMax {
-		s.conn.Warn("answer about Kafka groups is too long: ask for less at a time", slog.Int("limit", surveyMax))
+func (s *groupReader) spend(bytes int) bool {
+	if s.spent += bytes; s.spent > groupResponseMax {
+		s.conn.Warn("respond about Kafka groups is too long: ask for less at a time", slog.Int("limit", groupResponseMax))
 	}
-	return s.spent <= surveyMax
+	return s.spent <= groupResponseMax
 }
 
 // own returns by name galgo's own consumer groups that the user may see.
-func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
+func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
 		for g := range s.view.AllConsumerGroups() {
@@ -71,24 +71,24 @@ func (s *groupSurvey) own() map[string][]*metadata.ConsumerGroup {
 }
 
 // parts are the consumer groups that show under a name.
-func (s *groupSurvey) parts(name string) []*metadata.ConsumerGroup {
+func (s *groupReader) parts(name string) []*metadata.ConsumerGroup {
 	if _, ok := s.view.CoordinatedGroup(name); ok {
 		return slices.DeleteFunc(s.view.Subscriptions(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
 	}
-	return s.own()[name]
+	return s.native()[name]
 }
 
-func (s *groupSurvey) entryOf(g *metadata.ConsumerGroup) broker.Entry {
+func (s *groupReader) entryOf(g *metadata.ConsumerGroup) broker.Entry {
 	stream, _ := s.view.Stream(galgo.NumericID(g.Stream))
 	return broker.Entry{Stream: stream, Topic: s.view.TopicOfGroup(g)}
 }
 
 // summary has no state if there is no such group.
-func (s *groupSurvey) summary(name string) coordinator.Summary {
+func (s *groupReader) summary(name string) coordinator.Summary {
 	k, parts := groups.Stored(s.view, name), s.parts(name)
 	switch {
 	case k.Members == 0 && slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return len(g.Members) > 0 }):
-		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: ownProtocol}
+		return coordinator.Summary{State: coordinator.Stable, Type: coordinator.ConsumerType, Protocol: nativeProtocol}
 	case k.Version > 0:
 		return coordinator.SummaryOf(k.CoordinatorState)
 	case len(parts) > 0:
@@ -97,8 +97,8 @@ func (s *groupSurvey) summary(name string) coordinator.Summary {
 	return coordinator.Summary{}
 }
 
-// group returns a group to look at, if it has the protocol "consumer" or the classic one, as asked.
-func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
+// group returns a group to look at, if it has the protocol "consumer" or the classic one, as requested.
+func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
 	if err := s.check(name, groups.MaySee); err != nil {
 		return nil, err
 	}
@@ -111,15 +111,15 @@ func (s *groupSurvey) group(name string, assigns bool) (*coordinator.Group, *ker
 	if g.Summary = summary; k.Members == 0 {
 		for _, part := range s.parts(name) {
 			if s.view.MayUseCoordinatedGroup(s.session.Actor, part) {
-				g.Members = append(g.Members, s.ownMembers(part)...)
+				g.Members = append(g.Members, s.nativeMembers(part)...)
 			}
 		}
 	}
 	return g, nil
 }
 
-// ownMembers shows members of other protocols as Kafka's consumers.
-func (s *groupSurvey) ownMembers(g *metadata.ConsumerGroup) (list []*coordinator.Member) {
+// nativeMembers shows members of other protocols as Kafka's consumers.
+func (s *groupReader) nativeMembers(g *metadata.ConsumerGroup) (list []*coordinator.Member) {
 	topic := topicName(s.entryOf(g))
 	subscription := (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)
 	for _, m := range g.Members {
@@ -128,10 +128,10 @@ func (s *groupSurvey) ownMembers(g *metadata.ConsumerGroup) (list []*coordinator
 			has.Partitions = append(has.Partitions, int32(p))
 		}
 		assignment := (&kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{has}}).AppendTo(nil)
-		s.spend(surveyEntry + 3*len(assignment))
+		s.spend(groupEntrySize + 3*len(assignment))
 		list = append(list, &coordinator.Member{
-			ID: fmt.Sprintf("%s-%d", topic, m.ID), Client: coordinator.Client{Name: ownProtocol},
-			Protocols: []coordinator.Protocol{{Name: ownProtocol, Metadata: subscription}}, Assignment: assignment,
+			ID: fmt.Sprintf("%s-%d", topic, m.ID), Client: coordinator.Client{Name: nativeProtocol},
+			Protocols: []coordinator.Protocol{{Name: nativeProtocol, Metadata: subscription}}, Assignment: assignment,
 		})
 	}
 	return list

@@ -73,7 +73,7 @@ func TestAsk(t *testing.T) {
 		c, _ := r.connect()
 		start := time.Now()
 		_, ok := broker.Await(t.Context(), c, func(done func(partition.SendReply)) {
-			c.Send(guest, place, broker.Batch{Records: recordsOf(t, "a")}, done)
+			c.Send(guest, broker.Batch{To: place, Records: recordsOf(t, "a")}, done)
 		}, func(late partition.SendReply) { heard = late.Base })
 		if took := time.Since(start); ok || took != broker.DefaultReplyTimeout {
 			t.Errorf("answered: %t, after %v", ok, took)
