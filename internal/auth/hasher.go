@@ -36,13 +36,13 @@ type Observer interface {
 // Hasher computes and checks hashes in bounded number. The computation runs on
 // the goroutine of its caller; a Hasher starts none.
 type Hasher struct {
-	params Params
-	random io.Reader
-	places chan struct{} // holds a token for each caller inside, waiting or computing
-	turns  chan struct{} // holds a token for each computation
-	decoy  string        // a hash of nothing anybody knows, at the cost of new hashes
-	proven *proven
-	verify func(hash string, password []byte) (bool, error) // Verify, but in tests
+	params   Params
+	random   io.Reader
+	admitted chan struct{} // holds a token for each caller inside, waiting or computing
+	turns    chan struct{} // holds a token for each computation
+	decoy    string        // a hash of nothing anybody knows, at the cost of new hashes
+	verified *verifiedCache
+	verify   func(hash string, password []byte) (bool, error) // Verify, but in tests
 
 	observer atomic.Pointer[Observer]
 }
@@ -72,12 +72,12 @@ func NewHasher(o HasherOptions) (*Hasher, error) {
 		return nil, fmt.Errorf("auth: hasher: %w", err)
 	}
 	h := &Hasher{
-		params: o.Params,
-		random: o.Random,
-		places: make(chan struct{}, o.Concurrency+o.Queue),
-		turns:  make(chan struct{}, o.Concurrency),
-		proven: newProven(),
-		verify: Verify,
+		params:   o.Params,
+		random:   o.Random,
+		admitted: make(chan struct{}, o.Concurrency+o.Queue),
+		turns:    make(chan struct{}, o.Concurrency),
+		verified: newVerifiedCache(),
+		verify:   Verify,
 	}
 	return h, h.makeDecoy()
 }
@@ -115,12 +115,12 @@ func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool
 		return false, err
 	}
 	defer h.leave()
-	if h.proven.has(hash, password) {
+	if h.verified.has(hash, password) {
 		return true, nil
 	}
 	right, err := h.verify(hash, password)
 	if right {
-		h.proven.add(hash, password)
+		h.verified.add(hash, password)
 	}
 	return right, err
 }
@@ -147,7 +147,7 @@ func (h *Hasher) VerifyNothing(ctx context.Context, password []byte) error {
 func (h *Hasher) enter(ctx context.Context) error {
 	observer := h.observer.Load()
 	select {
-	case h.places <- struct{}{}:
+	case h.admitted <- struct{}{}:
 	default:
 		if observer != nil {
 			(*observer).Refused()
@@ -161,12 +161,12 @@ func (h *Hasher) enter(ctx context.Context) error {
 	case h.turns <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		<-h.places
+		<-h.admitted
 		return ctx.Err()
 	}
 }
 
 func (h *Hasher) leave() {
 	<-h.turns
-	<-h.places
+	<-h.admitted
 }

@@ -110,7 +110,7 @@ func TestHasherBoundsConcurrency(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if len(h.turns) != 0 || len(h.places) != 0 {
-		t.Fatalf("%d turns and %d places are still held", len(h.turns), len(h.places))
+	if len(h.turns) != 0 || len(h.admitted) != 0 {
+		t.Fatalf("%d turns and %d places are still held", len(h.turns), len(h.admitted))
 	}
 }

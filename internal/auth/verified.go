@@ -8,44 +8,44 @@ import (
 	"time"
 )
 
-// provenFor is how long a password that has fitted its hash is recognised without another computation. Using it does
+// verifiedTTL is how long a password that has fitted its hash is recognised without another computation. Using it does
 // not prolong that.
-const provenFor = time.Minute
+const verifiedTTL = time.Minute
 
-// proven remembers which passwords have fitted their hashes lately. After a failover all clients sign in at once, mostly
+// verifiedCache remembers which passwords have fitted their hashes lately. After a failover all clients sign in at once, mostly
 // as the same few users, and each computation takes some 40 ms.
 //
 // It keeps a MAC under a key that never leaves the process. A changed password has another hash, so nothing has to be
-// withdrawn. There is one entry for a hash, and no more than were computed within provenFor.
-type proven struct {
+// withdrawn. There is one entry for a hash, and no more than were computed within verifiedTTL.
+type verifiedCache struct {
 	key [32]byte
 
 	mu   sync.Mutex
 	macs map[string][]byte // by hash
 }
 
-func newProven() *proven {
-	p := &proven{macs: map[string][]byte{}}
+func newVerifiedCache() *verifiedCache {
+	p := &verifiedCache{macs: map[string][]byte{}}
 	rand.Read(p.key[:]) // never fails
 	return p
 }
 
 // mac covers the hash, so that equal passwords of two users look different.
-func (p *proven) mac(hash string, password []byte) []byte {
+func (p *verifiedCache) mac(hash string, password []byte) []byte {
 	m := hmac.New(sha256.New, p.key[:])
 	m.Write([]byte(hash))
 	m.Write(password)
 	return m.Sum(nil)
 }
 
-func (p *proven) has(hash string, password []byte) bool {
+func (p *verifiedCache) has(hash string, password []byte) bool {
 	mac := p.mac(hash, password)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return hmac.Equal(p.macs[hash], mac)
 }
 
-func (p *proven) add(hash string, password []byte) {
+func (p *verifiedCache) add(hash string, password []byte) {
 	mac := p.mac(hash, password)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,10 +53,10 @@ func (p *proven) add(hash string, password []byte) {
 		return
 	}
 	p.macs[hash] = mac
-	time.AfterFunc(provenFor, func() { p.forget(hash) })
+	time.AfterFunc(verifiedTTL, func() { p.forget(hash) })
 }
 
-func (p *proven) forget(hash string) {
+func (p *verifiedCache) forget(hash string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	clear(p.macs[hash])

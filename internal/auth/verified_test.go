@@ -34,7 +34,7 @@ func TestOnlyARightPasswordIsRemembered(t *testing.T) {
 			{"a wrong one behind it", 0, old, "guess", false, true},
 			{"none", 0, old, "", false, true},
 			{"the old one for the hash of another", 0, changed, "old", false, true},
-			{"the right one, in time", provenFor - time.Second, old, "old", true, false},
+			{"the right one, in time", verifiedTTL - time.Second, old, "old", true, false},
 			{"the right one, too late", 2 * time.Second, old, "old", true, true},
 		} {
 			time.Sleep(step.after)
@@ -58,8 +58,8 @@ func TestRememberedPasswordWaitsForItsTurn(t *testing.T) {
 	if right, err := h.Verify(t.Context(), hash, []byte("pw")); !right || err != nil {
 		t.Fatal(right, err)
 	}
-	for range cap(h.places) {
-		h.places <- struct{}{}
+	for range cap(h.admitted) {
+		h.admitted <- struct{}{}
 	}
 	if right, err := h.Verify(t.Context(), hash, []byte("pw")); right || !errors.Is(err, ErrBusy) {
 		t.Errorf("with a full queue: %t, %v", right, err)

@@ -30,15 +30,15 @@ func TestShare(t *testing.T) {
 	ann, _ := r.node.View().User(galgo.NamedID("ann"))
 	stranger := *other
 	stranger.Actor = ann.Actor()
-	no := galgo.NamedID("no")
+	refusal := galgo.NamedID("no")
 	for name, tc := range map[string]struct {
 		by                   *broker.Session
 		stream, topic, group galgo.Identifier
 		want                 galgo.Code
 	}{
-		"no stream":  {member, no, topic, group, galgo.CodeStreamIDNotFound},
-		"no topic":   {member, stream, no, group, galgo.CodeTopicIDNotFound},
-		"no group":   {member, stream, topic, no, galgo.CodeConsumerGroupNameNotFound},
+		"no stream":  {member, refusal, topic, group, galgo.CodeStreamIDNotFound},
+		"no topic":   {member, stream, refusal, group, galgo.CodeTopicIDNotFound},
+		"no group":   {member, stream, topic, refusal, galgo.CodeConsumerGroupNameNotFound},
 		"no member":  {other, stream, topic, group, galgo.CodeConsumerGroupMemberNotFound},
 		"no right":   {&stranger, stream, topic, group, galgo.CodeUnauthorized},
 		"by numbers": {member, galgo.NumericID(0), galgo.NumericID(0), galgo.NumericID(0), galgo.CodeOK},
@@ -51,7 +51,7 @@ func TestShare(t *testing.T) {
 	for name, tc := range map[string]struct {
 		by     *broker.Session
 		stream galgo.Identifier
-	}{"no stream": {member, no}, "no member": {other, stream}} {
+	}{"no stream": {member, refusal}, "no member": {other, stream}} {
 		if _, code := r.conn.Consumer().Assignment(tc.by.Caller(0), tc.stream, topic, group); code != galgo.CodeTransientNotAccepted {
 			t.Errorf("%s: a node that may know too little says %v", name, code)
 		}

@@ -33,13 +33,13 @@ type Broker struct {
 	fetch  *fetch.Service
 	groups *groups.Service
 
-	registry *registry
-	turns    *turns
-	detacher *detacher
-	warnings warningLog
-	counters Counters
-	care     care
-	snapshot sync.Mutex // held while diagnostics are packed
+	registry    *registry
+	roundRobin  *roundRobin
+	detacher    *detacher
+	warnings    warningLog
+	counters    Counters
+	maintenance maintenance
+	snapshot    sync.Mutex // held while diagnostics are packed
 
 	beforeUserDeletion atomic.Pointer[func()]
 }
@@ -53,17 +53,17 @@ func New(o Options, node backend.Backend) *Broker {
 	o = o.withDefaults()
 	b := &Broker{
 		options: o, clock: o.Clock, backend: node,
-		limits:   limits.New(o.Logger, o.Clock),
-		audit:    audit.New(o.Logger, o.Clock),
-		registry: newRegistry(),
-		turns:    newTurns(),
-		detacher: &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
-		warnings: warningLog{log: o.Logger, clock: o.Clock},
+		limits:     limits.New(o.Logger, o.Clock),
+		audit:      audit.New(o.Logger, o.Clock),
+		registry:   newRegistry(),
+		roundRobin: newRoundRobin(),
+		detacher:   &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
+		warnings:   warningLog{log: o.Logger, clock: o.Clock},
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)
 	b.limits.Watch(b.sampleLimits)
-	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnslowed})
+	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled})
 	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Memory: b.budget, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout,
@@ -91,7 +91,7 @@ func (b *Broker) NewReaders() *fetch.Readers { return b.fetch.NewReaders() }
 func (b *Broker) Admit(address string, timeout time.Duration, close func()) *limits.Slot {
 	slot := b.slots.Admit(address, close)
 	if slot == nil {
-		b.registry.endSilent(b.clock.Now(), timeout)
+		b.registry.closeOldestIdle(b.clock.Now(), timeout)
 	}
 	return slot
 }
@@ -129,9 +129,9 @@ func (b *Broker) Open() int { return b.registry.size() }
 // Connections is how many may be open at a time.
 func (b *Broker) Connections() int { return b.options.Connections }
 
-// care is what runs while anybody serves clients: it reports lost sessions to the node, and looks for members
+// maintenance is what runs while anybody serves clients: it reports lost sessions to the node, and looks for members
 // of consumer groups that have fallen silent.
-type care struct {
+type maintenance struct {
 	mu      sync.Mutex
 	servers int
 	stop    context.CancelFunc
@@ -141,7 +141,7 @@ type care struct {
 // Serve has the broker look after sessions until done is called, by each of several servers. The last call waits
 // until the node knows of the sessions whose connections are closed, for at most StopGrace.
 func (b *Broker) Serve() (done func()) {
-	c := &b.care
+	c := &b.maintenance
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.servers++; c.servers == 1 {
@@ -149,13 +149,13 @@ func (b *Broker) Serve() (done func()) {
 		c.stop = cancel
 		b.detacher.reset()
 		c.running.Go(b.clock, b.detacher.run)
-		c.running.Go(b.clock, func() { b.watch(ctx) })
+		c.running.Go(b.clock, func() { b.watchSessions(ctx) })
 	}
 	return b.served
 }
 
 func (b *Broker) served() {
-	c := &b.care
+	c := &b.maintenance
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.servers--; c.servers == 0 {

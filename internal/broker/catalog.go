@@ -176,7 +176,7 @@ func (q *Query) Size(e Entry) (bytes, messages uint64) {
 
 // PartitionStats yields those of each partition of a topic, by id.
 func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
-	return each(q.view.Partitions(e.Topic), q.figures)
+	return each(q.view.Partitions(e.Topic), q.partitionStats)
 }
 
 // LocateMember tells to which replica a member is connected, and from where if that is this node. It takes the right to see clients.

@@ -44,7 +44,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	s.token.noteChange(&change)
 	view := c.broker.backend.View()
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
-		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: repeated(view, s, r),
+		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: isRetry(view, s, r),
 	})
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
@@ -62,7 +62,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 				s.fences.Forget(c.broker.backend.View(), left, s.Client)
 			}
 		}
-		reply.Body = tellNewTopics(&reply)
+		reply.Body = completeNewTopics(&reply)
 	case metadata.OutcomeEvict:
 		// The session is gone at the node too: there is nothing to detach.
 		c.broker.registry.unbind(c, s)
@@ -80,21 +80,21 @@ func refused(op schema.Operation, code galgo.Code) metadata.Response {
 	return metadata.Response{Outcome: outcome, Operation: op, Code: code}
 }
 
-// tellNewTopics is the body of an answer, with all that clients are told of the topics that it made: the state keeps
+// completeNewTopics is the body of an answer, with all that clients are told of the topics that it made: the state keeps
 // a shorter answer.
-func tellNewTopics(reply *metadata.Response) []byte {
+func completeNewTopics(reply *metadata.Response) []byte {
 	switch reply.Operation {
 	case schema.OperationBundle:
-		return schema.WithNewTopics(reply.Body, tellNewTopic)
+		return schema.WithNewTopics(reply.Body, completeNewTopic)
 	case schema.OperationCreateTopicWithAssignments:
 		if code, payload, err := schema.SplitResult(reply.Body); err == nil && code == galgo.CodeOK {
-			return append(schema.AppendResultOK(nil), tellNewTopic(payload)...)
+			return append(schema.AppendResultOK(nil), completeNewTopic(payload)...)
 		}
 	}
 	return reply.Body
 }
 
-func tellNewTopic(payload []byte) []byte {
+func completeNewTopic(payload []byte) []byte {
 	details, err := schema.DecodeTopicDetails(payload)
 	if err != nil {
 		return payload

@@ -48,14 +48,14 @@ type Conn struct {
 	Address   string // of the peer; empty: it has none
 	Protocol  string // see Fork
 
-	broker      *Broker
-	link        Link
-	bound       atomic.Pointer[Session]
-	sessionless atomic.Pointer[Session] // see BindSessionless
-	spoke       atomic.Bool             // a request has come
-	life        life                    // when the peer gave its last sign
-	quiet       bool                    // silence says nothing of the peer
-	once        bool                    // nobody comes back to its sessions
+	broker        *Broker
+	link          Link
+	bound         atomic.Pointer[Session]
+	sessionless   atomic.Pointer[Session] // see BindSessionless
+	requested     atomic.Bool             // a request has come
+	liveness      liveness                // when the peer gave its last sign
+	noIdleTimeout bool                    // silence says nothing of the peer
+	logsOut       bool                    // nobody comes back to its sessions
 
 	// Of the goroutine that serves requests alone.
 	waiter   *await.Waiter
@@ -73,14 +73,14 @@ func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Lin
 		address = peer.String()
 	}
 	c := b.newConn(id, transport, address, link)
-	c.life.began = b.clock.Now()
+	c.liveness.began = b.clock.Now()
 	b.registry.add(c)
 	return c
 }
 
 func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
 	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
-	c.waiter, c.life.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
+	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
 	c.fetcher = b.fetch.NewFetcher(c.waiter)
 	c.consumer = b.groups.NewConsumer(c.waiter, &c.fetcher, address)
 	return c
@@ -98,28 +98,28 @@ func (c *Conn) Fetcher() *fetch.Fetcher { return &c.fetcher }
 func (c *Conn) Consumer() *groups.Consumer { return &c.consumer }
 
 // DisableIdleTimeout says that the peer does not ping on its own: its open connection is sign of life enough.
-func (c *Conn) DisableIdleTimeout() { c.quiet = true }
+func (c *Conn) DisableIdleTimeout() { c.noIdleTimeout = true }
 
 // LogOutOnDisconnect says that the peer signs in under another client id each time. A session of it whose connection is
 // lost is logged out: the log would keep it for nobody, in the place of one that somebody comes back to.
-func (c *Conn) LogOutOnDisconnect() { c.once = true }
+func (c *Conn) LogOutOnDisconnect() { c.logsOut = true }
 
 // Disconnect forgets the connection. A session that it still has is reported to the node as lost.
 func (c *Conn) Disconnect() {
 	c.fetcher.DropReadAhead()
 	if lost := c.broker.registry.remove(c); lost != nil {
-		c.lost(lost)
+		c.detach(lost)
 	}
 }
 
-// lost reports a session that has no connection any more.
-func (c *Conn) lost(s *Session) {
+// detach reports a session that has no connection any more.
+func (c *Conn) detach(s *Session) {
 	c.broker.detacher.add(s.end(c.endOperation()))
 }
 
 // endOperation is what becomes of a session whose connection is lost.
 func (c *Conn) endOperation() schema.Operation {
-	if c.once {
+	if c.logsOut {
 		return schema.OperationLogout
 	}
 	return schema.OperationDetach
@@ -131,24 +131,24 @@ func (c *Conn) Session() *Session { return c.bound.Load() }
 // Begin notes that a request is being served. The broker waits for the node until ReplyTimeout from now.
 func (c *Conn) Begin() {
 	c.waiter.Begin()
-	c.spoke.Store(true)
-	c.life.serving.Store(true)
+	c.requested.Store(true)
+	c.liveness.serving.Store(true)
 }
 
 // Done notes that a request was served, or was handed to the node.
-func (c *Conn) Done() { c.life.served() }
+func (c *Conn) Done() { c.liveness.served() }
 
 // Begun is when the request came that is being served.
 func (c *Conn) Begun() time.Time { return c.waiter.Begun() }
 
 // NoteRequest notes a request that is not served by the broker.
-func (c *Conn) NoteRequest() { c.spoke.Store(true) }
+func (c *Conn) NoteRequest() { c.requested.Store(true) }
 
 // NoteProgress notes that the peer has taken answers.
-func (c *Conn) NoteProgress() { c.life.sign() }
+func (c *Conn) NoteProgress() { c.liveness.sign() }
 
 // Reader takes what comes from the peer for signs of life.
-func (c *Conn) Reader(r io.Reader) io.Reader { return signs{r, &c.life} }
+func (c *Conn) Reader(r io.Reader) io.Reader { return livenessReader{r, &c.liveness} }
 
 // Acquire takes n bytes of the budget for an answer, at most all of it. The connection holds nothing else of the
 // budget then, or two connections could wait for each other.
@@ -179,40 +179,40 @@ func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address,
 // EndSession unbinds a session that the client is about to be told is gone, and reports it to the node.
 func (c *Conn) EndSession(s *Session) {
 	if s != nil && c.broker.registry.unbind(c, s) {
-		c.lost(s)
+		c.detach(s)
 	}
 }
 
-// life records the last sign of life of a peer: that it has sent a byte, or taken an answer. A peer that waits for
+// liveness records the last sign of life of a peer: that it has sent a byte, or taken an answer. A peer that waits for
 // this node, or is being written to, is never silent: other deadlines bound these times. Time is monotone, so that
 // setting the clock makes nobody silent.
-type life struct {
+type liveness struct {
 	clock   clock.Clock
 	began   time.Time
 	last    atomic.Int64 // ns since began, of the last sign
 	serving atomic.Bool  // a request of it is being served
 }
 
-func (l *life) sign() { l.last.Store(int64(l.clock.Now().Sub(l.began))) }
+func (l *liveness) sign() { l.last.Store(int64(l.clock.Now().Sub(l.began))) }
 
 // served notes that a request was served, until when its peer has waited for this node. The sign comes first:
 // otherwise the peer would count as silent for the whole wait between the two steps.
-func (l *life) served() {
+func (l *liveness) served() {
 	l.sign()
 	l.serving.Store(false)
 }
 
 // silent is for how long there was no sign.
-func (l *life) silent() time.Duration {
+func (l *liveness) silent() time.Duration {
 	return l.clock.Now().Sub(l.began) - time.Duration(l.last.Load())
 }
 
-type signs struct {
+type livenessReader struct {
 	io.Reader
-	life *life
+	life *liveness
 }
 
-func (s signs) Read(b []byte) (int, error) {
+func (s livenessReader) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	if n > 0 {
 		s.life.sign()

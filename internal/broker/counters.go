@@ -52,8 +52,8 @@ type kindCounters struct {
 	_       [64]byte              // kinds that are counted at the same time do not share a cache line
 }
 
-// Answered counts a request that began at a time and is answered with a code. Protocols call it through Conn.Served.
-func (c *Counters) Answered(k Kind, begun time.Time, code galgo.Code) {
+// Count counts a request that began at a time and is answered with a code. Protocols call it through Conn.Served.
+func (c *Counters) Count(k Kind, begun time.Time, code galgo.Code) {
 	µs := uint64(time.Since(begun).Microseconds())
 	n := &c.kinds[k]
 	n.latency[min(bits.Len64(µs), latencies-1)].Add(1)

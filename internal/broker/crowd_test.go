@@ -12,9 +12,9 @@ func TestGuestsDoNotCrowdOutProducers(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)
 	who := r.root()
-	in, no := r.conn.SignIn(t.Context(), galgo.ClientID{1}, &who, "", "")
-	if no.Refused() {
-		t.Fatal(no)
+	in, refusal := r.conn.SignIn(t.Context(), galgo.ClientID{1}, &who, "", "")
+	if refusal.Refused() {
+		t.Fatal(refusal)
 	}
 	first := r.send(in.Session, galgo.ToPartition(0), 1, "once")
 	for i := range 1024 {

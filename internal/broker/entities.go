@@ -111,7 +111,7 @@ func (q *Query) streamInfo(s *metadata.Stream) schema.StreamInfo {
 
 func (q *Query) sumOfTopic(t *metadata.Topic) (size, messages uint64) {
 	for p := range q.view.Partitions(t) {
-		f := q.figures(p)
+		f := q.partitionStats(p)
 		size += f.SizeBytes
 		messages += f.Messages
 	}
@@ -131,7 +131,7 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 	}
 	details := schema.TopicDetails{TopicInfo: q.topicInfo(t), Partitions: make([]schema.PartitionInfo, 0, t.Partitions)}
 	for p := range q.view.Partitions(t) {
-		f := q.figures(p)
+		f := q.partitionStats(p)
 		details.Partitions = append(details.Partitions, schema.PartitionInfo{
 			ID: p.ID, CreatedAt: p.CreatedAt, SegmentsCount: uint32(f.Segments),
 			CurrentOffset: f.CurrentOffset, Size: f.SizeBytes, MessagesCount: f.Messages,
@@ -181,7 +181,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 
 // Groups lists the consumer groups of a topic by id.
 func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInfo], galgo.Code) {
-	t, code := q.shownTopic(stream, topic)
+	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return nil, code
 	}
@@ -191,8 +191,8 @@ func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInf
 	return each(q.view.ConsumerGroups(t), func(g *metadata.ConsumerGroup) schema.GroupInfo { return metadata.GroupInfo(t, g) }), galgo.CodeOK
 }
 
-// shownTopic finds a topic that the session may read of.
-func (q *Query) shownTopic(stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
+// visibleTopic finds a topic that the session may read of.
+func (q *Query) visibleTopic(stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
 	t, code := fetch.FindTopic(q.view, stream, topic)
 	if code != galgo.CodeOK {
 		return nil, code
@@ -226,10 +226,10 @@ func (q *Query) Assignment(member galgo.ClientID, stream, topic, group galgo.Ide
 }
 
 // each turns what the state has into what is told of it, one after the other.
-func each[T, U any](all iter.Seq[T], tell func(T) U) iter.Seq[U] {
+func each[T, U any](all iter.Seq[T], convert func(T) U) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		for v := range all {
-			if !yield(tell(v)) {
+			if !yield(convert(v)) {
 				return
 			}
 		}

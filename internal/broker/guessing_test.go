@@ -17,8 +17,8 @@ type loginTry struct{ address, name, password string }
 
 func (r *rig) tryLogin(ctx context.Context, l loginTry) authn.Refusal {
 	c := r.broker.NewRequestConn(broker.TransportTCP, l.address+":1")
-	_, no := c.Auth().Authenticate(ctx, authn.Credentials{Password: &authn.Password{Name: l.name, Password: l.password}})
-	return no
+	_, refusal := c.Auth().Authenticate(ctx, authn.Credentials{Password: &authn.Password{Name: l.name, Password: l.password}})
+	return refusal
 }
 
 // besideWrongLogins runs 30 connections that try again and again, for two minutes. The right logins are tried in the
@@ -47,8 +47,8 @@ func besideWrongLogins(t *testing.T, wrong func(connection, attempt int) loginTr
 		time.Sleep(time.Minute)
 		for _, l := range append(right, right...) {
 			start := time.Now()
-			if no := r.tryLogin(t.Context(), l); no.Refused() || time.Since(start) > 0 {
-				t.Errorf("%v: %+v after %v", l, no, time.Since(start))
+			if refusal := r.tryLogin(t.Context(), l); refusal.Refused() || time.Since(start) > 0 {
+				t.Errorf("%v: %+v after %v", l, refusal, time.Since(start))
 			}
 		}
 		clients.Wait()
@@ -109,7 +109,7 @@ func TestRefusedPasswordIsAcceptedOnceItIsRight(t *testing.T) {
 		t.Fatal("a user who does not exist is accepted")
 	}
 	r.node.AddUser(t, "ann", "secret", true, nil)
-	if no := r.tryLogin(t.Context(), annHere); no.Refused() {
-		t.Errorf("refused: %+v", no)
+	if refusal := r.tryLogin(t.Context(), annHere); refusal.Refused() {
+		t.Errorf("refused: %+v", refusal)
 	}
 }

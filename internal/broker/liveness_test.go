@@ -9,7 +9,7 @@ import (
 
 // The end of a request that was served counts as a sign of life.
 func TestServedIsASign(t *testing.T) {
-	l := life{clock: clock.System{}, began: time.Now().Add(-time.Hour)}
+	l := liveness{clock: clock.System{}, began: time.Now().Add(-time.Hour)}
 	l.serving.Store(true)
 	l.served()
 	if l.serving.Load() || l.silent() > time.Minute {

@@ -30,10 +30,10 @@ func (b *Broker) metadataLimits() (all []limits.Limit) {
 }
 
 // reportLimits counts and logs the changes in an answer that a limit has refused.
-func (c *Conn) reportLimits(answer *metadata.Response) {
-	payload, code := backend.Result(*answer, galgo.CodeError, galgo.CodeError)
-	results := schema.Bundle{{Operation: answer.Operation, Code: code}}
-	if answer.Operation == schema.OperationBundle && code == galgo.CodeOK {
+func (c *Conn) reportLimits(response *metadata.Response) {
+	payload, code := backend.Result(*response, galgo.CodeError, galgo.CodeError)
+	results := schema.Bundle{{Operation: response.Operation, Code: code}}
+	if response.Operation == schema.OperationBundle && code == galgo.CodeOK {
 		results, _ = schema.DecodeBundle(payload)
 	}
 	for _, r := range results {

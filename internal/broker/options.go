@@ -18,7 +18,7 @@ import (
 const (
 	DefaultConnections  = 4096
 	DefaultByteBudget   = 512 << 20
-	DefaultAnswerMax    = 64 << 20
+	DefaultResponseMax  = 64 << 20
 	DefaultReplyTimeout = 25 * time.Second
 	DefaultStopGrace    = 2 * time.Second
 )
@@ -45,16 +45,16 @@ type Options struct {
 	// PartitionsMax is the limit on all partitions together, which the node enforces. 0: none.
 	PartitionsMax int
 	// ByteBudget bounds the bytes of requests, polled messages and long answers that are held over all
-	// connections. At least AnswerMax. 0: 512 MiB.
+	// connections. At least ResponseMax. 0: 512 MiB.
 	ByteBudget int64
-	// AnswerMax is about how long an answer can be in bytes: no more is taken of the budget for one. 0: 64 MiB.
-	AnswerMax int64
+	// ResponseMax is about how long an answer can be in bytes: no more is taken of the budget for one. 0: 64 MiB.
+	ResponseMax int64
 
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
 
-	// LoginsUnslowed lets sources whose passwords keep being refused go on at full speed.
-	LoginsUnslowed bool
+	// LoginsUnthrottled lets sources whose passwords keep being refused go on at full speed.
+	LoginsUnthrottled bool
 
 	// ReplyTimeout is how long a request may wait for the node before the client is told that its outcome is
 	// open. Below the 30 s that clients wait. 0: 25 s.
@@ -82,7 +82,7 @@ func (o Options) withDefaults() Options {
 	o.Version = cmp.Or(o.Version, "galgo")
 	o.Connections = cmp.Or(o.Connections, DefaultConnections)
 	o.ByteBudget = cmp.Or(o.ByteBudget, DefaultByteBudget)
-	o.AnswerMax = cmp.Or(o.AnswerMax, DefaultAnswerMax)
+	o.ResponseMax = cmp.Or(o.ResponseMax, DefaultResponseMax)
 	o.ReplyTimeout = cmp.Or(o.ReplyTimeout, DefaultReplyTimeout)
 	o.StopGrace = cmp.Or(o.StopGrace, DefaultStopGrace)
 	return o
@@ -100,8 +100,8 @@ func (o Options) Validate() error {
 	check(o.Hasher != nil, "Hasher is missing")
 	check(len(o.Version) <= 255, "Version has %d bytes, want at most 255", len(o.Version))
 	check(o.Connections > 0, "Connections is %d, want above 0", o.Connections)
-	check(o.AnswerMax > 0, "AnswerMax is %d, want above 0", o.AnswerMax)
-	check(o.ByteBudget >= o.AnswerMax, "ByteBudget is %d, want at least AnswerMax %d", o.ByteBudget, o.AnswerMax)
+	check(o.ResponseMax > 0, "AnswerMax is %d, want above 0", o.ResponseMax)
+	check(o.ByteBudget >= o.ResponseMax, "ByteBudget is %d, want at least AnswerMax %d", o.ByteBudget, o.ResponseMax)
 	check(o.ReplyTimeout > 0, "ReplyTimeout is %v, want above 0", o.ReplyTimeout)
 	check(o.HeartbeatInterval >= 0, "HeartbeatInterval is %v, want 0 or above", o.HeartbeatInterval)
 	check(o.StopGrace > 0, "StopGrace is %v, want above 0", o.StopGrace)

@@ -48,20 +48,20 @@ func TestPollThatWaits(t *testing.T) {
 		r.makeTopic(1)
 		who := r.root()
 		guest := r.conn.Sessionless(&who, "")
-		type answer struct {
+		type response struct {
 			texts []string
 			code  galgo.Code
 			took  time.Duration
 		}
-		poll := func(wait groups.Wait) chan answer {
+		poll := func(wait groups.Wait) chan response {
 			c, _ := r.connect()
-			done := make(chan answer, 1)
+			done := make(chan response, 1)
 			go func() {
 				start := time.Now()
 				p := first(0, 100)
 				p.Wait = wait
 				m, code := c.Consumer().Poll(t.Context(), guest.Caller(1), p)
-				a := answer{code: code, took: time.Since(start)}
+				a := response{code: code, took: time.Since(start)}
 				if code == galgo.CodeOK {
 					a.texts = payloads(t, m)
 					m.Release()

@@ -63,7 +63,7 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 	case galgo.PartitioningKey:
 		id = galgo.KeyPartition(p.Key, d.topic.Partitions)
 	default:
-		id = d.broker.turns.take(d.topic)
+		id = d.broker.roundRobin.take(d.topic)
 	}
 	found, ok := d.view.Partition(d.topic, id)
 	if !ok {

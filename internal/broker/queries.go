@@ -9,8 +9,8 @@ import (
 	"galgo/internal/partition"
 )
 
-// longAnswer is the length in bytes from which an answer counts against the byte budget.
-const longAnswer = 16 << 10
+// longResponse is the length in bytes from which an answer counts against the byte budget.
+const longResponse = 16 << 10
 
 // Query reads what this node knows, on behalf of a session. It holds its share of the byte budget until Done, which
 // bounds the memory of long answers. Lists are read as they are iterated over: a protocol that has no room for more
@@ -50,12 +50,12 @@ func (q *Query) Done() { q.conn.broker.budget.Release(q.charge) }
 // reserve takes room in the byte budget for another n bytes or so of the answer before they are built. It reports
 // false if the connection ended meanwhile. It holds nothing while it waits, or two queries could wait for each other.
 func (q *Query) reserve(n int) (ok bool) {
-	if n < longAnswer {
+	if n < longResponse {
 		return true
 	}
 	held := q.charge
 	q.conn.Release(held)
-	q.charge, ok = q.conn.Acquire(q.ctx, held+min(int64(n), q.conn.broker.options.AnswerMax))
+	q.charge, ok = q.conn.Acquire(q.ctx, held+min(int64(n), q.conn.broker.options.ResponseMax))
 	return ok
 }
 
@@ -63,11 +63,11 @@ func (q *Query) allows(rule metadata.Rule, stream, topic uint32) bool {
 	return q.view.Allows(q.by.Actor, rule, stream, topic)
 }
 
-// figures are the node's numbers of a partition, which has what this node has told its clients of; those of an empty
+// partitionStats are the node's numbers of a partition, which has what this node has told its clients of; those of an empty
 // one while the node does not have its group yet.
-func (q *Query) figures(p *metadata.Partition) partition.Snapshot {
+func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 	f, ok := q.conn.broker.backend.Stats(p.Group)
-	if f.Behind && q.shown(p.Group) {
+	if f.Behind && q.awaitVisible(p.Group) {
 		f, ok = q.conn.broker.backend.Stats(p.Group)
 	}
 	if !ok {
@@ -77,9 +77,9 @@ func (q *Query) figures(p *metadata.Partition) partition.Snapshot {
 	return f
 }
 
-// shown waits until the node's numbers of a partition have what clients were told of. One partition that is late does
+// awaitVisible waits until the node's numbers of a partition have what clients were told of. One partition that is late does
 // not make the client wait for others.
-func (q *Query) shown(group uint64) bool {
+func (q *Query) awaitVisible(group uint64) bool {
 	if !q.late {
 		q.late = !await.True(q.ctx, q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.Shown(group, done) })
 	}

@@ -95,13 +95,13 @@ func (r *registry) size() int {
 	return len(r.conns)
 }
 
-// spoken returns the connections that have sent a request, by id.
-func (r *registry) spoken() []*Conn {
+// active returns the connections that have sent a request, by id.
+func (r *registry) active() []*Conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	conns := make([]*Conn, 0, len(r.conns))
 	for _, c := range r.conns {
-		if c.spoke.Load() {
+		if c.requested.Load() {
 			conns = append(conns, c)
 		}
 	}
@@ -113,7 +113,7 @@ func (r *registry) find(id uint32) (*Conn, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c, ok := r.conns[id]
-	return c, ok && c.spoke.Load()
+	return c, ok && c.requested.Load()
 }
 
 // count is how many connections have sent a request.
@@ -122,25 +122,25 @@ func (r *registry) count() uint32 {
 	defer r.mu.Unlock()
 	var n uint32
 	for _, c := range r.conns {
-		if c.spoke.Load() {
+		if c.requested.Load() {
 			n++
 		}
 	}
 	return n
 }
 
-// endSilent ends the oldest connection that has not sent a request for as long as it is
+// closeOldestIdle ends the oldest connection that has not sent a request for as long as it is
 // open, if it has been open for so long.
-func (r *registry) endSilent(now time.Time, open time.Duration) {
+func (r *registry) closeOldestIdle(now time.Time, open time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var oldest *Conn
 	for _, c := range r.conns {
-		if !c.spoke.Load() && (oldest == nil || c.life.began.Before(oldest.life.began)) {
+		if !c.requested.Load() && (oldest == nil || c.liveness.began.Before(oldest.liveness.began)) {
 			oldest = c
 		}
 	}
-	if oldest != nil && now.Sub(oldest.life.began) >= open {
+	if oldest != nil && now.Sub(oldest.liveness.began) >= open {
 		oldest.link.Close()
 	}
 }

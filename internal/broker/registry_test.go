@@ -53,10 +53,10 @@ func TestTransportIDsAreASequence(t *testing.T) {
 }
 
 func TestTurnsAreBounded(t *testing.T) {
-	turns := newTurns()
-	for i := range turnsMax + 10 {
-		turns.next[turnKey{stream: uint32(i)}] = 1
-		if len(turns.next) == turnsMax {
+	turns := newRoundRobin()
+	for i := range roundRobinMax + 10 {
+		turns.next[topicKey{stream: uint32(i)}] = 1
+		if len(turns.next) == roundRobinMax {
 			break
 		}
 	}

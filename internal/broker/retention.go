@@ -88,7 +88,7 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 
 // RetentionOf is Retention for a topic that a client names.
 func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, galgo.Code) {
-	t, code := q.shownTopic(stream, topic)
+	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return TopicRetention{}, code
 	}
@@ -144,7 +144,7 @@ func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
 // StoredOffsets lists the offsets of the consumers and groups of a topic.
 func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, galgo.Code) {
 	list := StoredOffsets{Offsets: []StoredOffset{}}
-	t, code := q.shownTopic(stream, topic)
+	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return list, code
 	}
@@ -153,7 +153,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 		if !ok {
 			return list, galgo.CodeTransientNotAccepted
 		}
-		f := q.figures(p)
+		f := q.partitionStats(p)
 		end := f.FirstOffset + f.Messages
 		for _, c := range consumers {
 			switch name, ok := q.nameOf(t, &c); {

@@ -67,9 +67,9 @@ func TestAsk(t *testing.T) {
 		guest := r.conn.Sessionless(&who, "")
 		to, _ := r.conn.Destination(guest, stream, topic, galgo.ToPartition(0))
 		place, _ := to.Choose(galgo.ToPartition(0))
-		var answer func(partition.SendReply)
+		var response func(partition.SendReply)
 		heard := uint64(0)
-		r.node.OnSend = func(_ partition.SendRequest, done func(partition.SendReply)) bool { answer = done; return true } // and nothing comes
+		r.node.OnSend = func(_ partition.SendRequest, done func(partition.SendReply)) bool { response = done; return true } // and nothing comes
 		c, _ := r.connect()
 		start := time.Now()
 		_, ok := broker.Await(t.Context(), c, func(done func(partition.SendReply)) {
@@ -79,7 +79,7 @@ func TestAsk(t *testing.T) {
 			t.Errorf("answered: %t, after %v", ok, took)
 		}
 		synctest.Wait() // the node has set answer on its own goroutine
-		if answer(partition.SendReply{Base: 7}); heard != 7 {
+		if response(partition.SendReply{Base: 7}); heard != 7 {
 			t.Error("an answer that came late was not passed on")
 		}
 	})

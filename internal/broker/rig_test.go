@@ -69,9 +69,9 @@ func (r *rig) connect() (*broker.Conn, *link) {
 // root proves that it is the root user.
 func (r *rig) root() authn.Identity {
 	r.t.Helper()
-	who, no := r.conn.Auth().Authenticate(r.t.Context(), authn.Credentials{Password: &authn.Password{Name: "iggy", Password: "iggy"}})
-	if no.Refused() {
-		r.t.Fatalf("root is refused: %+v", no)
+	who, refusal := r.conn.Auth().Authenticate(r.t.Context(), authn.Credentials{Password: &authn.Password{Name: "iggy", Password: "iggy"}})
+	if refusal.Refused() {
+		r.t.Fatalf("root is refused: %+v", refusal)
 	}
 	return who
 }
@@ -80,9 +80,9 @@ func (r *rig) root() authn.Identity {
 func (r *rig) signedIn(c *broker.Conn, client galgo.ClientID) *broker.Session {
 	r.t.Helper()
 	who := r.root()
-	in, no := c.SignIn(r.t.Context(), client, &who, "test", "1")
-	if no.Refused() {
-		r.t.Fatalf("refused: %+v", no)
+	in, refusal := c.SignIn(r.t.Context(), client, &who, "test", "1")
+	if refusal.Refused() {
+		r.t.Fatalf("refused: %+v", refusal)
 	}
 	return in.Session
 }

@@ -6,32 +6,32 @@ import (
 	"galgo/internal/metadata"
 )
 
-// turnsMax bounds the topics whose turn is remembered. Beyond it all start anew,
+// roundRobinMax bounds the topics whose turn is remembered. Beyond it all start anew,
 // which costs nothing but evenness.
-const turnsMax = 1 << 16
+const roundRobinMax = 1 << 16
 
-// turns spreads balanced batches over the partitions of a topic: one after the
+// roundRobin spreads balanced batches over the partitions of a topic: one after the
 // other, by a counter of this node.
-type turns struct {
+type roundRobin struct {
 	mu   sync.Mutex
-	next map[turnKey]uint32
+	next map[topicKey]uint32
 }
 
-// turnKey tells a topic from another one that had its ids before.
-type turnKey struct {
+// topicKey tells a topic from another one that had its ids before.
+type topicKey struct {
 	stream, topic uint32
 	createdAt     uint64
 }
 
-func newTurns() *turns { return &turns{next: make(map[turnKey]uint32)} }
+func newRoundRobin() *roundRobin { return &roundRobin{next: make(map[topicKey]uint32)} }
 
 // take returns the partition whose turn it is in a topic that has at least one.
-func (t *turns) take(topic *metadata.Topic) uint32 {
-	key := turnKey{topic.Stream, topic.ID, topic.CreatedAt}
+func (t *roundRobin) take(topic *metadata.Topic) uint32 {
+	key := topicKey{topic.Stream, topic.ID, topic.CreatedAt}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n, known := t.next[key]
-	if !known && len(t.next) >= turnsMax {
+	if !known && len(t.next) >= roundRobinMax {
 		clear(t.next)
 	}
 	t.next[key] = n + 1

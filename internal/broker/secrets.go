@@ -32,10 +32,10 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	const op = schema.OperationCreateUser
 	user := metadata.NewUser{Username: u.Name, Active: u.Active}
 	view := c.broker.backend.View()
-	if !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) || repeated(view, s, r) {
+	if !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) || isRetry(view, s, r) {
 		// A refusal must not cost a hash.
 		user.Refusal = galgo.CodeUnauthorized
-		return c.sealed(ctx, s, r, op, []byte(u.Name), user)
+		return c.changeWithSecret(ctx, s, r, op, []byte(u.Name), user)
 	}
 	user.Permissions = u.Permissions
 	c.link.Flush()
@@ -43,12 +43,12 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	if user.PasswordHash, err = c.broker.options.Hasher.Hash(ctx, []byte(u.Password)); err != nil {
 		return refused(op, galgo.CodeTransientNotAccepted)
 	}
-	return c.sealed(ctx, s, r, op, []byte(u.Name), user)
+	return c.changeWithSecret(ctx, s, r, op, []byte(u.Name), user)
 }
 
-// sealed runs a change that had a secret. about is the user or the token that it is about. A guest's request needs a
+// changeWithSecret runs a change that had a secret. about is the user or the token that it is about. A guest's request needs a
 // sum, since its number is that of any other request with the same key.
-func (c *Conn) sealed(ctx context.Context, s *Session, r RequestID, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
+func (c *Conn) changeWithSecret(ctx context.Context, s *Session, r RequestID, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
 	public := RequestID{Number: r.Number}
 	if r.sessionless {
 		public.Sum = publicSum(op, about)
@@ -56,10 +56,10 @@ func (c *Conn) sealed(ctx context.Context, s *Session, r RequestID, op schema.Op
 	return c.Change(ctx, s, public, ChangeOf(op, fields))
 }
 
-// repeated reports whether the request is a repetition, which the client table answers without looking at the
+// isRetry reports whether the request is a repetition, which the client table answers without looking at the
 // body. Preparing it again would cost hashes, and after a change of the password the current password in it would
 // count as a wrong guess.
-func repeated(view *metadata.View, s *Session, r RequestID) bool {
+func isRetry(view *metadata.View, s *Session, r RequestID) bool {
 	v := view.CheckRequest(s.Client, s.Epoch, r.Number, [16]byte{}).Kind
 	return v == metadata.VerdictDuplicate || v == metadata.VerdictAlreadyApplied
 }
@@ -92,7 +92,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 		password.Refusal = galgo.CodeResourceNotFound
 	case u.Actor() != s.Actor && !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0):
 		password.Refusal = galgo.CodeUnauthorized
-	case repeated(view, s, r):
+	case isRetry(view, s, r):
 		password.Refusal = galgo.CodeInvalidCredentials
 	default:
 		var err error
@@ -101,7 +101,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 		}
 		password.Verified = u.PasswordOp
 	}
-	return c.sealed(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), password)
+	return c.changeWithSecret(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), password)
 }
 
 // CreateToken makes an access token of the caller. It expires so many µs from now; 0 and galgo.Never mean that it
@@ -109,7 +109,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 // earlier request that had the same number.
 func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, name string, expiry uint64) (a metadata.Response, token string) {
 	token = auth.NewToken()
-	a = c.sealed(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})
+	a = c.changeWithSecret(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})
 	var ok [4]byte
 	if a.Outcome != metadata.OutcomeReply || a.Operation != schema.OperationCreateToken || !bytes.Equal(a.Body, schema.AppendResultOK(ok[:0])) {
 		return a, ""

@@ -34,7 +34,7 @@ func (q *Query) IsAbandoned(e Entry) bool {
 
 // UncommittedPartitions is groups.UncommittedPartitions for a group that a client names.
 func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]uint32, galgo.Code) {
-	t, code := q.shownTopic(stream, topic)
+	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return nil, code
 	}

@@ -33,7 +33,7 @@ func (c *Conn) Served(r Served) {
 	if r.Kind == KindPoll {
 		c.consumer.NotePoll()
 	}
-	c.broker.counters.Answered(r.Kind, r.Begun, r.Code)
+	c.broker.counters.Count(r.Kind, r.Begun, r.Code)
 	if c.broker.Traces() {
 		c.broker.options.Tracer(c, r)
 	}

@@ -75,13 +75,13 @@ func TestNobodySignsInAsAGuest(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "eve", "secret", true, nil)
 	who := r.root()
-	eve, no := r.conn.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "eve", Password: "secret"}})
-	if no.Refused() {
-		t.Fatal(no)
+	eve, refusal := r.conn.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "eve", Password: "secret"}})
+	if refusal.Refused() {
+		t.Fatal(refusal)
 	}
 	for _, key := range []string{"order-1", ""} {
-		if _, no := r.conn.SignIn(t.Context(), r.conn.Sessionless(&who, key).Client, &eve, "", ""); no.End != schema.EndOtherUser {
-			t.Errorf("key %q: %+v, want a refusal", key, no)
+		if _, refusal := r.conn.SignIn(t.Context(), r.conn.Sessionless(&who, key).Client, &eve, "", ""); refusal.End != schema.EndOtherUser {
+			t.Errorf("key %q: %+v, want a refusal", key, refusal)
 		}
 	}
 }

@@ -33,9 +33,9 @@ func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Ide
 	if code := c.leaveFormerSession(ctx, client, who.Actor); code != galgo.CodeOK {
 		return SignedIn{}, authn.Refusal{Code: code}
 	}
-	in, no := c.openSession(ctx, client, who, c.endOperation())
-	if no.Refused() {
-		return SignedIn{}, no
+	in, refusal := c.openSession(ctx, client, who, c.endOperation())
+	if refusal.Refused() {
+		return SignedIn{}, refusal
 	}
 	in.Session.conn = c
 	if !c.broker.registry.bind(c, in.Session) {

@@ -25,7 +25,7 @@ func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	s.ConsumerGroupsCount = counts.ConsumerGroups
 	s.ClientsCount = q.conn.broker.registry.count()
 	for p := range q.view.AllPartitions() {
-		f := q.figures(p)
+		f := q.partitionStats(p)
 		s.MessagesSize += f.SizeBytes
 		s.MessagesCount += f.Messages
 		s.SegmentsCount += uint32(f.Segments)
@@ -69,7 +69,7 @@ func (q *Query) Clients() ([]Client, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	conns := q.conn.broker.registry.spoken()
+	conns := q.conn.broker.registry.active()
 	if !q.reserve(len(conns) * clientSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
@@ -81,14 +81,14 @@ func (q *Query) Clients() ([]Client, galgo.Code) {
 }
 
 func (c *Conn) client(view *metadata.View) Client {
-	told := Client{ID: c.ID, Transport: c.Transport, Address: c.Address}
+	info := Client{ID: c.ID, Transport: c.Transport, Address: c.Address}
 	if s := cmp.Or(c.Session(), c.sessionless.Load()); s != nil {
-		told.User, told.SignedIn = s.Actor.User, true
+		info.User, info.SignedIn = s.Actor.User, true
 		for g := range view.Memberships(s.Client) {
-			told.Groups = append(told.Groups, groups.ID{Stream: g.Stream, Topic: g.Topic, Group: g.ID})
+			info.Groups = append(info.Groups, groups.ID{Stream: g.Stream, Topic: g.Topic, Group: g.ID})
 		}
 	}
-	return told
+	return info
 }
 
 // ConsensusGroups tells how this node stands in its consensus groups. That is no matter of the committed state, so it is told
@@ -97,12 +97,12 @@ func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, 
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
 	}
-	type answer struct {
+	type response struct {
 		replica uint8
 		groups  []backend.GroupStatus
 	}
-	reply, ok := Await(q.ctx, q.conn, func(done func(answer)) {
-		q.conn.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(answer{replica, groups}) })
+	reply, ok := Await(q.ctx, q.conn, func(done func(response)) {
+		q.conn.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(response{replica, groups}) })
 	}, nil)
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted

@@ -13,8 +13,8 @@ import (
 
 // Some clients have to be told of a topic, and of who leads its partitions, before they can send or poll.
 
-// reaches reports whether a session has any right on a topic. Each right to see or to manage it includes one of these.
-func reaches(view *metadata.View, s *Session, t *metadata.Topic) bool {
+// mayAccess reports whether a session has any right on a topic. Each right to see or to manage it includes one of these.
+func mayAccess(view *metadata.View, s *Session, t *metadata.Topic) bool {
 	return view.Allows(s.Actor, metadata.RulePoll, t.Stream, t.ID) || view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID)
 }
 
@@ -24,7 +24,7 @@ func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) 
 	switch {
 	case err != nil:
 		return Entry{}, galgo.CodeTopicIDNotFound
-	case !reaches(view, s, t):
+	case !mayAccess(view, s, t):
 		return Entry{}, galgo.CodeUnauthorized
 	}
 	owner, _ := view.Stream(stream)
@@ -48,7 +48,7 @@ func WouldAllow(view *metadata.View, s *Session, rule metadata.Rule, p Path) boo
 func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
-		if reaches(view, s, e.Topic) {
+		if mayAccess(view, s, e.Topic) {
 			topics = append(topics, e)
 		}
 		return true
@@ -56,9 +56,9 @@ func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	return topics
 }
 
-// leadersAskedOneByOne is up to how many partitions Leaders asks for each. The status of all groups costs the
+// leaderLookupsMax is up to how many partitions Leaders asks for each. The status of all groups costs the
 // loops time in proportion to the partitions of the node, which a client of a few topics must not cause.
-const leadersAskedOneByOne = 1000
+const leaderLookupsMax = 1000
 
 // Leaders tells which replica leads each partition of each topic; -1 where this node knows of none.
 func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
@@ -70,8 +70,8 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 		partitions += int(e.Topic.Partitions)
 	}
 	groups, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) {
-		if partitions <= leadersAskedOneByOne {
-			c.askLeaders(topics, done)
+		if partitions <= leaderLookupsMax {
+			c.lookUpLeaders(topics, done)
 		} else {
 			c.broker.backend.Groups(func(_ uint8, groups []backend.GroupStatus) { done(groups) })
 		}
@@ -84,8 +84,8 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 	return leaders
 }
 
-// askLeaders calls done with the ids and the leader of each partition of the topics.
-func (c *Conn) askLeaders(topics []Entry, done func([]backend.GroupStatus)) {
+// lookUpLeaders calls done with the ids and the leader of each partition of the topics.
+func (c *Conn) lookUpLeaders(topics []Entry, done func([]backend.GroupStatus)) {
 	view := c.broker.backend.View()
 	var groups []backend.GroupStatus
 	for _, e := range topics {

@@ -41,10 +41,10 @@ func TestPollOfASessionThatEnds(t *testing.T) {
 		r.makeTopic(1)
 		r.node.AddUser(t, "reader", "secret", true, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}})
 		c, _ := r.connect()
-		who, no := c.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "reader", Password: "secret"}})
+		who, refusal := c.Auth().Authenticate(t.Context(), authn.Credentials{Password: &authn.Password{Name: "reader", Password: "secret"}})
 		in, no2 := c.SignIn(t.Context(), galgo.ClientID{3}, &who, "", "")
-		if no.Refused() || no2.Refused() {
-			t.Fatal(no, no2)
+		if refusal.Refused() || no2.Refused() {
+			t.Fatal(refusal, no2)
 		}
 		code := make(chan galgo.Code, 1)
 		go func() {

@@ -120,8 +120,8 @@ func (n *Node) makeBroker() error {
 	}
 	n.broker = broker.New(broker.Options{
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
-		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), AnswerMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		LoginsUnslowed: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
+		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
+		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax,
 	}, n.backend)
 	n.iggy = iggy.New(iggy.Options{

@@ -134,7 +134,7 @@ func (a Authenticator) Authenticate(ctx context.Context, by Credentials) (Identi
 		return a.checkToken(*by.Token)
 	}
 	throttle, wrong := a.service.throttle, a.service.wrong
-	refusal, delay := wrong.repeat(wrong.mac(a.backend.View(), by.Password))
+	refusal, delay := wrong.recognize(wrong.mac(a.backend.View(), by.Password))
 	if refusal.Refused() {
 		if !throttle.pause(ctx, delay) {
 			return Identity{}, busy

@@ -26,8 +26,8 @@ const (
 	throttleSample   = 8
 	// throttleMemory is how long a refused login counts against its address and its user name.
 	throttleMemory = throttleRefusals * throttleForgive
-	// strangersMax bounds the attempts of untrusted logins that are at the hasher, so that trusted ones find its queue short.
-	strangersMax = 16
+	// untrustedMax bounds the attempts of untrusted logins that are at the hasher, so that trusted ones find its queue short.
+	untrustedMax = 16
 	trustedMax   = 1 << 14
 
 	limitLoginAttempts = "login_attempts"
@@ -43,7 +43,7 @@ type throttle struct {
 	off       bool
 	clock     clock.Clock
 	limits    *limits.Registry
-	strangers chan struct{} // holds a token for each attempt of an untrusted login that is being checked
+	untrusted chan struct{} // holds a token for each attempt of an untrusted login that is being checked
 
 	mu      sync.Mutex
 	scopes  map[scope]*attempts
@@ -68,13 +68,13 @@ type attempts struct {
 	failed  map[login]time.Time // of an address or a name: when each login was last refused
 	since   time.Time           // when a refusal was last counted
 	next    time.Time           // the next attempt begins then, at the earliest
-	places  chan struct{}       // holds a token for each attempt that is under way
+	tokens  chan struct{}       // holds a token for each attempt that is under way
 	present int                 // attempts that are under way or wait for that
 }
 
 func newThrottle(off bool, c clock.Clock, limits *limits.Registry) *throttle {
 	return &throttle{
-		off: off, clock: c, limits: limits, strangers: newTokens(strangersMax),
+		off: off, clock: c, limits: limits, untrusted: newTokens(untrustedMax),
 		scopes: map[scope]*attempts{}, trusted: recent[login, struct{}]{max: trustedMax},
 	}
 }
@@ -84,8 +84,8 @@ func newLogin(s netip.Addr, name string) login {
 	return login{s, ":" + name[:min(len(name), galgo.NameMax)]}
 }
 
-// sharedScopes are the scopes of the address and of the name.
-func (l login) sharedScopes(retries bool) []scope {
+// commonScopes are the scopes of the address and of the name.
+func (l login) commonScopes(retries bool) []scope {
 	return []scope{{login{source: l.source}, retries}, {login{name: l.name}, retries}}
 }
 
@@ -111,13 +111,13 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 		}
 		return ok
 	}
-	ok, stranger := take(scope{login: l}), false
+	ok, isUntrusted := take(scope{login: l}), false
 	if ok {
 		var retries bool
-		stranger, retries = t.judge(l)
-		if stranger {
-			shared := l.sharedScopes(retries)
-			ok = take(shared[0]) && take(shared[1]) && t.takePlace(ctx, t.strangers, deadline)
+		isUntrusted, retries = t.classify(l)
+		if isUntrusted {
+			common := l.commonScopes(retries)
+			ok = take(common[0]) && take(common[1]) && t.takeToken(ctx, t.untrusted, deadline)
 		}
 	}
 	if !ok {
@@ -128,8 +128,8 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 		return nil, false
 	}
 	return func(refused bool) {
-		if stranger {
-			t.strangers <- struct{}{}
+		if isUntrusted {
+			t.untrusted <- struct{}{}
 		}
 		if refused {
 			t.refuse(l, t.clock.Now())
@@ -138,8 +138,8 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 	}, true
 }
 
-// judge reports whether the shared scopes apply to a login that has its own turn, and whether it has refusals.
-func (t *throttle) judge(l login) (stranger, retries bool) {
+// classify reports whether the shared scopes apply to a login that has its own turn, and whether it has refusals.
+func (t *throttle) classify(l login) (isUntrusted, retries bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, trusted := t.trusted.get(l)
@@ -156,12 +156,12 @@ func (t *throttle) trust(l login) {
 
 func (t *throttle) takeTurn(ctx context.Context, s scope, deadline time.Time) (turn, bool) {
 	mine := turn{scope: s, attempts: t.arrive(s, t.clock.Now())}
-	if !t.takePlace(ctx, mine.attempts.places, deadline) {
+	if !t.takeToken(ctx, mine.attempts.tokens, deadline) {
 		t.depart(s, mine.attempts)
 		return turn{}, false
 	}
 	if !t.reserve(&mine, t.clock.Now(), deadline) || !t.pause(ctx, mine.at.Sub(t.clock.Now())) {
-		mine.attempts.places <- struct{}{}
+		mine.attempts.tokens <- struct{}{}
 		t.depart(s, mine.attempts)
 		return turn{}, false
 	}
@@ -177,8 +177,8 @@ func newTokens(n int) chan struct{} {
 	return tokens
 }
 
-// takePlace waits for a token.
-func (t *throttle) takePlace(ctx context.Context, tokens chan struct{}, deadline time.Time) bool {
+// takeToken waits for a token.
+func (t *throttle) takeToken(ctx context.Context, tokens chan struct{}, deadline time.Time) bool {
 	select {
 	case <-tokens:
 		return true
@@ -205,7 +205,7 @@ func (t *throttle) end(turns []turn, refused bool) {
 			mine.attempts.next = mine.at
 		}
 		t.mu.Unlock()
-		mine.attempts.places <- struct{}{}
+		mine.attempts.tokens <- struct{}{}
 		t.depart(mine.scope, mine.attempts)
 	}
 }
@@ -225,7 +225,7 @@ func (t *throttle) attemptsOf(s scope, now time.Time) *attempts {
 		if len(t.scopes) >= throttleScopes {
 			t.forgetOne()
 		}
-		a = &attempts{since: now, places: newTokens(throttleFree)}
+		a = &attempts{since: now, tokens: newTokens(throttleFree)}
 		t.scopes[s] = a
 	}
 	return a
@@ -266,7 +266,7 @@ func (t *throttle) refuse(l login, now time.Time) {
 	own := t.attemptsOf(scope{login: l}, now)
 	own.forgive(now)
 	own.refused, own.since = min(own.refused+1, throttleRefusals), now
-	for _, s := range append(l.sharedScopes(false), l.sharedScopes(true)...) {
+	for _, s := range append(l.commonScopes(false), l.commonScopes(true)...) {
 		t.attemptsOf(s, now).noteFailure(l, now)
 	}
 }

@@ -48,7 +48,7 @@ func TestThrottleIsBounded(t *testing.T) {
 		t.Error("a source with an attempt under way is forgotten")
 	}
 	hence := now.Add(time.Hour)
-	for _, s := range append(worst.sharedScopes(false), worst) {
+	for _, s := range append(worst.commonScopes(false), worst) {
 		if a := th.scopes[s]; !th.reserve(&turn{attempts: a}, hence, hence) || a.refusals() != 0 {
 			t.Errorf("an hour does not forgive %v", s)
 		}

@@ -15,8 +15,8 @@ import (
 
 const (
 	wrongPasswordsMax = 1 << 12
-	// wrongPasswordLife is how long a wrong password is recognised after its last use.
-	wrongPasswordLife = 10 * time.Minute
+	// wrongPasswordTTL is how long a wrong password is recognised after its last use.
+	wrongPasswordTTL = 10 * time.Minute
 )
 
 // wrongPasswords recognises a password that was refused before. Clients with an old password repeat it for ever. That
@@ -58,8 +58,8 @@ func (w *wrongPasswords) mac(view *metadata.View, given *Password) passwordMAC {
 	return passwordMAC(m.Sum(nil))
 }
 
-// repeat returns the refusal of a password that is known to be wrong, and how long to delay it.
-func (w *wrongPasswords) repeat(mac passwordMAC) (_ Refusal, delay time.Duration) {
+// recognize returns the refusal of a password that is known to be wrong, and how long to delay it.
+func (w *wrongPasswords) recognize(mac passwordMAC) (_ Refusal, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p, known := w.find(mac)
@@ -83,5 +83,5 @@ func (w *wrongPasswords) add(mac passwordMAC, refusal Refusal) (isNew bool) {
 
 func (w *wrongPasswords) find(mac passwordMAC) (wrongPassword, bool) {
 	p, known := w.refused.get(mac)
-	return p, known && w.clock.Now().Sub(p.last) < wrongPasswordLife
+	return p, known && w.clock.Now().Sub(p.last) < wrongPasswordTTL
 }

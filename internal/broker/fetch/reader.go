@@ -53,7 +53,7 @@ type Reader struct {
 	fetcher *Fetcher
 	actor   metadata.Actor
 
-	lanes   []*lane
+	cursors []*cursor
 	op      uint64 // of the metadata that the lanes follow
 	created uint64
 	gaps    []Gap
@@ -62,8 +62,8 @@ type Reader struct {
 	waited  bool
 }
 
-// lane is a partition of a Reader.
-type lane struct {
+// cursor is a partition of a Reader.
+type cursor struct {
 	Mark
 	partition  *metadata.Partition
 	first, end uint64 // as of the last poll
@@ -82,7 +82,7 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 	if !await.True(ctx, f.waiter, f.backend.Fresh) { // the client may know more than this node does
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	f.responses = rs.share
+	f.responses = rs.pool
 	r, view := &Reader{reading: reading, all: rs, fetcher: f, actor: who}, f.backend.View()
 	t, code := r.topic(view)
 	if code != galgo.CodeOK {
@@ -93,7 +93,7 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 			return nil, galgo.CodeInvalidOffset
 		}
 		if only := reading.Partition; !only.Present || only.ID == m.Partition {
-			r.lanes = append(r.lanes, r.resumedLane(t, m))
+			r.cursors = append(r.cursors, r.resumedCursor(t, m))
 		}
 	}
 	if reading.Marks != nil {
@@ -102,13 +102,13 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 	return r, r.follow(ctx, view, reading.From)
 }
 
-// resumedLane polls nothing. Until the first round, the figures of the partition say what remains.
-func (r *Reader) resumedLane(t *metadata.Topic, m Mark) *lane {
+// resumedCursor polls nothing. Until the first round, the figures of the partition say what remains.
+func (r *Reader) resumedCursor(t *metadata.Topic, m Mark) *cursor {
 	if r.reading.Created != t.CreatedAt {
-		return &lane{Mark: Mark{Partition: m.Partition}} // of no group, so follow replaces it and tells of the gap
+		return &cursor{Mark: Mark{Partition: m.Partition}} // of no group, so follow replaces it and tells of the gap
 	}
 	f, _ := r.fetcher.backend.Stats(m.Group)
-	return &lane{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
+	return &cursor{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
 }
 
 func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
@@ -138,27 +138,27 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 	if code != galgo.CodeOK {
 		return code
 	}
-	r.lanes = slices.DeleteFunc(r.lanes, func(l *lane) bool { return !r.survives(view, t, l) })
+	r.cursors = slices.DeleteFunc(r.cursors, func(l *cursor) bool { return !r.survives(view, t, l) })
 	id, count := uint32(0), t.Partitions
 	if only := r.reading.Partition; only.Present {
 		id, count = only.ID, 1
 	}
 	for i := 0; i < int(count); i, id = i+1, id+1 {
-		if i < len(r.lanes) && r.lanes[i].Partition == id {
+		if i < len(r.cursors) && r.cursors[i].Partition == id {
 			continue
 		}
 		p, _ := view.Partition(t, id)
-		l, code := r.newLane(ctx, p, from)
+		l, code := r.newCursor(ctx, p, from)
 		if code != galgo.CodeOK {
 			return code
 		}
-		r.lanes = slices.Insert(r.lanes, i, l)
+		r.cursors = slices.Insert(r.cursors, i, l)
 	}
 	r.op, r.created = view.Op(), t.CreatedAt
 	return galgo.CodeOK
 }
 
-func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *lane) bool {
+func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *cursor) bool {
 	reason := "deleted"
 	if p, ok := view.Partition(t, l.Partition); ok && p.Group == l.Group {
 		l.partition = p
@@ -171,7 +171,7 @@ func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *lane) bool 
 	return false
 }
 
-func (r *Reader) newLane(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy) (*lane, galgo.Code) {
+func (r *Reader) newCursor(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy) (*cursor, galgo.Code) {
 	if r.reading.Backward && from.Value < math.MaxUint64 {
 		from.Value++ // what is at the offset or the time is read too
 	}
@@ -180,12 +180,12 @@ func (r *Reader) newLane(ctx context.Context, p *metadata.Partition, from galgo.
 	if from.Kind == galgo.PollFromOffset && !r.reading.Backward {
 		spot.Offset = from.Value // one that is gone makes a gap, one that is to come is waited for
 	}
-	return &lane{Mark: Mark{p.ID, p.Group, e.Generation, spot.Offset}, partition: p, first: e.First, end: e.End, arrived: f.Arrived}, code
+	return &cursor{Mark: Mark{p.ID, p.Group, e.Generation, spot.Offset}, partition: p, first: e.First, end: e.End, arrived: f.Arrived}, code
 }
 
 // Marks yields where the reader stands, by partition. During a visit that is beyond the visited message.
 func (r *Reader) Marks(yield func(Mark) bool) {
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		if !yield(l.Mark) {
 			return
 		}
@@ -196,7 +196,7 @@ func (r *Reader) Marks(yield func(Mark) bool) {
 func (r *Reader) Created() uint64 { return r.created }
 
 // Partitions is how many are read.
-func (r *Reader) Partitions() int { return len(r.lanes) }
+func (r *Reader) Partitions() int { return len(r.cursors) }
 
 // TakeGaps returns the gaps that the marks have passed since the last call.
 func (r *Reader) TakeGaps() (gaps []Gap) {
@@ -206,13 +206,13 @@ func (r *Reader) TakeGaps() (gaps []Gap) {
 
 // Remaining is how many messages were left to read when the partitions were last looked at.
 func (r *Reader) Remaining() (n uint64) {
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		n += r.left(l)
 	}
 	return n
 }
 
-func (r *Reader) left(l *lane) uint64 {
+func (r *Reader) left(l *cursor) uint64 {
 	if r.reading.Backward {
 		return l.Offset - min(l.Offset, l.first)
 	}
@@ -223,14 +223,14 @@ func (r *Reader) left(l *lane) uint64 {
 // the node and must not block. Each call must give the same function.
 func (r *Reader) Watch(wake func()) {
 	r.waited = true
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		if l.watched.CompareAndSwap(false, true) {
 			l.unwatch = r.fetcher.backend.Watch(l.Group, l.arrived+1, func() { l.watched.Store(false); wake() })
 		}
 	}
 }
 
-func (l *lane) stopWatch() {
+func (l *cursor) stopWatch() {
 	if l.watched.Load() {
 		l.unwatch()
 	}
@@ -247,7 +247,7 @@ func (r *Reader) Keep(n int) {
 // Close frees what the reader holds.
 func (r *Reader) Close() {
 	r.Keep(0)
-	for _, l := range r.lanes {
+	for _, l := range r.cursors {
 		l.stopWatch()
 	}
 }

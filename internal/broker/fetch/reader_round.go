@@ -29,8 +29,8 @@ type window struct {
 
 var windows = sync.Pool{New: func() any { return new(window) }}
 
-func (w *window) fill(m *Messages, room int) {
-	if size := m.Bytes - batch.HeaderSize; size > room { // a poll exceeds its bytes only with its first message
+func (w *window) fill(m *Messages, capacity int) {
+	if size := m.Bytes - batch.HeaderSize; size > capacity { // a poll exceeds its bytes only with its first message
 		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
 		return
 	}
@@ -50,11 +50,11 @@ type Visit func(partition uint32, m *galgo.Message) bool
 // round is one call of Read.
 type round struct {
 	*Reader
-	ctx   context.Context
-	count uint32 // messages that are still wanted
-	room  int    // bytes that may be visited
-	used  int
-	held  int // by windows
+	ctx      context.Context
+	count    uint32 // messages that are still wanted
+	capacity int    // bytes that may be visited
+	used     int
+	held     int // by windows
 }
 
 // Read runs a round: it visits up to count messages, and about Reading.Bytes. The round holds a part of the byte budget until Keep
@@ -64,7 +64,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	if !r.fetcher.backend.Current() { // a node that is cut off must not look like a quiet topic
 		return galgo.CodeTransientNotAccepted
 	}
-	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.lanes, r.hasNews) {
+	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.cursors, r.mayHaveMessages) {
 		return code
 	}
 	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)
@@ -72,7 +72,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	code := galgo.CodeTransientNotAccepted
 	run := func() {
 		o, ok := round{Reader: r, ctx: ctx, count: count}, false
-		o.room, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
+		o.capacity, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
 		if ok {
 			r.longest = 0
 			code = o.run(visit)
@@ -86,8 +86,8 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	return code
 }
 
-// hasNews reports whether a poll of the lane could find anything.
-func (r *Reader) hasNews(l *lane) bool {
+// mayHaveMessages reports whether a poll of the lane could find anything.
+func (r *Reader) mayHaveMessages(l *cursor) bool {
 	if r.left(l) > 0 || r.reading.Backward {
 		return r.left(l) > 0
 	}
@@ -97,17 +97,17 @@ func (r *Reader) hasNews(l *lane) bool {
 
 func (o *round) run(visit Visit) (code galgo.Code) {
 	defer func() {
-		for _, l := range o.lanes {
+		for _, l := range o.cursors {
 			o.drop(l)
 		}
 	}()
-	share := max(o.room/len(o.lanes), windowMin)
-	for _, l := range o.lanes {
-		if l.nextTime == 0 && o.hasNews(l) {
-			if code = o.load(l, share); code != galgo.CodeOK {
+	quota := max(o.capacity/len(o.cursors), windowMin)
+	for _, l := range o.cursors {
+		if l.nextTime == 0 && o.mayHaveMessages(l) {
+			if code = o.load(l, quota); code != galgo.CodeOK {
 				return code
 			}
-			if o.held > o.room {
+			if o.held > o.capacity {
 				o.drop(l) // the time of its next message is enough until its turn
 			}
 		}
@@ -115,12 +115,12 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	for l := o.earliest(); l != nil && code == galgo.CodeOK; l = o.earliest() {
 		switch w := l.window; {
 		case w == nil:
-			code = o.load(l, share)
+			code = o.load(l, quota)
 		case !o.visitNext(l, visit):
 			return galgo.CodeOK
 		case w.next == len(w.messages) && o.left(l) > 0:
 			// Windows grow, or a partition with long batches would read each from the disk many times.
-			if code = o.load(l, min(max(share, 2*len(w.records)), o.room)); o.held > 2*o.room {
+			if code = o.load(l, min(max(quota, 2*len(w.records)), o.capacity)); o.held > 2*o.capacity {
 				o.drop(l)
 			}
 		}
@@ -129,8 +129,8 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 }
 
 // earliest is the lane whose message comes next, or nil.
-func (o *round) earliest() (next *lane) {
-	for _, l := range o.lanes {
+func (o *round) earliest() (next *cursor) {
+	for _, l := range o.cursors {
 		if l.nextTime > 0 && (next == nil || l.nextTime < next.nextTime != o.reading.Backward) {
 			next = l
 		}
@@ -139,11 +139,11 @@ func (o *round) earliest() (next *lane) {
 }
 
 // visitNext reports whether the round goes on.
-func (o *round) visitNext(l *lane, visit Visit) bool {
+func (o *round) visitNext(l *cursor, visit Visit) bool {
 	w := l.window
 	m := &w.messages[w.next]
 	size := max(w.tooLong, batch.FrameHeaderSize+len(m.Payload)+len(m.UserHeaders))
-	if o.used += size; o.used > o.room {
+	if o.used += size; o.used > o.capacity {
 		o.longest = size
 		return false
 	}
@@ -159,7 +159,7 @@ func (o *round) visitNext(l *lane, visit Visit) bool {
 }
 
 // load gives a lane a window of about so many bytes, if it has messages left.
-func (o *round) load(l *lane, bytes int) galgo.Code {
+func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)
 	// Polls go forwards only. To go back, guess how many messages fit, and halve that until the poll reaches the mark.
@@ -172,7 +172,7 @@ func (o *round) load(l *lane, bytes int) galgo.Code {
 		}
 		o.drop(l)
 		w := windows.Get().(*window)
-		e, code := o.fetcher.scan(o.ctx, l.partition, request, func(m *Messages) { w.fill(m, o.room) })
+		e, code := o.fetcher.scan(o.ctx, l.partition, request, func(m *Messages) { w.fill(m, o.capacity) })
 		l.window, o.held = w, o.held+len(w.records)
 		if code != galgo.CodeOK {
 			return code
@@ -191,7 +191,7 @@ func (o *round) load(l *lane, bytes int) galgo.Code {
 }
 
 // passGap moves the mark beyond messages that are gone.
-func (r *Reader) passGap(l *lane, e Span) {
+func (r *Reader) passGap(l *cursor, e Span) {
 	l.first, l.end = e.First, e.End
 	if e.Generation > l.Generation {
 		r.gaps = append(r.gaps, Gap{Partition: l.Partition, Reason: "purged"})
@@ -204,7 +204,7 @@ func (r *Reader) passGap(l *lane, e Span) {
 }
 
 // begins puts a new window into the order of reading, and reports whether it begins at the mark.
-func (r *Reader) begins(l *lane) bool {
+func (r *Reader) begins(l *cursor) bool {
 	messages, want := l.window.messages, l.Offset
 	if r.reading.Backward {
 		slices.Reverse(messages)
@@ -217,7 +217,7 @@ func (r *Reader) begins(l *lane) bool {
 	return true
 }
 
-func (o *round) drop(l *lane) {
+func (o *round) drop(l *cursor) {
 	w := l.window
 	if w == nil {
 		return

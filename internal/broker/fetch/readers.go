@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// readersShare is the part of the byte budget that all Readers together may hold, so that those whose clients do not read
+	// readersFraction is the part of the byte budget that all Readers together may hold, so that those whose clients do not read
 	// leave room for producers.
-	readersShare = 4
+	readersFraction = 4
 	// searchRest is how many times as long as it has worked a search rests: all together take a quarter of one core.
 	searchRest    = 3
 	searchRestMax = time.Second
@@ -21,8 +21,8 @@ const (
 
 // Readers bounds what the Readers of a node take together.
 type Readers struct {
-	cfg   *Config
-	share *limits.MemoryPool
+	cfg  *Config
+	pool *limits.MemoryPool
 
 	turn   *semaphore.Weighted // one search works at a time
 	rested time.Time           // when the next one may; belongs to the holder of the turn
@@ -30,28 +30,28 @@ type Readers struct {
 
 // NewReaders is called once for a node.
 func (s *Service) NewReaders() *Readers {
-	share := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersShare)
-	return &Readers{cfg: &s.cfg, share: share, turn: semaphore.NewWeighted(1)}
+	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
+	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1)}
 }
 
 // acquire takes the memory for a round that visits wanted bytes. When memory is short the round has less room, but no
 // less than least.
-func (rs *Readers) acquire(ctx context.Context, least, wanted int) (room int, charge int64, ok bool) {
+func (rs *Readers) acquire(ctx context.Context, least, wanted int) (capacity int, charge int64, ok bool) {
 	least = min(max(least, limits.ResponseMin/roundCopies), wanted)
-	most := min(int64(wanted)*roundCopies, rs.share.Size())
+	most := min(int64(wanted)*roundCopies, rs.pool.Size())
 	leastCharge := min(int64(least)*roundCopies, most)
-	shared, err := rs.share.AcquireRange(ctx, leastCharge, most)
+	reserved, err := rs.pool.AcquireRange(ctx, leastCharge, most)
 	if err != nil {
 		return 0, 0, false
 	}
-	charge, err = rs.cfg.Memory.AcquireRange(ctx, leastCharge, shared)
-	rs.share.Release(shared - charge)
+	charge, err = rs.cfg.Memory.AcquireRange(ctx, leastCharge, reserved)
+	rs.pool.Release(reserved - charge)
 	return max(least, int(charge/roundCopies)), charge, err == nil
 }
 
 func (rs *Readers) release(charge int64) {
 	rs.cfg.Memory.Release(charge)
-	rs.share.Release(charge)
+	rs.pool.Release(charge)
 }
 
 // paced runs a round of a search in its turn, unless ctx ends first.

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// headroomShare bounds the part of a pool that a reservation must leave free.
-	headroomShare = 8
+	// headroomFraction bounds the part of a pool that a reservation must leave free.
+	headroomFraction = 8
 	// ResponseMin is the size to which a response may be cut when memory is short.
 	ResponseMin = 256 << 10
 	// pressureInterval is how often a pool that has waiters looks for stalled transfers.
@@ -157,7 +157,7 @@ func (p *MemoryPool) Adjust(n int64) {
 }
 
 // needed is how much must be free for a reservation of n bytes.
-func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroomShare), p.size) }
+func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroomFraction), p.size) }
 
 func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
 

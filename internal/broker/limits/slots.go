@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// spareSlotsShare is the part of the connection limit by which it may be exceeded while newcomers sign in.
-	spareSlotsShare = 16
+	// spareSlotsFraction is the part of the connection limit by which it may be exceeded while newcomers sign in.
+	spareSlotsFraction = 16
 	// signInTime is how long a connection that has not signed in keeps its slot against newcomers.
 	signInTime = time.Second
 )
@@ -81,7 +81,7 @@ func (slot *Slot) Release() {
 // SignIn records the user of the connection from an address. If the connection has only a spare slot, it or another one
 // is closed.
 func (s *Slots) SignIn(address string, user metadata.Actor) {
-	s.evict(s.claim(address, user), "its user has the most connections")
+	s.evict(s.assign(address, user), "its user has the most connections")
 }
 
 func (s *Slots) evict(victim *Slot, reason string) {
@@ -103,7 +103,7 @@ func (s *Slots) Usage() Usage {
 func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	spare := s.max / spareSlotsShare
+	spare := s.max / spareSlotsFraction
 	switch {
 	case len(s.all) < s.max:
 	case spare == 0:
@@ -150,8 +150,8 @@ func (s *Slots) isDominated() bool {
 	return false
 }
 
-// claim returns the slot that has to be closed, if any.
-func (s *Slots) claim(address string, user metadata.Actor) (victim *Slot) {
+// assign returns the slot that has to be closed, if any.
+func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waiting := s.anonymous[address]

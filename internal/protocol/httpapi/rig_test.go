@@ -58,7 +58,7 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 		t.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	b := broker.New(broker.Options{Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, AnswerMax: testBudget}, node)
+	b := broker.New(broker.Options{Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget}, node)
 	r := &rig{T: t, Server: New(b, &c, log), node: node, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
 	r.Handle(testRoutes...)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -98,7 +98,7 @@ func newRig(t testing.TB, change ...func(*rigOptions)) *edgeRig {
 		f(&o)
 	}
 	if o.FrameMax != 0 {
-		o.AnswerMax = int64(o.FrameMax)
+		o.ResponseMax = int64(o.FrameMax)
 	}
 	r := &edgeRig{nextID: new(atomic.Uint32), t: t, node: brokertest.NewNode(t), listener: newPipeListener(), conns: make([]*conn, 0, 16)}
 	r.broker = broker.New(o.brokerOptions, r.node)

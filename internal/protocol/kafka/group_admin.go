@@ -120,7 +120,7 @@ func (s *groupReader) describeConsumers(g *coordinator.Group, result *kmsg.Consu
 	}
 }
 
-func (s *groupReader) assignment(partitions coordinator.Share) (a kmsg.Assignment) {
+func (s *groupReader) assignment(partitions coordinator.Assignment) (a kmsg.Assignment) {
 	for _, id := range coordinator.SortedIDs(partitions) {
 		if e, _ := s.lookUpID(id); e.Topic != nil {
 			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: topicName(e), Partitions: partitions[id]})

@@ -30,7 +30,7 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 	return g
 }
 
-func (g *hostedGroup) Snapshot() (uint32, []byte) { return uint32(g.Generation), g.Memo() }
+func (g *hostedGroup) Snapshot() (uint32, []byte) { return uint32(g.Generation), g.Encode() }
 func (g *hostedGroup) Rebalancing() bool          { return g.State == coordinator.Preparing }
 
 func (g *hostedGroup) Size() (members int, first metadata.Actor) {

@@ -169,17 +169,17 @@ func leaveGroup(r *request, q *kmsg.LeaveGroupRequest) kmsg.Response {
 func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
 	a, err := callGroup(r, q.Group, func(h *groupHost, respond func(*kmsg.ConsumerGroupHeartbeatResponse)) {
 		if err, why := r.checkSubscription(h, q); err != nil && q.MemberEpoch >= 0 {
-			respond(coordinator.RefusedBeat(err, why))
+			respond(coordinator.RefusedHeartbeat(err, why))
 			return
 		}
 		if err := r.admit(h); err != nil {
-			respond(coordinator.RefusedBeat(err, refusalTexts[err]))
+			respond(coordinator.RefusedHeartbeat(err, refusalTexts[err]))
 			return
 		}
-		respond(h.Group().Beat(r.groupClient(), q))
+		respond(h.Group().ConsumerHeartbeat(r.groupClient(), q))
 	})
 	if err != nil {
-		return coordinator.RefusedBeat(err, refusalTexts[err])
+		return coordinator.RefusedHeartbeat(err, refusalTexts[err])
 	}
 	return a
 }

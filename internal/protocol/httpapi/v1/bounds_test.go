@@ -86,7 +86,7 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 	must(r.T, err)
 	c, log, network := config.Default(), slog.New(slog.DiscardHandler), memnet.New(0)
 	c.HTTP.JWT.Expiry = 120e6
-	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, AnswerMax: budget}, r.node)
+	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, ResponseMax: budget}, r.node)
 	r.server = httpapi.New(b, &c, log)
 	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, new(groups.LagMeter), new(logging.Recent))...)...)
 	l, err := network.Host("localhost").Listen("tcp", ":1")

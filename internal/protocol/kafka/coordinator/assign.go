@@ -33,14 +33,14 @@ func SortedIDs[V any](m map[TopicID]V) []TopicID {
 	return slices.SortedFunc(maps.Keys(m), func(a, b TopicID) int { return bytes.Compare(a[:], b[:]) })
 }
 
-// Share is a set of partitions. Its lists are ascending and not empty. It never changes once it is made.
-type Share map[TopicID][]int32
+// Assignment is a set of partitions. Its lists are ascending and not empty. It never changes once it is made.
+type Assignment map[TopicID][]int32
 
-func shareOf(topics []kmsg.ConsumerGroupHeartbeatRequestTopic) Share {
+func assignmentOf(topics []kmsg.ConsumerGroupHeartbeatRequestTopic) Assignment {
 	if topics == nil {
 		return nil
 	}
-	s := Share{}
+	s := Assignment{}
 	for _, t := range topics {
 		if len(t.Partitions) > 0 {
 			s[t.TopicID] = append(s[t.TopicID], t.Partitions...)
@@ -52,10 +52,10 @@ func shareOf(topics []kmsg.ConsumerGroupHeartbeatRequestTopic) Share {
 	return s
 }
 
-func (s Share) equal(other Share) bool { return maps.EqualFunc(s, other, slices.Equal) }
+func (s Assignment) equal(other Assignment) bool { return maps.EqualFunc(s, other, slices.Equal) }
 
-func (s Share) without(other Share) Share {
-	rest := Share{}
+func (s Assignment) without(other Assignment) Assignment {
+	rest := Assignment{}
 	for id, list := range s {
 		for _, p := range list {
 			if _, found := slices.BinarySearch(other[id], p); !found {
@@ -66,8 +66,8 @@ func (s Share) without(other Share) Share {
 	return rest
 }
 
-// deal is a topic whose partitions are being assigned.
-type deal struct {
+// topicPlan is a topic whose partitions are being assigned.
+type topicPlan struct {
 	id      TopicID
 	readers []*Member
 	owners  []*Member // by partition
@@ -77,28 +77,28 @@ type deal struct {
 func (g *Group) retarget() {
 	g.Generation++
 	g.State, g.changed = Reconciling, true
-	deals, votes := g.deals(), map[string]int{}
+	plans, votes := g.plans(), map[string]int{}
 	for _, m := range g.Members {
 		votes[m.Assignor]++
 	}
 	if votes[rangeAssignor] > votes[uniformAssignor] {
 		g.Protocol = rangeAssignor
-		dealRanges(deals)
+		assignRanges(plans)
 	} else {
 		g.Protocol = uniformAssignor
-		dealEvenly(deals)
+		assignUniformly(plans)
 	}
 	for _, m := range g.Members {
-		m.Target = Share{}
+		m.Target = Assignment{}
 	}
-	for _, d := range deals {
+	for _, d := range plans {
 		for p, m := range d.owners {
 			m.Target[d.id] = append(m.Target[d.id], int32(p))
 		}
 	}
 }
 
-func (g *Group) deals() (deals []deal) {
+func (g *Group) plans() (plans []topicPlan) {
 	readers, partitions := map[TopicID][]*Member{}, map[TopicID]int32{}
 	for _, m := range g.Members {
 		for id, n := range m.Reads {
@@ -106,14 +106,14 @@ func (g *Group) deals() (deals []deal) {
 		}
 	}
 	for _, id := range SortedIDs(readers) {
-		deals = append(deals, deal{id, readers[id], make([]*Member, partitions[id])})
+		plans = append(plans, topicPlan{id, readers[id], make([]*Member, partitions[id])})
 	}
-	return deals
+	return plans
 }
 
-// dealRanges gives a member the same partitions of all topics that have equally many, and the same readers.
-func dealRanges(deals []deal) {
-	for _, d := range deals {
+// assignRanges gives a member the same partitions of all topics that have equally many, and the same readers.
+func assignRanges(plans []topicPlan) {
+	for _, d := range plans {
 		slices.SortFunc(d.readers, func(a, b *Member) int {
 			return cmp.Or(cmp.Compare(text(a.Instance), text(b.Instance)), cmp.Compare(a.ID, b.ID))
 		})
@@ -126,20 +126,20 @@ func dealRanges(deals []deal) {
 // loads counts the partitions of each member.
 type loads map[*Member]int
 
-func (l loads) idlest(d deal) *Member {
+func (l loads) idlest(d topicPlan) *Member {
 	return slices.MinFunc(d.readers, func(a, b *Member) int { return l[a] - l[b] })
 }
 
-func (l loads) give(d deal, p int, m *Member) {
+func (l loads) give(d topicPlan, p int, m *Member) {
 	l[d.owners[p]]--
 	l[m]++
 	d.owners[p] = m
 }
 
-// dealEvenly leaves partitions where they are, unless another reader has at least two less.
-func dealEvenly(deals []deal) {
+// assignUniformly leaves partitions where they are, unless another reader has at least two less.
+func assignUniformly(plans []topicPlan) {
 	l := loads{nil: 0}
-	for _, d := range deals {
+	for _, d := range plans {
 		for _, m := range d.readers {
 			for _, p := range m.Target[d.id] {
 				if uint(p) < uint(len(d.owners)) {
@@ -148,22 +148,22 @@ func dealEvenly(deals []deal) {
 			}
 		}
 	}
-	for _, d := range deals {
+	for _, d := range plans {
 		for p, owner := range d.owners {
 			if owner == nil {
 				l.give(d, p, l.idlest(d))
 			}
 		}
 	}
-	for l.evenOut(deals) {
+	for l.evenOut(plans) {
 	}
 }
 
 // evenOut has the busiest give first, so that nobody gives a partition away and gets another one for
 // it. Among large shares it takes longer steps, which bounds its time.
-func (l loads) evenOut(deals []deal) (moved bool) {
+func (l loads) evenOut(plans []topicPlan) (moved bool) {
 	for level := slices.Max(slices.Collect(maps.Values(l))); level > 1; level -= 1 + level/64 {
-		for _, d := range deals {
+		for _, d := range plans {
 			to := l.idlest(d)
 			for p, from := range d.owners {
 				if l[from] >= max(level, l[to]+2) {

@@ -20,9 +20,9 @@ const (
 	stableIntervalMillis      = 2000
 	reconcilingIntervalMillis = 250
 
-	epochJoin  = 0
-	epochLeave = -1
-	epochAway  = -2 // a static member keeps its partitions for its successor
+	epochJoin        = 0
+	epochLeave       = -1
+	epochStaticLeave = -2 // a static member keeps its partitions for its successor
 )
 
 // Subscription is what a member of the protocol "consumer" has asked for.
@@ -33,18 +33,18 @@ type Subscription struct {
 	Rack     *string  `json:"rack,omitempty"`
 }
 
-// RefusedBeat is the answer to a ConsumerGroupHeartbeat that fails.
-func RefusedBeat(err *kerr.Error, why string) *kmsg.ConsumerGroupHeartbeatResponse {
+// RefusedHeartbeat is the answer to a ConsumerGroupHeartbeat that fails.
+func RefusedHeartbeat(err *kerr.Error, why string) *kmsg.ConsumerGroupHeartbeatResponse {
 	return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: err.Code, ErrorMessage: new(cmp.Or(why, err.Description))}
 }
 
-// Beat serves ConsumerGroupHeartbeat.
-func (g *Group) Beat(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
-	if refusal := g.checkBeat(q); refusal != nil {
+// ConsumerHeartbeat serves ConsumerGroupHeartbeat.
+func (g *Group) ConsumerHeartbeat(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+	if refusal := g.checkHeartbeat(q); refusal != nil {
 		return refusal
 	}
-	owned := shareOf(q.Topics)
-	m, err := g.beater(q, owned)
+	owned := assignmentOf(q.Topics)
+	m, err := g.heartbeatSender(q, owned)
 	if err == nil && q.MemberEpoch < 0 {
 		g.depart(m, q.MemberEpoch)
 		return &kmsg.ConsumerGroupHeartbeatResponse{MemberID: new(m.ID), MemberEpoch: q.MemberEpoch}
@@ -53,7 +53,7 @@ func (g *Group) Beat(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.C
 		m, err = g.update(m, from, q)
 	}
 	if err != nil {
-		return RefusedBeat(err, "")
+		return RefusedHeartbeat(err, "")
 	}
 	had := m.Assigned
 	g.reconcile(m, owned)
@@ -71,26 +71,26 @@ func (g *Group) Beat(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.C
 	return a
 }
 
-func (g *Group) checkBeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
+func (g *Group) checkHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.ConsumerGroupHeartbeatResponse {
 	joins := q.MemberEpoch == epochJoin
 	switch {
-	case q.MemberID == "" && (!joins || q.Version >= 1), q.MemberEpoch < epochAway:
-		return RefusedBeat(kerr.InvalidRequest, "a heartbeat needs a member id, and an epoch of -2 or more")
+	case q.MemberID == "" && (!joins || q.Version >= 1), q.MemberEpoch < epochStaticLeave:
+		return RefusedHeartbeat(kerr.InvalidRequest, "a heartbeat needs a member id, and an epoch of -2 or more")
 	case joins && (q.RebalanceTimeoutMillis < 0 || q.Topics == nil || len(q.Topics) > 0 || q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil):
-		return RefusedBeat(kerr.InvalidRequest, "a member joins with a rebalance timeout, a subscription and an empty list of partitions")
+		return RefusedHeartbeat(kerr.InvalidRequest, "a member joins with a rebalance timeout, a subscription and an empty list of partitions")
 	case q.ServerAssignor != nil && *q.ServerAssignor != uniformAssignor && *q.ServerAssignor != rangeAssignor:
-		return RefusedBeat(kerr.UnsupportedAssignor, "set group.remote.assignor to uniform or range")
+		return RefusedHeartbeat(kerr.UnsupportedAssignor, "set group.remote.assignor to uniform or range")
 	case !g.Assigns && len(g.Members) > 0:
-		return RefusedBeat(kerr.GroupIDNotFound, "the group has members of the classic protocol: stop them first, or set group.protocol=classic")
+		return RefusedHeartbeat(kerr.GroupIDNotFound, "the group has members of the classic protocol: stop them first, or set group.protocol=classic")
 	}
 	return nil
 }
 
-// beater finds who sends a heartbeat, or whose place it takes; nil for a new member.
-func (g *Group) beater(q *kmsg.ConsumerGroupHeartbeatRequest, owned Share) (*Member, *kerr.Error) {
+// heartbeatSender finds who sends a heartbeat, or whose place it takes; nil for a new member.
+func (g *Group) heartbeatSender(q *kmsg.ConsumerGroupHeartbeatRequest, owned Assignment) (*Member, *kerr.Error) {
 	if q.MemberEpoch == epochJoin {
 		m, holder := g.member(q.MemberID), g.static(q.InstanceID)
-		if holder != nil && holder != m && (holder.Epoch != epochAway || m != nil) {
+		if holder != nil && holder != m && (holder.Epoch != epochStaticLeave || m != nil) {
 			return nil, kerr.UnreleasedInstanceID
 		}
 		return cmp.Or(m, holder), nil
@@ -121,30 +121,30 @@ func (g *Group) depart(gone *Member, epoch int32) {
 		g.remove(func(m *Member) bool { return m == gone })
 		return
 	}
-	gone.Epoch, gone.Previous, gone.Revoked, gone.heard, g.changed = epochAway, 0, nil, g.env.Now(), true
+	gone.Epoch, gone.Previous, gone.Revoked, gone.lastHeartbeat, g.changed = epochStaticLeave, 0, nil, g.env.Now(), true
 }
 
 // update puts a member with what a heartbeat says in the place of old, which may be nil.
 func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatRequest) (*Member, *kerr.Error) {
 	was := cmp.Or(old, &Member{Session: consumerSession})
-	m := was.told(from, q)
-	if m.heard = g.env.Now(); m.ID == "" {
+	m := was.updatedBy(from, q)
+	if m.lastHeartbeat = g.env.Now(); m.ID == "" {
 		m.ID = g.env.NewID()
 	}
-	asksAnew := q.MemberEpoch == epochJoin || !slices.Equal(m.Topics, was.Topics) || m.Regex != was.Regex || m.Assignor != was.Assignor || text(m.Rack) != text(was.Rack)
+	resubscribes := q.MemberEpoch == epochJoin || !slices.Equal(m.Topics, was.Topics) || m.Regex != was.Regex || m.Assignor != was.Assignor || text(m.Rack) != text(was.Rack)
 	switch {
-	case asksAnew && !g.fits(m, old):
+	case resubscribes && !g.fits(m, old):
 		return nil, kerr.GroupMaxSizeReached
 	case old == nil:
 		g.Members, g.Type, g.Assigns = append(g.Members, m), ConsumerType, true
 	default:
 		g.Members[slices.Index(g.Members, old)] = m
 	}
-	g.changed = g.changed || asksAnew
+	g.changed = g.changed || resubscribes
 	if m.Reads = g.env.Topics(m); old != nil && m.Assignor == was.Assignor && maps.Equal(m.Reads, was.Reads) {
 		return m, nil
 	}
-	if !asksAnew { // topics have changed, for the others too
+	if !resubscribes { // topics have changed, for the others too
 		for _, other := range g.Members {
 			other.Reads = g.env.Topics(other)
 		}
@@ -153,8 +153,8 @@ func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatR
 	return m, nil
 }
 
-// told returns a copy of the member with the fields that a heartbeat has.
-func (m Member) told(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
+// updatedBy returns a copy of the member with the fields that a heartbeat has.
+func (m Member) updatedBy(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
 	if q.MemberEpoch == epochJoin { // it has given up all that it had
 		m.ID, m.Instance, m.Client, m.Subscription = q.MemberID, q.InstanceID, from, Subscription{}
 		m.Epoch, m.Assigned, m.Revoked = epochJoin, nil, nil
@@ -170,7 +170,7 @@ func (m Member) told(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member
 }
 
 // reconcile moves a member one step towards its target. owned is nil if it has not said what it has.
-func (g *Group) reconcile(m *Member, owned Share) {
+func (g *Group) reconcile(m *Member, owned Assignment) {
 	if len(m.Revoked) > 0 {
 		if owned == nil || !m.Revoked.without(owned).equal(m.Revoked) {
 			return
@@ -194,7 +194,7 @@ func (g *Group) reconcile(m *Member, owned Share) {
 }
 
 // freeFor is the target of a member without what others still have.
-func (g *Group) freeFor(m *Member) Share {
+func (g *Group) freeFor(m *Member) Assignment {
 	free := m.Target
 	for _, other := range g.Members {
 		if other != m {

@@ -64,11 +64,11 @@ type Group struct {
 	Generation int32
 	Members    []*Member // oldest first, which is the leader
 
-	env      Env
-	changed  bool
-	promised map[string]time.Time // ids that were given out, and until when they can be joined with
-	deadline time.Time            // of Preparing or Completing
-	gathers  time.Time            // the first round waits until then for more members
+	env              Env
+	changed          bool
+	pendingIDs       map[string]time.Time // ids that were given out, and until when they can be joined with
+	deadline         time.Time            // of Preparing or Completing
+	initialDelayEnds time.Time            // the first round waits until then for more members
 }
 
 // Client is who sends a request.
@@ -97,24 +97,24 @@ type Member struct {
 	Epoch    int32             `json:"epoch,omitempty"` // classic: the last generation that it has joined
 	Previous int32             `json:"previous,omitempty"`
 	Reads    map[TopicID]int32 `json:"reads,omitempty"`
-	Target   Share             `json:"target,omitempty"`
-	Assigned Share             `json:"assigned,omitempty"`
-	Revoked  Share             `json:"revoked,omitempty"` // it was told to give these up, and has not said that it did
+	Target   Assignment        `json:"target,omitempty"`
+	Assigned Assignment        `json:"assigned,omitempty"`
+	Revoked  Assignment        `json:"revoked,omitempty"` // it was told to give these up, and has not said that it did
 
-	heard     time.Time
-	revokedAt time.Time
-	joining   func(*kmsg.JoinGroupResponse)
-	syncing   func(*kmsg.SyncGroupResponse)
+	lastHeartbeat time.Time
+	revokedAt     time.Time
+	joining       func(*kmsg.JoinGroupResponse)
+	syncing       func(*kmsg.SyncGroupResponse)
 }
 
 // Changed reports whether anything has happened since the last Memo that a successor must know.
 func (g *Group) Changed() bool { return g.changed }
 
 // Idle reports whether the group needs no Tick.
-func (g *Group) Idle() bool { return len(g.Members)+len(g.promised) == 0 }
+func (g *Group) Idle() bool { return len(g.Members)+len(g.pendingIDs) == 0 }
 
 // ForgetNewIDs stops waiting for the clients that were given a member id and have not joined with it.
-func (g *Group) ForgetNewIDs() { clear(g.promised) }
+func (g *Group) ForgetNewIDs() { clear(g.pendingIDs) }
 
 // RemoveAll ends all members.
 func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
@@ -122,7 +122,7 @@ func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
 // Tick ends what has had its time.
 func (g *Group) Tick() {
 	now := g.env.Now()
-	maps.DeleteFunc(g.promised, func(_ string, until time.Time) bool { return now.After(until) })
+	maps.DeleteFunc(g.pendingIDs, func(_ string, until time.Time) bool { return now.After(until) })
 	late := (g.State == Preparing || g.State == Completing) && now.After(g.deadline)
 	g.remove(func(m *Member) bool {
 		switch {
@@ -133,7 +133,7 @@ func (g *Group) Tick() {
 		case late && (m.Instance == nil || g.State == Completing): // a static member may miss a round
 			return true
 		}
-		return now.Sub(m.heard) > m.Session
+		return now.Sub(m.lastHeartbeat) > m.Session
 	})
 	g.completeJoin()
 }

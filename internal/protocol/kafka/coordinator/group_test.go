@@ -16,7 +16,7 @@ type rig struct {
 	now        time.Time
 	ids        int
 	partitions map[string]int32
-	memo       []byte
+	state      []byte
 	stored     int32 // generation
 }
 
@@ -28,7 +28,7 @@ func newRig(t *testing.T) *rig {
 
 func (r *rig) store() {
 	if r.Changed() {
-		r.memo, r.stored = r.Memo(), r.Generation
+		r.state, r.stored = r.Encode(), r.Generation
 	}
 }
 
@@ -43,7 +43,7 @@ func (r *rig) failOver() {
 			}
 			return topics
 		},
-	}, r.stored, r.memo)
+	}, r.stored, r.state)
 }
 
 func (r *rig) pass(d time.Duration) { r.now = r.now.Add(d); r.Tick() }
@@ -91,7 +91,7 @@ func (r *rig) commit(id string, generation int32) int16 {
 func TestRound(t *testing.T) {
 	r := newRig(t)
 	a, b, c := r.join(joinOf("", nil, "z", "x", "y")), r.join(joinOf("", nil, "y", "x")), r.join(joinOf("", nil, "y", "x"))
-	r.pass(gatherTime)
+	r.pass(initialRebalanceDelay)
 	r.is("1 y c-1 3 0", a.Generation, *b.Protocol, c.LeaderID, len(a.Members), len(b.Members))
 	r.is("0 27", r.beat(b), r.commit(b.MemberID, 1))
 	early := r.sync(b)
@@ -141,7 +141,7 @@ func TestJoinsThatAreRefused(t *testing.T) {
 func TestStaticMemberComesBackWithoutARound(t *testing.T) {
 	r, q := newRig(t), joinOf("", new("i"), "x")
 	first := r.join(q)
-	r.pass(gatherTime)
+	r.pass(initialRebalanceDelay)
 	r.sync(first)
 	second := r.join(q)
 	r.is("1 i-2 i-1 i-1@1", second.Generation, second.MemberID, second.LeaderID, string(r.sync(second).MemberAssignment))
@@ -165,18 +165,18 @@ func beatOf(id string, topics ...string) *kmsg.ConsumerGroupHeartbeatRequest {
 func TestStaticConsumer(t *testing.T) {
 	r, first, second := newRig(t), beatOf("1", "a"), beatOf("2", "a")
 	first.InstanceID, second.InstanceID = new("i"), new("i")
-	r.is("1 111 23", r.Beat(Client{}, first).MemberEpoch, r.Beat(Client{}, second).ErrorCode, r.join(joinOf("", nil, "x")).ErrorCode)
+	r.is("1 111 23", r.ConsumerHeartbeat(Client{}, first).MemberEpoch, r.ConsumerHeartbeat(Client{}, second).ErrorCode, r.join(joinOf("", nil, "x")).ErrorCode)
 	first.MemberEpoch = 7
-	r.is("110 113 0", r.Beat(Client{}, first).ErrorCode, r.commit("1", 7), r.commit("1", 1))
-	first.MemberEpoch = epochAway
-	r.Beat(Client{}, first)
-	a := r.Beat(Client{}, second)
-	r.is("1 [0 1 2 3 4 5] 82 25", a.MemberEpoch, a.Assignment.Topics[0].Partitions, r.Beat(Client{}, first).ErrorCode, r.commit("1", 1))
+	r.is("110 113 0", r.ConsumerHeartbeat(Client{}, first).ErrorCode, r.commit("1", 7), r.commit("1", 1))
+	first.MemberEpoch = epochStaticLeave
+	r.ConsumerHeartbeat(Client{}, first)
+	a := r.ConsumerHeartbeat(Client{}, second)
+	r.is("1 [0 1 2 3 4 5] 82 25", a.MemberEpoch, a.Assignment.Topics[0].Partitions, r.ConsumerHeartbeat(Client{}, first).ErrorCode, r.commit("1", 1))
 
 	// It is told to give three up, and does not.
-	r.Beat(Client{}, beatOf("3", "a"))
+	r.ConsumerHeartbeat(Client{}, beatOf("3", "a"))
 	second.MemberEpoch, second.Topics = 1, nil
-	r.is("3", len(r.Beat(Client{}, second).Assignment.Topics[0].Partitions))
+	r.is("3", len(r.ConsumerHeartbeat(Client{}, second).Assignment.Topics[0].Partitions))
 	r.pass(6 * time.Second)
 	r.is("25", r.commit("2", 1))
 }
@@ -184,11 +184,11 @@ func TestStaticConsumer(t *testing.T) {
 func TestAssignors(t *testing.T) {
 	r := newRig(t)
 	for n := range 12 {
-		before := map[string]Share{}
+		before := map[string]Assignment{}
 		for _, m := range r.Members {
 			before[m.ID] = m.Target
 		}
-		r.Beat(Client{}, beatOf(fmt.Sprint(n), "a", "b"))
+		r.ConsumerHeartbeat(Client{}, beatOf(fmt.Sprint(n), "a", "b"))
 		for _, m := range r.Members[:n] {
 			if got := m.Target.without(before[m.ID]); len(got) > 0 {
 				t.Fatalf("member %d has come, and member %s gets %v", n, m.ID, got)
@@ -199,7 +199,7 @@ func TestAssignors(t *testing.T) {
 	for n := range 4 {
 		q := beatOf(fmt.Sprint(n), "a", "b")
 		q.ServerAssignor = new(rangeAssignor)
-		r.Beat(Client{}, q)
+		r.ConsumerHeartbeat(Client{}, q)
 	}
 	for i, want := range []string{"[0 1] [0 1]", "[2] [2]", "[3 4] [3 4]", "[5] [5]"} {
 		r.is(want, r.Members[i].Target[TopicID{'a'}], r.Members[i].Target[TopicID{'b'}])
@@ -214,10 +214,10 @@ const goldenMemo = `{"state":"Stable","type":"consumer","protocol":"uniform","as
 
 func TestGoldenMemo(t *testing.T) {
 	r := newRig(t)
-	r.memo = []byte(goldenMemo)
+	r.state = []byte(goldenMemo)
 	r.failOver()
-	r.is(goldenMemo, string(r.Memo()))
-	r.memo = r.memo[:100]
+	r.is(goldenMemo, string(r.Encode()))
+	r.state = r.state[:100]
 	r.failOver()
 	r.is("Empty true", r.State, r.Changed())
 }
@@ -229,10 +229,10 @@ func FuzzMemoAndConsumerBytes(f *testing.F) {
 		TopicsIn(b)
 		PartitionsIn(b)
 		r := newRig(t)
-		r.memo = b
+		r.state = b
 		r.failOver()
-		r.memo = r.Memo()
+		r.state = r.Encode()
 		r.failOver()
-		r.is(string(r.memo), string(r.Memo()))
+		r.is(string(r.state), string(r.Encode()))
 	})
 }

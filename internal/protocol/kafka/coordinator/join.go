@@ -16,12 +16,12 @@ import (
 const (
 	sessionMin = time.Second
 	sessionMax = 30 * time.Minute
-	// gatherTime is how long the first round waits for one more member. Programs that start together
+	// initialRebalanceDelay is how long the first round waits for one more member. Programs that start together
 	// then need one round, and not a second one that waits for a heartbeat.
-	gatherTime = 200 * time.Millisecond
-	// promiseTime is how long a client has to come back with its new id, which it does at once.
-	promiseTime  = 30 * time.Second
-	protocolsMax = 32
+	initialRebalanceDelay = 200 * time.Millisecond
+	// pendingIDTimeout is how long a client has to come back with its new id, which it does at once.
+	pendingIDTimeout = 30 * time.Second
+	protocolsMax     = 32
 )
 
 // Protocol is a way to assign that a member knows, and what it tells the leader for it.
@@ -46,37 +46,37 @@ func RefusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
 }
 
 // Join serves JoinGroup. It calls answer once, at the latest when the round has all its members.
-func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, answer func(*kmsg.JoinGroupResponse)) {
-	m := g.applicant(from, q)
+func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.JoinGroupResponse)) {
+	m := g.newMember(from, q)
 	old, err := g.admit(m, q)
 	if err != nil {
-		answer(RefusedJoin(q.MemberID, err.Code))
+		respond(RefusedJoin(q.MemberID, err.Code))
 		return
 	}
 	now := g.env.Now()
 	if q.MemberID == "" && q.InstanceID == nil && q.Version >= 4 {
 		// A client that gives up waiting and comes again is then one member, not two.
-		g.promised[m.ID] = now.Add(promiseTime)
-		answer(RefusedJoin(m.ID, kerr.MemberIDRequired.Code))
+		g.pendingIDs[m.ID] = now.Add(pendingIDTimeout)
+		respond(RefusedJoin(m.ID, kerr.MemberIDRequired.Code))
 		return
 	}
-	delete(g.promised, m.ID)
+	delete(g.pendingIDs, m.ID)
 	if old == nil {
-		if len(g.Members) == 0 || now.Before(g.gathers) {
-			g.gathers = now.Add(gatherTime)
+		if len(g.Members) == 0 || now.Before(g.initialDelayEnds) {
+			g.initialDelayEnds = now.Add(initialRebalanceDelay)
 		}
 		g.Members = append(g.Members, m)
 	} else if a := g.rejoin(old, m, q.Version); a != nil {
-		answer(a)
+		respond(a)
 		return
 	}
-	g.Type, g.Assigns, m.joining = q.ProtocolType, false, answer
+	g.Type, g.Assigns, m.joining = q.ProtocolType, false, respond
 	g.prepare()
 	g.completeJoin()
 }
 
-func (g *Group) applicant(from Client, q *kmsg.JoinGroupRequest) *Member {
-	m := &Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: millis(q.SessionTimeoutMillis), heard: g.env.Now()}
+func (g *Group) newMember(from Client, q *kmsg.JoinGroupRequest) *Member {
+	m := &Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: millis(q.SessionTimeoutMillis), lastHeartbeat: g.env.Now()}
 	m.Rebalance = cmp.Or(max(0, millis(q.RebalanceTimeoutMillis)), m.Session)
 	if m.ID == "" { // franz-go knows a static leader by this form
 		m.ID = fmt.Sprintf("%.255s-%s", cmp.Or(text(q.InstanceID), from.Name), g.env.NewID())
@@ -89,7 +89,7 @@ func (g *Group) applicant(from Client, q *kmsg.JoinGroupRequest) *Member {
 
 // admit checks a join, and finds the member whose place it takes.
 func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *kerr.Error) {
-	if _, promised := g.promised[m.ID]; q.MemberID == "" || promised {
+	if _, pendingIDs := g.pendingIDs[m.ID]; q.MemberID == "" || pendingIDs {
 		old = g.static(q.InstanceID)
 	} else if old, err = g.identify(m.ID, q.InstanceID); err != nil {
 		return nil, err
@@ -101,7 +101,7 @@ func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *ke
 	case q.ProtocolType == "", len(g.Members) > 0 && (g.Assigns || q.ProtocolType != g.Type),
 		len(m.Protocols) > protocolsMax, !slices.ContainsFunc(m.Protocols, shared):
 		return nil, kerr.InconsistentGroupProtocol
-	case !g.fits(m, old), q.MemberID == "" && len(g.promised) >= metadata.SubscribersMax:
+	case !g.fits(m, old), q.MemberID == "" && len(g.pendingIDs) >= metadata.SubscribersMax:
 		return nil, kerr.GroupMaxSizeReached
 	}
 	return old, nil
@@ -154,7 +154,7 @@ func (g *Group) prepare() {
 	for _, m := range g.Members {
 		if m.syncing != nil {
 			m.refuseWaiting(kerr.RebalanceInProgress)
-			m.heard = g.env.Now()
+			m.lastHeartbeat = g.env.Now()
 		}
 	}
 	g.State, g.changed = Preparing, true
@@ -178,7 +178,7 @@ func (g *Group) completeJoin() {
 	late := now.After(g.deadline)
 	awaited := g.find(func(m *Member) bool { return m.joining == nil && !(late && m.Instance != nil) })
 	leader := slices.IndexFunc(g.Members, func(m *Member) bool { return m.joining != nil })
-	if awaited != nil || leader < 0 || !late && now.Before(g.gathers) {
+	if awaited != nil || leader < 0 || !late && now.Before(g.initialDelayEnds) {
 		return
 	}
 	g.Members[0], g.Members[leader] = g.Members[leader], g.Members[0]
@@ -188,7 +188,7 @@ func (g *Group) completeJoin() {
 	for _, m := range g.Members {
 		if m.Assignment, m.Epoch = nil, g.Generation; m.joining != nil {
 			m.joining(g.joined(m))
-			m.joining, m.heard = nil, now
+			m.joining, m.lastHeartbeat = nil, now
 		}
 	}
 }

@@ -121,7 +121,7 @@ func TestNoCommitOnceALaterGenerationReads(t *testing.T) {
 
 type consumerPlayer struct {
 	*kmsg.ConsumerGroupHeartbeatRequest // all that it would say
-	told                                *kmsg.ConsumerGroupHeartbeatResponseAssignment
+	updatedBy                           *kmsg.ConsumerGroupHeartbeatResponseAssignment
 	said                                bool
 	lag                                 int // heartbeats until it does what it was told
 }
@@ -138,25 +138,25 @@ func (p *consumerPlayer) restart(r *rig, rng *rand.Rand) {
 }
 
 func (p *consumerPlayer) step(r *rig, losesAnswer bool) {
-	if p.lag--; p.told != nil && p.lag < 0 {
+	if p.lag--; p.updatedBy != nil && p.lag < 0 {
 		p.Topics = p.Topics[:0]
-		for _, t := range p.told.Topics {
+		for _, t := range p.updatedBy.Topics {
 			p.Topics = append(p.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic(t))
 		}
-		p.told, p.said = nil, false
+		p.updatedBy, p.said = nil, false
 	}
 	q := p.ConsumerGroupHeartbeatRequest
 	if p.said {
 		q = &kmsg.ConsumerGroupHeartbeatRequest{MemberID: p.MemberID, MemberEpoch: p.MemberEpoch, RebalanceTimeoutMillis: -1}
 	}
-	switch a := r.Beat(Client{}, q); {
+	switch a := r.ConsumerHeartbeat(Client{}, q); {
 	case losesAnswer:
-		p.told, p.said = nil, false
+		p.updatedBy, p.said = nil, false
 	case a.ErrorCode != 0:
 		*p = consumerPlayer{ConsumerGroupHeartbeatRequest: beatOf(p.MemberID, p.SubscribedTopicNames...)}
 	default:
 		if p.MemberEpoch, p.said = a.MemberEpoch, true; a.Assignment != nil {
-			p.told, p.lag = a.Assignment, int(a.MemberEpoch%3)
+			p.updatedBy, p.lag = a.Assignment, int(a.MemberEpoch%3)
 		}
 	}
 }

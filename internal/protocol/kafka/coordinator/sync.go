@@ -19,12 +19,12 @@ func (g *Group) current(id string, instance *string, generation int32) (*Member,
 	case generation != g.Generation || m.Epoch != generation:
 		return nil, kerr.IllegalGeneration
 	}
-	m.heard = g.env.Now()
+	m.lastHeartbeat = g.env.Now()
 	return m, nil
 }
 
 // Sync serves SyncGroup. It calls answer once, at the latest when the leader has assigned.
-func (g *Group) Sync(q *kmsg.SyncGroupRequest, answer func(*kmsg.SyncGroupResponse)) {
+func (g *Group) Sync(q *kmsg.SyncGroupRequest, respond func(*kmsg.SyncGroupResponse)) {
 	m, err := g.current(q.MemberID, q.InstanceID, q.Generation)
 	switch {
 	case err != nil:
@@ -36,15 +36,15 @@ func (g *Group) Sync(q *kmsg.SyncGroupRequest, answer func(*kmsg.SyncGroupRespon
 		err = g.assign(q.GroupAssignment)
 	}
 	if err != nil {
-		answer(&kmsg.SyncGroupResponse{ErrorCode: err.Code})
+		respond(&kmsg.SyncGroupResponse{ErrorCode: err.Code})
 		return
 	}
 	m.refuseWaiting(kerr.RebalanceInProgress)
-	m.syncing = answer
+	m.syncing = respond
 	for _, m := range g.Members {
 		if g.State == Stable && m.syncing != nil {
 			m.syncing(&kmsg.SyncGroupResponse{ProtocolType: new(g.Type), Protocol: new(g.Protocol), MemberAssignment: m.Assignment})
-			m.syncing, m.heard = nil, g.env.Now()
+			m.syncing, m.lastHeartbeat = nil, g.env.Now()
 		}
 	}
 }
@@ -78,8 +78,8 @@ func (g *Group) Heartbeat(q *kmsg.HeartbeatRequest) *kerr.Error {
 
 // Leave removes a member of either protocol. Tools name a static member by its instance alone.
 func (g *Group) Leave(id string, instance *string) *kerr.Error {
-	if _, promised := g.promised[id]; promised {
-		delete(g.promised, id)
+	if _, pendingIDs := g.pendingIDs[id]; pendingIDs {
+		delete(g.pendingIDs, id)
 		return nil
 	}
 	if m := g.static(instance); m != nil && id == "" {
