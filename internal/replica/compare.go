@@ -17,12 +17,12 @@ const (
 	hashingMax = 2 // hashes of a group that are computed, or wait for it
 )
 
-// comparing is what the comparers of one loop share.
-type comparing struct {
+// compareEnv is what the comparers of one loop share.
+type compareEnv struct {
 	now      *uint64 // ticks
 	interval uint64  // ticks between rounds that nothing else causes; 0: nothing is compared
-	patience uint64  // ticks for which answers are awaited
-	marks    markFiles
+	timeout  uint64  // ticks for which answers are awaited
+	files    verdictFiles
 	found    map[vsr.GroupID]Verdict // at the start
 	exec     sched.Executor
 	retries  *sched.RetryQueue
@@ -49,7 +49,7 @@ type hashable interface {
 // exchange of hashes, compare_verdict.go what follows from them. The zero value, which a single
 // replica has, does nothing and is sound.
 type comparer struct {
-	*comparing
+	*compareEnv
 	id      vsr.GroupID
 	of      owner
 	machine hashable
@@ -62,71 +62,71 @@ type comparer struct {
 	next    uint64   // tick at which it asks again
 	pause   uint64   // ticks before that; they double while rounds have no result
 
-	verdicts
+	verdictState
 }
 
 // start begins to compare, once the group has its core.
-func (c *comparer) start(shared *comparing, id vsr.GroupID, members Members, of owner, machine hashable) {
+func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members Members, of owner, machine hashable) {
 	if members.Single() {
 		return
 	}
-	c.comparing, c.id, c.members, c.of, c.machine = shared, id, members, of, machine
+	c.compareEnv, c.id, c.members, c.of, c.machine = shared, id, members, of, machine
 	// By a multiplicative hash, so that thousands of groups do not ask at the same tick.
-	c.next = *c.now + c.patience + uint64(id)*0x9e3779b1%max(c.interval, 1)
+	c.next = *c.now + c.timeout + uint64(id)*0x9e3779b1%max(c.interval, 1)
 	c.resume(c.found[id])
 }
 
 // active reports whether this replica hashes its state.
 func (c *comparer) active() bool {
-	return c.comparing != nil && c.interval > 0 && c.standing&Corrupt == 0 && !c.ended
+	return c.compareEnv != nil && c.interval > 0 && c.verdict&Corrupt == 0 && !c.ended
 }
 
-// watchful reports whether the group must not sleep through ticks.
-func (c *comparer) watchful() bool {
-	return c.comparing != nil && (!c.sound() || c.doubted != nil || c.offer.done != nil)
+// needsTicks reports whether the group must not sleep through ticks.
+func (c *comparer) needsTicks() bool {
+	return c.compareEnv != nil && (!c.sound() || c.contested != nil || c.offer.done != nil)
 }
 
 func (c *comparer) tick() {
-	if c.comparing == nil {
+	if c.compareEnv == nil {
 		return
 	}
 	c.tickVerdicts()
 	if *c.now >= c.next {
-		c.ask()
-		c.mendUnanswered()
+		c.startRound()
+		c.replaceWithoutResponse()
 	}
 }
 
-// soon begins a round, now unless one has just begun.
-func (c *comparer) soon() {
+// startRoundSoon begins a round, now unless one has just begun.
+func (c *comparer) startRoundSoon() {
 	if !c.active() {
 		return
 	}
 	c.pause = 0
-	if c.next = min(c.next, c.began+c.patience/4); *c.now >= c.next {
-		c.ask()
+	if c.next = min(c.next, c.began+c.timeout/4); *c.now >= c.next {
+		c.startRound()
 	}
 }
 
-// ask begins a round at the head of the log, which no replica is likely to have passed.
-func (c *comparer) ask() {
-	c.pause = max(c.patience, min(2*c.pause, c.interval))
+// startRound begins a round at the head of the log, which no replica is likely to have passed.
+func (c *comparer) startRound() {
+	c.pause = max(c.timeout, min(2*c.pause, c.interval))
 	if !c.sound() {
-		c.pause = c.patience
+		c.pause = c.timeout
 	}
 	c.began, c.next = *c.now, *c.now+c.pause
 	op := c.of.Core().Head()
 	if c.of.Core().Transferring() || c.sound() && (op == 0 || !c.active()) {
 		return
 	}
-	c.tellAll(vsr.MessageRequestHash, op, stateHash{})
+	c.broadcast(vsr.MessageRequestHash, op, stateHash{})
 	if r := c.roundAt(op); r != nil {
 		c.hashIfAt(r)
 	}
 }
 
-// rest puts off the next round after one with a result. Backups leave it to the primary.
-func (c *comparer) rest() {
+// deferNextRound puts off the next round after one with a result. Backups leave it to the primary.
+func (c *comparer) deferNextRound() {
 	c.pause, c.next = 0, *c.now+c.interval
 	if !c.of.Core().IsPrimary() {
 		c.next += c.interval / 4
@@ -146,7 +146,7 @@ func (c *comparer) roundAt(op vsr.Op) *round {
 	if len(c.rounds) == roundsKept {
 		c.rounds = slices.Delete(c.rounds, 0, 1)
 	}
-	r := &round{op: op, witnesses: make([]witness, c.members.Count)}
+	r := &round{op: op, votes: make([]vote, c.members.Count)}
 	c.rounds, c.awaited = append(c.rounds, r), max(c.awaited, op)
 	return r
 }
@@ -167,7 +167,7 @@ func (c *comparer) hashIfAt(r *round) {
 	if r.op != c.of.Core().CommitMin() || r.hashing || c.hashes >= hashingMax {
 		return
 	}
-	r.witnesses[c.members.Self], r.hashing = witness{}, true
+	r.votes[c.members.Self], r.hashing = vote{}, true
 	c.hashes++
 	c.machine.Hash(func(h stateHash) {
 		r.hashing = false
@@ -175,21 +175,21 @@ func (c *comparer) hashIfAt(r *round) {
 		if !slices.Contains(c.rounds, r) { // it may be of a state that was replaced since
 			return
 		}
-		r.witnesses[c.members.Self] = witness{h, c.standing}
-		c.judge(r)
-		c.tellAll(vsr.MessageHash, r.op, h)
+		r.votes[c.members.Self] = vote{h, c.verdict}
+		c.evaluate(r)
+		c.broadcast(vsr.MessageHash, r.op, h)
 	})
 }
 
-func (c *comparer) tellAll(kind vsr.MessageKind, op vsr.Op, h stateHash) {
+func (c *comparer) broadcast(kind vsr.MessageKind, op vsr.Op, h stateHash) {
 	for to := range c.members.Others() {
-		c.tell(to, kind, op, h)
+		c.send(to, kind, op, h)
 	}
 }
 
-func (c *comparer) tell(to uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) {
+func (c *comparer) send(to uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) {
 	core := c.of.Core()
-	core.Send(vsr.Message{Kind: kind, To: to, Op: op, Identity: h, Low: core.CommitMin(), Offset: HashVersion, Length: uint32(c.standing)})
+	core.Send(vsr.Message{Kind: kind, To: to, Op: op, Identity: h, Low: core.CommitMin(), Offset: HashVersion, Length: uint32(c.verdict)})
 	c.of.Touch()
 }
 
@@ -198,7 +198,7 @@ func (c *comparer) step(m *vsr.Message) bool {
 	if m.Kind != vsr.MessageRequestHash && m.Kind != vsr.MessageHash {
 		return false
 	}
-	if c.comparing == nil || !c.of.Core().FromPeer(m) || m.Length > uint32(marksAll) {
+	if c.compareEnv == nil || !c.of.Core().FromPeer(m) || m.Length > uint32(allVerdictFlags) {
 		return true
 	}
 	peer := Verdict(m.Length)
@@ -207,13 +207,13 @@ func (c *comparer) step(m *vsr.Message) bool {
 	case m.Kind == vsr.MessageRequestHash:
 		c.onRequest(m)
 	case !m.Identity.IsZero():
-		c.onHash(m.From, m.Op, witness{m.Identity, peer})
+		c.onHash(m.From, m.Op, vote{m.Identity, peer})
 	}
 	switch {
 	case peer.NeedsReplacement() && c.sound() && m.Kind == vsr.MessageRequestHash:
-		c.help(m.From, m.Low)
-	case peer.Sound() && c.standing.NeedsReplacement():
-		c.mendFrom(m.From, m.Low)
+		c.assistReplacement(m.From, m.Low)
+	case peer.Sound() && c.verdict.NeedsReplacement():
+		c.replaceFrom(m.From, m.Low)
 	}
 	return true
 }
@@ -222,22 +222,22 @@ func (c *comparer) onRequest(m *vsr.Message) {
 	switch r := c.roundAt(m.Op); {
 	case r != nil && r.op >= c.of.Core().CommitMin():
 		c.hashIfAt(r)
-	case r != nil && !r.witnesses[c.members.Self].hash.IsZero():
-		c.tell(m.From, vsr.MessageHash, r.op, r.witnesses[c.members.Self].hash)
+	case r != nil && !r.votes[c.members.Self].hash.IsZero():
+		c.send(m.From, vsr.MessageHash, r.op, r.votes[c.members.Self].hash)
 	case c.of.Core().IsPrimary():
-		c.soon()
+		c.startRoundSoon()
 	}
 }
 
-func (c *comparer) onHash(from uint8, op vsr.Op, w witness) {
+func (c *comparer) onHash(from uint8, op vsr.Op, w vote) {
 	r := c.roundAt(op)
 	if r == nil {
 		return
 	}
-	r.witnesses[from] = w
-	if r.witnesses[c.members.Self].hash.IsZero() {
+	r.votes[from] = w
+	if r.votes[c.members.Self].hash.IsZero() {
 		c.hashIfAt(r) // the request may be lost
 		return
 	}
-	c.judge(r)
+	c.evaluate(r)
 }

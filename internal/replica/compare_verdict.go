@@ -6,20 +6,20 @@ import (
 	"galgo/internal/vsr"
 )
 
-// frozenPatiences is for how many unanswered questions a wrong replica stays frozen. Then it
+// frozenTimeouts is for how many unanswered questions a wrong replica stays frozen. Then it
 // applies again: after restarts all replicas may be right, and can see that only at one op.
-const frozenPatiences = 4
+const frozenTimeouts = 4
 
-// verdicts is what a comparer has concluded.
-type verdicts struct {
-	standing Verdict
-	judged   vsr.Op // rounds of earlier ops are out of date
-	named    uint32 // bit i: the log has said that replica i differs
-	ended    bool   // the group was removed
+// verdictState is what a comparer has concluded.
+type verdictState struct {
+	verdict   Verdict
+	evaluated vsr.Op // rounds of earlier ops are out of date
+	logged    uint32 // bit i: the log has said that replica i differs
+	ended     bool   // the group was removed
 
-	doubted   *round // shows a difference, and may still get a majority
-	doubtEnds uint64 // tick
-	thaws     uint64 // tick at which a frozen replica applies again; 0: never
+	contested      *round // shows a difference, and may still get a majority
+	contestedUntil uint64 // tick
+	frozenUntil    uint64 // tick at which a frozen replica applies again; 0: never
 
 	offer       awaitedOffer
 	unconfirmed int // offers of this life that no majority had confirmed
@@ -38,7 +38,7 @@ type awaitedOffer struct {
 }
 
 // sound reports whether the state here may be used.
-func (c *comparer) sound() bool { return c.standing.Sound() }
+func (c *comparer) sound() bool { return c.verdict.Sound() }
 
 // resume goes on with the standing that a start has found.
 func (c *comparer) resume(found Verdict) {
@@ -46,56 +46,56 @@ func (c *comparer) resume(found Verdict) {
 	if c.interval == 0 {
 		found &= Corrupt | Unconfirmed // nothing would ever end the others
 	}
-	c.become(found, "it was in question before the start; this replica does not serve until a majority confirms or replaces it")
+	c.setVerdict(found, "it was in question before the start; this replica does not serve until a majority confirms or replaces it")
 }
 
 func (c *comparer) tickVerdicts() {
-	if c.doubted != nil && *c.now >= c.doubtEnds && !c.doubted.hashing {
-		c.judgeWithoutMajority(c.doubted)
+	if c.contested != nil && *c.now >= c.contestedUntil && !c.contested.hashing {
+		c.evaluateWithoutMajority(c.contested)
 	}
-	if c.offer.done != nil && *c.now >= c.offer.until && c.doubted == nil && c.hashes == 0 {
+	if c.offer.done != nil && *c.now >= c.offer.until && c.contested == nil && c.hashes == 0 {
 		c.unconfirmed++
 		c.endOffer(true)
 	}
-	if c.thaws != 0 && *c.now >= c.thaws && !c.of.Core().Transferring() {
-		c.thaw()
+	if c.frozenUntil != 0 && *c.now >= c.frozenUntil && !c.of.Core().Transferring() {
+		c.unfreeze()
 	}
 }
 
-// judge draws the conclusion from a round that has the hash of this replica.
-func (c *comparer) judge(r *round) {
-	if r.op < c.judged {
+// evaluate draws the conclusion from a round that has the hash of this replica.
+func (c *comparer) evaluate(r *round) {
+	if r.op < c.evaluated {
 		return
 	}
-	own := r.witnesses[c.members.Self].hash
+	own := r.votes[c.members.Self].hash
 	switch right := r.majority(); {
 	case !right.IsZero():
-		c.nameOthers(r, right)
+		c.logDissenters(r, right)
 		c.decide(r, right, 0)
 	case !r.contradicts(own) && (c.sound() || r.trusted().IsZero()):
 		c.noteAgreement(r, own)
 	case r.complete():
-		c.judgeWithoutMajority(r)
+		c.evaluateWithoutMajority(r)
 	default:
-		if c.doubted == nil {
-			c.doubtEnds = *c.now + c.patience
+		if c.contested == nil {
+			c.contestedUntil = *c.now + c.timeout
 		}
-		c.judged, c.doubted = r.op, r
+		c.evaluated, c.contested = r.op, r
 		c.of.Touch()
 	}
 }
 
 // noteAgreement tells an operator of a dispute that lasts only because copies do not count.
 func (c *comparer) noteAgreement(r *round, own stateHash) {
-	if c.standing&Disputed != 0 && r.most(r.count(func(w witness) bool { return w.hash == own })) {
+	if c.verdict&Disputed != 0 && r.isMajority(r.count(func(w vote) bool { return w.hash == own })) {
 		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the replicas that answer agree now, but some have only copies; " +
 			"start the nodes that are away, or run galgo trust for one of these"})
 	}
 }
 
-func (c *comparer) judgeWithoutMajority(r *round) {
-	c.judged, c.doubted = r.op, nil
-	own := r.witnesses[c.members.Self].hash
+func (c *comparer) evaluateWithoutMajority(r *round) {
+	c.evaluated, c.contested = r.op, nil
+	own := r.votes[c.members.Self].hash
 	if own.IsZero() { // the round was dropped while it was hashed anew
 		return
 	}
@@ -103,61 +103,61 @@ func (c *comparer) judgeWithoutMajority(r *round) {
 	case !right.IsZero():
 		c.decide(r, right, Unconfirmed|Trusted)
 	case c.sound() && r.contradicts(own): // the other may have learnt meanwhile that it is wrong
-		c.become(c.standing&Unconfirmed|Disputed, "the replicas differ, and no majority has shown: "+r.String()+
+		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the replicas differ, and no majority has shown: "+r.String()+
 			"; this one does not serve until one does. Start the nodes that are away, or see galgo trust --help")
 	}
 }
 
 // decide acts on the right hash. A state that has it keeps only the marks of keep.
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
-	c.judged, c.doubted = r.op, nil
-	if r.witnesses[c.members.Self].hash != right {
-		c.become(c.standing&Unconfirmed|Outvoted, "this replica is outvoted: "+r.String()+"; it does not serve until it has the state of the others")
+	c.evaluated, c.contested = r.op, nil
+	if r.votes[c.members.Self].hash != right {
+		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.String()+"; it does not serve until it has the state of the others")
 		return
 	}
 	if c.of.Core().Transferring() {
 		keep |= Unconfirmed // the mark may be for the state that is about to come
 	}
-	c.become(c.standing&keep, "it is confirmed: "+r.String())
-	c.rest()
+	c.setVerdict(c.verdict&keep, "it is confirmed: "+r.String())
+	c.deferNextRound()
 	if r.op >= c.offer.op {
 		c.endOffer(true)
 	}
 }
 
-// nameOthers tells the log, once, of each other replica that differs from the majority.
-func (c *comparer) nameOthers(r *round, right stateHash) {
-	for i, w := range r.witnesses {
+// logDissenters tells the log, once, of each other replica that differs from the majority.
+func (c *comparer) logDissenters(r *round, right stateHash) {
+	for i, w := range r.votes {
 		switch bit := uint32(1) << i; {
 		case w.hash == right:
-			c.named &^= bit
-		case !w.hash.IsZero() && uint8(i) != c.members.Self && c.named&bit == 0:
-			c.named |= bit
+			c.logged &^= bit
+		case !w.hash.IsZero() && uint8(i) != c.members.Self && c.logged&bit == 0:
+			c.logged |= bit
 			c.note("the state of another replica differs from that of the majority", "group", c.id, "replica", i, "detail", r.String())
 		}
 	}
 }
 
-// condemn says that the state here is bad, whatever its hash is. The replica stops serving and
+// markCorrupt says that the state here is bad, whatever its hash is. The replica stops serving and
 // applying, also after a restart, until it has the checkpoint of a peer. A single replica has no
 // peer, and nothing happens.
-func (c *comparer) condemn(reason string) {
-	if c.comparing != nil && !c.ended {
-		c.rounds, c.doubted = nil, nil
-		c.become(c.standing&Unconfirmed|Corrupt, reason)
+func (c *comparer) markCorrupt(reason string) {
+	if c.compareEnv != nil && !c.ended {
+		c.rounds, c.contested = nil, nil
+		c.setVerdict(c.verdict&Unconfirmed|Corrupt, reason)
 	}
 }
 
-// become is the only way in which the standing changes. why is for the operator.
-func (c *comparer) become(s Verdict, why string) {
-	was := c.standing
-	c.standing = s
+// setVerdict is the only way in which the standing changes. why is for the operator.
+func (c *comparer) setVerdict(s Verdict, why string) {
+	was := c.verdict
+	c.verdict = s
 	c.save()
 	if s&^(Unconfirmed|Trusted) == was&^(Unconfirmed|Trusted) {
 		return
 	}
 	c.of.Core().Withhold(!s.Sound())
-	c.thaw()
+	c.unfreeze()
 	finding := corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: why}
 	if s.Sound() {
 		c.findings.Repaired(finding)
@@ -169,9 +169,9 @@ func (c *comparer) become(s Verdict, why string) {
 	c.endOffer(false)
 }
 
-func (c *comparer) thaw() {
-	c.thaws = 0
-	c.of.Core().Freeze(c.standing&Corrupt != 0)
+func (c *comparer) unfreeze() {
+	c.frozenUntil = 0
+	c.of.Core().Freeze(c.verdict&Corrupt != 0)
 	c.of.Touch()
 }
 
@@ -179,10 +179,10 @@ func (c *comparer) thaw() {
 func (c *comparer) save() {
 	switch {
 	case c.saving:
-	case c.saved != c.standing || c.failures > 0:
-		s := c.standing
+	case c.saved != c.verdict || c.failures > 0:
+		s := c.verdict
 		c.saving = true
-		c.exec.Go(sched.QueueCheckpoint, func() error { return c.marks.write(c.id, s) }, func(err error) { c.written(s, err) })
+		c.exec.Go(sched.QueueCheckpoint, func() error { return c.files.write(c.id, s) }, func(err error) { c.written(s, err) })
 	case c.whenSaved != nil:
 		done := c.whenSaved
 		c.whenSaved = nil
@@ -206,21 +206,21 @@ func (c *comparer) written(s Verdict, err error) {
 	c.retries.Add(again)
 }
 
-// help tells a replica that needs a state how far this one is. It needs one above its own.
-func (c *comparer) help(peer uint8, applied vsr.Op) {
+// assistReplacement tells a replica that needs a state how far this one is. It needs one above its own.
+func (c *comparer) assistReplacement(peer uint8, applied vsr.Op) {
 	if core := c.of.Core(); core.Serving() && applied == core.Head() {
 		c.machine.ProposeNoop()
 	}
-	c.tell(peer, vsr.MessageHash, 0, stateHash{})
+	c.send(peer, vsr.MessageHash, 0, stateHash{})
 }
 
-// mendFrom does the next step towards the state of a sound replica.
-func (c *comparer) mendFrom(peer uint8, applied vsr.Op) {
+// replaceFrom does the next step towards the state of a sound replica.
+func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 	core := c.of.Core()
 	if applied < core.CommitMin() {
 		return
 	}
-	c.thaws = *c.now + frozenPatiences*c.patience
+	c.frozenUntil = *c.now + frozenTimeouts*c.timeout
 	core.Freeze(true)
 	if core.IsPrimary() {
 		_ = core.StepDown(peer) // if it cannot take over yet, it answers again
@@ -230,10 +230,10 @@ func (c *comparer) mendFrom(peer uint8, applied vsr.Op) {
 	c.of.Touch()
 }
 
-// mendUnanswered is mendFrom beside peers of a release that answers no request for a hash.
-func (c *comparer) mendUnanswered() {
+// replaceWithoutResponse is replaceFrom beside peers of a release that answers no request for a hash.
+func (c *comparer) replaceWithoutResponse() {
 	core := c.of.Core()
-	if c.standing&Corrupt == 0 || c.thaws != 0 || core.ViewAge() < frozenPatiences*c.patience {
+	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout {
 		return
 	}
 	for peer := range uint8(c.members.Count) {
@@ -245,10 +245,10 @@ func (c *comparer) mendUnanswered() {
 	c.of.Touch()
 }
 
-// markAstray calls done when it is durable that this node must not start again.
-func (c *comparer) markAstray(reason string, done func()) {
-	c.ended, c.rounds, c.doubted, c.whenSaved = true, nil, nil, done
-	c.become(c.standing|Outvoted|Diverged, reason)
+// markDiverged calls done when it is durable that this node must not start again.
+func (c *comparer) markDiverged(reason string, done func()) {
+	c.ended, c.rounds, c.contested, c.whenSaved = true, nil, nil, done
+	c.setVerdict(c.verdict|Outvoted|Diverged, reason)
 }
 
 // beforeOffer compares, and then says whether a checkpoint may be offered. One call at a time.
@@ -257,8 +257,8 @@ func (c *comparer) beforeOffer(done func(ok bool)) {
 		done(c.sound())
 		return
 	}
-	c.offer = awaitedOffer{c.of.Core().Head(), *c.now + c.patience, done}
-	c.ask()
+	c.offer = awaitedOffer{c.of.Core().Head(), *c.now + c.timeout, done}
+	c.startRound()
 }
 
 func (c *comparer) endOffer(ok bool) {
@@ -270,29 +270,29 @@ func (c *comparer) endOffer(ok bool) {
 
 // beforeInstall calls done when it is durable that the state is a copy.
 func (c *comparer) beforeInstall(done func()) {
-	if c.comparing == nil {
+	if c.compareEnv == nil {
 		done()
 		return
 	}
 	c.whenSaved = done
-	c.become(c.standing&^Trusted|Unconfirmed, "")
+	c.setVerdict(c.verdict&^Trusted|Unconfirmed, "")
 }
 
 // installed says that the state is that of a peer now. This ends no dispute.
 func (c *comparer) installed() {
-	if c.comparing == nil {
+	if c.compareEnv == nil {
 		return
 	}
-	c.rounds, c.doubted, c.pause, c.next = nil, nil, 0, *c.now
-	c.become(c.standing&Disputed|Unconfirmed, "it was replaced by the checkpoint of another replica")
+	c.rounds, c.contested, c.pause, c.next = nil, nil, 0, *c.now
+	c.setVerdict(c.verdict&Disputed|Unconfirmed, "it was replaced by the checkpoint of another replica")
 }
 
 // end forgets a group that was removed.
 func (c *comparer) end() {
-	if c.comparing == nil {
+	if c.compareEnv == nil {
 		return
 	}
 	c.findings.Forget(corruption.Finding{Kind: corruption.InState, Group: c.id}.Same)
-	c.ended, c.rounds, c.standing, c.whenSaved = true, nil, 0, nil
+	c.ended, c.rounds, c.verdict, c.whenSaved = true, nil, 0, nil
 	c.save()
 }

@@ -72,7 +72,7 @@ type Group[R any] struct {
 	dirty    bool // the core has had input since the last turn
 
 	waiting []waiter[R]  // proposers of ops that are not applied yet, by ascending op
-	answers []Applied[R] // result of the current turn; the array is reused
+	applied []Applied[R] // result of the current turn; the array is reused
 	// recovered holds the prepares that were in the log at startup and are not applied yet, in order. The core has only
 	// their headers.
 	recovered []*vsr.Prepare
@@ -82,7 +82,7 @@ type Group[R any] struct {
 	gone      bool      // the group was removed, and its core gets no more input
 
 	transfer Transfer
-	compare  comparer
+	comparer comparer
 	reporter viewReporter
 }
 
@@ -93,7 +93,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake, coreTick: h.now,
 		reporter: viewReporter{replica: cfg.Members.Self, note: h.cfg.Note, limit: &h.reports, events: &h.events},
 	}
-	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), compare: &g.compare}
+	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
 	return g
 }
 
@@ -111,7 +111,7 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 		g.holes = &logHoles{files: log.holes}
 		g.reportHoles()
 	}
-	g.compare.start(&g.host.comparing, g.id, g.members, g, g.machine)
+	g.comparer.start(&g.host.compareEnv, g.id, g.members, g, g.machine)
 	if from.Fresh {
 		g.begin()
 	}
@@ -202,7 +202,7 @@ func (g *Group[R]) LinkDown(replica uint8) {
 // Step takes a message from another replica. Before the group has begun it drops messages:
 // the answers could not leave, and would pile up for as long as the disk is full.
 func (g *Group[R]) Step(m vsr.Message) {
-	if !g.beginning && !g.compare.step(&m) {
+	if !g.beginning && !g.comparer.step(&m) {
 		g.Core().Step(m)
 		g.Touch()
 	}
@@ -217,14 +217,14 @@ func (g *Group[R]) Core() *vsr.Core {
 		}
 		g.coreTick = now
 	}
-	g.tellPauses()
+	g.notePauses()
 	return g.rawCore
 }
 
 // Tick has the group take a turn if something in its core is due. It need not be called for
 // the ticks that the core sleeps through.
 func (g *Group[R]) Tick() {
-	g.compare.tick()
+	g.comparer.tick()
 	if g.Core().Due() {
 		g.Touch()
 	}
@@ -234,7 +234,7 @@ func (g *Group[R]) Tick() {
 // group needs every tick.
 func (g *Group[R]) SleepUntil() uint64 {
 	idle := g.rawCore.IdleTicks()
-	if idle == 0 || g.compare.watchful() {
+	if idle == 0 || g.comparer.needsTicks() {
 		return 0
 	}
 	return g.coreTick + uint64(idle) + 1
@@ -249,8 +249,8 @@ func (g *Group[R]) Touch() {
 // Turn does what the core wants done, and returns the ops that were applied. The caller makes
 // the new state visible, then answers them, and calls turn again until there are none.
 func (g *Group[R]) Turn() []Applied[R] {
-	clear(g.answers) // so that an idle group keeps no batch in memory
-	g.answers = g.answers[:0]
+	clear(g.applied) // so that an idle group keeps no batch in memory
+	g.applied = g.applied[:0]
 	for g.dirty && !g.gone && !g.beginning {
 		g.dirty = false
 		r := g.Core().Ready()
@@ -271,14 +271,14 @@ func (g *Group[R]) Turn() []Applied[R] {
 		g.reporter.report(g.id, g.Core())
 		g.reportHoles()
 	}
-	return g.answers
+	return g.applied
 }
 
 // store gives the log what has to be durable, in the order that the core asks for. The log
 // keeps that order.
 func (g *Group[R]) store(r *vsr.Ready) {
 	for _, p := range r.Repair {
-		g.mend(p)
+		g.fillHole(p)
 	}
 	if r.Truncate != nil {
 		if !r.Fits() {
@@ -362,8 +362,8 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 	result := g.machine.Apply(p)
 	g.Core().Applied(c.Op)
 	g.dirty = g.dirty || g.host.cfg.Network != nil // an applied op makes room for the repair of others
-	g.answers = append(g.answers, Applied[R]{g.waiterOf(p), p, result})
-	g.compare.applied(c.Op)
+	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
+	g.comparer.applied(c.Op)
 }
 
 // waiterOf removes and returns who waits for the op. A waiter for another prepare in its
@@ -412,13 +412,13 @@ func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 func (g *Group[R]) Remove(code galgo.Code) {
 	g.gone = true
 	g.reportHoles()
-	g.compare.end()
+	g.comparer.end()
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 
-// tellPauses tells the core of pauses that it does not know of. A group that is made after one is told
+// notePauses tells the core of pauses that it does not know of. A group that is made after one is told
 // too: the frames that it gets may be as old as the op that made it.
-func (g *Group[R]) tellPauses() {
+func (g *Group[R]) notePauses() {
 	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) {
 		g.Touch()
 	}

@@ -48,8 +48,8 @@ func chain(n, size int) []*vsr.Prepare {
 // testVault seals the directories of all tests while it is set: see sealed.
 var testVault *cipher.Vault
 
-// sealed has all directories of a test encrypted.
-func sealed(t testing.TB) {
+// encrypted has all directories of a test encrypted.
+func encrypted(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
 }

@@ -13,14 +13,14 @@ import (
 // logHoles is the host's part in mending the ops of a group whose bodies the start has found damaged. The
 // core fetches them.
 type logHoles struct {
-	files   map[vsr.Op]string  // where each lies
-	told    corruption.Finding // what findings has
-	filled  int
-	refused int // writes that have failed
+	files    map[vsr.Op]string  // where each lies
+	reported corruption.Finding // what findings has
+	filled   int
+	failures int // writes that have failed
 }
 
-// mend writes a prepare that another replica has supplied.
-func (g *Group[R]) mend(p *vsr.Prepare) {
+// fillHole writes a prepare that another replica has supplied.
+func (g *Group[R]) fillHole(p *vsr.Prepare) {
 	h := g.holes
 	g.writing++
 	g.host.cfg.Executor.Go(sched.QueueLog, func() error { return g.storage.Rewrite(p) }, func(err error) {
@@ -31,7 +31,7 @@ func (g *Group[R]) mend(p *vsr.Prepare) {
 		case err == nil:
 			h.filled++
 		default:
-			if h.refused++; sched.ShouldLog(h.refused) {
+			if h.failures++; sched.ShouldLog(h.failures) {
 				g.host.cfg.Note("a damaged op was fetched and not written; it will be fetched again", "group", g.id, "op", p.Op, "err", err)
 			}
 		}
@@ -51,19 +51,19 @@ func (g *Group[R]) reportHoles() {
 	n, first := g.Core().Holes()
 	switch {
 	case g.gone:
-		g.host.findings.Forget(h.told.Same)
+		g.host.findings.Forget(h.reported.Same)
 	case n == 0:
-		h.told.Detail = fmt.Sprintf("damaged ops: %d; fetched from other nodes: %d; no longer needed: %d", len(h.files), h.filled, len(h.files)-h.filled)
-		g.host.findings.Repaired(h.told)
+		h.reported.Detail = fmt.Sprintf("damaged ops: %d; fetched from other nodes: %d; no longer needed: %d", len(h.files), h.filled, len(h.files)-h.filled)
+		g.host.findings.Repaired(h.reported)
 		g.holes = nil
 	default:
 		f := corruption.Finding{Kind: corruption.InLog, Group: g.id, File: h.files[first], Detail: fmt.Sprintf(
 			"op %d is damaged; the group waits here until another node supplies it: start all nodes, and see docs/operations.md if it stays", first)}
-		if !f.Same(h.told) {
-			g.host.findings.Forget(h.told.Same)
+		if !f.Same(h.reported) {
+			g.host.findings.Forget(h.reported.Same)
 		}
-		if f != h.told {
-			h.told = f
+		if f != h.reported {
+			h.reported = f
 			g.host.findings.Found(f)
 		}
 	}

@@ -53,21 +53,21 @@ type HostConfig struct {
 // Host is the environment that the groups of one event loop share: the tick counter, the pause detector, the retry
 // queue, the corruption findings and the rate limit of log lines.
 type Host struct {
-	cfg       HostConfig
-	now       uint64 // ticks since the start
-	pauses    *sched.PauseDetector
-	retries   sched.RetryQueue
-	findings  *corruption.Tracker
-	reports   reportLimit
-	events    Events
-	comparing comparing
+	cfg        HostConfig
+	now        uint64 // ticks since the start
+	pauses     *sched.PauseDetector
+	retries    sched.RetryQueue
+	findings   *corruption.Tracker
+	reports    reportLimit
+	events     Events
+	compareEnv compareEnv
 }
 
 // NewHost returns a host without groups. It does no I/O.
 func NewHost(cfg HostConfig) *Host {
 	h := &Host{cfg: cfg, pauses: sched.NewPauseDetector(cfg.Pauses), findings: corruption.NewTracker(cfg.Note)}
-	h.comparing = comparing{
-		now: &h.now, interval: cfg.CompareTicks, patience: uint64(cfg.Timing.Repair()), marks: markFiles{cfg.Disk, cfg.VerdictDir},
+	h.compareEnv = compareEnv{
+		now: &h.now, interval: cfg.CompareTicks, timeout: uint64(cfg.Timing.Repair()), files: verdictFiles{cfg.Disk, cfg.VerdictDir},
 		exec: cfg.Executor, retries: &h.retries, findings: h.findings, note: cfg.Note,
 	}
 	return h
@@ -76,13 +76,13 @@ func NewHost(cfg HostConfig) *Host {
 // LoadVerdicts reads the verdicts that the groups had when the node stopped. Call it before starting a group.
 func (h *Host) LoadVerdicts() (err error) {
 	if h.cfg.Replicas > 1 {
-		h.comparing.found, err = h.comparing.marks.read()
+		h.compareEnv.found, err = h.compareEnv.files.read()
 	}
 	return err
 }
 
 // LoadedVerdict returns the verdict that LoadVerdicts found for a group.
-func (h *Host) LoadedVerdict(id vsr.GroupID) Verdict { return h.comparing.found[id] }
+func (h *Host) LoadedVerdict(id vsr.GroupID) Verdict { return h.compareEnv.found[id] }
 
 // Staging returns the files in which a group collects a checkpoint from a peer.
 func (h *Host) Staging(id vsr.GroupID) Staging {

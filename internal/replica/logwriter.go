@@ -47,15 +47,15 @@ type LogWriter struct {
 	sinceSpare       int64        // bytes of bodies written or placed since a spare file was last looked for
 	writesSinceSpare int64        // and in how many writes
 	makingSpare      bool
-	noRoomForSpare   bool      // there was no room for another file: a checkpoint would free some
+	lacksSpare       bool      // there was no room for another file: a checkpoint would free some
 	unsynced         bool      // something was written that no sync covers
 	unsyncedTicks    int       // for how many ticks
 	unsyncedBytes    int64     // and how many bytes of bodies
-	hasty            int       // ticks for which no sync may hold up writes, as somebody writes who waits for none
+	asyncSyncTicks   int       // ticks for which no sync may hold up writes, as somebody writes who waits for none
 	unmarked         bool      // something was written that no later record witnesses
 	idleTicks        int       // ticks since the last write
 	failures         int       // writes in a row that failed, and are tried again
-	noRoom           bool      // the last of them failed for want of room
+	diskFull         bool      // the last of them failed for want of room
 	unfinished       batchSize // of a write that the log has begun and kept; zero if there is none
 	pause            int       // ticks until the next attempt
 }
@@ -123,10 +123,10 @@ func (w *LogWriter) WhenSynced(done func()) { w.AppendUrgent(wal.Record{}, done)
 func (w *LogWriter) Full() bool { return w.failures > 0 }
 
 // DiskFull reports whether the last write failed for lack of disk space.
-func (w *LogWriter) DiskFull() bool { return w.noRoom }
+func (w *LogWriter) DiskFull() bool { return w.diskFull }
 
 // LacksSpare reports whether there was no disk space for a spare log file. A checkpoint would free some.
-func (w *LogWriter) LacksSpare() bool { return w.noRoomForSpare }
+func (w *LogWriter) LacksSpare() bool { return w.lacksSpare }
 
 // SyncOverdue reports whether a sync takes so long that memory topics must not be answered for more.
 func (w *LogWriter) SyncOverdue() bool { return w.syncing && w.syncTicks > SyncAfterTicks }
@@ -157,12 +157,12 @@ func (w *LogWriter) Flush() {
 	for i := range n {
 		recs = append(recs, w.waiting[i].rec)
 		if !w.waiting[i].sync {
-			w.hasty = SyncAfterTicks
+			w.asyncSyncTicks = SyncAfterTicks
 			w.unsyncedBytes += int64(len(w.waiting[i].rec.Body))
 		}
 	}
 	w.busy, w.idleTicks = true, 0
-	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.hasty == 0 // else the next sync beside the writes covers it
+	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.asyncSyncTicks == 0 // else the next sync beside the writes covers it
 	w.exec.Go(sched.QueueLog, func() error { return w.log.Write(recs, sync) }, func(err error) { w.writeDone(urgent, n, sync, err) })
 }
 
@@ -189,7 +189,7 @@ func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
 	switch {
 	case err == nil:
 		if n > 0 || len(w.waiting) == 0 {
-			w.failures, w.noRoom = 0, false
+			w.failures, w.diskFull = 0, false
 		}
 		w.unfinished = batchSize{}
 		w.unmarked, w.unsynced = true, !synced
@@ -201,7 +201,7 @@ func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
 		if errors.Is(err, wal.ErrUnfinished) {
 			w.unfinished = batchSize{urgent, n}
 		}
-		w.writeRefused(err)
+		w.retryWrite(err)
 		return
 	}
 	w.urgentJobs = w.moveToPending(w.urgentJobs, urgent)
@@ -283,15 +283,15 @@ func (w *LogWriter) sync() {
 	})
 }
 
-// writeRefused has the same records tried again after a pause.
-func (w *LogWriter) writeRefused(err error) {
-	w.noRoom = wal.Full(err)
-	if w.failures++; w.failures > failuresMax && !w.noRoom {
+// retryWrite has the same records tried again after a pause.
+func (w *LogWriter) retryWrite(err error) {
+	w.diskFull = wal.Full(err)
+	if w.failures++; w.failures > failuresMax && !w.diskFull {
 		w.fail(err)
 		return
 	}
 	if w.failures == 1 {
-		w.note("the log takes nothing until it can make its next file, or write to the present one", "full", w.noRoom, "err", err)
+		w.note("the log takes nothing until it can make its next file, or write to the present one", "full", w.diskFull, "err", err)
 	}
 	w.pause = min(1<<min(w.failures, 7), RetryTicksMax)
 	w.syncAhead()
@@ -337,7 +337,7 @@ func (w *LogWriter) makeSpare(n int) {
 	w.makingSpare, w.sinceSpare, w.writesSinceSpare = true, 0, 0
 	w.exec.Go(sched.QueueCheckpoint, func() error { return ensure(1) }, func(err error) {
 		w.makingSpare = false
-		w.noRoomForSpare = wal.Full(err)
+		w.lacksSpare = wal.Full(err)
 		w.CheckPoisoned(err)
 	})
 }
@@ -358,8 +358,8 @@ func (w *LogWriter) Tick() {
 	if w.syncing {
 		w.syncTicks++
 	}
-	if w.hasty > 0 {
-		w.hasty--
+	if w.asyncSyncTicks > 0 {
+		w.asyncSyncTicks--
 	}
 	if w.unsynced {
 		if w.unsyncedTicks++; w.unsyncedTicks >= SyncAfterTicks && !w.syncing {
@@ -370,18 +370,18 @@ func (w *LogWriter) Tick() {
 		return
 	}
 	if w.idleTicks++; w.idleTicks >= markAfterTicks {
-		w.mark()
+		w.writeSyncMarker()
 	}
 }
 
 // Ticking reports whether the writer needs ticks.
 func (w *LogWriter) Ticking() bool {
-	return w.pause > 0 || w.hasty > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
+	return w.pause > 0 || w.asyncSyncTicks > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
 }
 
-// mark has the last write witnessed. Both syncs, that of the write and that of the mark, run
+// writeSyncMarker has the last write witnessed. Both syncs, that of the write and that of the mark, run
 // beside the writes: who comes now need not wait for them.
-func (w *LogWriter) mark() {
+func (w *LogWriter) writeSyncMarker() {
 	if w.unsynced {
 		w.sync()
 		return

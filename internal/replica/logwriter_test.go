@@ -374,14 +374,14 @@ func TestIdleLogIsMarkedOnce(t *testing.T) {
 	f.AppendPrepare(chain(1, 10)[0], true, nil)
 	f.Flush()
 	exec.runAll()
-	marks := 0
+	files := 0
 	for range 20 {
 		f.Tick()
-		marks += len(exec.jobs)
+		files += len(exec.jobs)
 		exec.runAll()
 	}
-	if marks != 1 || f.Ticking() {
-		t.Errorf("%d marks in 20 idle ticks, still ticking %v; want one, and rest", marks, f.Ticking())
+	if files != 1 || f.Ticking() {
+		t.Errorf("%d marks in 20 idle ticks, still ticking %v; want one, and rest", files, f.Ticking())
 	}
 }
 
@@ -483,7 +483,7 @@ func stateOf(id vsr.GroupID) wal.Record {
 // A record that needs no sync passes those of other groups that wait for one, but none of its own group.
 func TestUnsyncedRecordPassesOtherGroups(t *testing.T) {
 	w, syncs, write := heldSyncs(t)
-	w.hasty = 1
+	w.asyncSyncTicks = 1
 	var done []int
 	for i, id := range []vsr.GroupID{1, 2, 1, 2} {
 		w.Append(stateOf(id), i == 0, func() { done = append(done, i) })
@@ -572,13 +572,13 @@ func TestUnfinishedWriteComesFirst(t *testing.T) {
 		run()
 		f.WhenSynced(nil)
 	}
-	if len(done) > 0 || !f.noRoom {
-		t.Fatalf("on a full disk: complete %v, no room %v", done, f.noRoom)
+	if len(done) > 0 || !f.diskFull {
+		t.Fatalf("on a full disk: complete %v, no room %v", done, f.diskFull)
 	}
 	d.ClearFaults()
 	run()
-	if !slices.Equal(done, []vsr.Op{1, 2}) || f.noRoom || f.log.Stats().Records != 2 {
-		t.Fatalf("with room: complete and durable %v, no room %v, %d records", done, f.noRoom, f.log.Stats().Records)
+	if !slices.Equal(done, []vsr.Op{1, 2}) || f.diskFull || f.log.Stats().Records != 2 {
+		t.Fatalf("with room: complete and durable %v, no room %v, %d records", done, f.diskFull, f.log.Stats().Records)
 	}
 	d.ClearFaults()
 	run()

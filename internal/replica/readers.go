@@ -9,7 +9,7 @@ const ReaderTicksMax = 100
 type reader struct {
 	op    vsr.Op
 	ticks int
-	run   func(there bool)
+	run   func(found bool)
 }
 
 // Readers wait for ops, each for a bounded time.
@@ -19,19 +19,19 @@ func (r *Readers) Add(op vsr.Op, run func(bool)) { *r = append(*r, reader{op, Re
 
 // RunApplied runs the readers whose op is applied.
 func (r *Readers) RunApplied(applied vsr.Op) {
-	r.runWhere(func(w *reader) (there, over bool) { return w.op <= applied, w.op <= applied })
+	r.runWhere(func(w *reader) (found, over bool) { return w.op <= applied, w.op <= applied })
 }
 
 // Tick passes time: readers that have waited long enough run with false.
 func (r *Readers) Tick() {
-	r.runWhere(func(w *reader) (there, over bool) {
+	r.runWhere(func(w *reader) (found, over bool) {
 		w.ticks--
 		return false, w.ticks <= 0
 	})
 }
 
 // runWhere removes the readers that judge calls over, and runs them in order.
-func (r *Readers) runWhere(judge func(*reader) (there, over bool)) {
+func (r *Readers) runWhere(evaluate func(*reader) (found, over bool)) {
 	if len(*r) == 0 {
 		return
 	}
@@ -39,8 +39,8 @@ func (r *Readers) runWhere(judge func(*reader) (there, over bool)) {
 	kept := (*r)[:0]
 	for i := range *r {
 		w := (*r)[i]
-		if there, over := judge(&w); over {
-			due = append(due, func() { w.run(there) })
+		if found, over := evaluate(&w); over {
+			due = append(due, func() { w.run(found) })
 		} else {
 			kept = append(kept, w)
 		}

@@ -14,8 +14,8 @@ func TestReaders(t *testing.T) {
 	var read []vsr.Op
 	var gaveUp []vsr.Op
 	wait := func(op vsr.Op) {
-		r.Add(op, func(there bool) {
-			if there {
+		r.Add(op, func(found bool) {
+			if found {
 				read = append(read, op)
 			} else {
 				gaveUp = append(gaveUp, op)

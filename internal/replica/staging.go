@@ -45,8 +45,8 @@ const (
 	offerSize  = 72
 
 	// ChunkSize is what is asked for at a time, but for the end.
-	ChunkSize   = vsr.ChunkMax
-	sealedPiece = ChunkSize + cipher.Overhead
+	ChunkSize          = vsr.ChunkMax
+	encryptedChunkSize = ChunkSize + cipher.Overhead
 )
 
 // ErrStaged: the staged bytes are not what was offered. They are removed, and asked for
@@ -101,11 +101,11 @@ func (s Staging) offerIn(name string) (vsr.Offer, bool, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return vsr.Offer{}, false, err
 	}
-	o, ok := s.openOffer(b[:n])
+	o, ok := s.decryptOffer(b[:n])
 	return o, ok, nil
 }
 
-func (s Staging) openOffer(b []byte) (o vsr.Offer, ok bool) {
+func (s Staging) decryptOffer(b []byte) (o vsr.Offer, ok bool) {
 	if s.vault != nil {
 		var err error
 		if b, err = s.vault.Decrypt(nil, b, cipher.KindOffer, uint64(s.group)); err != nil {
@@ -115,7 +115,7 @@ func (s Staging) openOffer(b []byte) (o vsr.Offer, ok bool) {
 	return decodeOffer(b)
 }
 
-func (s Staging) sealOffer(o vsr.Offer) []byte {
+func (s Staging) encryptOffer(o vsr.Offer) []byte {
 	b := appendOffer(nil, o)
 	if s.vault != nil {
 		b = s.vault.Encrypt(nil, b, cipher.KindOffer, uint64(s.group))
@@ -128,7 +128,7 @@ func (s Staging) Begin(o vsr.Offer) (stored uint64, err error) {
 	if err := s.disk.MkdirAll(s.dir); err != nil {
 		return 0, err
 	}
-	if stored, there, err := s.resume(o); there || err != nil {
+	if stored, found, err := s.resume(o); found || err != nil {
 		return stored, err
 	}
 	if err := s.Discard(); err != nil {
@@ -148,7 +148,7 @@ func (s Staging) Begin(o vsr.Offer) (stored uint64, err error) {
 // resume returns how many bytes of an offer are there already, and whether there is anything
 // to go on from. The offer is written anew, as the sync of its name may have failed before.
 // So may the sync of the bytes: if all are there, they count only if they were finished.
-func (s Staging) resume(o vsr.Offer) (stored uint64, there bool, err error) {
+func (s Staging) resume(o vsr.Offer) (stored uint64, found bool, err error) {
 	if found, ok, err := s.offer(); err != nil || !ok || found != o {
 		return 0, false, nil
 	}
@@ -162,7 +162,7 @@ func (s Staging) resume(o vsr.Offer) (stored uint64, there bool, err error) {
 		return 0, false, err
 	}
 	stored = s.stored(o, uint64(max(size, 0)))
-	if sealed, ok, err := s.offerIn(s.finishedName()); stored == o.Size && (err != nil || !ok || sealed != o) {
+	if encrypted, ok, err := s.offerIn(s.finishedName()); stored == o.Size && (err != nil || !ok || encrypted != o) {
 		return 0, false, nil
 	}
 	return stored, true, s.record(s.OfferFile(), o)
@@ -170,7 +170,7 @@ func (s Staging) resume(o vsr.Offer) (stored uint64, there bool, err error) {
 
 // record writes an offer to a file, durably.
 func (s Staging) record(file string, o vsr.Offer) error {
-	return disk.Replace(s.disk, file, [][]byte{s.sealOffer(o)})
+	return disk.Replace(s.disk, file, [][]byte{s.encryptOffer(o)})
 }
 
 // stored is how much of an offer a file of size bytes has: whole pieces only, if they are
@@ -182,7 +182,7 @@ func (s Staging) stored(o vsr.Offer, size uint64) uint64 {
 	case size >= s.sizeOf(o):
 		return o.Size
 	}
-	return min(size/sealedPiece*ChunkSize, o.Size)
+	return min(size/encryptedChunkSize*ChunkSize, o.Size)
 }
 
 // sizeOf is the size of the file that has all of an offer.
@@ -209,7 +209,7 @@ func (s Staging) Write(o vsr.Offer, off uint64, data []byte) error {
 	defer f.Close()
 	if s.vault != nil {
 		data = s.vault.Encrypt(make([]byte, 0, len(data)+cipher.Overhead), data, cipher.KindPiece, uint64(s.group), uint64(o.Op), off)
-		off = off / ChunkSize * sealedPiece
+		off = off / ChunkSize * encryptedChunkSize
 	}
 	return f.WriteAt(data, int64(off))
 }
@@ -275,34 +275,34 @@ func Covers(head *vsr.Header, o vsr.Offer) bool {
 func (s Staging) Open(o vsr.Offer) *PartsReader {
 	p := Part{Name: s.DataFile(), Size: int64(o.Size)}
 	if s.vault != nil {
-		p.Reader = &piecesReader{staging: s, offer: o}
+		p.Reader = &chunkReader{staging: s, offer: o}
 	}
 	return Parts{p}.Open(s.disk)
 }
 
-// piecesReader opens sealed pieces. It keeps the last one open, as reads are seldom of whole
+// chunkReader opens sealed pieces. It keeps the last one open, as reads are seldom of whole
 // pieces.
-type piecesReader struct {
+type chunkReader struct {
 	staging Staging
 	offer   vsr.Offer
 	at      int64  // of the last piece
-	piece   []byte // nil: none
+	chunk   []byte // nil: none
 }
 
 // ReadAt implements io.ReaderAt; it is not for use by several at a time.
-func (r *piecesReader) ReadAt(b []byte, off int64) (n int, err error) {
+func (r *chunkReader) ReadAt(b []byte, off int64) (n int, err error) {
 	f, err := r.staging.disk.Open(r.staging.DataFile())
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
 	for n < len(b) && off < int64(r.offer.Size) {
-		if at := off / ChunkSize * ChunkSize; r.piece == nil || at != r.at {
+		if at := off / ChunkSize * ChunkSize; r.chunk == nil || at != r.at {
 			if err := r.load(f, at); err != nil {
 				return n, err
 			}
 		}
-		m := copy(b[n:], r.piece[off-r.at:])
+		m := copy(b[n:], r.chunk[off-r.at:])
 		n, off = n+m, off+int64(m)
 	}
 	if n < len(b) {
@@ -311,17 +311,17 @@ func (r *piecesReader) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-func (r *piecesReader) load(f disk.File, at int64) error {
-	sealed := make([]byte, min(ChunkSize, int64(r.offer.Size)-at)+cipher.Overhead)
-	r.piece = nil
-	if _, err := f.ReadAt(sealed, at/ChunkSize*sealedPiece); err != nil {
+func (r *chunkReader) load(f disk.File, at int64) error {
+	encrypted := make([]byte, min(ChunkSize, int64(r.offer.Size)-at)+cipher.Overhead)
+	r.chunk = nil
+	if _, err := f.ReadAt(encrypted, at/ChunkSize*encryptedChunkSize); err != nil {
 		return err
 	}
-	piece, err := r.staging.vault.DecryptInPlace(sealed, cipher.KindPiece, uint64(r.staging.group), uint64(r.offer.Op), uint64(at))
+	chunk, err := r.staging.vault.DecryptInPlace(encrypted, cipher.KindPiece, uint64(r.staging.group), uint64(r.offer.Op), uint64(at))
 	if err != nil {
 		return fmt.Errorf("%w: %s at %d: %w", ErrStaged, r.staging.DataFile(), at, err)
 	}
-	r.at, r.piece = at, piece
+	r.at, r.chunk = at, chunk
 	return nil
 }
 

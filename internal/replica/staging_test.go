@@ -213,7 +213,7 @@ func bigOffer() (vsr.Offer, []byte) {
 // Where the disk is encrypted, staged bytes are in sealed pieces. A transfer resumes at the
 // last whole piece, and the bytes are read as they came.
 func TestSealedStagingResumes(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	d := memdisk.New(memdisk.Options{})
 	place := NewStaging(d, "transfer", 3, testVault)
 	o, content := bigOffer()
@@ -225,8 +225,8 @@ func TestSealedStagingResumes(t *testing.T) {
 	}
 	write := func(from int) {
 		t.Helper()
-		piece := content[from:min(from+ChunkSize, len(content))]
-		if err := place.Write(o, uint64(from), piece); err != nil {
+		chunk := content[from:min(from+ChunkSize, len(content))]
+		if err := place.Write(o, uint64(from), chunk); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -274,7 +274,7 @@ func TestSealedStagingResumes(t *testing.T) {
 
 // Sealed pieces have one size, so a piece that was cut is not written, but asked for again.
 func TestSealedStagingTakesWholePieces(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	o, content := bigOffer()
 	place, clear := NewStaging(nil, "transfer", 3, testVault), NewStaging(nil, "transfer", 3, nil)
 	for _, c := range []struct {
@@ -296,15 +296,15 @@ func TestSealedStagingTakesWholePieces(t *testing.T) {
 // Damaged or exchanged pieces are never taken for a checkpoint, and do not keep a node from
 // its start.
 func TestSealedStagingDamage(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	o, content := bigOffer()
 	swap := func(b []byte) {
-		first := bytes.Clone(b[:sealedPiece])
-		copy(b, b[sealedPiece:2*sealedPiece])
-		copy(b[sealedPiece:], first)
+		first := bytes.Clone(b[:encryptedChunkSize])
+		copy(b, b[encryptedChunkSize:2*encryptedChunkSize])
+		copy(b[encryptedChunkSize:], first)
 	}
 	for name, change := range map[string]func(d *memdisk.Disk, p *Staging){
-		"key of a piece":      func(d *memdisk.Disk, p *Staging) { d.FlipBit(p.DataFile(), sealedPiece+3, 0) },
+		"key of a piece":      func(d *memdisk.Disk, p *Staging) { d.FlipBit(p.DataFile(), encryptedChunkSize+3, 0) },
 		"text of a piece":     func(d *memdisk.Disk, p *Staging) { d.FlipBit(p.DataFile(), 500, 0) },
 		"zeros":               func(d *memdisk.Disk, p *Staging) { d.Put(p.DataFile(), make([]byte, len(d.Bytes(p.DataFile())))) },
 		"pieces swapped":      func(d *memdisk.Disk, p *Staging) { b := d.Bytes(p.DataFile()); swap(b); d.Put(p.DataFile(), b) },

@@ -33,7 +33,7 @@ func (g *Group[R]) Status() Status {
 	s := Status{
 		Group: g.id, Incarnation: g.incarnation, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
 		CommitMin: c.CommitMin(), CommitMax: c.CommitMax(), Primary: c.IsPrimary(), Transferring: c.Transferring(), Nacked: c.Nacked(),
-		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.compare.standing, UnconfirmedOffers: g.compare.unconfirmed,
+		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
 	}
 	s.Holes, _ = c.Holes()
 	s.Leader, s.Led = g.Primary()

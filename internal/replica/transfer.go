@@ -12,12 +12,12 @@ import (
 // off the loop, step by step as the core asks (vsr.TransferAction). Its owner supplies the
 // functions that know what a checkpoint of the group consists of.
 type Transfer struct {
-	host    *Host
-	of      owner
-	machine transferable
-	hooks   TransferHooks
-	staging Staging
-	compare *comparer
+	host     *Host
+	of       owner
+	machine  transferable
+	hooks    TransferHooks
+	staging  Staging
+	comparer *comparer
 
 	offered vsr.Offer // the last one, and what it consists of
 	parts   Parts
@@ -30,8 +30,8 @@ type Transfer struct {
 	failures          int // in a row, of what is tried again
 	// summing: a checkpoint is being compared, or read for its checksum. askers are the replicas that
 	// wait for the offer.
-	summing bool
-	askers  []uint8
+	summing    bool
+	requesters []uint8
 }
 
 // transferable is the part of a StateMachine that a Transfer uses.
@@ -73,7 +73,7 @@ func (c *Transfer) do(t vsr.Transfer) {
 	case vsr.TransferWrite:
 		c.write(t)
 	case vsr.TransferInstall:
-		c.compare.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
+		c.comparer.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
 	case vsr.TransferAbandon:
 		// The staged bytes may serve the next attempt.
 	}
@@ -94,7 +94,7 @@ func (c *Transfer) offer(t vsr.Transfer) {
 		if c.of.removed() {
 			return
 		}
-		if p == nil || head.Op <= t.Offer.Op || !c.compare.sound() {
+		if p == nil || head.Op <= t.Offer.Op || !c.comparer.sound() {
 			c.of.Core().Offered(t.To, vsr.Offer{})
 			c.of.Touch()
 			return
@@ -104,7 +104,7 @@ func (c *Transfer) offer(t vsr.Transfer) {
 			c.of.Touch()
 			return
 		}
-		if c.askers = append(c.askers, t.To); !c.summing {
+		if c.requesters = append(c.requesters, t.To); !c.summing {
 			c.compareAndOffer(head, p)
 		}
 	})
@@ -113,19 +113,19 @@ func (c *Transfer) offer(t vsr.Transfer) {
 // compareAndOffer offers a checkpoint unless other replicas contradict the state here.
 func (c *Transfer) compareAndOffer(head vsr.Header, p Parts) {
 	c.summing = true
-	c.compare.beforeOffer(func(ok bool) {
+	c.comparer.beforeOffer(func(ok bool) {
 		if ok {
 			c.readAndOffer(head, p)
 			return
 		}
-		c.answerAskers(vsr.Offer{})
+		c.respondToRequesters(vsr.Offer{})
 		c.of.Touch()
 	})
 }
 
-func (c *Transfer) answerAskers(o vsr.Offer) {
-	waiting := c.askers
-	c.summing, c.askers = false, nil
+func (c *Transfer) respondToRequesters(o vsr.Offer) {
+	waiting := c.requesters
+	c.summing, c.requesters = false, nil
 	for _, to := range waiting {
 		c.of.Core().Offered(to, o)
 	}
@@ -147,14 +147,14 @@ func (c *Transfer) readAndOffer(head vsr.Header, p Parts) {
 		} else {
 			c.offered, c.parts = o, p
 		}
-		c.answerAskers(o)
+		c.respondToRequesters(o)
 	})
 }
 
 // read serves a piece of the last offer. A peer that asks for a piece of another one gets
 // nothing, and starts over.
 func (c *Transfer) read(t vsr.Transfer) {
-	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.compare.sound() {
+	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.comparer.sound() {
 		c.of.Core().ChunkRead(t, nil)
 		c.of.Touch()
 		return
@@ -298,6 +298,6 @@ func (c *Transfer) Reject(o vsr.Offer, why error) {
 func (c *Transfer) installed(o vsr.Offer) {
 	c.failures, c.peerOnly = 0, false
 	c.of.Core().TransferDone(o, true)
-	c.compare.installed()
+	c.comparer.installed()
 	c.of.Touch()
 }

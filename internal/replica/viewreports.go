@@ -44,7 +44,7 @@ type viewReporter struct {
 
 	view         vsr.View // the last that was reported
 	begun        bool     // it was reported that this view has begun
-	wanting      bool     // ops are missing, however few
+	missing      bool     // ops are missing, however few
 	repairing    bool
 	transferring bool
 }
@@ -88,10 +88,10 @@ func (r *viewReporter) reportRepair(id vsr.GroupID, c *vsr.Core) {
 		}
 	}
 	wants := c.Wants()
-	if wants > 0 && !r.wanting {
+	if wants > 0 && !r.missing {
 		r.events.Repairs++
 	}
-	r.wanting = wants > 0
+	r.missing = wants > 0
 	switch {
 	case wants >= repairMin && !r.repairing:
 		r.repairing = true

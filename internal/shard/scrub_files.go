@@ -13,8 +13,8 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// remedyPauseMax bounds the steps between two attempts to write a damaged file anew.
-const remedyPauseMax = 64
+// repairPauseMax bounds the steps between two attempts to write a damaged file anew.
+const repairPauseMax = 64
 
 // FileScrubber reads the log and the small files of a shard again. The running node has in memory all that they say, so
 // the remedy is to write that anew. It keeps no place over a restart: a start reads all of them.
@@ -24,7 +24,7 @@ type FileScrubber struct {
 	idle    time.Duration // since the last round began
 	soon    bool          // a round is due, as the start has met damage
 	checker *wal.Checker  // nil between rounds
-	credit  ScrubBudget
+	budget  ScrubBudget
 	jobs    int // under way
 
 	logs            []wal.Damage
@@ -65,20 +65,20 @@ func (s *FileScrubber) Step(step ScrubStep) {
 	case s.jobs > 0:
 	case s.checker != nil:
 		size, _ := s.cfg.Log.Usage()
-		s.credit.Earn(ScrubStep{step.Elapsed, cmp.Or(step.Period, time.Hour)}, uint64(size))
+		s.budget.Earn(ScrubStep{step.Elapsed, cmp.Or(step.Period, time.Hour)}, uint64(size))
 		s.readLog()
 	case (s.soon || step.Period > 0 && s.idle >= step.Period/2) && !s.cfg.HasHoles():
 		s.idle, s.soon, s.checker = 0, false, s.cfg.Log.Checker()
 		s.CheckSmallFiles()
 		s.renewSpares()
 	}
-	s.remedy()
+	s.retryRepairs()
 }
 
 // Run runs a job of the scrub. Step starts no new round while a job is running.
-func (s *FileScrubber) Run(lane sched.Queue, job func() error, done func(error)) {
+func (s *FileScrubber) Run(queue sched.Queue, job func() error, done func(error)) {
 	s.jobs++
-	s.cfg.Executor.Go(lane, job, func(err error) {
+	s.cfg.Executor.Go(queue, job, func(err error) {
 		s.jobs--
 		s.cfg.Writer.CheckPoisoned(err)
 		done(err)
@@ -93,7 +93,7 @@ func (s *FileScrubber) readLog() {
 	if s.checker.Done() {
 		s.checker = nil
 	}
-	if s.checker == nil || s.credit <= 0 {
+	if s.checker == nil || s.budget <= 0 {
 		return
 	}
 	var bytes int64
@@ -106,7 +106,7 @@ func (s *FileScrubber) readLog() {
 			s.logs, s.pause = append(s.logs, *damage), 0
 			s.cfg.Findings.Found(logFinding(*damage))
 		}
-		s.credit -= ScrubBudget(bytes)
+		s.budget -= ScrubBudget(bytes)
 		s.readLog()
 	})
 }
@@ -125,28 +125,28 @@ func (s *FileScrubber) renewSpares() {
 
 // CheckSmallFiles runs on the lane that writes these files. What is still damaged afterwards is written anew.
 func (s *FileScrubber) CheckSmallFiles() {
-	var mended, damaged []corruption.Finding
+	var repaired, corrupt []corruption.Finding
 	needed := s.cfg.Required()
 	s.Run(sched.QueueCheckpoint, func() (err error) {
-		mended, damaged, err = datadir.CheckCopied(disk.Device(s.cfg.Disk), s.cfg.Owns, needed)
+		repaired, corrupt, err = datadir.CheckCopied(disk.Device(s.cfg.Disk), s.cfg.Owns, needed)
 		return err
 	}, func(err error) {
 		if err == nil && slices.Equal(needed, s.cfg.Required()) {
-			mended = append(mended, slices.DeleteFunc(s.small, func(f corruption.Finding) bool { return slices.ContainsFunc(damaged, f.Same) })...)
-			s.small = damaged
-			for _, f := range damaged {
+			repaired = append(repaired, slices.DeleteFunc(s.small, func(f corruption.Finding) bool { return slices.ContainsFunc(corrupt, f.Same) })...)
+			s.small = corrupt
+			for _, f := range corrupt {
 				s.cfg.Findings.Found(f)
 				s.cfg.Rewrite(f)
 			}
 		}
-		for _, f := range mended {
+		for _, f := range repaired {
 			s.cfg.Findings.Repaired(f)
 		}
 	})
 }
 
-// remedy tries, ever more rarely, to get rid of the damaged files. An op that is not committed keeps its log file.
-func (s *FileScrubber) remedy() {
+// retryRepairs tries, ever more rarely, to get rid of the damaged files. An op that is not committed keeps its log file.
+func (s *FileScrubber) retryRepairs() {
 	s.logs = slices.DeleteFunc(s.logs, func(d wal.Damage) bool {
 		freed := s.cfg.Log.Freed(d.Sequence)
 		if freed {
@@ -162,7 +162,7 @@ func (s *FileScrubber) remedy() {
 		return
 	}
 	s.attempts++
-	s.pause = min(s.attempts, remedyPauseMax)
+	s.pause = min(s.attempts, repairPauseMax)
 	if len(s.small) > 0 {
 		s.CheckSmallFiles()
 	}

@@ -37,7 +37,7 @@ func (f Finding) Same(o Finding) bool {
 	return f.Kind == o.Kind && f.Group == o.Group && f.File == o.File
 }
 
-func (f Finding) tell(note func(string, ...any), msg string) {
+func (f Finding) log(note func(string, ...any), msg string) {
 	note(msg, "kind", string(f.Kind), "group", f.Group, "file", f.File, "detail", f.Detail)
 }
 
@@ -74,13 +74,13 @@ func (t *Tracker) Found(f Finding) {
 	case len(s.Unrepaired) < unrepairedMax:
 		s.Unrepaired = append(s.Unrepaired, f)
 	}
-	f.tell(t.note, "damage found")
+	f.log(t.note, "damage found")
 }
 
 // Repaired records and logs a repair. Found need not have been called for it.
 func (t *Tracker) Repaired(f Finding) {
 	t.Count(f)
-	f.tell(t.note, "damage mended")
+	f.log(t.note, "damage mended")
 }
 
 // Count records a repair that was logged already.

@@ -35,7 +35,7 @@ const Queues = int(queueCount)
 type Executor interface {
 	// Go queues job on the lane. When it has run, done is called on the loop
 	// with its error, later and never from within Go. Neither may be nil.
-	Go(lane Queue, job func() error, done func(error))
+	Go(queue Queue, job func() error, done func(error))
 }
 
 // Clock tells the time in µs since the Unix epoch. It may stand still or go

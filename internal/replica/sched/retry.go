@@ -47,7 +47,7 @@ type Backoff struct {
 }
 
 // Failed takes note of a failure and reports whether to give up.
-func (s *Backoff) Failed(err error) (wedged bool) {
+func (s *Backoff) Failed(err error) (giveUp bool) {
 	s.failures++
 	s.pause = min(1<<min(s.failures, 7), BackoffTicksMax)
 	if !errors.Is(err, disk.ErrNoSpace) {

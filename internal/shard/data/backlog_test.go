@@ -41,14 +41,14 @@ func (h *hungSyncs) Go(l sched.Queue, job func() error, done func(error)) {
 }
 
 func TestMemoryTopicWaitsForADiskThatIsFarBehind(t *testing.T) {
-	placed := func(l sched.Queue) bool { return l >= sched.QueueDirectSync }
+	direct := func(l sched.Queue) bool { return l >= sched.QueueDirectSync }
 	for name, c := range map[string]struct {
 		size, ticks, sends int
 		hung               func(sched.Queue) bool
 	}{
 		"log":             {10, 60, 2, func(l sched.Queue) bool { return l == sched.QueueSync }},
-		"placed, by time": {2000, 60, 3, placed},
-		"placed, by size": {backlogMin / 8, 0, 8, placed},
+		"placed, by time": {2000, 60, 3, direct},
+		"placed, by size": {backlogMin / 8, 0, 8, direct},
 	} {
 		t.Run(name, func(t *testing.T) {
 			exec := &hungSyncs{}
@@ -65,14 +65,14 @@ func TestMemoryTopicWaitsForADiskThatIsFarBehind(t *testing.T) {
 					drive(data, &exec.manual)
 				}
 			}
-			answer := data.store(1, c.size)
-			if drive(data, &exec.manual); *answer == galgo.CodeOK {
+			response := data.store(1, c.size)
+			if drive(data, &exec.manual); *response == galgo.CodeOK {
 				t.Fatal("answered while the disk is far behind")
 			}
 			exec.hung = nil
 			exec.held.runAll()
-			if drive(data, &exec.manual); *answer != galgo.CodeOK {
-				t.Errorf("answer %v after the disk has caught up", *answer)
+			if drive(data, &exec.manual); *response != galgo.CodeOK {
+				t.Errorf("answer %v after the disk has caught up", *response)
 			}
 		})
 	}

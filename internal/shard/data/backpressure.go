@@ -17,7 +17,7 @@ const logLimitFactor = 4
 type throttle struct {
 	*env
 	segments *segmentWriter
-	memory   *memoryUse
+	memory   *tailCache
 	ckpt     *checkpointer
 
 	blocked []*dataGroup // groups whose queued requests are held back
@@ -36,12 +36,12 @@ func (t *throttle) failing() bool { return t.segments.failing() || t.ckpt.failin
 
 // blocks reports whether requests to the group may not go into the log now.
 func (t *throttle) blocks(g *dataGroup) bool {
-	return t.writer.Full() || t.tooFarBehind(g) || g.placer.late() || !g.sync && t.writer.SyncOverdue()
+	return t.writer.Full() || t.tooFarBehind(g) || g.directWriter.late() || !g.sync && t.writer.SyncOverdue()
 }
 
 // diskFull reports whether a group refuses writes because segments or checkpoints have run out of disk space.
 func (t *throttle) diskFull(g *dataGroup) bool {
-	return t.segments.noRoom && t.failing() && t.tooFarBehind(g)
+	return t.segments.diskFull && t.failing() && t.tooFarBehind(g)
 }
 
 // watch remembers a group whose queued requests are held back, so that unblock resumes it.

@@ -20,26 +20,26 @@ type bodyStore struct {
 // openBodyStore opens a log that can read direct writes from their segments.
 func openBodyStore(cfg *Config, dir string, o wal.Options) (_ *bodyStore, found *wal.Recovered, err error) {
 	b := &bodyStore{cfg: cfg}
-	o.Bodies = b.readPlaced
+	o.Bodies = b.readDirect
 	b.log, found, err = wal.Open(cfg.Disk, dir, o)
 	return b, found, err
 }
 
-func placement(p wal.BodyRef, size uint32) partition.Extent {
+func extent(p wal.BodyRef, size uint32) partition.Extent {
 	return partition.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
-// placementOf asks the log where the batch of an op lies; zero if the log holds it.
-func (b *bodyStore) placementOf(p *vsr.Prepare) partition.Extent {
+// extentOf asks the log where the batch of an op lies; zero if the log holds it.
+func (b *bodyStore) extentOf(p *vsr.Prepare) partition.Extent {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
-		return placement(place, p.Size)
+		return extent(place, p.Size)
 	}
 	return partition.Extent{}
 }
 
-// readPlaced is wal.Options.Bodies. It runs on any goroutine.
-func (b *bodyStore) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
-	return partition.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}), placement(p, h.Size), h.CheckBody)
+// readDirect is wal.Options.Bodies. It runs on any goroutine.
+func (b *bodyStore) readDirect(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
+	return partition.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}), extent(p, h.Size), h.CheckBody)
 }
 
 // configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
@@ -47,22 +47,22 @@ func (b *bodyStore) readPlaced(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
 func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.Config {
 	cfg := b.cfg.machineConfig(s)
 	for _, p := range b.log.DirectOpsAbove(s.ID, checkpoint) {
-		cfg.DirectWrites = append(cfg.DirectWrites, placement(p.BodyRef, p.Size))
+		cfg.DirectWrites = append(cfg.DirectWrites, extent(p.BodyRef, p.Size))
 	}
 	return cfg
 }
 
-// writeMended puts the body of an op where the log has it, or says that it is.
-func (b *bodyStore) writeMended(p *vsr.Prepare) error {
+// rewrite puts the body of an op where the log has it, or says that it is.
+func (b *bodyStore) rewrite(p *vsr.Prepare) error {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
-		return partition.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}), placement(place, p.Size), p.Body)
+		return partition.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}), extent(place, p.Size), p.Body)
 	}
 	return b.log.Repair(p)
 }
 
-// damagedFile returns the name of the log or segment file in which reading an op found corruption. It returns "" for
+// corruptFile returns the name of the log or segment file in which reading an op found corruption. It returns "" for
 // any other error.
-func damagedFile(err error) string {
+func corruptFile(err error) string {
 	if file := replica.CorruptLogFile(err); file != "" {
 		return file
 	}

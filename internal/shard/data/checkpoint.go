@@ -99,9 +99,9 @@ func (k *checkpointer) noteDropped(g *dataGroup) {
 	}
 }
 
-// shedDropped has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
+// requestIfObsolete has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
 // those, so damage in them would spoil every offer.
-func (k *checkpointer) shedDropped(g *dataGroup) {
+func (k *checkpointer) requestIfObsolete(g *dataGroup) {
 	k.wanted = k.wanted || g.machine.Obsolete() > 0
 }
 
@@ -155,7 +155,7 @@ func (k *checkpointer) start(done func(error)) {
 // Checkpointed reports whether the table that a start would open covers every op of every group.
 func (d *Shard) Checkpointed() bool {
 	for _, g := range d.groups.sorted {
-		if g.install.active || g.group.Core().Head() > g.saved.head.Op {
+		if g.install.active || g.replica.Core().Head() > g.saved.head.Op {
 			return false
 		}
 	}
@@ -206,7 +206,7 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 		return false
 	}
 	head := g.head
-	g.group.CompareSoon()
+	g.replica.CompareSoon()
 	k.syncing++
 	k.segments.runAnchored(g, j.Run, func(err error) {
 		k.syncing--
@@ -265,7 +265,7 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 		if g := k.groups.byID[row.id]; g != nil && g.saved.head.Op < row.head.Op {
 			g.saved = row.groupCheckpoint
 			g.machine.CheckpointDurable(uint64(row.head.Op))
-			g.group.Core().CheckpointDone(row.head.Op, row.head.Identity)
+			g.replica.Core().CheckpointDone(row.head.Op, row.head.Identity)
 			g.discardSavedStaging(k.note)
 			k.groups.activate(g)
 		}
@@ -283,14 +283,14 @@ func (k *checkpointer) finish(err error) {
 	k.running, k.writing = false, false
 	if err != nil {
 		k.segments.noteFailure(err)
-		wedged := k.backoff.Failed(err)
+		giveUp := k.backoff.Failed(err)
 		if sched.ShouldLog(k.backoff.Failures()) {
 			k.note("checkpoint failed; the log grows until one succeeds", "shard", k.shard, "attempt", k.backoff.Failures(), "err", err)
 		}
 		for _, g := range k.groups.sorted {
 			k.noteDropped(g)
 		}
-		if wedged {
+		if giveUp {
 			k.fail(fmt.Errorf("%w: %w", shard.ErrCheckpointsFailing, err))
 		}
 	} else {
@@ -319,6 +319,6 @@ func (k *checkpointer) wakeInstalls() {
 // restart can rebuild a state that is in question. But the log of the whole shard stays for that,
 // and a dispute may last.
 func (k *checkpointer) mayInclude(g *dataGroup) bool {
-	v := g.group.Verdict()
-	return v.Sound() && !g.group.Contested() || !v.NeedsReplacement() && g.pinned > logLimitFactor*k.walLimit
+	v := g.replica.Verdict()
+	return v.Sound() && !g.replica.Contested() || !v.NeedsReplacement() && g.pinned > logLimitFactor*k.walLimit
 }

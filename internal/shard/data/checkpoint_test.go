@@ -273,12 +273,12 @@ func TestLogIsBoundedWhileCheckpointsFail(t *testing.T) {
 	disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpCreate, Match: func(name string) bool { return strings.Contains(name, "checkpoint") }, Times: memdisk.Forever})
 	stored := 0
 	for range 40 {
-		answer := d.store(1, 50<<10)
+		response := d.store(1, 50<<10)
 		drive(d, exec)
-		if *answer == galgo.CodeOK {
+		if *response == galgo.CodeOK {
 			stored++
-		} else if *answer != galgo.CodeTransientNotAccepted {
-			t.Fatalf("answer %v, want it taken or refused for now", *answer)
+		} else if *response != galgo.CodeTransientNotAccepted {
+			t.Fatalf("answer %v, want it taken or refused for now", *response)
 		}
 	}
 	if most := logLimitFactor*limit/(50<<10) + 2; stored > most || stored < most/2 {
@@ -289,9 +289,9 @@ func TestLogIsBoundedWhileCheckpointsFail(t *testing.T) {
 		d.Tick()
 		drive(d, exec)
 	}
-	answer := d.store(1, 50<<10)
+	response := d.store(1, 50<<10)
 	drive(d, exec)
-	if *answer != galgo.CodeOK {
-		t.Errorf("answer %v once checkpoints work again", *answer)
+	if *response != galgo.CodeOK {
+		t.Errorf("answer %v once checkpoints work again", *response)
 	}
 }

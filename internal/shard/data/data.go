@@ -44,15 +44,15 @@ type Shard struct {
 	bodies   *bodyStore
 	direct   *directWrites
 	segments *segmentWriter
-	memory   *memoryUse
+	memory   *tailCache
 	ckpt     *checkpointer
 
 	// Detection and repair of corruption, and checkpoint transfer.
-	peers     *questions
-	mender    *mender
-	sweeper   *sweeper
-	scrub     *scrub
-	transfers *transfers
+	peers       *rangeClient
+	repairer    *repairer
+	fullScanner *fullScanner
+	scrub       *scrubber
+	transfers   *transfers
 }
 
 // newShard creates the parts of a shard and connects them.
@@ -69,7 +69,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e}
-	d.memory = &memoryUse{env: e, segments: d.segments, limit: cfg.TailsBytes}
+	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
 	d.ckpt = &checkpointer{
 		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, replicated: replicated,
 		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize, unsyncedMax: cfg.UnsyncedMax,
@@ -80,16 +80,16 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
 
-	d.peers = &questions{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: cfg.Timing.Election()}
-	d.mender = &mender{env: e, peers: d.peers, replicated: replicated}
-	checker := &rangeChecker{exec: e.exec, peers: d.peers, mender: d.mender}
-	d.sweeper = &sweeper{host: host, checker: checker, ckpt: d.ckpt}
-	d.scrub = &scrub{env: e, checker: checker, mender: d.mender, disk: cfg.Disk, shard: cfg.Shard}
+	d.peers = &rangeClient{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: cfg.Timing.Election()}
+	d.repairer = &repairer{env: e, peers: d.peers, replicated: replicated}
+	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
+	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
+	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard}
 	d.transfers = &transfers{
-		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, peers: d.peers, sweeper: d.sweeper, moved: cfg.Moved,
+		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, peers: d.peers, fullScanner: d.fullScanner, moved: cfg.Moved,
 	}
 
-	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.sweeper.distrust
+	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.rescan
 	return d
 }
 
@@ -97,7 +97,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 func (d *Shard) Turn() {
 	d.watchPauses(0)
 	d.throttle.unblock()
-	d.mender.turn()
+	d.repairer.turn()
 	d.surplus.forget()
 	for batch := d.groups.takeActive(); len(batch) > 0; batch = d.groups.takeActive() {
 		for _, g := range batch {
@@ -117,21 +117,21 @@ func (d *Shard) Turn() {
 func (d *Shard) turnGroup(g *dataGroup) {
 	for {
 		d.propose(g)
-		answers := g.group.Turn()
-		if len(answers) == 0 {
+		responses := g.replica.Turn()
+		if len(responses) == 0 {
 			break
 		}
-		for _, a := range answers {
+		for _, a := range responses {
 			a.Respond()
 		}
-		g.answerWaiting(false)
+		g.runWaiting(false)
 	}
 	d.retention.enforceLimits(g)
 	d.transfers.restoreWhenIdle(g)
-	g.answerWaiting(false)
+	g.runWaiting(false)
 	g.runReaders(d.pauses)
 	g.endWatches(false)
-	d.mender.writePatches(g)
+	d.repairer.writePatches(g)
 	d.memory.repair(g)
 	d.segments.startDue(g, d.throttle.tooFarBehind(g))
 	d.memory.measure(g)
@@ -146,8 +146,8 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	g.head = p.Header
 	d.ckpt.noteApplied(p)
 	entry := entryOf(p)
-	if p.Op <= g.placer.highest {
-		entry.Direct = d.bodies.placementOf(p)
+	if p.Op <= g.directWriter.highest {
+		entry.Direct = d.bodies.extentOf(p)
 	}
 	result := g.machine.Apply(entry)
 	d.deleter.noteWritten(g, p)
@@ -185,7 +185,7 @@ func (d *Shard) Tick() {
 	}
 	d.host.Retries().Tick()
 	d.peers.tick()
-	d.mender.tick()
+	d.repairer.tick()
 	d.host.Tick()
 	for at := 0; at < len(d.groups.schedule.due); at++ {
 		if d.groups.schedule.due[at] <= d.host.Now() {
@@ -195,7 +195,7 @@ func (d *Shard) Tick() {
 }
 
 func (d *Shard) tickGroup(g *dataGroup) {
-	if g.group.Tick(); g.hasWork() {
+	if g.replica.Tick(); g.hasWork() {
 		d.groups.activate(g)
 	}
 	g.readers.Tick()
@@ -216,17 +216,17 @@ func (d *Shard) Close() error { return errors.Join(d.direct.close(), d.log.Close
 func (d *Shard) Deliver(msg vsr.Message) {
 	d.peers.heard(&msg)
 	switch g := d.groups.byID[msg.Group]; {
-	case g != nil && !g.group.Valid(&msg):
+	case g != nil && !g.replica.Valid(&msg):
 	case msg.Kind.AboutRange():
 		d.deliverRange(msg)
 	case g != nil:
-		g.group.Step(msg)
+		g.replica.Step(msg)
 	}
 }
 
 // LinkDown says that the connection to a replica broke.
 func (d *Shard) LinkDown(replica uint8) {
 	for _, g := range d.groups.sorted {
-		g.group.LinkDown(replica)
+		g.replica.LinkDown(replica)
 	}
 }

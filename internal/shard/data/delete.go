@@ -22,7 +22,7 @@ type deletions struct {
 
 // mayDelete reports whether this node may put into a group's log what its metadata has decided.
 func (dl *deleter) mayDelete(g *dataGroup) bool {
-	return g.group.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
+	return g.replica.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
 }
 
 // Truncate drops the segments of a partition that the bound names, except those that a
@@ -66,7 +66,7 @@ func (dl *deleter) truncate(g *dataGroup) {
 func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 	g.truncated = below
 	over := func() { g.truncated = 0 }
-	g.queue = append(g.queue, dataCall{
+	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			left := uint64(0)
 			if g.machine.StampedGeneration() == generation {
@@ -142,7 +142,7 @@ func (g *dataGroup) queueOffsetDeletion(key uint32) {
 		g.sweeping = true // what was refused is tried again
 	}
 	body := partition.DeleteOffset{Kind: galgo.ConsumerGroup, Key: key, OwnerEpoch: partition.GroupDeleted}.Append(nil)
-	g.queue = append(g.queue, dataCall{
+	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			return vsr.Request{Operation: partition.OpDeleteOffset, Timestamp: ts, Body: body}, true
 		},
@@ -203,7 +203,7 @@ func (dl *deleter) purge(g *dataGroup) {
 		return
 	}
 	undone := func(galgo.Code) { g.purged = 0 }
-	g.queue = append(g.queue, dataCall{
+	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			g.machine.NotePurge(generation)
 			return vsr.Request{Operation: partition.OpPurge, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
@@ -228,9 +228,9 @@ func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
 	d.groups.activate(g)
 }
 
-// answerWaiting runs the calls whose condition holds, or all of them when the group is
+// runWaiting runs the calls whose condition holds, or all of them when the group is
 // removed.
-func (g *dataGroup) answerWaiting(all bool) {
+func (g *dataGroup) runWaiting(all bool) {
 	if len(g.waiting) == 0 {
 		return
 	}

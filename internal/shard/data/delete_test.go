@@ -23,7 +23,7 @@ func TestWhatMayLeaveSomethingOfADeletedGroup(t *testing.T) {
 		what      string
 		operation uint8
 		body      []byte
-		sweeps    bool
+		waiting   bool
 	}{
 		{"a store", partition.OpStoreOffset, store(galgo.ConsumerGroup, deleted), true},
 		{"a store of another group", partition.OpStoreOffset, store(galgo.ConsumerGroup, kept), false},
@@ -37,7 +37,7 @@ func TestWhatMayLeaveSomethingOfADeletedGroup(t *testing.T) {
 	} {
 		g := &dataGroup{}
 		d.noteWritten(g, &vsr.Prepare{Header: vsr.Header{Operation: c.operation}, Body: c.body})
-		if g.sweeping != c.sweeps {
+		if g.sweeping != c.waiting {
 			t.Errorf("%s: the group is swept %v", c.what, g.sweeping)
 		}
 	}

@@ -13,31 +13,31 @@ import (
 
 // dataGroup is one partition on this node.
 type dataGroup struct {
-	spec      shard.GroupSpec
-	machine   *partition.Machine
-	group     *replica.Group[partition.Result]
-	sync      bool // an op counts towards the quorum only once it is synced
-	placer    placer
-	run       placingRun
-	queue     []dataCall
-	active    bool
-	sleeps    bool // it is not looked at with each tick: see tickSchedule
-	inBlocked bool // it is in Data.blockedGroups
-	gone      bool // removed: completions that are still under way find this
-	pause     int  // ticks until its segments are written again
-	failures  int  // in a row, of jobs on its segments
-	unsynced  bool // counted in Data.unsynced
+	spec         shard.GroupSpec
+	machine      *partition.Machine
+	replica      *replica.Group[partition.Result]
+	sync         bool // an op counts towards the quorum only once it is synced
+	directWriter directWriter
+	run          directRun
+	queue        []queuedRequest
+	active       bool
+	sleeps       bool // it is not looked at with each tick: see tickSchedule
+	inBlocked    bool // it is in Data.blockedGroups
+	gone         bool // removed: completions that are still under way find this
+	pause        int  // ticks until its segments are written again
+	failures     int  // in a row, of jobs on its segments
+	unsynced     bool // counted in Data.unsynced
 	// anchored: the log durably holds the first op above the newest checkpoint, or will
 	// before the segment write that is under way begins. See runAnchored.
 	anchored bool
 
-	memory    memoryShare
+	memory    tailUsage
 	rereading rereading
 	pinned    int64 // bytes of log that checkpoints have kept for it: see mayCheckpoint
 
-	toldOp  vsr.Op // highest op that a client of this node was told of: see Told
-	readers replica.Readers
-	watches map[*watch]struct{}
+	reportedOp vsr.Op // highest op that a client of this node was told of: see Told
+	readers    replica.Readers
+	watches    map[*watch]struct{}
 
 	head   vsr.Header      // of the last applied op
 	synced groupCheckpoint // newest; goes into the next table
@@ -51,7 +51,7 @@ type dataGroup struct {
 	surplus  int // as counted in Data.surplus
 	transfer *replica.Transfer
 	install  groupInstall
-	mending  groupMending
+	repair   groupRepair
 }
 
 // hasWork reports whether the group has something to do as soon as it gets a primary, or
@@ -103,7 +103,7 @@ func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Par
 
 func (s stateMachine) ProposeNoop() {
 	s.g.takeOver()
-	s.d.groups.enqueue(s.g, dataCall{
+	s.d.groups.enqueue(s.g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
 		},

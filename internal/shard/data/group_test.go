@@ -19,10 +19,10 @@ func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 		c.Replication = replica.Replication{Replicas: 3, Replica: 1, Boot: 1, Network: net}
 	})
 	d.Create(spec(1))
-	ask := vsr.Message{Kind: vsr.MessageRequestStartView, From: 2, To: 1, Group: 1, Boot: 1, View: 1, LogView: 0}
-	const questions = 1000
-	for range questions {
-		d.Deliver(ask)
+	request := vsr.Message{Kind: vsr.MessageRequestStartView, From: 2, To: 1, Group: 1, Boot: 1, View: 1, LogView: 0}
+	const rangeClient = 1000
+	for range rangeClient {
+		d.Deliver(request)
 		d.Tick()
 	}
 	d.Turn()
@@ -30,7 +30,7 @@ func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 		t.Fatalf("%d messages have left before it is on the disk that the group has begun", len(net.messages))
 	}
 	drive(d, exec)
-	d.Deliver(ask)
+	d.Deliver(request)
 	drive(d, exec)
 	if n := len(net.messages); n == 0 || n > 10 {
 		t.Errorf("%d messages, want an answer or two", n)
@@ -45,7 +45,7 @@ func TestAnsweredGroupKeepsNoBatch(t *testing.T) {
 		d.store(1, 10)
 	}
 	drive(d, exec)
-	applied := d.groups.byID[1].group.Turn() // empty, but in the array that the group keeps
+	applied := d.groups.byID[1].replica.Turn() // empty, but in the array that the group keeps
 	for i, a := range applied[:cap(applied)] {
 		if !reflect.ValueOf(a).IsZero() {
 			t.Errorf("answer %d of %d is still held", i, cap(applied))

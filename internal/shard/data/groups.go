@@ -29,14 +29,14 @@ func (d *Shard) Create(s shard.GroupSpec) {
 // addGroup adds a group to those that are served; the caller then makes its core.
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
-	g.placer = placer{dw: d.direct, g: g}
+	g.directWriter = directWriter{dw: d.direct, g: g}
 	g.sync = s.Sync || d.cfg.Replicas > 1
-	g.group = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
-		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.placer, Sync: g.sync,
+	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
+		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.directWriter, Sync: g.sync,
 		Fatal: func(err error) bool { return errors.Is(err, partition.ErrSync) },
 		Wake:  func() { d.groups.activate(g) }, Transfer: d.transfers.hooks(g),
 	}, stateMachine{d, g})
-	g.transfer = g.group.Transfer()
+	g.transfer = g.replica.Transfer()
 	d.groups.add(g)
 	return g
 }
@@ -53,7 +53,7 @@ func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.P
 	case log.Head.Op > 0:
 		r.Fresh = false // it took part in the first view, of which there is no record
 	}
-	g.group.Start(log, r)
+	g.replica.Start(log, r)
 }
 
 // firstState is the view in which a group begins. Its primary follows from the number of the
@@ -74,9 +74,9 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	}
 	d.groups.remove(g)
 	g.refuseQueue(galgo.CodeResourceNotFound)
-	g.group.Remove(galgo.CodeResourceNotFound)
-	g.answerWaiting(true)
-	g.readers.RunApplied(g.toldOp)
+	g.replica.Remove(galgo.CodeResourceNotFound)
+	g.runWaiting(true)
+	g.readers.RunApplied(g.reportedOp)
 	g.endWatches(true)
 	d.memory.remove(g)
 	d.surplus.measure(&g.surplus, 0)
@@ -91,7 +91,7 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 // forgetInLog has the log drop a removed group once its last record is written: a record that
 // came after that would continue nothing. The completion of the last record comes back here.
 func (d *Shard) forgetInLog(g *dataGroup) {
-	if !g.group.Writing() {
+	if !g.replica.Writing() {
 		d.log.Forget(g.spec.ID)
 	}
 }

@@ -14,7 +14,7 @@ func TestRemovedGroupsAreForgotten(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	for id := vsr.GroupID(1); id <= 100; id++ {
 		d.Create(spec(id))
-		answer := d.store(id, 10)
+		response := d.store(id, 10)
 		if id%2 == 0 { // the other half is removed with the send under way
 			drive(d, exec)
 		} else {
@@ -23,8 +23,8 @@ func TestRemovedGroupsAreForgotten(t *testing.T) {
 		removed := false
 		d.Remove(id, func() { removed = true })
 		drive(d, exec)
-		if want := []galgo.Code{galgo.CodeResourceNotFound, galgo.CodeOK}[(id+1)%2]; !removed || *answer != want {
-			t.Fatalf("group %d: removed %v, answer %v, want %v", id, removed, *answer, want)
+		if want := []galgo.Code{galgo.CodeResourceNotFound, galgo.CodeOK}[(id+1)%2]; !removed || *response != want {
+			t.Fatalf("group %d: removed %v, answer %v, want %v", id, removed, *response, want)
 		}
 	}
 	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.groups.active) != 0 || d.log.Stats().Groups != 0 {

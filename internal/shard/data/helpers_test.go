@@ -120,18 +120,18 @@ func record(size int) []byte {
 	return b
 }
 
-func (d *Shard) store(id vsr.GroupID, size int) (answer *galgo.Code) {
-	answer = new(galgo.Code(^uint32(0)))
-	d.Send(partition.SendRequest{Group: uint64(id), Batch: record(size)}, func(r partition.SendReply) { *answer = r.Code })
-	return answer
+func (d *Shard) store(id vsr.GroupID, size int) (response *galgo.Code) {
+	response = new(galgo.Code(^uint32(0)))
+	d.Send(partition.SendRequest{Group: uint64(id), Batch: record(size)}, func(r partition.SendReply) { *response = r.Code })
+	return response
 }
 
 // stored drives a batch into a group; the answer must be that it was stored.
 func stored(t *testing.T, d *Shard, exec *manual, id vsr.GroupID, size int) {
 	t.Helper()
-	answer := d.store(id, size)
-	if drive(d, exec); *answer != galgo.CodeOK {
-		t.Fatalf("send to group %d: %v", id, *answer)
+	response := d.store(id, size)
+	if drive(d, exec); *response != galgo.CodeOK {
+		t.Fatalf("send to group %d: %v", id, *response)
 	}
 }
 

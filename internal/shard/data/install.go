@@ -46,14 +46,14 @@ type groupInstall struct {
 // transfers offers the checkpoints of partitions to peers and installs theirs. replica.Transfer moves the bytes.
 type transfers struct {
 	*env
-	cfg      *Config
-	bodies   *bodyStore
-	segments *segmentWriter
-	memory   *memoryUse
-	ckpt     *checkpointer
-	peers    *questions
-	sweeper  *sweeper
-	moved    func(vsr.GroupID) // see Config
+	cfg         *Config
+	bodies      *bodyStore
+	segments    *segmentWriter
+	memory      *tailCache
+	ckpt        *checkpointer
+	peers       *rangeClient
+	fullScanner *fullScanner
+	moved       func(vsr.GroupID) // see Config
 }
 
 func (tr *transfers) hooks(g *dataGroup) replica.TransferHooks {
@@ -86,7 +86,7 @@ func (tr *transfers) stagingInUse(g *dataGroup) bool {
 // above op.
 func (tr *transfers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	found := func() {
-		tr.sweeper.whenExamined(g, func(sound bool) {
+		tr.fullScanner.whenVerified(g, func(sound bool) {
 			var p replica.Parts
 			if sound && g.synced.head.Op > above {
 				p = partsOf(tr.cfg.machineConfig(g.spec), g)
@@ -107,11 +107,11 @@ func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 		return
 	}
 	oldest, _ := partition.ParseSegmentName(path.Base(p[1].Name))
-	if g.examine(partition.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
-		tr.ckpt.shedDropped(g)
+	if g.scan(partition.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+		tr.ckpt.requestIfObsolete(g)
 		return
 	}
-	tr.sweeper.distrust(g)
+	tr.fullScanner.rescan(g)
 }
 
 // partsOf is the checkpoint of a group as it travels: in the clear, also if this disk is
@@ -119,7 +119,7 @@ func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	c, err := partition.DecodeCheckpoint(g.synced.blob)
 	if err != nil {
-		g.group.MarkCorrupt("its own checkpoint cannot be read: " + err.Error())
+		g.replica.MarkCorrupt("its own checkpoint cannot be read: " + err.Error())
 		return nil
 	}
 	table := appendTable(make([]byte, 4), []tableRow{{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced}})
@@ -135,7 +135,7 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	return p
 }
 
-// decodeTaken reads the staged bytes, up to the segment files. A checkpoint of a partition
+// decodeStaged reads the staged bytes, up to the segment files. A checkpoint of a partition
 // group travels as one sequence of bytes:
 //
 //	off  size  field
@@ -143,7 +143,7 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 //	  4     n  table   with the one row of the group
 //	4+n        files   that its checkpoint names, each as long as that says: of each
 //	                   segment, oldest first, the log and then the index
-func decodeTaken(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, c *partition.Checkpoint, files int64, err error) {
+func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, c *partition.Checkpoint, files int64, err error) {
 	bad := func(format string, args ...any) (tableRow, *partition.Checkpoint, int64, error) {
 		return tableRow{}, nil, 0, fmt.Errorf("%w: %s", replica.ErrStaged, fmt.Sprintf(format, args...))
 	}
@@ -189,7 +189,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 	g.transfer.Run(func() (err error) {
 		r := g.transfer.Staging().Open(o)
 		defer r.Close()
-		if k.row, k.ckpt, k.files, err = decodeTaken(r, g.spec, o); err != nil {
+		if k.row, k.ckpt, k.files, err = decodeStaged(r, g.spec, o); err != nil {
 			return err
 		}
 		return partition.Verify(tr.cfg.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, o))
@@ -199,7 +199,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 			g.install = groupInstall{unsaved: k.unsaved}
 			g.transfer.Reject(o, err)
 		case reset:
-			g.group.Append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
+			g.replica.Append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &k.row.head}, true, func() {
 				k.unsaved, k.ready = o.Op, true
 				tr.groups.activate(g)
 			})
@@ -213,7 +213,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 // checkpoint of the shard is under way, and the log has all records of the group: it says
 // which placed batches have to stay.
 func (tr *transfers) restoreWhenIdle(g *dataGroup) {
-	if g.install.ready && !g.gone && !tr.ckpt.running && !g.group.Writing() && g.machine.Close() == nil {
+	if g.install.ready && !g.gone && !tr.ckpt.running && !g.replica.Writing() && g.machine.Close() == nil {
 		g.install.ready, g.install.config = false, tr.bodies.configAbove(g.spec, g.install.offer.Op)
 		tr.restoreFiles(g)
 	}
@@ -266,8 +266,8 @@ func (tr *transfers) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 		tr.moved(g.spec.ID)
 	}
 	tr.ckpt.request()
-	g.group.Installed(k.offer, k.reset)
-	g.answerWaiting(false)
+	g.replica.Installed(k.offer, k.reset)
+	g.runWaiting(false)
 }
 
 // discardSavedStaging removes the staged bytes once a table has the checkpoint.
@@ -288,7 +288,7 @@ func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
 	return io.NewSectionReader(r, files, int64(o.Size)-files)
 }
 
-func isDamage(err error) bool {
-	_, damaged := errors.AsType[*partition.CorruptionError](err)
-	return damaged
+func isCorruption(err error) bool {
+	_, corrupt := errors.AsType[*partition.CorruptionError](err)
+	return corrupt
 }

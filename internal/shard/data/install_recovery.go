@@ -32,12 +32,12 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	r := place.Open(o)
 	defer r.Close()
 	cfg := rc.bodies.configAbove(s, o.Op)
-	taken, c, files, err := decodeTaken(r, s, o)
+	installed, c, files, err := decodeStaged(r, s, o)
 	if err == nil {
 		err = partition.Verify(cfg, c, filesOf(r, files, o))
 	}
 	switch {
-	case isDamage(err) || errors.Is(err, replica.ErrStaged):
+	case isCorruption(err) || errors.Is(err, replica.ErrStaged):
 		if rc.log.First(s.ID) > o.Op { // the log begins behind it
 			return false, fmt.Errorf("group %d: %w", s.ID, err)
 		}
@@ -46,7 +46,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	case err != nil:
 		return false, fmt.Errorf("group %d: %w", s.ID, err)
 	}
-	*row = taken
+	*row = installed
 	return true, partition.RestoreByRename(cfg, c, filesOf(r, files, o))
 }
 

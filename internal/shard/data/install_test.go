@@ -77,7 +77,7 @@ func TestStartAfterACheckpointInsideTheLog(t *testing.T) {
 	}
 	o, b := offerOf(t, d, 1)
 	place := stage(t, receiver, 1, o, b)
-	_, c, files, err := decodeTaken(place.Open(o), spec(1), o)
+	_, c, files, err := decodeStaged(place.Open(o), spec(1), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func offeredWithinTheLog(t *testing.T, spoil func(b []byte, o vsr.Offer)) (recei
 // replica has.
 func TestStartWithARottenCheckpointOfAPeer(t *testing.T) {
 	files := func(b []byte, o vsr.Offer) (*partition.Checkpoint, []byte) {
-		_, c, at, err := decodeTaken(bytes.NewReader(b), spec(1), o)
+		_, c, at, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -169,7 +169,7 @@ func sourceOfOne(t *testing.T) (vsr.Offer, []byte) {
 func TestDecodeTaken(t *testing.T) {
 	o, b := sourceOfOne(t)
 	decode := func(b []byte, s shard.GroupSpec, o vsr.Offer) error {
-		_, _, _, err := decodeTaken(bytes.NewReader(b), s, o)
+		_, _, _, err := decodeStaged(bytes.NewReader(b), s, o)
 		return err
 	}
 	if err := decode(b, spec(1), o); err != nil {
@@ -216,7 +216,7 @@ func FuzzDecodeTaken(f *testing.F) {
 	f.Add(table, uint64(len(table)), uint64(p.Op))
 	f.Fuzz(func(t *testing.T, b []byte, size, op uint64) {
 		o := vsr.Offer{Op: vsr.Op(op), Identity: p.Identity, Timestamp: p.Timestamp, Size: size}
-		row, c, files, err := decodeTaken(bytes.NewReader(b), shard.GroupSpec{ID: p.Group, Incarnation: p.Incarnation}, o)
+		row, c, files, err := decodeStaged(bytes.NewReader(b), shard.GroupSpec{ID: p.Group, Incarnation: p.Incarnation}, o)
 		if err != nil {
 			return
 		}
@@ -233,7 +233,7 @@ func TestStartWithoutWhatTheLogBeginsBehind(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
 	receiver := d.cfg.Disk.(*memdisk.Disk)
-	row, c, _, err := decodeTaken(bytes.NewReader(b), spec(1), o)
+	row, c, _, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -271,7 +271,7 @@ func TestCheckpointOfSeveralSegments(t *testing.T) {
 	}
 	o, b := offerOf(t, d, 1)
 	receiver, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
-	row, _, _, err := decodeTaken(bytes.NewReader(b), small, o)
+	row, _, _, err := decodeStaged(bytes.NewReader(b), small, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -304,7 +304,7 @@ func TestCheckpointOfSeveralSegments(t *testing.T) {
 // peer never replaces sound bytes.
 func TestRotInATransferIsFound(t *testing.T) {
 	o, b := sourceOfOne(t)
-	_, c, files, err := decodeTaken(bytes.NewReader(b), spec(1), o)
+	_, c, files, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,7 +317,7 @@ func TestRotInATransferIsFound(t *testing.T) {
 	log := c.Files("")[0]
 	for at := files; at < files+log.Size; at++ {
 		b[at] ^= 1 << (at % 8)
-		if !isDamage(verify()) {
+		if !isCorruption(verify()) {
 			t.Errorf("byte %d of the log: %v", at-files, verify())
 		}
 		b[at] ^= 1 << (at % 8)
@@ -331,7 +331,7 @@ func diskBehindAReset(t *testing.T) *memdisk.Disk {
 	o, b := sourceOfOne(t)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
-	row, _, _, err := decodeTaken(bytes.NewReader(b), spec(1), o)
+	row, _, _, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,9 +39,9 @@ func TestMemoryIsBoundedWhileSegmentsAreRefused(t *testing.T) {
 	accepted := 0
 	for id := vsr.GroupID(1); id <= 50; id++ {
 		d.Create(spec(id))
-		answer := d.store(id, size)
+		response := d.store(id, size)
 		drive(d, exec) // ends
-		if *answer == galgo.CodeOK {
+		if *response == galgo.CodeOK {
 			accepted++
 		}
 	}

@@ -16,45 +16,45 @@ import (
 
 // Bounds of a shard. The scrub, or the next poll, finds again what does not fit.
 const (
-	woundsMax      = 4096
-	groupWoundsMax = 256
+	rangesMax      = 4096
+	groupRangesMax = 256
 	pollsMax       = 1024     // that wait for one wound
 	patchedMax     = 64 << 20 // bytes that wait to be written
 )
 
 // The first and the longest pause between attempts at a wound, in ticks.
 const (
-	woundPauseMin = 25
-	woundPauseMax = 3000
+	repairPauseMin = 25
+	repairPauseMax = 3000
 )
 
-// mender is what a shard knows of damage in its segments. It treats one wound at a time, for one round of copies.
-type mender struct {
+// repairer is what a shard knows of damage in its segments. It treats one wound at a time, for one round of copies.
+type repairer struct {
 	*env
-	peers      *questions
+	peers      *rangeClient
 	replicated bool
 
-	wounds   []*wound
-	treating bool
+	ranges   []*corruptRange
+	busy     bool
 	due      bool // a wound may be ready, or a file whole
-	sick     []sickFile
+	files    []corruptSegment
 	patching []*dataGroup // with patches to write
 	serving  int          // requests of peers that wait for this disk
 }
 
-// groupMending is the part of that which belongs to one group.
-type groupMending struct {
-	wounds   int
-	disputed int  // of them
-	patching bool // in mender.patching
-	failures int  // in a row, of writing patches
-	paused   bool // after such a failure
-	sweep    *sweep
-	trusted  uint64 // tick until which the last sweep counts
+// groupRepair is the part of that which belongs to one group.
+type groupRepair struct {
+	ranges        int
+	disputed      int  // of them
+	patching      bool // in mender.patching
+	failures      int  // in a row, of writing patches
+	paused        bool // after such a failure
+	fullScan      *fullScan
+	verifiedUntil uint64 // tick until which the last sweep counts
 }
 
-// wound is a range of a segment that is, or may be, damaged.
-type wound struct {
+// corruptRange is a range of a segment that is, or may be, damaged.
+type corruptRange struct {
 	g         *dataGroup
 	from      partition.Position
 	until     uint64
@@ -69,18 +69,18 @@ type wound struct {
 
 // attempt is one way through a wound.
 type attempt struct {
-	at      *partition.Position // nil: not begun
-	open    *partition.Position // the first batch that stays undecided
-	unheard bool                // a replica has not answered
+	at         *partition.Position // nil: not begun
+	open       *partition.Position // the first batch that stays undecided
+	incomplete bool                // a replica has not answered
 }
 
 type waitingPoll struct {
 	pos  uint64
-	done func(mended bool)
+	done func(repaired bool)
 }
 
-// sickFile is a segment that waits in Findings.
-type sickFile struct {
+// corruptSegment is a segment that waits in Findings.
+type corruptSegment struct {
 	g  *dataGroup
 	at partition.Position
 	corruption.Finding
@@ -88,9 +88,9 @@ type sickFile struct {
 
 // Repair is for a poll that has failed at a spot. done runs on the loop when a new plan can read the batch there, or
 // with false if that cannot be had now.
-func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(mended bool)) {
-	w := d.mender.suspect(d.groups.byID[id], at)
-	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.unheard {
+func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(repaired bool)) {
+	w := d.repairer.suspect(d.groups.byID[id], at)
+	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.incomplete {
 		done(false)
 		return
 	}
@@ -98,24 +98,24 @@ func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(mended b
 }
 
 // suspect returns the wound that has a spot, a new one if need be; nil if there can be none.
-func (m *mender) suspect(g *dataGroup, at partition.Position) *wound {
+func (m *repairer) suspect(g *dataGroup, at partition.Position) *corruptRange {
 	m.due = true
-	for _, w := range m.wounds {
+	for _, w := range m.ranges {
 		if w.g == g && w.from.SameSegment(at) && w.from.Pos <= at.Pos && at.Pos < w.until {
 			return w
 		}
 	}
-	if g.examine(at) == nil || len(m.wounds) >= woundsMax || g.mending.wounds >= groupWoundsMax {
+	if g.scan(at) == nil || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
 		return nil
 	}
-	w := &wound{g: g, from: at, until: at.Pos + 1}
-	m.wounds = append(m.wounds, w)
-	g.mending.wounds++
+	w := &corruptRange{g: g, from: at, until: at.Pos + 1}
+	m.ranges = append(m.ranges, w)
+	g.repair.ranges++
 	return w
 }
 
 // contest is suspect for a range in which another replica has other batches.
-func (m *mender) contest(g *dataGroup, from partition.Position, until uint64) *wound {
+func (m *repairer) contest(g *dataGroup, from partition.Position, until uint64) *corruptRange {
 	w := m.suspect(g, from)
 	if w != nil {
 		w.contested, w.until = true, max(w.until, until)
@@ -123,13 +123,13 @@ func (m *mender) contest(g *dataGroup, from partition.Position, until uint64) *w
 	return w
 }
 
-// wounded reports whether the segment of a spot has a wound.
-func (m *mender) wounded(g *dataGroup, at partition.Position) bool {
-	return slices.ContainsFunc(m.wounds, func(w *wound) bool { return w.g == g && w.from.SameSegment(at) })
+// hasRange reports whether the segment of a spot has a wound.
+func (m *repairer) hasRange(g *dataGroup, at partition.Position) bool {
+	return slices.ContainsFunc(m.ranges, func(w *corruptRange) bool { return w.g == g && w.from.SameSegment(at) })
 }
 
-func (m *mender) tick() {
-	for _, w := range m.wounds {
+func (m *repairer) tick() {
+	for _, w := range m.ranges {
 		if w.pause > 0 {
 			w.pause--
 			m.due = m.due || w.pause == 0
@@ -138,35 +138,35 @@ func (m *mender) tick() {
 }
 
 // turn does what is due for wounds, once in a turn.
-func (m *mender) turn() {
-	for m.due && !m.treating {
+func (m *repairer) turn() {
+	for m.due && !m.busy {
 		m.due = false
-		for _, w := range slices.Clone(m.wounds) {
-			if w.g.examine(w.from) == nil {
-				m.closeWound(w)
+		for _, w := range slices.Clone(m.ranges) {
+			if w.g.scan(w.from) == nil {
+				m.closeRange(w)
 			}
 		}
-		m.sick = slices.DeleteFunc(m.sick, m.discharge)
+		m.files = slices.DeleteFunc(m.files, m.resolveFile)
 		if w := m.next(); w != nil {
-			m.treating = true
-			m.treat(w)
+			m.busy = true
+			m.runRound(w)
 		}
 	}
 }
 
 // next picks the wound to treat. Polls come first.
-func (m *mender) next() (next *wound) {
+func (m *repairer) next() (next *corruptRange) {
 	patched := 0
 	m.patching = slices.DeleteFunc(m.patching, func(g *dataGroup) bool {
 		size := g.machine.Patched()
-		patched, g.mending.patching = patched+size, size > 0
+		patched, g.repair.patching = patched+size, size > 0
 		return size == 0
 	})
-	stuck := slices.ContainsFunc(m.patching, func(g *dataGroup) bool { return g.mending.failures > 0 })
-	for _, w := range m.wounds {
+	stuck := slices.ContainsFunc(m.patching, func(g *dataGroup) bool { return g.repair.failures > 0 })
+	for _, w := range m.ranges {
 		switch {
 		case patched >= patchedMax && stuck:
-			w.answer(w.until, false)
+			w.resumePolls(w.until, false)
 		case patched >= patchedMax:
 		case len(w.polls) > 0:
 			return w
@@ -177,12 +177,12 @@ func (m *mender) next() (next *wound) {
 	return next
 }
 
-// discharge reports whether a file waits no longer, and tells Findings why.
-func (m *mender) discharge(s sickFile) bool {
-	switch x := s.g.examine(s.at); {
+// resolveFile reports whether a file waits no longer, and tells Findings why.
+func (m *repairer) resolveFile(s corruptSegment) bool {
+	switch x := s.g.scan(s.at); {
 	case x == nil:
 		m.findings.Forget(s.Same)
-	case x.Patched() || m.wounded(s.g, s.at):
+	case x.Patched() || m.hasRange(s.g, s.at):
 		return false
 	default:
 		m.findings.Repaired(s.Finding)
@@ -190,11 +190,11 @@ func (m *mender) discharge(s sickFile) bool {
 	return true
 }
 
-// onWound runs a job on the segment of a wound, and goes on with then.
-func (m *mender) onWound(w *wound, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
-	x, machine := w.g.examine(w.from), w.g.machine
+// runJob runs a job on the segment of a wound, and goes on with then.
+func (m *repairer) runJob(w *corruptRange, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
+	x, machine := w.g.scan(w.from), w.g.machine
 	if x == nil {
-		m.postponeWound(w)
+		m.postpone(w)
 		return
 	}
 	m.exec.Go(sched.QueueScrub, func() error { return job(x) }, func(err error) {
@@ -203,55 +203,55 @@ func (m *mender) onWound(w *wound, job func(*partition.Scanner) error, then func
 			return
 		}
 		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
-			m.reportWound(w, x, err.Error(), "; check the device, and the rights of the file")
+			m.report(w, x, err.Error(), "; check the device, and the rights of the file")
 		}
-		w.unheard = true
-		m.postponeWound(w)
+		w.incomplete = true
+		m.postpone(w)
 	})
 }
 
-// treat is one round: it asks for copies, and judges.
-func (m *mender) treat(w *wound) {
+// runRound is one round: it asks for copies, and judges.
+func (m *repairer) runRound(w *corruptRange) {
 	if w.at == nil {
 		pos, at := w.from.Pos, new(partition.Position)
-		m.onWound(w, func(x *partition.Scanner) (err error) {
+		m.runJob(w, func(x *partition.Scanner) (err error) {
 			*at, err = x.BatchStart(pos)
 			return err
 		}, func(*partition.Scanner) {
 			w.attempt = attempt{at: at}
-			m.treat(w)
+			m.runRound(w)
 		})
 		return
 	}
-	m.peers.ask(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &question{
+	m.peers.request(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &rangeRequest{
 		g: w.g, wanted: vsr.MessageCopy,
 		hurried: func() bool { return len(w.polls) > 0 && !w.contested },
-		done:    func(answers []vsr.Message, all bool) { m.judge(w, answers, all) },
+		done:    func(responses []vsr.Message, all bool) { m.vote(w, responses, all) },
 	})
 }
 
-func (m *mender) judge(w *wound, answers []vsr.Message, all bool) {
-	h := partition.VoteInput{From: *w.at, Replicas: w.g.group.Members().Count}
-	for i := range answers {
-		if a := &answers[i]; len(a.Data) > 0 && spotOf(a.Range).SameSegment(h.From) {
-			h.Copies = append(h.Copies, partition.Copy{Replica: a.From, From: spotOf(a.Range), Batches: a.Data})
+func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
+	h := partition.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Count}
+	for i := range responses {
+		if a := &responses[i]; len(a.Data) > 0 && positionOf(a.Range).SameSegment(h.From) {
+			h.Copies = append(h.Copies, partition.Copy{Replica: a.From, From: positionOf(a.Range), Batches: a.Data})
 		}
 	}
-	if w.unheard = w.unheard || !all; w.contested && !all {
+	if w.incomplete = w.incomplete || !all; w.contested && !all {
 		h.Contested = w.until
 	}
 	var j partition.VoteResult
-	m.onWound(w, func(x *partition.Scanner) (err error) {
+	m.runJob(w, func(x *partition.Scanner) (err error) {
 		j, err = x.Vote(h)
 		return err
 	}, func(x *partition.Scanner) {
-		m.tellDissent(w, x, &j)
-		m.takeJudgement(w, x, &j)
-		m.advanceWound(w, x, &j)
+		m.notifyDissenters(w, x, &j)
+		m.applyVote(w, x, &j)
+		m.advance(w, x, &j)
 	})
 }
 
-func (m *mender) tellDissent(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+func (m *repairer) notifyDissenters(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
 	for _, replica := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
 			m.note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
@@ -260,50 +260,50 @@ func (m *mender) tellDissent(w *wound, x *partition.Scanner, j *partition.VoteRe
 	}
 }
 
-// takeJudgement gives the patches to the machine, and tells operator and polls.
-func (m *mender) takeJudgement(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+// applyVote gives the patches to the machine, and tells operator and polls.
+func (m *repairer) applyVote(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
 	m.patch(w.g, j.Patches)
 	switch {
 	case j.Disputed:
 		w.dispute()
-		m.reportWound(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
+		m.report(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
 	case j.Undecided != nil && j.KeyUnknown:
-		m.reportWound(w, x, j.Fault, "; add that key to system.encryption.older_keys")
+		m.report(w, x, j.Fault, "; add that key to system.encryption.older_keys")
 	case j.Undecided != nil && w.open == nil:
-		m.reportWound(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
+		m.report(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
-		m.reportWound(w, x, j.Fault, "")
+		m.report(w, x, j.Fault, "")
 	}
 	if j.Undecided != nil {
-		w.answer(j.Undecided.Pos, w.open == nil)
+		w.resumePolls(j.Undecided.Pos, w.open == nil)
 		w.open, w.until = cmp.Or(w.open, j.Undecided), max(w.until, j.Next.Pos, j.Undecided.Pos+1)
 	}
-	w.answer(j.Next.Pos, w.open == nil)
+	w.resumePolls(j.Next.Pos, w.open == nil)
 }
 
-func (m *mender) advanceWound(w *wound, x *partition.Scanner, j *partition.VoteResult) {
+func (m *repairer) advance(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
 	switch {
 	case !j.Disputed && j.Next.Pos > w.at.Pos && j.Next.Pos < x.End() && (j.More || j.Next.Pos < w.until):
 		w.at = new(j.Next)
-		m.treating, m.due = false, true
+		m.busy, m.due = false, true
 	case w.open != nil:
-		if w.from = *w.open; !j.Disputed && !w.unheard {
+		if w.from = *w.open; !j.Disputed && !w.incomplete {
 			w.endDispute()
 		}
-		m.postponeWound(w)
-		m.mergeWound(w)
+		m.postpone(w)
+		m.merge(w)
 	default:
-		m.closeWound(w)
-		m.treating, m.due = false, true
+		m.closeRange(w)
+		m.busy, m.due = false, true
 	}
 }
 
-// reportWound has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
-func (m *mender) reportWound(w *wound, x *partition.Scanner, fault, advice string) {
+// report has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
+func (m *repairer) report(w *corruptRange, x *partition.Scanner, fault, advice string) {
 	f := corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
-	known := slices.ContainsFunc(m.sick, func(s sickFile) bool { return s.Same(f) })
+	known := slices.ContainsFunc(m.files, func(s corruptSegment) bool { return s.Same(f) })
 	if !known {
-		m.sick = append(m.sick, sickFile{w.g, w.from, f})
+		m.files = append(m.files, corruptSegment{w.g, w.from, f})
 	}
 	if f.Detail += advice; !known || advice != "" && sched.ShouldLog(w.attempts) {
 		m.findings.Found(f)
@@ -311,75 +311,75 @@ func (m *mender) reportWound(w *wound, x *partition.Scanner, fault, advice strin
 	w.g.transfer.ForgetOffer() // its checksum may cover the wrong bytes
 }
 
-func (w *wound) dispute() {
+func (w *corruptRange) dispute() {
 	if !w.disputed {
 		w.disputed, w.contested = true, true
-		w.g.mending.disputed++
+		w.g.repair.disputed++
 	}
 }
 
-// answer ends the polls that wait for a batch before a position.
-func (w *wound) answer(before uint64, mended bool) {
+// resumePolls ends the polls that wait for a batch before a position.
+func (w *corruptRange) resumePolls(before uint64, repaired bool) {
 	polls := w.polls
 	w.polls = nil
 	for _, p := range polls {
 		if p.pos < before {
-			p.done(mended)
+			p.done(repaired)
 		} else {
 			w.polls = append(w.polls, p)
 		}
 	}
 }
 
-// postponeWound ends an attempt that has failed.
-func (m *mender) postponeWound(w *wound) {
-	w.at, w.pause = nil, min(woundPauseMin<<min(w.attempts, 8), woundPauseMax)
+// postpone ends an attempt that has failed.
+func (m *repairer) postpone(w *corruptRange) {
+	w.at, w.pause = nil, min(repairPauseMin<<min(w.attempts, 8), repairPauseMax)
 	w.attempts++
-	w.answer(w.until, false)
-	m.treating, m.due = false, true
+	w.resumePolls(w.until, false)
+	m.busy, m.due = false, true
 }
 
-// mergeWound closes a wound that has turned out to begin where another one does.
-func (m *mender) mergeWound(w *wound) {
-	for _, o := range m.wounds {
+// merge closes a wound that has turned out to begin where another one does.
+func (m *repairer) merge(w *corruptRange) {
+	for _, o := range m.ranges {
 		if o != w && o.g == w.g && o.from == w.from {
 			if o.until, o.contested = max(o.until, w.until), o.contested || w.contested; w.disputed {
 				o.dispute()
 			}
-			m.closeWound(w)
+			m.closeRange(w)
 			return
 		}
 	}
 }
 
-func (m *mender) closeWound(w *wound) {
-	m.wounds = slices.DeleteFunc(m.wounds, func(o *wound) bool { return o == w })
-	w.g.mending.wounds--
+func (m *repairer) closeRange(w *corruptRange) {
+	m.ranges = slices.DeleteFunc(m.ranges, func(o *corruptRange) bool { return o == w })
+	w.g.repair.ranges--
 	w.endDispute()
-	w.answer(w.until, true)
+	w.resumePolls(w.until, true)
 }
 
-func (w *wound) endDispute() {
+func (w *corruptRange) endDispute() {
 	if w.disputed {
 		w.disputed = false
-		w.g.mending.disputed--
+		w.g.repair.disputed--
 	}
 }
 
-func (m *mender) patch(g *dataGroup, patches []partition.Patch) {
+func (m *repairer) patch(g *dataGroup, patches []partition.Patch) {
 	if len(patches) == 0 {
 		return
 	}
 	g.machine.Patch(patches)
-	if !g.mending.patching {
-		g.mending.patching, m.patching = true, append(m.patching, g)
+	if !g.repair.patching {
+		g.repair.patching, m.patching = true, append(m.patching, g)
 	}
 	m.groups.activate(g)
 }
 
 // writePatches starts the next job that writes patches of a group. Its failure does not hold up other writes.
-func (m *mender) writePatches(g *dataGroup) {
-	if !g.mending.patching || g.mending.paused || g.gone || g.install.active {
+func (m *repairer) writePatches(g *dataGroup) {
+	if !g.repair.patching || g.repair.paused || g.gone || g.install.active {
 		return
 	}
 	j := g.machine.NextRepair()
@@ -397,8 +397,8 @@ func (m *mender) writePatches(g *dataGroup) {
 	})
 }
 
-func (m *mender) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
-	switch k := &g.mending; {
+func (m *repairer) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
+	switch k := &g.repair; {
 	case errors.Is(err, partition.ErrSync):
 		m.fail(err)
 	case err != nil:
@@ -415,16 +415,16 @@ func (m *mender) patchesWritten(g *dataGroup, j *partition.RepairJob, err error)
 }
 
 // resume lets time pass for what no tick reaches: a single node has none while it is idle.
-func (m *mender) resume(elapsed time.Duration) {
-	m.due = len(m.wounds)+len(m.sick)+len(m.patching) > 0
+func (m *repairer) resume(elapsed time.Duration) {
+	m.due = len(m.ranges)+len(m.files)+len(m.patching) > 0
 	for _, g := range m.patching {
-		if g.mending.paused {
-			g.mending.paused = false
+		if g.repair.paused {
+			g.repair.paused = false
 			m.groups.activate(g)
 		}
 	}
 	if !m.replicated {
-		for _, w := range m.wounds {
+		for _, w := range m.ranges {
 			w.pause = max(0, w.pause-int(elapsed/(10*time.Millisecond)))
 		}
 	}

@@ -9,14 +9,14 @@ import (
 // A replica that is away or of an earlier release costs one timeout. One that is back gets its whole time again.
 func TestWhoIsWaitedFor(t *testing.T) {
 	const whole = 500
-	var s questions
+	var s rangeClient
 	for i, step := range []struct {
 		kind vsr.MessageKind
 		boot uint64
 		want int
 	}{{vsr.MessageCommit, 1, whole}, {vsr.MessageCommit, 1, silentTicks}, {vsr.MessageCommit, 2, whole}, {vsr.MessageSum, 2, whole}, {vsr.MessageCommit, 2, whole}} {
 		s.heard(&vsr.Message{Kind: step.kind, From: 1, Boot: step.boot})
-		s.open = []*question{{missing: 1 << 1, ticks: whole, done: func([]vsr.Message, bool) {}}}
+		s.open = []*rangeRequest{{missing: 1 << 1, ticks: whole, done: func([]vsr.Message, bool) {}}}
 		ticks := 0
 		for s.review(s.open[0]); len(s.open) > 0; s.tick() {
 			ticks++
@@ -28,16 +28,16 @@ func TestWhoIsWaitedFor(t *testing.T) {
 }
 
 func TestNoWaiterForASweepIsDropped(t *testing.T) {
-	g, refused := &dataGroup{mending: groupMending{sweep: &sweep{}}}, 0
+	g, refused := &dataGroup{repair: groupRepair{fullScan: &fullScan{}}}, 0
 	for range 100 {
-		new(sweeper).whenExamined(g, func(bool) { refused++ })
+		new(fullScanner).whenVerified(g, func(bool) { refused++ })
 	}
-	if waiting := len(g.mending.sweep.waiting); waiting != sweepWaitersMax || refused+waiting != 100 {
+	if waiting := len(g.repair.fullScan.waiting); waiting != fullScanWaitersMax || refused+waiting != 100 {
 		t.Errorf("%d wait, %d were refused", waiting, refused)
 	}
 }
 
 func TestShardWithoutItsGroupsDoesNotSayNothing(t *testing.T) {
-	m := &mender{env: &env{groups: &groupSet{recovering: true}}} // it has no network: an answer would panic
+	m := &repairer{env: &env{groups: &groupSet{recovering: true}}} // it has no network: an answer would panic
 	m.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
 }

@@ -26,15 +26,15 @@ type Stopped struct {
 
 // RepairLogs does to the logs of a stopped replica what its start and other replicas would do, and returns what
 // it has mended. It changes only logs that are damaged, and leaves alone those that a start would refuse.
-func RepairLogs(s Stopped, others []Stopped) (mended []corruption.Finding, err error) {
+func RepairLogs(s Stopped, others []Stopped) (repaired []corruption.Finding, err error) {
 	sources := logSources{replicas: others, open: map[[2]uint32]*stoppedLog{}}
 	defer sources.close()
 	for i := -1; i < s.Shards && err == nil; i++ {
 		var more []corruption.Finding
-		more, err = s.mendLog(uint32(i), &sources) // -1 is MetadataShard
-		mended = append(mended, more...)
+		more, err = s.repairLog(uint32(i), &sources) // -1 is MetadataShard
+		repaired = append(repaired, more...)
 	}
-	return mended, err
+	return repaired, err
 }
 
 // stoppedLog is a log with the segments that have its placed batches.
@@ -72,14 +72,14 @@ func (l *stoppedLog) holes() []wal.Hole {
 		for _, p := range l.log.DirectOpsAbove(g.Group, 0) {
 			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrCorrupt) {
 				id, _ := l.log.Identity(g.Group, p.Op)
-				holes = append(holes, wal.Hole{File: damagedFile(err), Group: g.Group, Op: p.Op, Identity: id})
+				holes = append(holes, wal.Hole{File: corruptFile(err), Group: g.Group, Op: p.Op, Identity: id})
 			}
 		}
 	}
 	return holes
 }
 
-func (s Stopped) mendLog(shard uint32, sources *logSources) (mended []corruption.Finding, err error) {
+func (s Stopped) repairLog(shard uint32, sources *logSources) (repaired []corruption.Finding, err error) {
 	l := s.peekLog(shard)
 	if l == nil {
 		return nil, nil
@@ -92,18 +92,18 @@ func (s Stopped) mendLog(shard uint32, sources *logSources) (mended []corruption
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, l.close()) }()
-	mended = replica.RestoredHeaders(l.found)
+	repaired = replica.RestoredHeaders(l.found)
 	for _, h := range holes {
 		p := sources.find(h)
 		if id, _ := l.log.Identity(h.Group, h.Op); p == nil || id != h.Identity || h.Op < l.log.First(h.Group) {
 			continue
 		}
-		if err := l.writeMended(p); err != nil {
-			return mended, err
+		if err := l.rewrite(p); err != nil {
+			return repaired, err
 		}
-		mended = append(mended, corruption.Finding{Kind: corruption.InLog, Group: h.Group, File: h.File, Detail: fmt.Sprintf("op %d was taken from another directory", h.Op)})
+		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, Group: h.Group, File: h.File, Detail: fmt.Sprintf("op %d was taken from another directory", h.Op)})
 	}
-	return mended, nil
+	return repaired, nil
 }
 
 // logSources opens the logs of other replicas as they are needed.

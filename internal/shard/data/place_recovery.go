@@ -16,17 +16,17 @@ import (
 // nothing vouches. Only memory topics have such. The group ends before the first one that a
 // power loss has torn, and the others are made durable.
 func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
-	cfg, placed := rc.bodies.configAbove(s, checkpoint), rc.log.DirectOpsAbove(s.ID, checkpoint)
+	cfg, direct := rc.bodies.configAbove(s, checkpoint), rc.log.DirectOpsAbove(s.ID, checkpoint)
 	logFrom := rc.logFrom(s.ID, checkpoint)
-	first := slices.IndexFunc(placed, func(p wal.DirectOp) bool { return !p.Synced })
+	first := slices.IndexFunc(direct, func(p wal.DirectOp) bool { return !p.Synced })
 	if first < 0 {
-		first = len(placed)
+		first = len(direct)
 	}
-	if err := rc.checkPlaced(cfg, placed[:first]); err != nil {
+	if err := rc.checkDirectOps(cfg, direct[:first]); err != nil {
 		return nil, err
 	}
-	doubtful := placed[first:]
-	whole, err := rc.rewritePlaced(cfg, doubtful, cfg.DirectWrites[first:])
+	doubtful := direct[first:]
+	whole, err := rc.rewriteDirectOps(cfg, doubtful, cfg.DirectWrites[first:])
 	if err != nil {
 		return nil, err
 	}
@@ -40,9 +40,9 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	return machine, rc.dropTorn(s.ID, doubtful[whole:])
 }
 
-// checkPlaced refuses damage to durable batches before any file of the group is changed. Where other
+// checkDirectOps refuses damage to durable batches before any file of the group is changed. Where other
 // replicas can supply them, the replay finds them as holes.
-func (rc *recovery) checkPlaced(cfg partition.Config, durable []wal.DirectOp) error {
+func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp) error {
 	if rc.cfg.RepairLogs {
 		return partition.EnsureExtentFiles(cfg)
 	}
@@ -54,7 +54,7 @@ func (rc *recovery) checkPlaced(cfg partition.Config, durable []wal.DirectOp) er
 	return nil
 }
 
-func (rc *recovery) rewritePlaced(cfg partition.Config, ops []wal.DirectOp, at []partition.Extent) (whole int, err error) {
+func (rc *recovery) rewriteDirectOps(cfg partition.Config, ops []wal.DirectOp, at []partition.Extent) (whole int, err error) {
 	headers := make([]vsr.Header, len(ops))
 	for i, p := range ops {
 		if headers[i], err = rc.log.Header(vsr.GroupID(cfg.Group), p.Op); err != nil {
@@ -79,15 +79,15 @@ func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 
 // resume goes on from what openMachine has left, all of which is durable. The record that says so
 // comes before any new op, and does not keep a node with a full log from starting.
-func (p *placer) resume(checkpoint vsr.Op) {
-	placed := p.dw.log.DirectOpsAbove(p.g.spec.ID, checkpoint)
-	if len(placed) == 0 {
+func (p *directWriter) resume(checkpoint vsr.Op) {
+	direct := p.dw.log.DirectOpsAbove(p.g.spec.ID, checkpoint)
+	if len(direct) == 0 {
 		return
 	}
-	p.dw.notePlacing(p.g)
-	last := placed[len(placed)-1]
+	p.dw.noteWrite(p.g)
+	last := direct[len(direct)-1]
 	if p.highest = last.Op; !last.Synced {
-		p.vouch(last.Op)
+		p.markSynced(last.Op)
 	}
 }
 

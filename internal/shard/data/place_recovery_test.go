@@ -17,7 +17,7 @@ var firstSegment = partition.Dir(1) + "/00000000000000000000.log"
 
 // harmed returns copies of a disk with a flipped bit in the placed batch of an op, and with the file cut there, each
 // under the error that names it.
-func (p *placing) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
+func (p *recent) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 	at, _ := p.log.BodyRefOf(1, op)
 	flipped, cut := d.Clone(), d.Clone()
 	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
@@ -26,7 +26,7 @@ func (p *placing) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 }
 
 // wantHarmRefused checks that a start does not take damage to the placed batch of an op for a torn write.
-func (p *placing) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
+func (p *recent) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
 	p.t.Helper()
 	for want, d := range p.harmed(d, op) {
 		if _, err := Open(dataConfig(p.t, d, &manual{}), p.specs, 1<<20); !errors.Is(err, want) || !strings.Contains(err.Error(), firstSegment) {
@@ -39,7 +39,7 @@ func TestDamageOfADurablePlacedBatchIsRefused(t *testing.T) {
 	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
 		p := newPlacing(t, s)
 		p.send(bulk)
-		p.ticks(placedSyncTicks)
+		p.ticks(directSyncTicks)
 		p.wantHarmRefused(p.disk.Kill(), 2)
 	}
 }
@@ -132,7 +132,7 @@ func TestDurablePlacedBatchIsNotWrittenAgainAtAStart(t *testing.T) {
 }
 
 // stagedAtTheHead has a peer's checkpoint staged, at the last op of its own log.
-func stagedAtTheHead(t *testing.T) (*placing, vsr.Offer) {
+func stagedAtTheHead(t *testing.T) (*recent, vsr.Offer) {
 	p, peer := newPlacing(t, spec(1)), newPlacing(t, spec(1))
 	p.send(bulk)
 	peer.send(bulk)

@@ -45,8 +45,8 @@ func TestStartWithNoRoomInTheLogToVouch(t *testing.T) {
 	stored(t, data, exec, 1, 2000)
 	full := memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Times: memdisk.Forever}
 	d.Inject(full)
-	for answer := new(galgo.CodeOK); *answer == galgo.CodeOK; drive(data, exec) {
-		answer = data.store(1, 2000)
+	for response := new(galgo.CodeOK); *response == galgo.CodeOK; drive(data, exec) {
+		response = data.store(1, 2000)
 	}
 	for range replica.SyncAfterTicks {
 		data.Tick()

@@ -71,9 +71,9 @@ func (f meteredFile) WritevAt(bufs [][]byte, off int64) error {
 	return f.File.WritevAt(bufs, off)
 }
 
-// placing is a shard that places batches. Its groups begin with one small message in a checkpoint, so that their
+// recent is a shard that places batches. Its groups begin with one small message in a checkpoint, so that their
 // segments are ready for it.
-type placing struct {
+type recent struct {
 	*Shard
 	holding
 	t     *testing.T
@@ -81,8 +81,8 @@ type placing struct {
 	specs []shard.GroupSpec
 }
 
-func newPlacing(t *testing.T, specs ...shard.GroupSpec) *placing {
-	p := &placing{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
+func newPlacing(t *testing.T, specs ...shard.GroupSpec) *recent {
+	p := &recent{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
 	p.Shard, _ = newData(t, p.disk.Disk, func(c *Config) { c.Disk, c.Executor, c.DirectFrom = p.disk, &p.holding, bulk })
 	for _, s := range specs {
 		p.Create(s)
@@ -98,16 +98,16 @@ func memorySpec(id vsr.GroupID) shard.GroupSpec {
 	return s
 }
 
-func (p *placing) drive() { drive(p.Shard, &p.now) }
+func (p *recent) drive() { drive(p.Shard, &p.now) }
 
 // release lets all lanes run again.
-func (p *placing) release() {
+func (p *recent) release() {
 	p.holds = nil
 	p.held.runAll()
 	p.drive()
 }
 
-func (p *placing) ticks(n int) {
+func (p *recent) ticks(n int) {
 	for ; n > 0 && p.Ticking(); n-- {
 		p.Tick()
 		p.drive()
@@ -115,14 +115,14 @@ func (p *placing) ticks(n int) {
 }
 
 // send stores batches in group 1, one after the other.
-func (p *placing) send(sizes ...int) {
+func (p *recent) send(sizes ...int) {
 	p.t.Helper()
 	for _, size := range sizes {
 		stored(p.t, p.Shard, &p.now, 1, size)
 	}
 }
 
-func (p *placing) save() {
+func (p *recent) save() {
 	p.t.Helper()
 	if err := checkpointed(p.t, p.Shard, &p.now); err != nil {
 		p.t.Fatal(err)
@@ -130,7 +130,7 @@ func (p *placing) save() {
 }
 
 // wantLog compares the kinds of the records of group 1 behind its first op.
-func (p *placing) wantLog(want string) {
+func (p *recent) wantLog(want string) {
 	p.t.Helper()
 	var kinds []string
 	err := wal.Inspect(p.disk, datadir.LogDir(0), testVault, func(i wal.Item) error {
@@ -145,7 +145,7 @@ func (p *placing) wantLog(want string) {
 }
 
 // wantAfterStart starts from a disk and counts the messages of group 1, and again after a power loss.
-func (p *placing) wantAfterStart(d *memdisk.Disk, messages uint64) {
+func (p *recent) wantAfterStart(d *memdisk.Disk, messages uint64) {
 	p.t.Helper()
 	for range 2 {
 		again, _ := reopened(p.t, d, p.specs...)
@@ -174,7 +174,7 @@ func TestRecordsWaitForThePlacedBatch(t *testing.T) {
 	p.holds = placedSyncs
 	first, _, last := p.store(1, bulk), p.store(1, 10), p.store(1, bulk)
 	p.drive()
-	p.groups.byID[1].placer.Persist(vsr.State{}, func() {})
+	p.groups.byID[1].directWriter.Persist(vsr.State{}, func() {})
 	stored(t, p.Shard, &p.now, 2, 10)
 	p.wantLog("")
 	p.held.run(0)
@@ -197,7 +197,7 @@ func TestNothingIsPlacedBehindAPurgeInFlight(t *testing.T) {
 // The core may have replaced a prepare by the time it is appended. Then nothing says where its batch belongs.
 func TestPrepareThatTheCoreLacksIsNotPlaced(t *testing.T) {
 	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Operation: partition.OpSend}, Body: record(bulk)}
-	if newPlacing(t, spec(1)).groups.byID[1].placer.placeFor(replaced) != nil {
+	if newPlacing(t, spec(1)).groups.byID[1].directWriter.beginDirectWrite(replaced) != nil {
 		t.Error("it is placed")
 	}
 }
@@ -236,22 +236,22 @@ func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
 }
 
 // failSync places a batch that can be read and never reaches the device. The shard must give up.
-func (p *placing) failSync() {
+func (p *recent) failSync() {
 	p.t.Helper()
 	var failure error
 	p.fail = func(err error) { failure = err }
 	p.disk.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: isSegment, KeepCache: true})
 	p.store(1, bulk)
 	p.drive()
-	if p.ticks(placedSyncTicks); !errors.Is(failure, partition.ErrSync) {
+	if p.ticks(directSyncTicks); !errors.Is(failure, partition.ErrSync) {
 		p.t.Fatalf("the shard ends with %v, want %v", failure, partition.ErrSync)
 	}
 }
 
-// Groups beyond placersMax go through the log until the others are done. Those that place already go on.
+// Groups beyond directWritersMax go through the log until the others are done. Those that place already go on.
 func TestPlacersAreBounded(t *testing.T) {
 	var specs []shard.GroupSpec
-	for id := range vsr.GroupID(placersMax + 1) {
+	for id := range vsr.GroupID(directWritersMax + 1) {
 		specs = append(specs, spec(id+1))
 	}
 	p := newPlacing(t, specs...)
@@ -265,8 +265,8 @@ func TestPlacersAreBounded(t *testing.T) {
 	p.release()
 	p.send(bulk)
 	p.wantLog("prepare placed")
-	if placed := p.log.DirectOpsAbove(2, 0); len(placed) != 2 {
-		t.Errorf("group 2 has placed %v, want both batches", placed)
+	if direct := p.log.DirectOpsAbove(2, 0); len(direct) != 2 {
+		t.Errorf("group 2 has placed %v, want both batches", direct)
 	}
 }
 
@@ -278,10 +278,10 @@ func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 		p.drive()
 		p.Remove(1, func() {})
 		p.release()
-		p.ticks(placedSyncTicks)
+		p.ticks(directSyncTicks)
 		p.wantLog("placed")
-		if last, _ := p.log.Last(1); last != 0 || len(p.direct.placers) != 0 || slices.ContainsFunc(p.disk.Names(), isSegment) {
-			t.Errorf("sync %v: left are op %d, %d placers and %v", s.Sync, last, len(p.direct.placers), p.disk.Names())
+		if last, _ := p.log.Last(1); last != 0 || len(p.direct.writers) != 0 || slices.ContainsFunc(p.disk.Names(), isSegment) {
+			t.Errorf("sync %v: left are op %d, %d placers and %v", s.Sync, last, len(p.direct.writers), p.disk.Names())
 		}
 	}
 }
@@ -296,13 +296,13 @@ func TestPlacedBatchesOfAMemoryTopicAreSyncedLater(t *testing.T) {
 		if p.send(bulk); slices.ContainsFunc(p.disk.Trace()[calls:], func(c memdisk.Call) bool { return c.Op == memdisk.OpSync }) {
 			t.Fatalf("a sync before the answer: %v", p.disk.Trace()[calls:])
 		}
-		p.ticks(placedSyncTicks / 2)
+		p.ticks(directSyncTicks / 2)
 	}
 	p.send(bulk)
 	p.wantLog("placed placed placed")
 	p.release()
-	if placed := p.log.DirectOpsAbove(1, 0); !placed[1].Synced || placed[2].Synced {
-		t.Errorf("%+v, want a vouch for the first two", placed)
+	if direct := p.log.DirectOpsAbove(1, 0); !direct[1].Synced || direct[2].Synced {
+		t.Errorf("%+v, want a vouch for the first two", direct)
 	}
 	p.send(bulk)
 	if p.ticks(3 * replica.SyncAfterTicks); p.Ticking() {
@@ -319,7 +319,7 @@ func TestPlacedBatchAsksForTicks(t *testing.T) {
 		p.writer.Tick()
 		p.now.runAll()
 	}
-	p.ticks(placedSyncTicks)
+	p.ticks(directSyncTicks)
 	p.wantLog("placed vouch")
 }
 

@@ -15,9 +15,9 @@ func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
 	if g == nil || g.gone {
 		return 0, ErrNoGroup
 	}
-	to, err := g.group.StepDown()
+	to, err := g.replica.StepDown()
 	if err == nil {
-		d.note("this node gives up a partition group, as it was asked to", "group", id, "to replica", to, "view", g.group.Core().View().View)
+		d.note("this node gives up a partition group, as it was asked to", "group", id, "to replica", to, "view", g.replica.Core().View().View)
 	}
 	return to, err
 }
@@ -25,7 +25,7 @@ func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
 // Led lists the groups that this node leads.
 func (d *Shard) Led() (ids []vsr.GroupID) {
 	for _, g := range d.groups.sorted {
-		if g.group.Core().IsPrimary() {
+		if g.replica.Core().IsPrimary() {
 			ids = append(ids, g.spec.ID)
 		}
 	}
@@ -38,17 +38,17 @@ func (d *Shard) Led() (ids []vsr.GroupID) {
 // loop.
 func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 	for _, g := range d.groups.sorted {
-		to, ok := g.group.CanMoveToPreferred(settled)
+		to, ok := g.replica.CanMoveToPreferred(settled)
 		if !ok {
 			continue
 		}
 		if !take() {
 			return moved
 		}
-		if c := g.group.Core(); c.StepDown(to) == nil {
+		if c := g.replica.Core(); c.StepDown(to) == nil {
 			moved++
 			d.note("a partition group goes back to where it belongs", "group", g.spec.ID, "to replica", to, "view", c.View().View)
-			g.group.Touch()
+			g.replica.Touch()
 		}
 	}
 	return moved

@@ -57,14 +57,14 @@ func (s *surplusProducers) forget() {
 	}
 	s.lookedAt = now
 	for _, g := range s.groups.sorted {
-		if !g.machine.WouldForget(forget) || !g.group.Core().Serving() {
+		if !g.machine.WouldForget(forget) || !g.replica.Core().Serving() {
 			continue
 		}
 		if len(g.queue) > s.groups.queueMax { // an earlier one still waits
 			continue
 		}
 		g.takeOver()
-		g.queue = append(g.queue, dataCall{ // also where the queue is full: that is where producers come from
+		g.queue = append(g.queue, queuedRequest{ // also where the queue is full: that is where producers come from
 			admit: func(ts uint64) (vsr.Request, bool) {
 				return vsr.Request{Operation: partition.OpForget, Timestamp: ts, Body: forget.Append(nil)}, true
 			},

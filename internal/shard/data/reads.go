@@ -15,7 +15,7 @@ func (d *Shard) watchPauses(ticks int64) {
 	if d.pauses.Observe(ticks) > 0 {
 		for _, g := range d.groups.sorted {
 			g.machine.Stats().Revalidating.Store(true)
-			g.group.Touch()
+			g.replica.Touch()
 		}
 		d.pauses.Revalidated()
 	}
@@ -23,7 +23,7 @@ func (d *Shard) watchPauses(ticks int64) {
 
 // runReaders runs those whose op is applied, unless the group may lack what was committed during a pause.
 func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
-	c := g.group.Core()
+	c := g.replica.Core()
 	if pauses.Count() > 0 {
 		g.machine.Stats().Revalidating.Store(c.Revalidating())
 	}
@@ -36,19 +36,19 @@ func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 // decided: reads here must include it from then on.
 func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 	if g := d.groups.byID[id]; g != nil {
-		g.toldOp = max(g.toldOp, op)
+		g.reportedOp = max(g.reportedOp, op)
 	}
 }
 
 // WhenReadable runs f on the loop once the group holds what clients of this node were
 // told of and what was committed during a pause, or after some time with false.
-func (d *Shard) WhenReadable(id vsr.GroupID, f func(there bool)) {
+func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	g := d.groups.byID[id]
-	if g == nil || g.toldOp <= g.group.Core().CommitMin() && !g.group.Revalidating() {
+	if g == nil || g.reportedOp <= g.replica.Core().CommitMin() && !g.replica.Revalidating() {
 		f(true)
 		return
 	}
-	g.readers.Add(g.toldOp, f)
+	g.readers.Add(g.reportedOp, f)
 	d.groups.wake(g)
 }
 
@@ -58,13 +58,13 @@ func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 	if g == nil || d.pauses.Overdue() {
 		return 0, false
 	}
-	return g.group.Primary()
+	return g.replica.Primary()
 }
 
 // Poll plans a poll against what is committed; the plan is read off the loop.
 func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.Plan) galgo.Code {
 	g := d.groups.byID[id]
-	if g == nil || !g.readable() || g.mending.disputed > 0 {
+	if g == nil || !g.readable() || g.repair.disputed > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
 	if d.memory.repair(g); g.rereading.underWay > 0 {
@@ -87,5 +87,5 @@ func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (sto
 // readable reports whether the state here is recent enough to be read, as far as the core can
 // know.
 func (g *dataGroup) readable() bool {
-	return !g.gone && !g.install.active && g.group.Readable()
+	return !g.gone && !g.install.active && g.replica.Readable()
 }

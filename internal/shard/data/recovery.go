@@ -79,7 +79,7 @@ type recovery struct {
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
 		d.groups.clear() // the last one may be half made
-		d.direct.placing = nil
+		d.direct.recent = nil
 		return err
 	}
 	d.recovery, d.groups.recovering = nil, false
@@ -130,9 +130,9 @@ func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.Grou
 }
 
 func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wal.RecoveredGroup, staged bool) (err error) {
-	taken := false
+	installed := false
 	if staged {
-		if taken, err = d.recovery.resumeInstall(s, &row); err != nil {
+		if installed, err = d.recovery.resumeInstall(s, &row); err != nil {
 			return err
 		}
 	}
@@ -150,13 +150,13 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	if staged {
 		g.transfer.NoteStaged()
 	}
-	g.placer.resume(row.head.Op)
-	if taken {
+	g.directWriter.resume(row.head.Op)
+	if installed {
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
 		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
-		Log: d.log, Dir: dir, Group: s.ID, Members: g.group.Members(), Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: damagedFile,
+		Log: d.log, Dir: dir, Group: s.ID, Members: g.replica.Members(), Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
 	}, func(p *vsr.Prepare) { d.apply(g, p) })
 	if err != nil {
 		return err

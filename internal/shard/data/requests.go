@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// dataCall is a request that waits for room in its group's pipeline.
-type dataCall struct {
+// queuedRequest is a request that waits for room in its group's pipeline.
+type queuedRequest struct {
 	// admit checks the request against the present state and, if it may run,
 	// fills in what only the primary may decide.
 	admit func(ts uint64) (vsr.Request, bool)
@@ -18,9 +18,9 @@ type dataCall struct {
 	refuse func(galgo.Code)
 }
 
-// numberedSum marks the header of a numbered send, so that a replay of the log
+// idempotentSum marks the header of a numbered send, so that a replay of the log
 // treats it as the primary did.
-var numberedSum = [16]byte{1}
+var idempotentSum = [16]byte{1}
 
 // Send stores a batch in a group. done is called once, on the loop.
 func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
@@ -33,12 +33,12 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		d.sendSequenced(g, req, done, refuse)
 		return
 	}
-	if req.Idempotent && g.recognised(req, done) {
+	if req.Idempotent && g.respondIfDuplicate(req, done) {
 		return
 	}
-	d.groups.enqueue(g, dataCall{
+	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
-			if req.Idempotent && g.recognised(req, done) {
+			if req.Idempotent && g.respondIfDuplicate(req, done) {
 				return vsr.Request{}, false
 			}
 			if req.Idempotent && !d.surplus.admits(g, req.Client, ts) {
@@ -63,18 +63,18 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Stamp(req.Batch, ts)
 	if req.Idempotent {
-		r.RequestSum = numberedSum
+		r.RequestSum = idempotentSum
 		g.machine.NoteInFlight(req.Client, req.Request)
 	}
 	return r
 }
 
-// recognised answers a numbered send that was stored before, or is under way, instead of
+// respondIfDuplicate answers a numbered send that was stored before, or is under way, instead of
 // storing it again.
-func (g *dataGroup) recognised(req partition.SendRequest, done func(partition.SendReply)) bool {
+func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
 	case partition.Duplicate:
-		done(partition.SendReply{Base: base, Op: uint64(g.group.Core().CommitMin())})
+		done(partition.SendReply{Base: base, Op: uint64(g.replica.Core().CommitMin())})
 	case partition.InFlight:
 		done(partition.SendReply{Code: galgo.CodeTransientNotCommitted})
 	case partition.Reused:
@@ -129,7 +129,7 @@ func (d *Shard) writeOffset(
 	if !ok {
 		return
 	}
-	d.groups.enqueue(g, dataCall{
+	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if allowed != nil {
 				if code := allowed(); code != galgo.CodeOK {
@@ -142,7 +142,7 @@ func (d *Shard) writeOffset(
 				return vsr.Request{}, false
 			}
 			if code := check(g); code != galgo.CodeOK {
-				if g.group.Lagging() {
+				if g.replica.Lagging() {
 					code = galgo.CodeTransientNotAccepted
 				}
 				refuse(code)
@@ -164,7 +164,7 @@ func (d *Shard) writeOffset(
 // client try again.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
 	g := d.groups.byID[id]
-	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.group.Core().Serving() {
+	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.replica.Core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
 	}
@@ -178,13 +178,13 @@ const noView = ^vsr.View(0)
 // takeOver tells the machine, once in each view that this replica leads, which ops of the log
 // are not applied yet: new offsets continue behind them, and repeated sends are recognised.
 func (g *dataGroup) takeOver() {
-	view := g.group.Core().View().View
+	view := g.replica.Core().View().View
 	if g.ledView == view {
 		return
 	}
 	g.ledView, g.purged, g.truncated, g.offsetDeletions = view, 0, 0, 0
 	g.machine.ResetFrontier()
-	g.group.Uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
+	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
 }
 
 // propose moves waiting requests into the pipeline while there is room.
@@ -192,11 +192,11 @@ func (d *Shard) propose(g *dataGroup) {
 	d.deleter.purge(g)
 	d.deleter.truncate(g)
 	d.deleter.sweepOffsets(g)
-	if len(g.queue) > 0 && !g.group.Core().Serving() {
+	if len(g.queue) > 0 && !g.replica.Core().Serving() {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.group.Core().Room() > 0 && !d.throttle.blocks(g) {
+	for len(g.queue) > 0 && g.replica.Core().Room() > 0 && !d.throttle.blocks(g) {
 		if now == 0 {
 			now = d.clock.Now() // once a turn: a clock read costs as much as a small message
 		}
@@ -204,9 +204,9 @@ func (d *Shard) propose(g *dataGroup) {
 			continue
 		}
 		call := g.queue[0]
-		g.queue[0] = dataCall{}
+		g.queue[0] = queuedRequest{}
 		g.queue = g.queue[1:]
-		req, ok := call.admit(g.group.Core().NextTimestamp(now))
+		req, ok := call.admit(g.replica.Core().NextTimestamp(now))
 		if !ok {
 			continue
 		}
@@ -216,7 +216,7 @@ func (d *Shard) propose(g *dataGroup) {
 }
 
 func (g *dataGroup) mustPropose(req vsr.Request, done func(*vsr.Prepare, partition.Result), lost func(galgo.Code)) {
-	if err := g.group.Propose(req, done, lost); err != nil {
+	if err := g.replica.Propose(req, done, lost); err != nil {
 		panic(fmt.Sprintf("shard: group %d has room but refuses: %v", g.spec.ID, err))
 	}
 }

@@ -99,22 +99,22 @@ func TestFullQueueRefuses(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
 	const room = 32 + queueFactor*32
-	var answers []*galgo.Code
+	var responses []*galgo.Code
 	for range 32 {
-		answers = append(answers, d.store(1, 10))
+		responses = append(responses, d.store(1, 10))
 	}
 	d.Turn() // these have their ops
-	for len(answers) < room+1 {
-		answers = append(answers, d.store(1, 10))
+	for len(responses) < room+1 {
+		responses = append(responses, d.store(1, 10))
 	}
-	if got := *answers[room]; got != galgo.CodeTransientNotAccepted {
+	if got := *responses[room]; got != galgo.CodeTransientNotAccepted {
 		t.Errorf("one more than there is room for is answered %v", got)
 	}
-	if got := *answers[room-1]; got != galgo.Code(^uint32(0)) {
+	if got := *responses[room-1]; got != galgo.Code(^uint32(0)) {
 		t.Errorf("the last that has room is answered %v before anything is done", got)
 	}
 	drive(d, exec)
-	for i, a := range answers[:room] {
+	for i, a := range responses[:room] {
 		if *a != galgo.CodeOK {
 			t.Errorf("send %d is answered %v", i, *a)
 		}

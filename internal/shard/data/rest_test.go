@@ -70,7 +70,7 @@ func TestSteadyPartitionMakesNoFiles(t *testing.T) {
 	if late != early || excess(data, d) == 0 {
 		t.Errorf("%d logs were made in 5 rounds and %d in 21; %d bytes are spare", early, late, excess(data, d))
 	}
-	if passTicks(data, exec, restTicks+1); excess(data, d) != 0 || data.Ticking() {
+	if passTicks(data, exec, quiesceTicks+1); excess(data, d) != 0 || data.Ticking() {
 		t.Errorf("at rest %d bytes of dropped messages are left; ticking: %v", excess(data, d), data.Ticking())
 	}
 }
@@ -140,7 +140,7 @@ func steadyStep(data *Shard, exec *anyLane, rng *rand.Rand, acknowledged *uint64
 	case n < 19:
 		data.Checkpoint(func(error) {})
 	case n < 21:
-		for range restTicks {
+		for range quiesceTicks {
 			data.Tick()
 		}
 	default:
@@ -165,7 +165,7 @@ func (a *anyLane) runOne(rng *rand.Rand) {
 
 func TestCheckpointSyncsWhatARestHasCut(t *testing.T) {
 	data, exec, _, _ := steadyShard(t, steadySpec(), 5)
-	passTicks(data, exec, restTicks+1)
+	passTicks(data, exec, quiesceTicks+1)
 	cut := data.segments.unsynced
 	if err := checkpointed(t, data, exec); err != nil || cut != 1 || data.segments.unsynced != 0 {
 		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, data.segments.unsynced, err)

@@ -55,7 +55,7 @@ func (rt *retention) pass(rule func(vsr.GroupID) partition.Retention) {
 		g.machine.MeasureHeld(r)
 		rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
 		if rt.mayRetain(g) {
-			rt.dispose(g, r)
+			rt.dropSegments(g, r)
 			rt.sealEarly(g, r)
 			rt.raiseForConsumers(g, r)
 		}
@@ -101,7 +101,7 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 	g.machine.MeasureHeld(r)
 	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
 	if rt.mayRetain(g) {
-		rt.dispose(g, r)
+		rt.dropSegments(g, r)
 		rt.sealEarly(g, r)
 	}
 	if g.truncated == 0 && !g.limits.sealing {
@@ -111,11 +111,11 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 }
 
 func (rt *retention) mayRetain(g *dataGroup) bool {
-	return g.truncated == 0 && !g.gone && g.group.Core().Serving() && !rt.writer.Full()
+	return g.truncated == 0 && !g.gone && g.replica.Core().Serving() && !rt.writer.Full()
 }
 
-// dispose queues the removal of the sealed segments that the rule lets go.
-func (rt *retention) dispose(g *dataGroup, r partition.Retention) {
+// dropSegments queues the removal of the sealed segments that the rule lets go.
+func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
 		g.takeOver()
 		g.queueTruncation(g.machine.Generation(), below, forced, r.Now)
@@ -132,12 +132,12 @@ func (rt *retention) sealEarly(g *dataGroup, r partition.Retention) {
 	}
 	g.takeOver()
 	g.limits.sealing = true
-	g.queue = append(g.queue, dataCall{
+	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) { return g.seal(base, ts), true },
 		done: func(*vsr.Prepare, partition.Result) {
 			g.limits.sealing = false
 			if rt.mayRetain(g) {
-				rt.dispose(g, r)
+				rt.dropSegments(g, r)
 			}
 		},
 		refuse: func(galgo.Code) { g.limits.sealing = false }, // the next pass tries again
@@ -162,7 +162,7 @@ func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
 	}
 	g.takeOver()
 	if g.machine.ConsumersNeedRaise() {
-		rt.groups.enqueue(g, dataCall{
+		rt.groups.enqueue(g, queuedRequest{
 			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
 			refuse: func(galgo.Code) {}, // the next pass tries again
 		})
@@ -175,9 +175,9 @@ func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
 	var req vsr.Request
 	switch base, roll := g.machine.Roll(r); {
 	case roll:
-		req = g.seal(base, g.group.Core().NextTimestamp(now))
+		req = g.seal(base, g.replica.Core().NextTimestamp(now))
 	case r.Raise && g.machine.ProducersNeedRaise():
-		req = g.raise(g.group.Core().NextTimestamp(now))
+		req = g.raise(g.replica.Core().NextTimestamp(now))
 	default:
 		return false
 	}

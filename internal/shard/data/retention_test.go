@@ -94,8 +94,8 @@ func TestDropsShareACheckpoint(t *testing.T) {
 		p.drive()
 		p.ticks(1)
 	}
-	if taken, left := p.ckpt.number-before, slices.ContainsFunc(p.disk.Names(), isSegment); taken != 1 || left {
-		t.Errorf("%d checkpoints, want 1; files are left: %t", taken, left)
+	if installed, left := p.ckpt.number-before, slices.ContainsFunc(p.disk.Names(), isSegment); installed != 1 || left {
+		t.Errorf("%d checkpoints, want 1; files are left: %t", installed, left)
 	}
 }
 

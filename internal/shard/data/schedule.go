@@ -59,7 +59,7 @@ func (gs *groupSet) activate(g *dataGroup) {
 const queueFactor = 2
 
 // enqueue puts a request behind those that wait; a full queue refuses it.
-func (gs *groupSet) enqueue(g *dataGroup, call dataCall) {
+func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 	if len(g.queue) >= gs.queueMax {
 		call.refuse(galgo.CodeTransientNotAccepted)
 		return
@@ -99,7 +99,7 @@ func (s *tickSchedule) delete(id vsr.GroupID) int {
 // sleep leaves a group alone for as many ticks as its core needs none, unless something
 // wakes it before. A group with input or with readers that wait stays awake.
 func (gs *groupSet) sleep(g *dataGroup) {
-	until := g.group.SleepUntil()
+	until := g.replica.SleepUntil()
 	if until == 0 || g.gone || g.active || len(g.readers) > 0 {
 		return
 	}

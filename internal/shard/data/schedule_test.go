@@ -62,7 +62,7 @@ func (w *trio) step() {
 		})
 	case 3, 4:
 		d.NoteReported(id, 1+vsr.Op(w.rng.IntN(10)))
-		d.WhenReadable(id, func(there bool) { w.say("%d: a read of group %d: %v", i, id, there) })
+		d.WhenReadable(id, func(applied bool) { w.say("%d: a read of group %d: %v", i, id, applied) })
 	case 5:
 		w.cut = w.rng.IntN(6)
 	case 6:
@@ -123,8 +123,8 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 					switch {
 					case !g.sleeps:
 						looked++
-					case g.group.SleepUntil() < d.groups.schedule.due[at]:
-						t.Fatalf("group %d is left alone until tick %d; it may sleep until tick %d", g.spec.ID, d.groups.schedule.due[at], g.group.SleepUntil())
+					case g.replica.SleepUntil() < d.groups.schedule.due[at]:
+						t.Fatalf("group %d is left alone until tick %d; it may sleep until tick %d", g.spec.ID, d.groups.schedule.due[at], g.replica.SleepUntil())
 					default:
 						alone++
 					}
@@ -177,8 +177,8 @@ func TestRemovedGroupIsNotWoken(t *testing.T) {
 	d.Tick()
 	d.Turn()
 	d.Tick()
-	if g := d.groups.byID[6]; !g.sleeps || !g.group.Writing() {
-		t.Fatalf("dozes %v, writing %v", g.sleeps, g.group.Writing())
+	if g := d.groups.byID[6]; !g.sleeps || !g.replica.Writing() {
+		t.Fatalf("dozes %v, writing %v", g.sleeps, g.replica.Writing())
 	}
 	d.Remove(6, func() {})
 	drive(d, exec)
@@ -212,7 +212,7 @@ func TestGroupIsAsOldAsItIs(t *testing.T) {
 	}
 	d.Create(spec(6))
 	drive(d, exec)
-	if age := d.groups.byID[6].group.Core().ViewAge(); age > 1 {
+	if age := d.groups.byID[6].replica.Core().ViewAge(); age > 1 {
 		t.Errorf("a new group is in its view for %d ticks", age)
 	}
 }

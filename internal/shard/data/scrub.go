@@ -17,33 +17,33 @@ import (
 // scrubSaveEvery bounds how much of a round a restart makes the scrub do again.
 const scrubSaveEvery = time.Minute
 
-// scrub goes round the segments of a shard, by the numbers of the groups.
-type scrub struct {
+// scrubber goes round the segments of a shard, by the numbers of the groups.
+type scrubber struct {
 	*env
-	checker *rangeChecker
-	mender  *mender
-	disk    disk.Disk
-	shard   uint32
+	checker  *rangeChecker
+	repairer *repairer
+	disk     disk.Disk
+	shard    uint32
 
-	scrubPlace
+	scrubProgress
 	files   *shard.FileScrubber
-	credit  shard.ScrubBudget
+	budget  shard.ScrubBudget
 	bytes   uint64
 	reading bool
 
 	loaded  bool // the groups are recovered, and the file was read
-	filing  bool // it is being written
-	saved   scrubPlace
+	saving  bool // it is being written
+	saved   scrubProgress
 	unsaved time.Duration
 }
 
 // Scrub is called about once a second, also if the scrub is off.
 func (d *Shard) Scrub(step shard.ScrubStep) {
-	d.mender.resume(step.Elapsed)
+	d.repairer.resume(step.Elapsed)
 	d.scrub.step(step)
 }
 
-func (s *scrub) step(step shard.ScrubStep) {
+func (s *scrubber) step(step shard.ScrubStep) {
 	if !s.loaded {
 		return
 	}
@@ -55,7 +55,7 @@ func (s *scrub) step(step shard.ScrubStep) {
 	s.save(min(step.Period/16, scrubSaveEvery))
 }
 
-func (s *scrub) pace(step shard.ScrubStep) {
+func (s *scrubber) pace(step shard.ScrubStep) {
 	now := s.clock.Now()
 	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // not if the clock went back
 		return
@@ -71,12 +71,12 @@ func (s *scrub) pace(step shard.ScrubStep) {
 		}
 		s.began, s.group, s.cursor = now, 1, cursor{}
 	}
-	s.credit.Earn(step, total)
+	s.budget.Earn(step, total)
 	s.advance()
 }
 
-func (s *scrub) advance() {
-	for !s.reading && s.credit > 0 && s.group > 0 {
+func (s *scrubber) advance() {
+	for !s.reading && s.budget > 0 && s.group > 0 {
 		at := s.groups.schedule.index(s.group)
 		if at == len(s.groups.sorted) {
 			s.group, s.ended = 0, s.clock.Now()
@@ -87,7 +87,7 @@ func (s *scrub) advance() {
 			s.group, s.cursor = g.spec.ID, g.firstCursor()
 		}
 		s.reading = s.checker.checkNext(g, &s.cursor, scrubBytes, func(cost uint64) {
-			s.reading, s.credit, s.bytes = false, s.credit-shard.ScrubBudget(cost), s.bytes+cost
+			s.reading, s.budget, s.bytes = false, s.budget-shard.ScrubBudget(cost), s.bytes+cost
 			s.advance()
 		})
 		if !s.reading {
@@ -97,45 +97,45 @@ func (s *scrub) advance() {
 }
 
 // load reads where the last life has left off, and opens its wounds again. Without a sound file a round begins.
-func (s *scrub) load() {
-	s.loaded, s.scrubPlace = true, readScrubPlace(s.disk, s.shard)
-	s.saved = s.scrubPlace
-	for _, old := range s.wounds {
-		if w := s.mender.suspect(s.groups.byID[old.group], old.at); w != nil && old.disputed {
+func (s *scrubber) load() {
+	s.loaded, s.scrubProgress = true, readScrubProgress(s.disk, s.shard)
+	s.saved = s.scrubProgress
+	for _, old := range s.ranges {
+		if w := s.repairer.suspect(s.groups.byID[old.group], old.at); w != nil && old.disputed {
 			w.dispute()
 		}
 	}
 	for _, g := range s.groups.sorted {
 		for _, at := range g.machine.Missing() {
-			s.mender.suspect(g, at)
+			s.repairer.suspect(g, at)
 		}
 	}
 }
 
 // save writes the place from time to time, and at once when a round has ended or the wounds are others.
-func (s *scrub) save(every time.Duration) {
-	s.wounds = s.mender.lasting()
+func (s *scrubber) save(every time.Duration) {
+	s.ranges = s.repairer.unresolved()
 	moved := s.group != s.saved.group || s.cursor != s.saved.cursor
-	due := moved && s.unsaved >= every || s.ended != s.saved.ended || !slices.Equal(s.wounds, s.saved.wounds)
-	if !due || s.filing {
+	due := moved && s.unsaved >= every || s.ended != s.saved.ended || !slices.Equal(s.ranges, s.saved.ranges)
+	if !due || s.saving {
 		return
 	}
-	place := s.scrubPlace
-	s.filing, s.unsaved = true, 0
+	place := s.scrubProgress
+	s.saving, s.unsaved = true, 0
 	s.exec.Go(sched.QueueScrub, func() error {
 		return disk.Replace(s.disk, layout.ShardScrub(s.shard), [][]byte{place.append(nil)})
 	}, func(err error) {
-		if s.filing = false; err == nil { // else the next step tries again; nothing depends on the file
+		if s.saving = false; err == nil { // else the next step tries again; nothing depends on the file
 			s.saved = place
 		}
 	})
 }
 
-// lasting lists the wounds that an attempt has not closed, or that an earlier life has left.
-func (m *mender) lasting() (all []savedWound) {
-	for _, w := range m.wounds {
+// unresolved lists the wounds that an attempt has not closed, or that an earlier life has left.
+func (m *repairer) unresolved() (all []savedRange) {
+	for _, w := range m.ranges {
 		if w.attempts > 0 || w.disputed {
-			all = append(all, savedWound{w.g.spec.ID, w.from, w.disputed})
+			all = append(all, savedRange{w.g.spec.ID, w.from, w.disputed})
 		}
 	}
 	return all

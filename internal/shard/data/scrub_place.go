@@ -13,17 +13,17 @@ import (
 	"galgo/internal/vsr"
 )
 
-// scrubPlace is what the scrub of a shard keeps over a restart. The file has numbers of 8 bytes: the magic, began,
+// scrubProgress is what the scrub of a shard keeps over a restart. The file has numbers of 8 bytes: the magic, began,
 // ended; then group, generation, base, position, offset and one more, first for the cursor (below) and then for each
 // wound (1 if disputed); at last the XXH3-64 of all before.
-type scrubPlace struct {
+type scrubProgress struct {
 	began, ended uint64      // µs, of the last rounds that did
 	group        vsr.GroupID // 0: between rounds
 	cursor       cursor
-	wounds       []savedWound
+	ranges       []savedRange
 }
 
-type savedWound struct {
+type savedRange struct {
 	group    vsr.GroupID
 	at       partition.Position
 	disputed bool
@@ -35,7 +35,7 @@ const (
 	scrubRow   = 48
 )
 
-func (p *scrubPlace) append(b []byte) []byte {
+func (p *scrubProgress) append(b []byte) []byte {
 	le, start := binary.LittleEndian, len(b)
 	row := func(group vsr.GroupID, at partition.Position, more uint64) {
 		for _, v := range [...]uint64{uint64(group), at.Generation, at.Base, at.Pos, at.Offset, more} {
@@ -44,7 +44,7 @@ func (p *scrubPlace) append(b []byte) []byte {
 	}
 	b = le.AppendUint64(le.AppendUint64(append(b, scrubMagic...), p.began), p.ended)
 	row(p.group, p.cursor.Position, p.cursor.below)
-	for _, w := range p.wounds {
+	for _, w := range p.ranges {
 		if w.disputed {
 			row(w.group, w.at, 1)
 		} else {
@@ -54,8 +54,8 @@ func (p *scrubPlace) append(b []byte) []byte {
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
 
-// decodeScrubPlace returns the zero place for bytes that append did not make.
-func decodeScrubPlace(b []byte) (p scrubPlace) {
+// decodeScrubProgress returns the zero place for bytes that append did not make.
+func decodeScrubProgress(b []byte) (p scrubProgress) {
 	le, end := binary.LittleEndian, len(b)-8
 	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
 		return p
@@ -68,17 +68,17 @@ func decodeScrubPlace(b []byte) (p scrubPlace) {
 	p.group, p.cursor.Position, p.cursor.below = row(scrubHead)
 	for at := scrubHead + scrubRow; at < end; at += scrubRow {
 		group, spot, disputed := row(at)
-		p.wounds = append(p.wounds, savedWound{group, spot, disputed != 0})
+		p.ranges = append(p.ranges, savedRange{group, spot, disputed != 0})
 	}
 	return p
 }
 
-func readScrubPlace(d disk.Disk, shard uint32) scrubPlace {
+func readScrubProgress(d disk.Disk, shard uint32) scrubProgress {
 	f, err := d.Open(layout.ShardScrub(shard))
 	if err != nil {
-		return scrubPlace{}
+		return scrubProgress{}
 	}
 	defer f.Close()
-	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+woundsMax)*scrubRow+8)) // a part does not decode
-	return decodeScrubPlace(b)
+	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*scrubRow+8)) // a part does not decode
+	return decodeScrubProgress(b)
 }

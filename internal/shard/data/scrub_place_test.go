@@ -15,13 +15,13 @@ func summed(b []byte) []byte { return binary.LittleEndian.AppendUint64(bytes.Clo
 
 func TestScrubPlaceBytes(t *testing.T) {
 	at := partition.Position{Generation: 4, Base: 5, Pos: 6, Offset: 7}
-	p := scrubPlace{began: 1, ended: 2, group: 3, cursor: cursor{at, 8}, wounds: []savedWound{{9, at, true}}}
+	p := scrubProgress{began: 1, ended: 2, group: 3, cursor: cursor{at, 8}, ranges: []savedRange{{9, at, true}}}
 	want, _ := binary.Append([]byte("GALGOSC1"), binary.LittleEndian, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 4, 5, 6, 7, 1})
 	b := p.append(nil)
-	if !bytes.Equal(b, summed(want)) || !reflect.DeepEqual(decodeScrubPlace(b), p) {
-		t.Fatalf("%x reads as %+v", b, decodeScrubPlace(b))
+	if !bytes.Equal(b, summed(want)) || !reflect.DeepEqual(decodeScrubProgress(b), p) {
+		t.Fatalf("%x reads as %+v", b, decodeScrubProgress(b))
 	}
-	if b[30] ^= 1; decodeScrubPlace(b).began != 0 {
+	if b[30] ^= 1; decodeScrubProgress(b).began != 0 {
 		t.Error("a damaged file counts")
 	}
 }
@@ -29,7 +29,7 @@ func TestScrubPlaceBytes(t *testing.T) {
 func FuzzDecodeScrubPlace(f *testing.F) {
 	f.Add(append([]byte(scrubMagic), make([]byte, 16+2*scrubRow)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if p := decodeScrubPlace(summed(b)); !reflect.DeepEqual(decodeScrubPlace(p.append(nil)), p) {
+		if p := decodeScrubProgress(summed(b)); !reflect.DeepEqual(decodeScrubProgress(p.append(nil)), p) {
 			t.Errorf("%+v does not survive", p)
 		}
 	})

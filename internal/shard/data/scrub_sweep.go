@@ -11,8 +11,8 @@ import (
 
 // How much is read and compared at a time, in bytes: by the scrub, and by a sweep for which somebody waits.
 const (
-	scrubBytes = 1 << 20
-	sweepBytes = 8 << 20
+	scrubBytes    = 1 << 20
+	fullScanBytes = 8 << 20
 )
 
 // fileCost is what it counts, in bytes, to look at a file however small.
@@ -31,9 +31,9 @@ func (g *dataGroup) firstCursor() cursor {
 // rangeChecker verifies ranges of segments against their checksums and against the other replicas. It passes what it
 // finds to the repairer.
 type rangeChecker struct {
-	exec   sched.Executor
-	peers  *questions
-	mender *mender
+	exec     sched.Executor
+	peers    *rangeClient
+	repairer *repairer
 }
 
 // checkNext reads and compares the next stretch, and at the end of a segment its index. Then it moves the cursor and
@@ -60,13 +60,13 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 		case err != nil:
 			rk.suspectRest(g, at, x.End())
 		case s.Corrupt != nil:
-			rk.mender.suspect(g, *s.Corrupt)
+			rk.repairer.suspect(g, *s.Corrupt)
 		}
 		cost := max(s.Next.Pos, at.Pos) - at.Pos
 		if c.Position = s.Next; err != nil || ended() {
 			c.Position, cost = partition.Position{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
 		}
-		rk.mender.patch(g, index)
+		rk.repairer.patch(g, index)
 		rk.compareSums(g, at, s.Sums, func() { done(cost) })
 	})
 	return true
@@ -74,7 +74,7 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 
 // suspectRest leaves a segment that cannot be opened to the mender, which tries again.
 func (rk *rangeChecker) suspectRest(g *dataGroup, from partition.Position, end uint64) {
-	if w := rk.mender.suspect(g, from); w != nil {
+	if w := rk.repairer.suspect(g, from); w != nil {
 		w.until = max(w.until, end)
 	}
 }
@@ -86,12 +86,12 @@ func (rk *rangeChecker) compareSums(g *dataGroup, from partition.Position, sums 
 		return
 	}
 	end := sums[len(sums)-1].End
-	rk.peers.ask(vsr.MessageRequestSum, rangeOf(from, end), &question{
+	rk.peers.request(vsr.MessageRequestSum, rangeOf(from, end), &rangeRequest{
 		g: g, wanted: vsr.MessageSum,
-		done: func(answers []vsr.Message, _ bool) {
-			for i := range answers {
-				if r := answers[i].Range; r.End > 0 && !slices.Contains(sums, partition.RangeSum{End: r.End, Sum: r.Sum}) {
-					rk.mender.contest(g, from, end)
+		done: func(responses []vsr.Message, _ bool) {
+			for i := range responses {
+				if r := responses[i].Range; r.End > 0 && !slices.Contains(sums, partition.RangeSum{End: r.End, Sum: r.Sum}) {
+					rk.repairer.contest(g, from, end)
 				}
 			}
 			done()

@@ -21,14 +21,14 @@ type segmentWriter struct {
 
 	paused   []*dataGroup // groups whose last job failed
 	unsynced int          // number of groups with segment writes since their last sync
-	noRoom   bool         // the last failure of a segment job or a checkpoint was a full disk
+	diskFull bool         // the last failure of a segment job or a checkpoint was a full disk
 }
 
 // failing reports whether a group is paused after a failed job.
 func (sw *segmentWriter) failing() bool { return len(sw.paused) > 0 }
 
 // noteFailure records whether a failed segment job or checkpoint ran out of disk space.
-func (sw *segmentWriter) noteFailure(err error) { sw.noRoom = errors.Is(err, disk.ErrNoSpace) }
+func (sw *segmentWriter) noteFailure(err error) { sw.diskFull = errors.Is(err, disk.ErrNoSpace) }
 
 // startDue starts what is due on the files of a group: a removal, and a write. The removal
 // comes first: it makes room, and a busy group has a write due at all times.
@@ -44,7 +44,7 @@ func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 
 // write starts the next write of a group, if one is due or forced.
 func (sw *segmentWriter) write(g *dataGroup, force bool) {
-	if g.group.Verdict().NeedsReplacement() { // it may be wrong about where batches belong
+	if g.replica.Verdict().NeedsReplacement() { // it may be wrong about where batches belong
 		return
 	}
 	j := g.machine.NextWrite(force)
@@ -116,7 +116,7 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 		if errors.Is(err, disk.ErrNotExist) {
 			sw.onMissing(g)
 		}
-		sw.note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", sw.noRoom, "err", err)
+		sw.note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", sw.diskFull, "err", err)
 	}
 }
 

@@ -13,12 +13,12 @@ import (
 // batch in flight waits for it in the same way.
 func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func(partition.SendReply), refuse func(galgo.Code)) {
 	var verdict partition.Verdict
-	d.groups.enqueue(g, dataCall{
+	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			verdict, _ = g.machine.CheckSequenced(req.Client, partition.Sequence(req.Request), req.Follows)
 			switch {
 			case verdict == partition.Duplicate:
-				g.recognised(req, done)
+				g.respondIfDuplicate(req, done)
 			case !d.surplus.admits(g, req.Client, ts):
 				refuse(galgo.CodeTransientNotAccepted)
 			case req.Gate != nil && !req.Gate.Admit():
@@ -40,7 +40,7 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(partition.CodeGap)
 			case verdict == partition.Fenced:
 				refuse(partition.CodeFenced)
-			case !g.recognised(req, done): // it was in flight, and is forgotten already
+			case !g.respondIfDuplicate(req, done): // it was in flight, and is forgotten already
 				refuse(galgo.CodeTransientNotCommitted)
 			}
 		},

@@ -9,7 +9,7 @@ func TestFiguresWakeNoGroup(t *testing.T) {
 		t.Fatalf("%+v", f)
 	}
 	for _, g := range d.groups.sorted {
-		if !g.sleeps || g.active || g.group.SleepUntil() == 0 {
+		if !g.sleeps || g.active || g.replica.SleepUntil() == 0 {
 			t.Errorf("group %d is awake", g.spec.ID)
 		}
 	}

@@ -48,7 +48,7 @@ func (d *Shard) Status(id vsr.GroupID) (replica.Status, bool) {
 }
 
 func (d *Shard) status(g *dataGroup) replica.Status {
-	s := g.group.Status()
+	s := g.replica.Status()
 	s.Leader, s.Led = d.Primary(g.spec.ID)
 	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
@@ -60,7 +60,7 @@ func (d *Shard) status(g *dataGroup) replica.Status {
 func (d *Shard) Audit() ([]*shard.Audit, error) {
 	all := make([]*shard.Audit, 0, len(d.groups.sorted))
 	for _, g := range d.groups.sorted {
-		a := &shard.Audit{Audit: g.group.Audit(g.synced.head, func() []byte { return g.machine.State().Append(nil) }), Machine: g.machine}
+		a := &shard.Audit{Audit: g.replica.Audit(g.synced.head, func() []byte { return g.machine.State().Append(nil) }), Machine: g.machine}
 		a.Applied = g.head
 		if len(g.synced.blob) > 0 {
 			var err error

@@ -15,7 +15,7 @@ const rereadFailuresMax = 8
 type rereading struct{ underWay, failures int }
 
 // repair replaces batches that have changed in memory, if a reader or a write has met one.
-func (u *memoryUse) repair(g *dataGroup) {
+func (u *tailCache) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return
 	}
@@ -29,12 +29,12 @@ func (u *memoryUse) repair(g *dataGroup) {
 	}
 }
 
-func (u *memoryUse) repaired(g *dataGroup, how string) {
+func (u *tailCache) repaired(g *dataGroup, how string) {
 	u.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
 }
 
 // reread takes a batch from the log again. After a failure the next write or poll comes back here.
-func (u *memoryUse) reread(g *dataGroup, op vsr.Op) {
+func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
 	var p vsr.Prepare
 	id := g.spec.ID
 	g.rereading.underWay++
@@ -47,7 +47,7 @@ func (u *memoryUse) reread(g *dataGroup, op vsr.Op) {
 		case g.gone:
 		case err != nil:
 			if g.rereading.failures++; g.rereading.failures >= rereadFailuresMax {
-				g.group.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
+				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
 			}
 		default:
 			g.machine.Refresh(entryOf(&p))

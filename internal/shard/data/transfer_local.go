@@ -56,7 +56,7 @@ func (s *localSegments) readHead(o vsr.Offer, stored uint64) bool {
 	}
 	r := s.staging.Open(vsr.Offer{Size: stored})
 	defer r.Close()
-	_, c, files, err := decodeTaken(r, s.spec, o)
+	_, c, files, err := decodeStaged(r, s.spec, o)
 	if err != nil {
 		return false // not all of it is there yet; or it is damaged, which shows when it is installed
 	}

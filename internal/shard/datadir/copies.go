@@ -20,9 +20,9 @@ import (
 // That holds unless a galgo without copies has written since. Such a galgo writes LIFE before it
 // takes part, and removes the witness for that. No copy is used without the witness.
 
-// witnessText is the content of layout.Witness. Only its length counts, which no unfinished LIFE
+// markerText is the content of layout.Witness. Only its length counts, which no unfinished LIFE
 // has, so that flipped bits in it do no harm.
-const witnessText = "Keep this file. It says that the *.copy files are up to date; a galgo that does not write them removes it.\n"
+const markerText = "Keep this file. It says that the *.copy files are up to date; a galgo that does not write them removes it.\n"
 
 // WithCopies returns the disk through which a node writes the files that have copies.
 func WithCopies(d disk.Disk, replicas int) disk.Disk {
@@ -32,18 +32,18 @@ func WithCopies(d disk.Disk, replicas int) disk.Disk {
 	return d
 }
 
-func witnessed(d disk.Disk) (bool, error) {
+func copiesValid(d disk.Disk) (bool, error) {
 	entries, err := d.List(".")
-	return slices.Contains(entries, disk.Entry{Name: layout.Witness, Size: int64(len(witnessText))}), err
+	return slices.Contains(entries, disk.Entry{Name: layout.Witness, Size: int64(len(markerText))}), err
 }
 
-func witnessIntact(d disk.Disk) bool {
-	b, err := readUpTo(d, layout.Witness, int64(len(witnessText)))
-	return err == nil && string(b) == witnessText
+func markerIntact(d disk.Disk) bool {
+	b, err := readUpTo(d, layout.Witness, int64(len(markerText)))
+	return err == nil && string(b) == markerText
 }
 
-func writeWitness(d disk.Disk) error {
-	return disk.Replace(d, layout.Witness, [][]byte{[]byte(witnessText)})
+func writeMarker(d disk.Disk) error {
+	return disk.Replace(d, layout.Witness, [][]byte{[]byte(markerText)})
 }
 
 // RepairFromCopies is the first step of a start: it replaces damaged files by their copies, and
@@ -53,24 +53,24 @@ func RepairFromCopies(d disk.Disk, cfg Config, note func(string, ...any)) ([]cor
 	if cfg.Identity.ReplicaCount == 1 {
 		return nil, nil
 	}
-	if trusted, err := witnessed(d); !trusted {
+	if valid, err := copiesValid(d); !valid {
 		return nil, err
 	}
 	if own, err := owns(d, cfg); !own {
 		return nil, err
 	}
-	mended, err := mendEach(d, nil, mendFile)
+	repaired, err := repairEach(d, nil, repairFile)
 	log := corruption.NewTracker(note)
-	for _, f := range mended {
+	for _, f := range repaired {
 		log.Repaired(f)
 	}
-	return mended, err
+	return repaired, err
 }
 
 // owns reports whether FORMAT, as it will be when it is mended, fits the configuration.
 func owns(d disk.Disk, cfg Config) (bool, error) {
 	file := readCopied(d, layout.Identity)
-	if second := readCopied(d, layout.Identity+disk.CopySuffix); second.mends(file) {
+	if second := readCopied(d, layout.Identity+disk.CopySuffix); second.canReplace(file) {
 		file = second
 	}
 	if file.missing() {
@@ -91,16 +91,16 @@ func owns(d disk.Disk, cfg Config) (bool, error) {
 // alone; that is an error only for an empty slot of the superblock. Nobody may
 // write the files meanwhile.
 func RepairCopies(d disk.Disk, names ...string) ([]corruption.Finding, error) {
-	if trusted, err := witnessed(d); !trusted {
+	if valid, err := copiesValid(d); !valid {
 		return nil, err
 	}
-	files, err := mendEach(d, names, mendFile)
+	files, err := repairEach(d, names, repairFile)
 	if err != nil {
 		return files, err
 	}
-	copies, err := mendEach(d, names, mendCopy)
-	if err == nil && len(names) == 0 && !witnessIntact(d) {
-		if err = writeWitness(d); err == nil {
+	copies, err := repairEach(d, names, repairCopy)
+	if err == nil && len(names) == 0 && !markerIntact(d) {
+		if err = writeMarker(d); err == nil {
 			copies = append(copies, corruption.Finding{Kind: corruption.InSuperblock, File: layout.Witness, Detail: "written again"})
 		}
 	}
@@ -108,48 +108,48 @@ func RepairCopies(d disk.Disk, names ...string) ([]corruption.Finding, error) {
 }
 
 // CorruptCopies names the copies that do not verify, and the witness if it is not as written.
-func CorruptCopies(d disk.Disk) (damaged []string, err error) {
-	if trusted, err := witnessed(d); !trusted {
+func CorruptCopies(d disk.Disk) (corrupt []string, err error) {
+	if valid, err := copiesValid(d); !valid {
 		return nil, err
 	}
-	if !witnessIntact(d) {
-		damaged = append(damaged, layout.Witness)
+	if !markerIntact(d) {
+		corrupt = append(corrupt, layout.Witness)
 	}
 	names, err := copiedNames(d)
 	for _, name := range names {
 		if second := readCopied(d, name+disk.CopySuffix); second.err != nil && !second.missing() {
-			damaged = append(damaged, second.name)
+			corrupt = append(corrupt, second.name)
 		}
 	}
-	return damaged, err
+	return corrupt, err
 }
 
-// mendEach calls mend for the named files, or for all.
-func mendEach(d disk.Disk, names []string, mend func(disk.Disk, string) ([]corruption.Finding, error)) (mended []corruption.Finding, err error) {
+// repairEach calls mend for the named files, or for all.
+func repairEach(d disk.Disk, names []string, repair func(disk.Disk, string) ([]corruption.Finding, error)) (repaired []corruption.Finding, err error) {
 	if len(names) == 0 {
 		if names, err = copiedNames(d); err != nil {
 			return nil, err
 		}
 	}
 	for _, name := range names {
-		found, err := mend(d, name)
+		found, err := repair(d, name)
 		if err != nil {
-			return mended, fmt.Errorf("make %s and its copy equal: %w", name, err)
+			return repaired, fmt.Errorf("make %s and its copy equal: %w", name, err)
 		}
-		mended = append(mended, found...)
+		repaired = append(repaired, found...)
 	}
-	return mended, nil
+	return repaired, nil
 }
 
-func mendFile(d disk.Disk, name string) ([]corruption.Finding, error) {
+func repairFile(d disk.Disk, name string) ([]corruption.Finding, error) {
 	file := readCopied(d, name)
 	if file.err == nil {
 		return nil, nil
 	}
 	second := readCopied(d, name+disk.CopySuffix)
 	switch {
-	case second.mends(file):
-		return []corruption.Finding{file.mendedFrom(second)}, disk.ReplaceBesideCopy(d, name, [][]byte{second.bytes})
+	case second.canReplace(file):
+		return []corruption.Finding{file.repairedFrom(second)}, disk.ReplaceBesideCopy(d, name, [][]byte{second.bytes})
 	case file.isSlot() && len(file.bytes) == 0 && !second.missing():
 		// It would pass for a slot that was never written, and the older one would count.
 		return nil, fmt.Errorf("%w: neither has a record (%w); check the device, and rebuild this replica from its peers", superblock.ErrUnreadable, second.err)
@@ -157,14 +157,14 @@ func mendFile(d disk.Disk, name string) ([]corruption.Finding, error) {
 	return nil, nil
 }
 
-// mendCopy leaves a copy that verifies, also if it differs: then the file may be the wrong one.
-func mendCopy(d disk.Disk, name string) ([]corruption.Finding, error) {
+// repairCopy leaves a copy that verifies, also if it differs: then the file may be the wrong one.
+func repairCopy(d disk.Disk, name string) ([]corruption.Finding, error) {
 	second := readCopied(d, name+disk.CopySuffix)
 	if second.err == nil {
 		return nil, nil
 	}
 	if file := readCopied(d, name); file.err == nil {
-		return []corruption.Finding{second.mendedFrom(file)}, WriteCopy(d, name, file.bytes)
+		return []corruption.Finding{second.repairedFrom(file)}, WriteCopy(d, name, file.bytes)
 	}
 	return nil, nil
 }
@@ -187,37 +187,37 @@ func RenewCopies(d disk.Disk, findings *corruption.Tracker, note func(string, ..
 }
 
 func renewCopies(d disk.Disk, findings *corruption.Tracker) error {
-	trusted, err := witnessed(d)
+	valid, err := copiesValid(d)
 	if err != nil {
 		return err
 	}
-	mended, err := mendEach(d, nil, func(d disk.Disk, name string) ([]corruption.Finding, error) { return renewCopy(d, name, trusted) })
-	for _, f := range mended {
+	repaired, err := repairEach(d, nil, func(d disk.Disk, name string) ([]corruption.Finding, error) { return renewCopy(d, name, valid) })
+	for _, f := range repaired {
 		findings.Repaired(f)
 	}
 	if err != nil {
 		return err
 	}
 	// Also if it is there: the sync of its name may have failed.
-	return writeWitness(d)
+	return writeMarker(d)
 }
 
-func renewCopy(d disk.Disk, name string, trusted bool) ([]corruption.Finding, error) {
+func renewCopy(d disk.Disk, name string, valid bool) ([]corruption.Finding, error) {
 	if name == layout.Life {
 		return nil, nil // this life has written both, and may do so again at any moment
 	}
 	file := readCopied(d, name)
 	switch {
-	case file.missing(), file.err != nil && trusted:
+	case file.missing(), file.err != nil && valid:
 		return nil, nil
 	case file.err != nil:
 		return nil, fmt.Errorf("%w: %w", errNotCopied, file.err)
-	case !trusted: // also over an equal one: the sync of its name may have failed
+	case !valid: // also over an equal one: the sync of its name may have failed
 		return nil, WriteCopy(d, name, file.bytes)
 	}
 	switch second := readCopied(d, name+disk.CopySuffix); {
 	case second.err != nil && !second.missing():
-		return []corruption.Finding{second.mendedFrom(file)}, WriteCopy(d, name, file.bytes)
+		return []corruption.Finding{second.repairedFrom(file)}, WriteCopy(d, name, file.bytes)
 	case !bytes.Equal(second.bytes, file.bytes): // a write or a removal was cut short
 		return nil, WriteCopy(d, name, file.bytes)
 	}
@@ -226,16 +226,16 @@ func renewCopy(d disk.Disk, name string, trusted bool) ([]corruption.Finding, er
 
 // CheckCopied verifies the files with second copies that owns selects, and the needed ones, which must exist. It repairs
 // them from their copies where possible. It returns the repairs, and the files that remain corrupt.
-func CheckCopied(d disk.Disk, owns func(string) bool, needed []string) (mended, damaged []corruption.Finding, err error) {
+func CheckCopied(d disk.Disk, owns func(string) bool, needed []string) (repaired, corrupt []corruption.Finding, err error) {
 	names, err := copiedNames(d)
 	names = append(slices.DeleteFunc(names, func(name string) bool { return !owns(name) || slices.Contains(needed, name) }), needed...)
 	for _, name := range names {
 		found, _ := RepairCopies(d, name) // what it leaves shows below
-		mended = append(mended, found...)
+		repaired = append(repaired, found...)
 		f := readCopied(d, name)
 		if f.err != nil && (f.bytes != nil || errors.Is(f.err, syscall.EIO) || f.missing() && slices.Contains(needed, name)) {
-			damaged = append(damaged, corruption.Finding{Kind: f.kind, File: name, Detail: corruption.WithoutAdvice(f.err) + "; it is written anew from memory"})
+			corrupt = append(corrupt, corruption.Finding{Kind: f.kind, File: name, Detail: corruption.WithoutAdvice(f.err) + "; it is written anew from memory"})
 		}
 	}
-	return mended, damaged, err
+	return repaired, corrupt, err
 }

@@ -45,13 +45,13 @@ func copiedNames(d disk.Disk) ([]string, error) {
 
 // copiedFile is what was read of a file that has a copy, or of that copy.
 type copiedFile struct {
-	name  string
-	kind  corruption.Kind
-	bytes []byte
-	err   error // why it cannot be used
-	later bool  // it says that a later galgo wrote it
+	name         string
+	kind         corruption.Kind
+	bytes        []byte
+	err          error // why it cannot be used
+	newerVersion bool  // it says that a later galgo wrote it
 
-	verify func(name string, b []byte) (later bool, err error)
+	verify func(name string, b []byte) (newerVersion bool, err error)
 }
 
 // readCopied reads and verifies a file. That needs no key.
@@ -63,7 +63,7 @@ func readCopied(d disk.Disk, name string) copiedFile {
 		f.kind, f.verify, limit = corruption.InCheckpoint, snapshot.Verify, snapshot.SizeMax
 	}
 	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // one more tells a longer file
-		f.later, f.err = f.verify(original, f.bytes)
+		f.newerVersion, f.err = f.verify(original, f.bytes)
 	}
 	return f
 }
@@ -90,14 +90,14 @@ func (f copiedFile) missing() bool { return errors.Is(f.err, disk.ErrNotExist) }
 
 func (f copiedFile) isSlot() bool { return path.Dir(f.name) == layout.Metadata }
 
-// mends reports whether f may take the place of the other one. A missing file is not brought
+// canReplace reports whether f may take the place of the other one. A missing file is not brought
 // back: somebody has removed it, or it never got its name. Only a slot is, as no start would
 // miss it.
-func (f copiedFile) mends(other copiedFile) bool {
+func (f copiedFile) canReplace(other copiedFile) bool {
 	if f.err != nil || other.err == nil || other.missing() && !other.isSlot() {
 		return false
 	}
-	return !other.later || other.verifiesWithVersionOf(f)
+	return !other.newerVersion || other.verifiesWithVersionOf(f)
 }
 
 // versionEnd is the byte up to which each of these files has had its magic and its version.
@@ -105,10 +105,10 @@ const versionEnd = 12
 
 // verifiesWithVersionOf tells a damaged version from a later one: the checksum covers it. The
 // two files may differ right behind the version, so the bytes are taken over one by one.
-func (f copiedFile) verifiesWithVersionOf(sound copiedFile) bool {
+func (f copiedFile) verifiesWithVersionOf(intact copiedFile) bool {
 	b := bytes.Clone(f.bytes)
 	for i := range min(len(b), versionEnd) {
-		b[i] = sound.bytes[i]
+		b[i] = intact.bytes[i]
 		if _, err := f.verify(f.name, b); err == nil {
 			return true
 		}
@@ -116,7 +116,7 @@ func (f copiedFile) verifiesWithVersionOf(sound copiedFile) bool {
 	return false
 }
 
-func (f copiedFile) mendedFrom(source copiedFile) corruption.Finding {
+func (f copiedFile) repairedFrom(source copiedFile) corruption.Finding {
 	return corruption.Finding{Kind: f.kind, File: f.name, Detail: fmt.Sprintf("written again from %s (%s)", source.name, corruption.WithoutAdvice(f.err))}
 }
 

@@ -15,17 +15,17 @@ type groupChanges struct {
 	done    func()
 }
 
-// answer tells the client the outcome of an applied op, once this node has made the groups
+// respond tells the client the outcome of an applied op, once this node has made the groups
 // that the op asks for: a client that reads "created" may use them at once.
-func (m *Shard) answer(a replica.Applied[metadata.Output]) {
+func (m *Shard) respond(a replica.Applied[metadata.Output]) {
 	done := a.Respond
 	if len(a.Result.Changes) == 0 || a.Prepare.Op <= m.groupsAt { // the recovery of the partitions makes those
 		done()
 		return
 	}
 	finished := m.held.op(a.Prepare.Op)
-	answer := done
-	done = func() { finished(); answer() }
+	response := done
+	done = func() { finished(); response() }
 	if m.cfg.Replicas == 1 {
 		m.cfg.Changed(a.Result.Changes, done)
 		return

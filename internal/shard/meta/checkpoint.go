@@ -14,7 +14,7 @@ import (
 // A snapshot of the metadata fits into a file, with room for what else is in it.
 const _ = uint(snapshot.SizeMax - 1<<20 - metadata.SnapshotMax)
 
-// metadataCheckpoint keeps the state of the machine in a file, so that the log below it can
+// checkpointState keeps the state of the machine in a file, so that the log below it can
 // go. Its phases have one order:
 //
 //  1. the snapshot is written and synced
@@ -23,7 +23,7 @@ const _ = uint(snapshot.SizeMax - 1<<20 - metadata.SnapshotMax)
 //
 // A crash or a failure in between leaves the log longer than it need be, and does no other
 // harm. Commits go on meanwhile, as the view that is encoded never changes.
-type metadataCheckpoint struct {
+type checkpointState struct {
 	head vsr.Header // of the last applied op: the commit point
 
 	// written is the last durable snapshot, if it is sealed. It is not written again for the
@@ -44,7 +44,7 @@ type writtenSnapshot struct {
 	sum [16]byte
 }
 
-func (k *metadataCheckpoint) note(p *vsr.Prepare) {
+func (k *checkpointState) note(p *vsr.Prepare) {
 	k.head = p.Header
 	k.bytes += int64(len(p.Body)) + vsr.HeaderSize
 }
@@ -82,7 +82,7 @@ func (m *Shard) Checkpoint(done func(error)) {
 	}
 	var sum [16]byte
 	m.cfg.Executor.Go(sched.QueueCheckpoint, func() (err error) {
-		sum, err = writeMetadataSnapshot(m.cfg, head, view)
+		sum, err = writeSnapshot(m.cfg, head, view)
 		return err
 	}, func(err error) {
 		if err != nil {
@@ -127,7 +127,7 @@ func (m *Shard) release(op vsr.Op, done func(error)) {
 			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: log: %w", op, err), done)
 			return
 		}
-		m.cfg.Executor.Go(sched.QueueCheckpoint, func() error { return pruneMetadataSnapshots(m.cfg) }, func(err error) {
+		m.cfg.Executor.Go(sched.QueueCheckpoint, func() error { return pruneSnapshots(m.cfg) }, func(err error) {
 			m.checkpointDone(err, done)
 		})
 	})
@@ -149,11 +149,11 @@ func (m *Shard) checkpointDone(err error, done func(error)) {
 
 func (m *Shard) checkpointFailed(err error) {
 	k := &m.ckpt
-	wedged := k.backoff.Failed(err)
+	giveUp := k.backoff.Failed(err)
 	if sched.ShouldLog(k.backoff.Failures()) {
 		m.cfg.Note("checkpoint failed; the log grows until one succeeds", "attempt", k.backoff.Failures(), "err", err)
 	}
-	if wedged {
+	if giveUp {
 		m.cfg.Fail(fmt.Errorf("%w: %w", shard.ErrCheckpointsFailing, err))
 	}
 }

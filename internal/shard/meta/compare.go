@@ -13,7 +13,7 @@ import (
 // hashOfMetadata hashes the sections of a snapshot, so that it follows what they hold.
 func hashOfMetadata(view *metadata.View) vsr.Identity {
 	var h xxh3.Hasher
-	for _, section := range metadataSections(vsr.Header{}, view) {
+	for _, section := range snapshotSections(vsr.Header{}, view) {
 		for _, b := range section.Data {
 			_, _ = h.Write(b) // it never fails
 		}

@@ -16,35 +16,35 @@ const departureTicks = 50
 // was heard for long enough. Only the primary decides by it, and what it decides is in the
 // log.
 type liveness struct {
-	signs      [vsr.ReplicasMax]lastSign
+	nodes      [vsr.ReplicasMax]lastHeard
 	ticks      uint64
 	leads      bool
 	leadsSince uint64 // tick since which this replica leads
 	proposing  bool   // a departure is under way
 }
 
-// lastSign is the last message that was heard of a replica.
-type lastSign struct {
+// lastHeard is the last message that was heard of a replica.
+type lastHeard struct {
 	tick uint64
-	life uint64 // the latest; 0: none was heard of
+	boot uint64 // the latest; 0: none was heard of
 }
 
 // heard notes a message; a late one of an earlier life is no sign of the present one.
-func (a *liveness) heard(from uint8, life uint64) {
-	if int(from) >= len(a.signs) || life < a.signs[from].life {
+func (a *liveness) heard(from uint8, boot uint64) {
+	if int(from) >= len(a.nodes) || boot < a.nodes[from].boot {
 		return
 	}
-	a.signs[from] = lastSign{a.ticks, life}
+	a.nodes[from] = lastHeard{a.ticks, boot}
 }
 
-// endedLife is the latest life of a replica that is over; 0: none. Silence counts only from
+// endedBoot is the latest life of a replica that is over; 0: none. Silence counts only from
 // when this replica began to lead: a new primary has had no time to hear of anybody.
-func (a *liveness) endedLife(replica uint8, patience uint64) uint64 {
-	s := &a.signs[replica]
-	if patience > 0 && a.ticks-max(s.tick, a.leadsSince) >= patience {
+func (a *liveness) endedBoot(replica uint8, timeout uint64) uint64 {
+	s := &a.nodes[replica]
+	if timeout > 0 && a.ticks-max(s.tick, a.leadsSince) >= timeout {
 		return math.MaxUint64
 	}
-	return s.life - min(s.life, 1)
+	return s.boot - min(s.boot, 1)
 }
 
 // proposeDeparture has the sessions detached whose connections went down with a node. Members
@@ -72,7 +72,7 @@ func (m *Shard) proposeDeparture() {
 
 // departureOf is the departure to propose for a replica, if there is any.
 func (m *Shard) departureOf(replica uint8) (metadata.Departure, bool) {
-	over := m.liveness.endedLife(replica, m.cfg.AbsenceTicks)
+	over := m.liveness.endedBoot(replica, m.cfg.AbsenceTicks)
 	if replica == m.cfg.Replica {
 		over = m.cfg.Boot - min(m.cfg.Boot, 1)
 	}

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// heldAnswers says which answers the client table must not repeat yet, as this node has still to do what they tell of.
+// heldResponses says which answers the client table must not repeat yet, as this node has still to do what they tell of.
 // It holds back no more than that: a deletion waits for its partition, which may be stopped for long.
-type heldAnswers struct {
+type heldResponses struct {
 	ops []vsr.Op // whose changes of groups are under way
 	// Metadata that came whole, from the disk or a peer, does not tell which ops are undone here. These count the shards
 	// that have still to make their groups, and to purge and truncate them.
@@ -18,12 +18,12 @@ type heldAnswers struct {
 }
 
 // op holds back the answer to an op until finished is called.
-func (h *heldAnswers) op(op vsr.Op) (finished func()) {
+func (h *heldResponses) op(op vsr.Op) (finished func()) {
 	h.ops = append(h.ops, op)
 	return func() { h.ops = slices.DeleteFunc(h.ops, func(o vsr.Op) bool { return o == op }) }
 }
 
-func (h *heldAnswers) has(a *metadata.Response) bool {
+func (h *heldResponses) has(a *metadata.Response) bool {
 	switch a.Operation {
 	case schema.OperationPurgeStream, schema.OperationPurgeTopic, schema.OperationDeleteSegments, schema.OperationTruncatePartition:
 		if h.deleting > 0 {

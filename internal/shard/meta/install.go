@@ -16,10 +16,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// metadataStagingDir is where a snapshot from a peer is staged.
-const metadataStagingDir = layout.Metadata + "/transfer"
+// stagingDir is where a snapshot from a peer is staged.
+const stagingDir = layout.Metadata + "/transfer"
 
-// metadataInstall is the installation of a snapshot that came from a peer. Its steps have one
+// installState is the installation of a snapshot that came from a peer. Its steps have one
 // order:
 //
 //  1. the staged bytes are complete, verified and synced
@@ -29,7 +29,7 @@ const metadataStagingDir = layout.Metadata + "/transfer"
 //
 // From step 2 on it can only go forward. A start in between sees where the log begins, and
 // goes on (resumeInstall).
-type metadataInstall struct {
+type installState struct {
 	active bool
 	ready  bool // can begin, once no checkpoint is under way
 	offer  vsr.Offer
@@ -86,7 +86,7 @@ func partsOfSnapshot(cfg *Config, g snapshot.Generation, s *snapshot.Snapshot) (
 // beginInstall installs the staged snapshot, as soon as no checkpoint of this replica is
 // under way.
 func (m *Shard) beginInstall(o vsr.Offer, reset bool) {
-	m.install = metadataInstall{active: true, ready: true, offer: o, reset: reset}
+	m.install = installState{active: true, ready: true, offer: o, reset: reset}
 	m.verifyStaged()
 }
 
@@ -110,7 +110,7 @@ func (m *Shard) verifyStaged() {
 			return err
 		}
 		k.sum = s.Sum
-		k.machine, k.head, err = decodeMetadataSnapshot(s)
+		k.machine, k.head, err = decodeSnapshot(s)
 		if err == nil && !replica.Covers(&k.head, k.offer) {
 			err = fmt.Errorf("%w: it covers op %d, %v", replica.ErrStaged, k.head.Op, k.head.Identity)
 		}
@@ -124,7 +124,7 @@ func (m *Shard) verifyStaged() {
 			m.group.MarkDiverged(ErrPartitionsDiverged.Error(), func() { m.cfg.Fail(err) })
 		case err != nil:
 			o := k.offer
-			m.install = metadataInstall{}
+			m.install = installState{}
 			m.transfer.Reject(o, err)
 		case k.reset:
 			m.writer.Append(wal.Record{Kind: wal.KindReset, Group: vsr.MetadataGroup, Header: &k.head}, true, m.nameSnapshot)
@@ -158,25 +158,25 @@ var errNameUnsynced = errors.New("shard: the name of a snapshot from a peer was 
 
 // nameStaged makes the staged bytes, whose checksum is sum, a snapshot like any other,
 // durably. It returns the checksum of the snapshot's file.
-func nameStaged(cfg Config, place replica.Staging, o vsr.Offer, sum snapshot.Sum) (snapshot.Sum, error) {
+func nameStaged(cfg Config, staging replica.Staging, o vsr.Offer, sum snapshot.Sum) (snapshot.Sum, error) {
 	if cfg.Vault != nil {
-		return sealStaged(cfg, place, o)
+		return encryptStaged(cfg, staging, o)
 	}
-	if err := copyStaged(cfg, place, o); err != nil {
+	if err := copyStaged(cfg, staging, o); err != nil {
 		return sum, err
 	}
-	if err := cfg.Disk.Rename(place.DataFile(), snapshotsOf(&cfg).Name(uint64(o.Op))); err != nil {
+	if err := cfg.Disk.Rename(staging.DataFile(), snapshotsOf(&cfg).Name(uint64(o.Op))); err != nil {
 		return sum, err
 	}
-	if err := errors.Join(cfg.Disk.SyncDir(layout.MetadataSnapshots), cfg.Disk.SyncDir(metadataStagingDir)); err != nil {
+	if err := errors.Join(cfg.Disk.SyncDir(layout.MetadataSnapshots), cfg.Disk.SyncDir(stagingDir)); err != nil {
 		return sum, fmt.Errorf("%w: %w", errNameUnsynced, err)
 	}
 	return sum, nil
 }
 
 // copyStaged writes the second copy of a snapshot, before the staged file gets its name.
-func copyStaged(cfg Config, place replica.Staging, o vsr.Offer) error {
-	b, err := place.Bytes(o)
+func copyStaged(cfg Config, staging replica.Staging, o vsr.Offer) error {
+	b, err := staging.Bytes(o)
 	if err != nil {
 		return err
 	}
@@ -191,16 +191,16 @@ func markUnsynced(err error) error {
 	return err
 }
 
-// sealStaged writes the snapshot anew where the disk is sealed: a snapshot is sealed in other
+// encryptStaged writes the snapshot anew where the disk is sealed: a snapshot is sealed in other
 // pieces than staged bytes.
-func sealStaged(cfg Config, place replica.Staging, o vsr.Offer) (snapshot.Sum, error) {
-	s, err := stagedSnapshot(place, o)
+func encryptStaged(cfg Config, staging replica.Staging, o vsr.Offer) (snapshot.Sum, error) {
+	s, err := stagedSnapshot(staging, o)
 	if err != nil {
 		return snapshot.Sum{}, err
 	}
 	sum, err := snapshotsOf(&cfg).Write(uint64(o.Op), s.Header, s.Sections)
 	if err == nil {
-		_ = place.Discard() // what is left is removed before the next transfer
+		_ = staging.Discard() // what is left is removed before the next transfer
 	}
 	return sum, markUnsynced(err)
 }
@@ -224,7 +224,7 @@ func (m *Shard) pairSnapshot() {
 // waited for changes of groups go out when the node has made the groups of the snapshot.
 func (m *Shard) useSnapshot() {
 	k := m.install
-	m.install = metadataInstall{}
+	m.install = installState{}
 	m.machine = k.machine
 	m.promises.persistReplaced(k.head.Op)
 	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost = k.head, k.head.Op, 0, false
@@ -247,15 +247,15 @@ func (m *Shard) resumeInstall(base vsr.Op, log wal.RecoveredGroup) (bool, error)
 	if !log.HasFloor || log.Base <= base {
 		return false, nil
 	}
-	place := m.host.Staging(vsr.MetadataGroup)
-	o, ok, err := place.Finished()
+	staging := m.host.Staging(vsr.MetadataGroup)
+	o, ok, err := staging.Finished()
 	if err != nil || !ok || o.Op != log.Base {
 		return false, err
 	}
 	if id, known := m.log.Identity(vsr.MetadataGroup, o.Op); !known || id != o.Identity {
 		return false, nil
 	}
-	_, err = nameStaged(m.cfg, place, o, snapshot.Sum{})
+	_, err = nameStaged(m.cfg, staging, o, snapshot.Sum{})
 	return true, err
 }
 

@@ -83,16 +83,16 @@ type Shard struct {
 	pauses  *sched.PauseDetector
 	queue   requestQueue
 	refused refusedRequests
-	ckpt    metadataCheckpoint
+	ckpt    checkpointState
 
 	super            superblockWriter
 	promises         promiseKeeper
 	unannounced      []groupChanges
 	groupsAt         vsr.Op // the groups on this disk are those of this op at the latest, as of the start
 	behindGroups     bool
-	held             heldAnswers
+	held             heldResponses
 	transfer         *replica.Transfer
-	install          metadataInstall
+	install          installState
 	retries          *sched.RetryQueue
 	scrub            *shard.FileScrubber
 	identity         *superblock.Identity // for the scrub; nil until that has read it
@@ -115,7 +115,7 @@ func (m *Shard) Turn() {
 		}
 		m.cfg.Publish(m.machine.View(), m.group.Core().CommitMin())
 		for _, a := range answers {
-			m.answer(a)
+			m.respond(a)
 		}
 	}
 	m.verifyStaged()
@@ -125,7 +125,7 @@ func (m *Shard) Turn() {
 		primary, known := m.Primary()
 		m.cfg.Leads(primary, known, m.Readable())
 	}
-	m.endWaking()
+	m.endRevalidation()
 	m.maybeCheckpoint()
 	m.writer.Flush()
 }

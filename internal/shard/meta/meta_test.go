@@ -33,7 +33,7 @@ func TestAnswersOfTheClientTable(t *testing.T) {
 		if c.kind == metadata.VerdictDuplicate {
 			v.Reply = &metadata.Reply{Op: 5, Timestamp: 6, Operation: schema.OperationCreateStream}
 		}
-		got, final := answerOf(v, c.op)
+		got, final := responseOf(v, c.op)
 		if got.Body = nil; final != c.final || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%v of operation %v: %+v, final %v; want %+v, %v", c.kind, c.op, got, final, c.want, c.final)
 		}
@@ -44,16 +44,16 @@ func TestAnswersOfTheClientTable(t *testing.T) {
 // one is taken if it is alone.
 func TestMetadataQueueIsBoundedInBytes(t *testing.T) {
 	m := &requestQueue{}
-	if m.full(metadataQueueBytes + 1) {
+	if m.full(queueBytesMax + 1) {
 		t.Error("a large request is refused although none waits")
 	}
-	m.calls, m.bytes = make([]metadataCall, 1), metadataQueueBytes-10
+	m.calls, m.bytes = make([]queuedRequest, 1), queueBytesMax-10
 	if m.full(10) || !m.full(11) {
 		t.Errorf("10 bytes of room: 10 are refused (%v), or 11 are not (%v)", m.full(10), m.full(11))
 	}
-	m.calls, m.bytes = make([]metadataCall, metadataQueueMax), 0
+	m.calls, m.bytes = make([]queuedRequest, queueRequestsMax), 0
 	if !m.full(0) {
-		t.Errorf("%d wait, and another is taken", metadataQueueMax)
+		t.Errorf("%d wait, and another is taken", queueRequestsMax)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestSnapshotWithTheHeadOfAnotherOp(t *testing.T) {
 		p := vsr.Prepare{Header: vsr.Header{Op: 3}}
 		p.Finalize()
 		head := p.Header
-		_, _, err := decodeMetadataSnapshot(&snapshot.Snapshot{Name: "x.snap", Header: snapshot.Header{Op: op}, Sections: metadataSections(head, view)})
+		_, _, err := decodeSnapshot(&snapshot.Snapshot{Name: "x.snap", Header: snapshot.Header{Op: op}, Sections: snapshotSections(head, view)})
 		if ok != (err == nil) || err != nil && !errors.Is(err, snapshot.ErrMalformed) {
 			t.Errorf("head of op 3 in the snapshot of op %d: %v", op, err)
 		}
@@ -72,7 +72,7 @@ func TestSnapshotWithTheHeadOfAnotherOp(t *testing.T) {
 }
 
 func TestNotCheckpointedWhileASnapshotIsInstalled(t *testing.T) {
-	if m := (&Shard{install: metadataInstall{active: true}}); m.Checkpointed() {
+	if m := (&Shard{install: installState{active: true}}); m.Checkpointed() {
 		t.Error("all its ops count as covered")
 	}
 }

@@ -49,7 +49,7 @@ func (k *promiseKeeper) persistReplaced(applied vsr.Op) {
 
 // updateReplaced puts that revision into the promise; false if it is not known yet, or there
 // already.
-func (k *promiseKeeper) updateReplaced(applied vsr.Op) (news bool) {
+func (k *promiseKeeper) updateReplaced(applied vsr.Op) (changed bool) {
 	if k.promise.Replaced == 0 || k.promise.Revision != 0 || applied < k.promise.Replaced {
 		return false
 	}

@@ -9,18 +9,18 @@ import (
 // the queue has room for thousands of clients at once. A client that is refused comes again
 // after a pause, which costs more than its place in the queue.
 const (
-	metadataQueueMax   = 4096
-	metadataQueueBytes = 16 << 20 // of bodies
+	queueRequestsMax = 4096
+	queueBytesMax    = 16 << 20 // of bodies
 )
 
-type metadataCall struct {
+type queuedRequest struct {
 	req  metadata.Request
 	done func(metadata.Response)
 }
 
 // requestQueue holds the requests that wait for a slot in the pipeline.
 type requestQueue struct {
-	calls []metadataCall
+	calls []queuedRequest
 	bytes int // of their bodies
 	// busy holds the clients that have a request in the queue or the pipeline. Each client may have only one, so that its
 	// requests commit in the order of their numbers.
@@ -29,7 +29,7 @@ type requestQueue struct {
 
 // full reports whether a request with a body of size bytes does not fit. Any request fits into an empty queue.
 func (q *requestQueue) full(size int) bool {
-	return len(q.calls) >= metadataQueueMax || len(q.calls) > 0 && q.bytes+size > metadataQueueBytes
+	return len(q.calls) >= queueRequestsMax || len(q.calls) > 0 && q.bytes+size > queueBytesMax
 }
 
 // isBusy reports whether a client has a request in flight. Requests without a client id are not limited.
@@ -38,7 +38,7 @@ func (q *requestQueue) isBusy(client galgo.ClientID) bool {
 	return busy && !client.IsZero()
 }
 
-func (q *requestQueue) push(call metadataCall) {
+func (q *requestQueue) push(call queuedRequest) {
 	if q.busy == nil {
 		q.busy = make(map[galgo.ClientID]struct{})
 	}
@@ -48,16 +48,16 @@ func (q *requestQueue) push(call metadataCall) {
 }
 
 // pop removes the oldest request. Its client stays busy until finish.
-func (q *requestQueue) pop() metadataCall {
+func (q *requestQueue) pop() queuedRequest {
 	call := q.calls[0]
-	q.calls[0] = metadataCall{}
+	q.calls[0] = queuedRequest{}
 	q.calls = q.calls[1:]
 	q.bytes -= len(call.req.Body)
 	return call
 }
 
 // finish responds to a request that pop has returned.
-func (q *requestQueue) finish(call metadataCall, reply metadata.Response) {
+func (q *requestQueue) finish(call queuedRequest, reply metadata.Response) {
 	delete(q.busy, call.req.Client)
 	call.done(reply)
 }

@@ -18,15 +18,15 @@ func (m *Shard) watchPauses(ticks int64) {
 	}
 }
 
-// endWaking is called when the node was told whether the metadata may be read.
-func (m *Shard) endWaking() {
+// endRevalidation is called when the node was told whether the metadata may be read.
+func (m *Shard) endRevalidation() {
 	if m.pauses.Pending() && !m.group.Core().Revalidating() {
 		m.pauses.Revalidated()
 	}
 }
 
 // When runs f on the loop once op is applied, or after some time with false.
-func (m *Shard) When(op vsr.Op, f func(there bool)) {
+func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	if op <= m.group.Core().CommitMin() {
 		f(true)
 		return

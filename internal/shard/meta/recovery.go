@@ -19,7 +19,7 @@ import (
 func Open(cfg Config) (*Shard, error) {
 	host := replica.NewHost(replica.HostConfig{
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
-		VerdictDir: replica.MetadataVerdictDir, StagingDir: metadataStagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
+		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
 	m := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
 	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, cfg.Replica, cfg.Replicas)
@@ -130,7 +130,7 @@ func (m *Shard) loadSnapshot(state superblock.State) (vsr.Header, error) {
 		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
 	}
 	var head vsr.Header
-	m.machine, head, err = decodeMetadataSnapshot(s)
+	m.machine, head, err = decodeSnapshot(s)
 	if err != nil {
 		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
 	}

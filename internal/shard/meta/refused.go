@@ -14,11 +14,11 @@ const refusedMax = 4096
 // and then says code 59, which stock clients read as a success. This is no replicated state: each replica
 // notes what it applies, and code 59 stays for what it does not know.
 type refusedRequests struct {
-	young, old map[requestName]refusedRequest
+	recent, old map[requestKey]refusedRequest
 }
 
-// requestName has the op that made the client's entry, as numbers begin anew with each entry.
-type requestName struct{ entry, number uint64 }
+// requestKey has the op that made the client's entry, as numbers begin anew with each entry.
+type requestKey struct{ entry, number uint64 }
 
 type refusedRequest struct {
 	sum           [16]byte
@@ -41,25 +41,25 @@ func (rs *refusedRequests) note(view *metadata.View, p *vsr.Prepare, out *metada
 	if !ok || c.LatestCommit != uint64(p.Op) { // the table has not recorded it, so it may run again
 		return
 	}
-	if rs.young == nil || len(rs.young) >= refusedMax {
-		rs.young, rs.old = map[requestName]refusedRequest{}, rs.young
+	if rs.recent == nil || len(rs.recent) >= refusedMax {
+		rs.recent, rs.old = map[requestKey]refusedRequest{}, rs.recent
 	}
-	rs.young[requestName{c.Born, p.Request}] = refusedRequest{p.RequestSum, uint64(p.Op), p.Timestamp, code, operation}
+	rs.recent[requestKey{c.Born, p.Request}] = refusedRequest{p.RequestSum, uint64(p.Op), p.Timestamp, code, operation}
 }
 
 // recall replaces the answer to a request that the client table has forgotten by its refusal.
-func (rs *refusedRequests) recall(view *metadata.View, req *metadata.Request, answer metadata.Response) metadata.Response {
-	if answer.Code != galgo.CodeRequestAlreadyApplied {
-		return answer
+func (rs *refusedRequests) recall(view *metadata.View, req *metadata.Request, response metadata.Response) metadata.Response {
+	if response.Code != galgo.CodeRequestAlreadyApplied {
+		return response
 	}
 	c, _ := view.Client(req.Client) // without an entry the answer is an eviction
-	name := requestName{c.Born, req.Request}
-	r, ok := rs.young[name]
+	name := requestKey{c.Born, req.Request}
+	r, ok := rs.recent[name]
 	if !ok {
 		r, ok = rs.old[name]
 	}
 	if !ok || r.sum != req.RequestSum || r.operation != req.Operation {
-		return answer
+		return response
 	}
 	return metadata.Response{Outcome: metadata.OutcomeReply, Body: schema.AppendResultError(nil, r.code), Operation: r.operation, Op: r.op, Timestamp: r.timestamp}
 }

@@ -34,7 +34,7 @@ func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
 		return
 	}
-	m.queue.push(metadataCall{req, done})
+	m.queue.push(queuedRequest{req, done})
 }
 
 // refusal is the answer that the present state gives, unless the client may know a later
@@ -69,7 +69,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		if err != nil {
 			return req, statusOf(req.Operation, galgo.CodeInvalidCommand), true
 		}
-		reply, refused := answerOfLogin(view.CheckRegister(req.Client, req.User, by))
+		reply, refused := responseOfLogin(view.CheckRegister(req.Client, req.User, by))
 		return req, reply, refused
 	case schema.OperationLogout, schema.OperationDetach:
 		req.Body = nil
@@ -88,7 +88,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	if err != nil {
 		return req, statusOf(req.Operation, codeOf(err)), true
 	}
-	reply, final := answerOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
+	reply, final := responseOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
 		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)
 	}
@@ -96,8 +96,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	return req, m.refused.recall(view, &req, reply), final
 }
 
-// answerOfLogin turns what the client table says of a login into its refusal.
-func answerOfLogin(l metadata.Login) (metadata.Response, bool) {
+// responseOfLogin turns what the client table says of a login into its refusal.
+func responseOfLogin(l metadata.Login) (metadata.Response, bool) {
 	switch l {
 	case metadata.LoginAccepted:
 		return metadata.Response{}, false
@@ -119,8 +119,8 @@ func codeOf(err error) galgo.Code {
 	return galgo.CodeInvalidCommand
 }
 
-// answerOf turns what the client table says into the answer; false: the request is to be run.
-func answerOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool) {
+// responseOf turns what the client table says into the answer; false: the request is to be run.
+func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool) {
 	switch v.Kind {
 	case metadata.VerdictNew:
 		return metadata.Response{}, false
@@ -182,7 +182,7 @@ func (m *Shard) recheck(req metadata.Request) (metadata.Response, bool) {
 	if !req.Operation.InSession() || req.Client.IsZero() {
 		return metadata.Response{}, false
 	}
-	return answerOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
+	return responseOf(m.machine.View().CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 }
 
 func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
@@ -192,11 +192,11 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	var refused bool
 	switch op {
 	case schema.OperationRegister:
-		refusal, refused = answerOfLogin(out.Login)
+		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel:
 	default:
-		refusal, refused = answerOf(out.Verdict, op)
+		refusal, refused = responseOf(out.Verdict, op)
 	}
 	if refused {
 		return refusal

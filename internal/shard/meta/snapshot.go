@@ -27,12 +27,12 @@ func snapshotsOf(cfg *Config) *snapshot.Store {
 	return snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
 }
 
-func writeMetadataSnapshot(cfg Config, head vsr.Header, view *metadata.View) ([16]byte, error) {
+func writeSnapshot(cfg Config, head vsr.Header, view *metadata.View) ([16]byte, error) {
 	h := snapshot.Header{Cluster: cfg.Cluster, Group: uint64(vsr.MetadataGroup), Op: uint64(head.Op), CreatedAt: head.Timestamp}
-	return snapshotsOf(&cfg).Write(uint64(head.Op), h, metadataSections(head, view))
+	return snapshotsOf(&cfg).Write(uint64(head.Op), h, snapshotSections(head, view))
 }
 
-func metadataSections(head vsr.Header, view *metadata.View) []snapshot.Section {
+func snapshotSections(head vsr.Header, view *metadata.View) []snapshot.Section {
 	section := func(kind uint32, data []byte) snapshot.Section {
 		return snapshot.Section{Kind: kind, Version: sectionVersion, Data: [][]byte{data}}
 	}
@@ -59,7 +59,7 @@ func snapshotHead(s *snapshot.Snapshot) (vsr.Header, error) {
 	return head, nil
 }
 
-func decodeMetadataSnapshot(s *snapshot.Snapshot) (*metadata.Machine, vsr.Header, error) {
+func decodeSnapshot(s *snapshot.Snapshot) (*metadata.Machine, vsr.Header, error) {
 	head, err1 := snapshotHead(s)
 	state, err2 := s.Section(sectionState, sectionVersion)
 	clients, err3 := s.Section(sectionClients, sectionVersion)
@@ -70,6 +70,6 @@ func decodeMetadataSnapshot(s *snapshot.Snapshot) (*metadata.Machine, vsr.Header
 	return machine, head, err
 }
 
-func pruneMetadataSnapshots(cfg Config) error {
+func pruneSnapshots(cfg Config) error {
 	return snapshotsOf(&cfg).Prune(snapshotsKept)
 }

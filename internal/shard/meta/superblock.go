@@ -64,11 +64,11 @@ func (w *superblockWriter) noteResult(err error) bool {
 		w.backoff.Reset()
 		return true
 	}
-	wedged := w.backoff.Failed(err)
+	giveUp := w.backoff.Failed(err)
 	if sched.ShouldLog(w.backoff.Failures()) {
 		w.note("the superblock was not written; until it is, this replica makes no promises", "attempt", w.backoff.Failures(), "err", err)
 	}
-	if wedged {
+	if giveUp {
 		w.fail(fmt.Errorf("%w: superblock: %w", shard.ErrCheckpointsFailing, err))
 	}
 	return false
