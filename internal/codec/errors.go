@@ -12,7 +12,7 @@ var ErrUndecodable = errors.New("codec: body does not decode")
 
 var invalidCommand = &galgo.Error{Code: galgo.CodeInvalidCommand}
 
-// DecodeError tells where a body stopped making sense.
+// DecodeError says where and why decoding failed.
 type DecodeError struct {
 	Body   string // the request or reply
 	Field  string

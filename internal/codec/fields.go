@@ -22,7 +22,8 @@ const (
 //	  1     4  length  1..255
 //	  5        data
 
-// AppendField writes a field. One that cannot travel is a bug of galgo and panics.
+// AppendField appends a field. It panics on a value that cannot be encoded, which callers must have
+// rejected.
 func AppendField(b []byte, v galgo.Value) []byte {
 	if v.Kind == 0 || len(v.Data) < galgo.ValueMin || len(v.Data) > galgo.ValueMax {
 		panic("codec: field of kind " + strconv.Itoa(int(v.Kind)) + " and " + strconv.Itoa(len(v.Data)) + " bytes")
@@ -46,9 +47,9 @@ func (c *Reader) entry() galgo.Header {
 	return galgo.Header{Key: c.field("key"), Value: c.field("value")}
 }
 
-// AppendUserHeaders appends the entries of a message's user headers. An entry that
-// cannot travel is a CodeInvalidHeaderKey or CodeInvalidHeaderValue Error, more
-// than UserHeadersMax bytes CodeTooBigUserHeaders.
+// AppendUserHeaders appends the entries of a message's user headers. It returns an Error with
+// CodeInvalidHeaderKey or CodeInvalidHeaderValue for an invalid entry, and with
+// CodeTooBigUserHeaders above UserHeadersMax bytes.
 func AppendUserHeaders(b []byte, headers []galgo.Header) ([]byte, error) {
 	start := len(b)
 	for _, h := range headers {
@@ -66,7 +67,7 @@ func AppendUserHeaders(b []byte, headers []galgo.Header) ([]byte, error) {
 	return b, nil
 }
 
-// validateValue checks that a value can travel and that its data fit its kind.
+// validateValue checks that a value can be encoded and that its data fits its kind.
 func validateValue(v galgo.Value, code galgo.Code) error {
 	if v.Kind == 0 || len(v.Data) < galgo.ValueMin || len(v.Data) > galgo.ValueMax {
 		return galgo.Errorf(code, "kind %d with %d bytes, want a kind above 0 and 1..255 bytes", v.Kind, len(v.Data))
@@ -80,8 +81,8 @@ func validateValue(v galgo.Value, code galgo.Code) error {
 	return nil
 }
 
-// DecodeUserHeaders reads the entries of a message's user headers, which must use
-// up b. Data alias b. Kinds are not checked against widths: servers do not either.
+// DecodeUserHeaders decodes the entries of a message's user headers, which must fill b exactly. The
+// results alias b. Like Iggy's server, it does not check that a value's length fits its kind.
 func DecodeUserHeaders(b []byte) ([]galgo.Header, error) {
 	c := NewReader("user headers", b)
 	var headers []galgo.Header
@@ -94,13 +95,12 @@ func DecodeUserHeaders(b []byte) ([]galgo.Header, error) {
 	return headers, nil
 }
 
-// Options is a block of options as it travels: string keys, each once, with typed
-// values. One that a decoder returned is well formed.
+// Options is an encoded block of options: unique string keys with typed values. A block that a
+// decoder has returned is well formed.
 type Options []byte
 
-// NewOptions encodes options in the order given. It returns a
-// CodeInvalidOptionValue Error for one that cannot travel, and
-// CodeOptionsBlockTooLarge above the limits.
+// NewOptions encodes options in the given order. It returns an Error with CodeInvalidOptionValue
+// for an invalid option, and with CodeOptionsBlockTooLarge above the limits.
 func NewOptions(entries []galgo.Header) (Options, error) {
 	if len(entries) > OptionsEntriesMax {
 		return nil, galgo.Errorf(galgo.CodeOptionsBlockTooLarge, "%d options, limit %d", len(entries), OptionsEntriesMax)
@@ -130,8 +130,8 @@ func (o Options) Validate() error {
 	return c.err
 }
 
-// Entries lists the options of a well-formed block in its order; data alias it.
-// The error is an ErrUndecodable.
+// Entries returns the options of a block in order; they alias the block. The error is an
+// ErrUndecodable.
 func (o Options) Entries() ([]galgo.Header, error) {
 	c := NewReader("options", o)
 	var entries []galgo.Header
@@ -142,7 +142,7 @@ func (o Options) Entries() ([]galgo.Header, error) {
 	return entries, nil
 }
 
-// optionEntries reads the block to its end and hands on each entry.
+// optionEntries reads the block to its end and yields each entry.
 func (c *Reader) optionEntries(yield func(galgo.Header)) {
 	if c.Left() > OptionsBytesMax {
 		c.Fail("options", strconv.Itoa(c.Left())+" bytes, limit "+strconv.Itoa(OptionsBytesMax))
@@ -178,10 +178,10 @@ func optionFault(e galgo.Header, seen map[string]bool) string {
 	return ""
 }
 
-// Options takes the rest of the body, which must be a well-formed block.
+// Options reads the rest of the body, which must be a well-formed block.
 func (c *Reader) Options() Options { return c.checkOptions(c.Rest()) }
 
-// Options32 takes a block behind its length.
+// Options32 reads a block with a 4-byte length prefix.
 func (c *Reader) Options32(field string) Options { return c.checkOptions(c.Bytes32(field)) }
 
 func (c *Reader) checkOptions(b []byte) Options {

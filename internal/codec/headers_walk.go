@@ -2,7 +2,8 @@ package codec
 
 import "galgo"
 
-// CutHeader takes the first entry off a message's user headers, without allocating. It reports false if none begins there.
+// CutHeader splits the first entry off a message's user headers, without allocating. It returns
+// false if b does not start with a valid entry.
 func CutHeader(b []byte) (h galgo.Header, rest []byte, ok bool) {
 	if h.Key, rest, ok = cutField(b); ok {
 		h.Value, rest, ok = cutField(rest)

@@ -17,9 +17,9 @@ import (
 // Any order is accepted and kept. An id that comes twice is refused, since rights
 // that contradict each other have no meaning.
 
-// PermissionsMax bounds the encoding of permissions in bytes. The protocol has no bound
-// but the largest frame; one that names every topic on its own is no use to anybody, and
-// each byte of it takes ten in memory.
+// PermissionsMax limits the encoded permissions of a user, in bytes. The protocol's only limit is
+// the frame size, but each encoded byte takes ten in memory, and stream permissions make longer
+// lists unnecessary.
 const PermissionsMax = 64 << 10
 
 // PermissionsSize is the length of the encoding of p.
@@ -39,7 +39,7 @@ func appendFlags(b []byte, flags ...bool) []byte {
 	return b
 }
 
-// AppendPermissions appends the encoding of p. Galgo's own state is sorted first,
+// AppendPermissions appends the encoding of p. Permissions that galgo stores must be sorted first;
 // see galgo.Permissions.Sort.
 func AppendPermissions(b []byte, p galgo.Permissions) []byte {
 	g := p.Global
@@ -58,7 +58,7 @@ func AppendPermissions(b []byte, p galgo.Permissions) []byte {
 	return b
 }
 
-// DecodePermissions reads an encoding; it must use up b.
+// DecodePermissions decodes permissions, which must fill b exactly.
 func DecodePermissions(b []byte) (galgo.Permissions, error) {
 	c := NewReader("permissions", b)
 	p := c.permissions()
@@ -128,7 +128,8 @@ func AppendFlaggedPermissions(b []byte, p *galgo.Permissions) []byte {
 	return b
 }
 
-// Permissions reads a flag and, if it is 1, permissions behind their length. It takes a flag other than 1 as absence.
+// Permissions reads a flag and, if it is 1, length-prefixed permissions. For any other flag it
+// returns nil.
 func (c *Reader) Permissions() *galgo.Permissions {
 	if c.Uint8("permissions flag") != 1 {
 		return nil
@@ -136,7 +137,7 @@ func (c *Reader) Permissions() *galgo.Permissions {
 	return c.SizedPermissions()
 }
 
-// SizedPermissions reads permissions behind their length.
+// SizedPermissions reads permissions with a 4-byte length prefix.
 func (c *Reader) SizedPermissions() *galgo.Permissions {
 	at := c.off + 4
 	encoded := c.Bytes32("permissions")

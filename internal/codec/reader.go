@@ -9,9 +9,9 @@ import (
 
 var le = binary.LittleEndian
 
-// Reader walks a body from front to back. The first failure sticks: all later reads return zero values, so a
-// decoder reads its fields and asks Err or End once. It allocates only for strings, permissions and the
-// error, and never by a length that was not compared with the bytes that are there.
+// Reader decodes a body from front to back. The first error is sticky: all later reads return zero
+// values, so a decoder reads all its fields and checks Err or End once. It allocates only for
+// strings, permissions and the error, and never for a length that exceeds the remaining input.
 type Reader struct {
 	b    []byte
 	off  int
@@ -19,13 +19,13 @@ type Reader struct {
 	err  error
 }
 
-// NewReader reads b; body is what b is called in errors.
+// NewReader returns a Reader for b. body names b in errors.
 func NewReader(body string, b []byte) Reader { return Reader{b: b, body: body} }
 
-// Err is what was wrong first, an ErrUndecodable, or nil.
+// Err returns the first error, which is an ErrUndecodable, or nil.
 func (c *Reader) Err() error { return c.err }
 
-// Fail makes a field the first failure, unless there is one already.
+// Fail records an error for a field, unless there already is one.
 func (c *Reader) Fail(field, reason string) { c.failAt(c.off, field, reason) }
 
 func (c *Reader) failAt(off int, field, reason string) {
@@ -51,7 +51,7 @@ func (c *Reader) Bytes(field string, n uint64) []byte {
 	return p
 }
 
-// Rest returns what is left, aliased.
+// Rest returns the remaining bytes, which alias the input.
 func (c *Reader) Rest() []byte { return c.Bytes("rest", uint64(c.Left())) }
 
 // End fails unless everything was read.
@@ -104,8 +104,8 @@ func (c *Reader) Float32(field string) float32 { return math.Float32frombits(c.U
 // Bool reads one byte; any but 0 is true.
 func (c *Reader) Bool(field string) bool { return c.Uint8(field) != 0 }
 
-// Count reads the number of elements that follow, each of at least size bytes, so that a caller may allocate
-// for them.
+// Count reads the number of elements that follow, each of at least size bytes. It fails if they
+// cannot fit in the remaining input, so the caller may allocate for them.
 func (c *Reader) Count(field string, size int) int {
 	n := c.Uint32(field)
 	if c.err == nil && uint64(n)*uint64(size) > uint64(c.Left()) {
@@ -117,10 +117,10 @@ func (c *Reader) Count(field string, size int) int {
 	return int(n)
 }
 
-// Bytes8 reads bytes behind a length of one byte, aliased.
+// Bytes8 reads bytes with a 1-byte length prefix. They alias the input.
 func (c *Reader) Bytes8(field string) []byte { return c.Bytes(field, uint64(c.Uint8(field))) }
 
-// Bytes32 reads bytes behind a length of four bytes, aliased.
+// Bytes32 reads bytes with a 4-byte length prefix. They alias the input.
 func (c *Reader) Bytes32(field string) []byte { return c.Bytes(field, uint64(c.Uint32(field))) }
 
 func (c *Reader) text(field string, p []byte) string {
@@ -133,7 +133,7 @@ func (c *Reader) text(field string, p []byte) string {
 	return string(p)
 }
 
-// Name reads 1..255 bytes of UTF-8 behind a length of one byte.
+// Name reads 1..255 bytes of UTF-8 with a 1-byte length prefix.
 func (c *Reader) Name(field string) string {
 	p := c.Bytes8(field)
 	if c.err == nil && len(p) == 0 {
@@ -142,10 +142,10 @@ func (c *Reader) Name(field string) string {
 	return c.text(field, p)
 }
 
-// String8 reads UTF-8 behind a length of one byte; it may be empty.
+// String8 reads UTF-8 with a 1-byte length prefix. It may be empty.
 func (c *Reader) String8(field string) string { return c.text(field, c.Bytes8(field)) }
 
-// String32 reads UTF-8 behind a length of four bytes; it may be empty.
+// String32 reads UTF-8 with a 4-byte length prefix. It may be empty.
 func (c *Reader) String32(field string) string { return c.text(field, c.Bytes32(field)) }
 
 // Numbers reads a count and numbers of four bytes; nil if there are none.

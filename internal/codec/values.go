@@ -19,11 +19,11 @@ func AppendBool(b []byte, v bool) []byte {
 // AppendFloat32 writes four bytes.
 func AppendFloat32(b []byte, v float32) []byte { return le.AppendUint32(b, math.Float32bits(v)) }
 
-// AppendBytes8 writes a length of one byte and p. Callers validate what people
-// type; a longer p here is a bug of galgo.
+// AppendBytes8 appends p with a 1-byte length prefix. It panics if p is too long: callers must
+// validate user input.
 func AppendBytes8[T []byte | string](b []byte, p T) []byte {
 	if len(p) > math.MaxUint8 {
-		panic(fmt.Sprintf("codec: %d bytes behind a length of one byte", len(p)))
+		panic(fmt.Sprintf("codec: %d bytes do not fit a 1-byte length", len(p)))
 	}
 	b = append(b, byte(len(p)))
 	return append(b, p...)
@@ -32,13 +32,13 @@ func AppendBytes8[T []byte | string](b []byte, p T) []byte {
 // AppendBytes32 writes a length of four bytes and p.
 func AppendBytes32[T []byte | string](b []byte, p T) []byte {
 	if uint64(len(p)) > math.MaxUint32 {
-		panic(fmt.Sprintf("codec: %d bytes behind a length of four bytes", len(p)))
+		panic(fmt.Sprintf("codec: %d bytes do not fit a 4-byte length", len(p)))
 	}
 	b = le.AppendUint32(b, uint32(len(p)))
 	return append(b, p...)
 }
 
-// AppendIdentifier writes kind, length and value. The identifier is valid.
+// AppendIdentifier appends kind, length and value. The identifier must be valid.
 func AppendIdentifier(b []byte, id galgo.Identifier) []byte {
 	if id.Kind == galgo.IdentifierNumeric {
 		b = append(b, byte(galgo.IdentifierNumeric), 4)
@@ -77,13 +77,13 @@ func (c *Reader) Consumer() galgo.Consumer {
 	return galgo.Consumer{Kind: kind, ID: c.Identifier("consumer")}
 }
 
-// OptionalPartition is a partition id that may be absent. The zero value is.
+// OptionalPartition is a partition id that may be absent. The zero value is absent.
 type OptionalPartition struct {
 	Present bool
 	ID      uint32 // 0 if absent
 }
 
-// Partition is the optional partition that is present.
+// Partition returns an OptionalPartition that is present.
 func Partition(id uint32) OptionalPartition { return OptionalPartition{Present: true, ID: id} }
 
 // AppendOptionalPartition writes a flag and the id, which is 0 if absent.
@@ -94,7 +94,8 @@ func AppendOptionalPartition(b []byte, p OptionalPartition) []byte {
 	return le.AppendUint32(append(b, 1), p.ID)
 }
 
-// OptionalPartition takes any flag but 1 as absent, and ignores the id then.
+// OptionalPartition reads a flag and an id. Any flag but 1 means absent, and the id is then
+// ignored.
 func (c *Reader) OptionalPartition() OptionalPartition {
 	flag := c.Uint8("partition flag")
 	id := c.Uint32("partition")
@@ -130,7 +131,7 @@ func AppendPartitioning(b []byte, p galgo.Partitioning) []byte {
 	return append(b, 0)
 }
 
-// Partitioning reads who picks the partition of a batch. A key aliases the body.
+// Partitioning reads how the partition of a batch is chosen. A key aliases the input.
 func (c *Reader) Partitioning() galgo.Partitioning {
 	kind := galgo.PartitioningKind(c.Uint8("partitioning kind"))
 	value := c.Bytes8("partitioning")
@@ -148,7 +149,7 @@ func (c *Reader) Partitioning() galgo.Partitioning {
 	return galgo.Partitioning{}
 }
 
-// Ack reads when an offset counts as written.
+// Ack reads the acknowledgement level of an offset write.
 func (c *Reader) Ack() galgo.Ack {
 	ack := c.Uint8("ack")
 	if ack > uint8(galgo.AckQuorum) {

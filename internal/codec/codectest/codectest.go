@@ -1,5 +1,5 @@
-// Package codectest has what the tests of formats share: bytes written as people read them, options made of
-// entries, and the round trip that a decoder has to stand with any input.
+// Package codectest has helpers for the tests of binary formats: hex literals, option blocks, and
+// the round-trip check that every decoder must pass for any input.
 package codectest
 
 import (
@@ -14,7 +14,7 @@ import (
 	"galgo/internal/codec"
 )
 
-// Unhex reads hexadecimal digits, with space wherever it helps.
+// Unhex decodes hexadecimal digits, ignoring white space.
 func Unhex(t testing.TB, text string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))
@@ -24,7 +24,7 @@ func Unhex(t testing.TB, text string) []byte {
 	return b
 }
 
-// Diff shows where two byte strings part.
+// Diff fails the test if two byte strings differ, and shows where.
 func Diff(t testing.TB, what string, got, want []byte) {
 	t.Helper()
 	if bytes.Equal(got, want) {
@@ -37,7 +37,8 @@ func Diff(t testing.TB, what string, got, want []byte) {
 	t.Errorf("%s: %d bytes, want %d, differ from byte %d on:\ngot  %x\nwant %x", what, len(got), len(want), at, got[at:], want[at:])
 }
 
-// Vectors reads a file with a JSON object a line, of which there must be so many. Numbers stay as they are written.
+// Vectors reads a file with one JSON object on each line, and fails unless there are want of them.
+// Numbers are decoded as json.Number.
 func Vectors[T any](t testing.TB, file string, want int) []T {
 	t.Helper()
 	data, err := os.ReadFile(file)
@@ -63,7 +64,7 @@ func Vectors[T any](t testing.TB, file string, want int) []T {
 // Must ends the test if there is an error.
 func Must(t testing.TB, err error) {
 	if err != nil {
-		t.Helper() // here, since it costs more than what some tests measure
+		t.Helper() // only on failure: it costs more than the code that some tests measure
 		t.Fatal(err)
 	}
 }
@@ -73,7 +74,7 @@ func Option(key string, v galgo.Value) galgo.Header {
 	return galgo.Header{Key: galgo.StringValue(key), Value: v}
 }
 
-// Options is the block of the entries, in their order.
+// Options encodes the entries as an options block, in order.
 func Options(t testing.TB, entries ...galgo.Header) codec.Options {
 	t.Helper()
 	o, err := codec.NewOptions(entries)

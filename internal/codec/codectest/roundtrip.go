@@ -13,24 +13,25 @@ import (
 	"galgo/internal/codec"
 )
 
-// Coder is a decoder and the encoder that undoes it.
+// Coder is a decoder and its matching encoder.
 type Coder struct {
 	Name   string
 	Decode func([]byte) (any, error)
 	Encode func(any) []byte
 	Rule   Rule
-	// BytesOnly says that what is decoded again may differ where the bytes do not show it.
+	// BytesOnly skips the comparison of the decoded values, for types that have state which is not
+	// encoded.
 	BytesOnly bool
 }
 
-// Rule says how what is encoded again relates to what was decoded.
+// Rule says how the re-encoded bytes must relate to the input.
 type Rule int
 
 // The rules.
 const (
 	Exact   Rule = iota // the same bytes
-	Prefix              // the same bytes, but for what was behind the last field
-	Lenient             // flags and booleans of any value mean the same as 0 or 1
+	Prefix              // the same bytes, except for any after the last field
+	Lenient             // any non-zero flag or boolean may be re-encoded as 1
 )
 
 // Body is the coder of a request or reply.
@@ -43,7 +44,7 @@ func List[T any](name string, decode func([]byte) ([]T, error), appendTo func([]
 	return Coder{Name: name, Decode: Any(decode), Encode: func(v any) []byte { return appendTo(nil, v.([]T)) }}
 }
 
-// Any is a decoder among others whose values have other types.
+// Any adapts a typed decoder for Coder.Decode.
 func Any[T any](decode func([]byte) (T, error)) func([]byte) (any, error) {
 	return func(b []byte) (any, error) { return decode(b) }
 }
@@ -73,7 +74,8 @@ func (c *Coder) Check(t *testing.T, data []byte) {
 	}
 }
 
-// Seed adds an input for each of the coders that take it. The fuzz target gets the index of one and the bytes.
+// Seed adds data to the fuzz corpus for each coder that can decode it. The fuzz target gets the
+// coder's index and the bytes.
 func Seed(f *testing.F, coders []Coder, data []byte) {
 	for i := range coders {
 		if _, err := coders[i].Decode(data); err == nil {
@@ -82,7 +84,7 @@ func Seed(f *testing.F, coders []Coder, data []byte) {
 	}
 }
 
-// RefuseHugeCounts fails for a decoder that allocates by a count that the bytes behind it cannot hold.
+// RefuseHugeCounts fails if a decoder allocates for a count that the remaining input cannot hold.
 func RefuseHugeCounts(t *testing.T, coders []Coder) {
 	t.Helper()
 	for _, c := range coders {
@@ -93,11 +95,11 @@ func RefuseHugeCounts(t *testing.T, coders []Coder) {
 	}
 }
 
-// decoder matches the declaration of a function that takes bytes of others apart.
+// decoder matches the declaration of a function that parses untrusted bytes.
 var decoder = regexp.MustCompile(`(?m)^func (Decode\w+|Split\w*|Parse\w*Reply|ParseTopicOptions|ReadFrame)\(`)
 
-// FuzzedDecoders finds the decoders of the package that is tested by their names in its sources, and fails for
-// each that fuzz_test.go does not name. There are at least so many.
+// FuzzedDecoders finds the decoders in the sources of the package under test, by name. It fails for
+// each one that fuzz_test.go does not mention, and if it finds fewer than least.
 func FuzzedDecoders(t *testing.T, least int) {
 	t.Helper()
 	fuzz, err := os.ReadFile("fuzz_test.go")

@@ -1,28 +1,27 @@
-// Package cipher seals (encrypts and authenticates) what a node keeps on its disk, with
-// AES-256-GCM under a key that the operator holds. It knows only bytes, keys and their ids;
-// where sealed bytes are stored is up to its callers.
+// Package cipher implements encryption at rest: authenticated encryption with AES-256-GCM, under a
+// key that the operator holds. It deals only with bytes, keys and key ids; its callers decide where
+// the bytes are stored.
 //
-// Start with Vault, which the storage packages use. It is a Ring, the keys of a node,
-// together with the identity of a data directory. A Ring is made of Keys: one to seal
-// with, and older ones that still open what they sealed.
+// The storage packages use Vault, which combines a Ring with the identity of a data directory. A
+// Ring holds the keys of a node: the current one, which encrypts, and older ones, which only
+// decrypt.
 //
-// # Sealed bytes
+// # Encrypted bytes
 //
 //	off  size  field
-//	  0     8  key id      which key opens it
+//	  0     8  key id      of the key that decrypts it
 //	  8    24  nonce       random
-//	 32     n  ciphertext  as long as what was sealed
-//	  …    16  tag         over the ciphertext and what it is about
+//	 32     n  ciphertext  as long as the plaintext
+//	  …    16  tag         over the ciphertext and the additional data
 //
-// This is XAES-256-GCM (c2sp.org/XAES-256-GCM): a key is derived from the master key and
-// the first half of the nonce, and the second half is the nonce of GCM under that key. The
-// nonce is long enough to be random: after 2^80 nonces under one key, the chance that two
-// were equal is still 2^-32. A counter would be unsafe, since a crash, a recycled file or a
-// restored copy could set it back.
+// This is XAES-256-GCM (c2sp.org/XAES-256-GCM): a key is derived from the master key and the first
+// half of the nonce, and the second half is the GCM nonce under that key. The nonce is long enough
+// to be random: after 2^80 nonces under one key, the chance of a collision is still 2^-32. A
+// counter would be unsafe, because a crash, a recycled file or a restored backup could reset it.
 //
-// The additional data say what the bytes are: their kind, owner and place. They are not
-// stored, but must be the same for sealing and for opening. So sealed bytes that were moved
-// elsewhere do not open.
+// The additional data identifies the bytes: their kind, owner and position. It is not stored, but
+// must be the same for encryption and decryption, so encrypted bytes that were moved elsewhere fail
+// to decrypt.
 package cipher
 
 import (
@@ -41,7 +40,7 @@ import (
 const (
 	// KeySize is the length of a key in bytes.
 	KeySize = 32
-	// Overhead is how many bytes longer sealed bytes are.
+	// Overhead is the number of bytes that encryption adds.
 	Overhead = idSize + nonceSize + tagSize
 
 	idSize    = 8
@@ -50,37 +49,36 @@ const (
 	blockSize = aes.BlockSize
 )
 
-// What keys are derived for. A change of the format needs other texts here, and so
-// changes the id of every key.
+// The HKDF info strings. A new format needs new strings, which changes the id of every key.
 const (
-	infoID   = "galgo at rest 1: key id"
-	infoSeal = "galgo at rest 1: seal"
+	infoID      = "galgo at rest 1: key id"
+	infoEncrypt = "galgo at rest 1: seal"
 )
 
 var (
-	// ErrKey: a text holds no key.
+	// ErrKey means that a string is not a valid key.
 	ErrKey = errors.New("cipher: not a key: want the base64 of 32 bytes, as openssl rand -base64 32 prints it")
-	// ErrKeyMissing: the data are sealed, and no key is configured.
-	ErrKeyMissing = errors.New("cipher: the data are sealed and no key is configured")
-	// ErrKeyUnknown: the data were sealed under a key that is not configured.
-	ErrKeyUnknown = errors.New("cipher: sealed under another key")
-	// ErrNotEncrypted: a key is configured, and the data are not sealed.
-	ErrNotEncrypted = errors.New("cipher: the data are not sealed, and a key is configured")
-	// ErrDecrypt: the data do not open under their key: they are damaged, or were moved.
-	ErrDecrypt = errors.New("cipher: sealed bytes do not open")
+	// ErrKeyMissing means that the data is encrypted and no key is configured.
+	ErrKeyMissing = errors.New("cipher: the data is encrypted and no key is configured")
+	// ErrKeyUnknown means that the data was encrypted with a key that is not configured.
+	ErrKeyUnknown = errors.New("cipher: encrypted with another key")
+	// ErrNotEncrypted means that a key is configured and the data is not encrypted.
+	ErrNotEncrypted = errors.New("cipher: the data is not encrypted, and a key is configured")
+	// ErrDecrypt means that authentication failed: the data is corrupt, or was moved.
+	ErrDecrypt = errors.New("cipher: decryption failed")
 )
 
-// ID identifies a key without revealing anything about it. Zero stands for no key.
+// ID identifies a key without revealing anything about it. Zero means no key.
 type ID [idSize]byte
 
 // String is the id in hexadecimal.
 func (i ID) String() string { return hex.EncodeToString(i[:]) }
 
-// Key seals and opens. It may be used by many goroutines.
+// Key encrypts and decrypts. It is safe for concurrent use.
 type Key struct {
 	id     ID
 	master cipher.Block
-	k1     [blockSize]byte // of CMAC under the master key
+	k1     [blockSize]byte // the CMAC subkey of the master key
 }
 
 // NewKey makes a key from 32 bytes.
@@ -92,11 +90,11 @@ func NewKey(secret []byte) (*Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	seal, err := hkdf.Key(sha256.New, secret, nil, infoSeal, KeySize)
+	derived, err := hkdf.Key(sha256.New, secret, nil, infoEncrypt, KeySize)
 	if err != nil {
 		return nil, err
 	}
-	k, err := newMaster(seal)
+	k, err := newMaster(derived)
 	if err != nil {
 		return nil, err
 	}
@@ -104,8 +102,8 @@ func NewKey(secret []byte) (*Key, error) {
 	return k, nil
 }
 
-// ParseKey reads a key as an operator writes it: base64 of 32 bytes. The error holds
-// nothing of the text.
+// ParseKey parses a key from the configuration: the base64 of 32 bytes. The error does not include
+// the text.
 func ParseKey(text string) (*Key, error) {
 	secret, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
 	if err != nil {
@@ -151,14 +149,14 @@ func (k *Key) newAEAD(prefix []byte) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// Encrypt appends plain, sealed, to dst. They must not overlap.
+// Encrypt appends the encryption of plain to dst. They must not overlap.
 func (k *Key) Encrypt(dst, plain, additionalData []byte) []byte {
 	var nonce [nonceSize]byte
 	rand.Read(nonce[:]) // never fails: the runtime ends the process instead
-	return k.sealWith(&nonce, dst, plain, additionalData)
+	return k.encryptWith(&nonce, dst, plain, additionalData)
 }
 
-func (k *Key) sealWith(nonce *[nonceSize]byte, dst, plain, additionalData []byte) []byte {
+func (k *Key) encryptWith(nonce *[nonceSize]byte, dst, plain, additionalData []byte) []byte {
 	dst = append(append(dst, k.id[:]...), nonce[:]...)
 	return k.mustAEAD(nonce).Seal(dst, nonce[12:], plain, additionalData)
 }
@@ -166,30 +164,30 @@ func (k *Key) sealWith(nonce *[nonceSize]byte, dst, plain, additionalData []byte
 func (k *Key) mustAEAD(nonce *[nonceSize]byte) cipher.AEAD {
 	aead, err := k.newAEAD(nonce[:])
 	if err != nil {
-		panic(fmt.Sprintf("cipher: AES-256-GCM: %v", err)) // of sizes that are constant
+		panic(fmt.Sprintf("cipher: AES-256-GCM: %v", err)) // impossible with these constant sizes
 	}
 	return aead
 }
 
-// open appends the plaintext to dst. text is the ciphertext, followed by the tag.
-func (k *Key) open(dst, nonce, text, additionalData []byte) ([]byte, error) {
+// decrypt appends the plaintext to dst. text is the ciphertext, followed by the tag.
+func (k *Key) decrypt(dst, nonce, text, additionalData []byte) ([]byte, error) {
 	aead, err := k.newAEAD(nonce)
 	if err != nil {
 		return nil, err
 	}
 	plain, err := aead.Open(dst, nonce[12:], text, additionalData)
 	if err != nil {
-		return nil, fmt.Errorf("%w under key %v: damaged, or not what it is taken for", ErrDecrypt, k.id)
+		return nil, fmt.Errorf("%w with key %v: the data is corrupt, or was moved from elsewhere", ErrDecrypt, k.id)
 	}
 	return plain, nil
 }
 
-// IDOf returns the id of the key that bytes were sealed under; false if they are too
-// short to be sealed bytes.
-func IDOf(sealed []byte) (id ID, ok bool) {
-	if len(sealed) < Overhead {
+// IDOf returns the id of the key that the bytes were encrypted with, or false if they are too
+// short.
+func IDOf(encrypted []byte) (id ID, ok bool) {
+	if len(encrypted) < Overhead {
 		return id, false
 	}
-	copy(id[:], sealed)
+	copy(id[:], encrypted)
 	return id, true
 }

@@ -38,8 +38,8 @@ func TestVectors(t *testing.T) {
 			t.Fatal(err)
 		}
 		nonce := [nonceSize]byte([]byte("ABCDEFGHIJKLMNOPQRSTUVWX"))
-		sealed := k.sealWith(&nonce, nil, []byte("XAES-256-GCM"), []byte(v.additionalData))
-		if got := hex.EncodeToString(sealed[idSize+nonceSize:]); got != v.wants {
+		encrypted := k.encryptWith(&nonce, nil, []byte("XAES-256-GCM"), []byte(v.additionalData))
+		if got := hex.EncodeToString(encrypted[idSize+nonceSize:]); got != v.wants {
 			t.Errorf("key of %d: %s, want %s", v.fill, got, v.wants)
 		}
 	}
@@ -50,7 +50,7 @@ func TestGolden(t *testing.T) {
 	const golden = "edd3310ad6c6aec44142434445464748494a4b4c4d4e4f505152535455565758b0c68b0f57a353c7f8a84b0f16415fa18811fae08e92b6"
 	k := key(t, 7)
 	nonce := [nonceSize]byte([]byte("ABCDEFGHIJKLMNOPQRSTUVWX"))
-	if got := hex.EncodeToString(k.sealWith(&nonce, nil, []byte("payload"), []byte("wal 3"))); got != golden {
+	if got := hex.EncodeToString(k.encryptWith(&nonce, nil, []byte("payload"), []byte("wal 3"))); got != golden {
 		t.Errorf("sealed as %s, want %s", got, golden)
 	}
 	b, err := hex.DecodeString(golden)
@@ -68,14 +68,14 @@ func TestRoundTrip(t *testing.T) {
 		plain := rapid.SliceOfN(rapid.Byte(), 0, 4096).Draw(t, "plain")
 		additionalData := rapid.SliceOfN(rapid.Byte(), 0, 64).Draw(t, "about")
 		before := rapid.SliceOfN(rapid.Byte(), 0, 16).Draw(t, "before")
-		sealed := ring.Encrypt(bytes.Clone(before), plain, additionalData)
-		if len(sealed) != len(before)+len(plain)+Overhead || !bytes.HasPrefix(sealed, before) {
-			t.Fatalf("%d bytes behind %d are sealed as %d", len(plain), len(before), len(sealed))
+		encrypted := ring.Encrypt(bytes.Clone(before), plain, additionalData)
+		if len(encrypted) != len(before)+len(plain)+Overhead || !bytes.HasPrefix(encrypted, before) {
+			t.Fatalf("%d bytes behind %d are sealed as %d", len(plain), len(before), len(encrypted))
 		}
-		if len(plain) >= 16 && bytes.Contains(sealed, plain) {
+		if len(plain) >= 16 && bytes.Contains(encrypted, plain) {
 			t.Fatal("sealed bytes hold what was sealed")
 		}
-		got, err := ring.Decrypt(bytes.Clone(before), sealed[len(before):], additionalData)
+		got, err := ring.Decrypt(bytes.Clone(before), encrypted[len(before):], additionalData)
 		if err != nil || !bytes.Equal(got, append(bytes.Clone(before), plain...)) {
 			t.Fatalf("opened as %d bytes, %v", len(got), err)
 		}
@@ -87,9 +87,9 @@ func TestRoundTrip(t *testing.T) {
 func TestNothingElseOpens(t *testing.T) {
 	ring := NewRing(key(t, 1))
 	additionalData := []byte("group 3, op 17")
-	sealed := ring.Encrypt(nil, []byte("a message that nobody else may read"), additionalData)
-	for bit := range 8 * len(sealed) {
-		b := bytes.Clone(sealed)
+	encrypted := ring.Encrypt(nil, []byte("a message that nobody else may read"), additionalData)
+	for bit := range 8 * len(encrypted) {
+		b := bytes.Clone(encrypted)
 		b[bit/8] ^= 1 << (bit % 8)
 		got, err := ring.Decrypt(nil, b, additionalData)
 		want := ErrDecrypt
@@ -100,13 +100,13 @@ func TestNothingElseOpens(t *testing.T) {
 			t.Fatalf("bit %d: %d bytes, %v; want %v", bit, len(got), err, want)
 		}
 	}
-	for n := range sealed {
-		if got, err := ring.Decrypt(nil, sealed[:n], additionalData); !errors.Is(err, ErrDecrypt) || len(got) > 0 {
+	for n := range encrypted {
+		if got, err := ring.Decrypt(nil, encrypted[:n], additionalData); !errors.Is(err, ErrDecrypt) || len(got) > 0 {
 			t.Fatalf("cut at %d: %d bytes, %v", n, len(got), err)
 		}
 	}
 	for _, elsewhere := range []string{"", "group 3, op 18", "group 3, op 17 "} {
-		if _, err := ring.Decrypt(nil, sealed, []byte(elsewhere)); !errors.Is(err, ErrDecrypt) {
+		if _, err := ring.Decrypt(nil, encrypted, []byte(elsewhere)); !errors.Is(err, ErrDecrypt) {
 			t.Errorf("taken for %q: %v", elsewhere, err)
 		}
 	}
@@ -123,9 +123,9 @@ func TestNoncesAreNotRepeated(t *testing.T) {
 		all.Go(func() {
 			k := key(t, 9) // a new one, as after a restart
 			for range each {
-				sealed := k.Encrypt(nil, []byte("the same place, the same bytes"), []byte("here"))
+				encrypted := k.Encrypt(nil, []byte("the same place, the same bytes"), []byte("here"))
 				mu.Lock()
-				seen[string(sealed[idSize:idSize+nonceSize])] = true
+				seen[string(encrypted[idSize:idSize+nonceSize])] = true
 				mu.Unlock()
 			}
 		})
@@ -165,10 +165,10 @@ func TestAdmit(t *testing.T) {
 		t.Fatalf("ids %v and %v", a.ID(), b.ID())
 	}
 	for _, c := range []struct {
-		name   string
-		sealed ID
-		ring   *Ring
-		want   error
+		name      string
+		encrypted ID
+		ring      *Ring
+		want      error
 	}{
 		{"never sealed", ID{}, nil, nil},
 		{"its key", a.ID(), NewRing(a), nil},
@@ -177,7 +177,7 @@ func TestAdmit(t *testing.T) {
 		{"another key", a.ID(), NewRing(b), ErrKeyUnknown},
 		{"a key for what is clear", ID{}, NewRing(a), ErrNotEncrypted},
 	} {
-		if err := c.ring.Admit(c.sealed); !errors.Is(err, c.want) {
+		if err := c.ring.Admit(c.encrypted); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
 	}
@@ -209,9 +209,9 @@ func FuzzOpen(f *testing.F) {
 	f.Add(ring.Encrypt(nil, []byte("sealed"), []byte("about")), []byte("about"))
 	f.Add([]byte{}, []byte{})
 	other := NewRing(key(f, 3))
-	f.Fuzz(func(t *testing.T, sealed, additionalData []byte) {
-		if got, err := other.Decrypt(nil, sealed, additionalData); err == nil {
-			t.Errorf("%d bytes opened as %d", len(sealed), len(got))
+	f.Fuzz(func(t *testing.T, encrypted, additionalData []byte) {
+		if got, err := other.Decrypt(nil, encrypted, additionalData); err == nil {
+			t.Errorf("%d bytes opened as %d", len(encrypted), len(got))
 		}
 	})
 }
@@ -220,11 +220,11 @@ func BenchmarkSeal(b *testing.B) {
 	ring := NewRing(key(b, 1))
 	for name, size := range map[string]int{"512B": 512, "64KiB": 64 << 10, "1MiB": 1 << 20} {
 		b.Run(name, func(b *testing.B) {
-			plain, sealed := make([]byte, size), make([]byte, 0, size+Overhead)
+			plain, encrypted := make([]byte, size), make([]byte, 0, size+Overhead)
 			b.SetBytes(int64(size))
 			b.ReportAllocs()
 			for b.Loop() {
-				sealed = ring.Encrypt(sealed[:0], plain, nil)
+				encrypted = ring.Encrypt(encrypted[:0], plain, nil)
 			}
 		})
 	}
@@ -255,32 +255,32 @@ func TestVault(t *testing.T) {
 	})
 	v := fixed.Vault([16]byte{7})
 	plain := []byte("a message that nobody else may read")
-	sealed := v.Encrypt(nil, plain, KindBatch, 3, 17)
+	encrypted := v.Encrypt(nil, plain, KindBatch, 3, 17)
 	inPlace := append(append(make([]byte, HeadSize), plain...), make([]byte, TagSize)...)
-	if v.EncryptInPlace(inPlace, KindBatch, 3, 17); !bytes.Equal(inPlace, sealed) {
-		t.Errorf("in place:\n%x, want\n%x", inPlace, sealed)
+	if v.EncryptInPlace(inPlace, KindBatch, 3, 17); !bytes.Equal(inPlace, encrypted) {
+		t.Errorf("in place:\n%x, want\n%x", inPlace, encrypted)
 	}
 	roomy := func(b []byte) []byte { return append(bytes.Clone(b), make([]byte, TagSize)...)[:len(b)] }
 	if got, err := v.DecryptInPlace(inPlace, KindBatch, 3, 17); err != nil || !bytes.Equal(got, plain) {
 		t.Errorf("opened in place as %q, %v", got, err)
 	}
-	if _, err := v.DecryptInPlace(sealed[:Overhead-1], KindBatch, 3, 17); !errors.Is(err, ErrDecrypt) {
+	if _, err := v.DecryptInPlace(encrypted[:Overhead-1], KindBatch, 3, 17); !errors.Is(err, ErrDecrypt) {
 		t.Errorf("cut: %v", err)
 	}
 	apart := roomy(plain)
 	rest := v.EncryptDetached(apart, KindBatch, 3, 17)
-	if got := slices.Concat(rest[:HeadSize], apart, rest[HeadSize:]); !bytes.Equal(got, sealed) {
-		t.Errorf("apart:\n%x, want\n%x", got, sealed)
+	if got := slices.Concat(rest[:HeadSize], apart, rest[HeadSize:]); !bytes.Equal(got, encrypted) {
+		t.Errorf("apart:\n%x, want\n%x", got, encrypted)
 	}
 	text := roomy(apart)
 	if err := v.DecryptDetached(text, &rest, KindBatch, 3, 17); err != nil || !bytes.Equal(text, plain) {
 		t.Errorf("opened as %q, %v", text, err)
 	}
 	for name, open := range map[string]func() error{
-		"another kind":   func() error { _, err := v.Decrypt(nil, sealed, KindRecord, 3, 17); return err },
-		"another number": func() error { _, err := v.Decrypt(nil, sealed, KindBatch, 3, 18); return err },
-		"fewer numbers":  func() error { _, err := v.Decrypt(nil, sealed, KindBatch, 3); return err },
-		"another owner":  func() error { _, err := fixed.Vault([16]byte{8}).Decrypt(nil, sealed, KindBatch, 3, 17); return err },
+		"another kind":   func() error { _, err := v.Decrypt(nil, encrypted, KindRecord, 3, 17); return err },
+		"another number": func() error { _, err := v.Decrypt(nil, encrypted, KindBatch, 3, 18); return err },
+		"fewer numbers":  func() error { _, err := v.Decrypt(nil, encrypted, KindBatch, 3); return err },
+		"another owner":  func() error { _, err := fixed.Vault([16]byte{8}).Decrypt(nil, encrypted, KindBatch, 3, 17); return err },
 		"apart":          func() error { return v.DecryptDetached(roomy(apart), &rest, KindBatch, 4, 17) },
 	} {
 		if err := open(); !errors.Is(err, ErrDecrypt) {
@@ -288,7 +288,7 @@ func TestVault(t *testing.T) {
 		}
 	}
 	var clear *Vault
-	if _, err := clear.Decrypt(nil, sealed, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
+	if _, err := clear.Decrypt(nil, encrypted, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {
 		t.Errorf("without a key: %v", err)
 	}
 	if err := clear.DecryptDetached(roomy(apart), &rest, KindBatch, 3, 17); !errors.Is(err, ErrKeyMissing) {

@@ -10,21 +10,21 @@ import (
 // KeysMax bounds the keys of a ring.
 const KeysMax = 64
 
-// Ring seals with one key, and opens what that key or an older one sealed. The nil Ring is
-// the one of a node without a key.
+// Ring is a key ring. It encrypts with the current key, and decrypts with that or an older one. A
+// node without encryption has a nil Ring.
 type Ring struct {
 	current *Key
 	all     []*Key
 	nonces  func([]byte) // nil: crypto/rand
 }
 
-// NewRing makes a ring from the key to seal with and the older ones.
+// NewRing creates a ring from the current key and the older ones.
 func NewRing(current *Key, older ...*Key) *Ring {
 	return &Ring{current: current, all: append([]*Key{current}, older...)}
 }
 
-// ParseRing reads keys as an operator writes them, the current one first, with commas or
-// white space between. The error holds nothing of the text.
+// ParseRing parses keys that are separated by commas or white space, the current one first. The
+// error does not include the text.
 func ParseRing(text string) (*Ring, error) {
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' || r == '\n' || r == '\r' })
 	switch {
@@ -44,8 +44,8 @@ func ParseRing(text string) (*Ring, error) {
 	return NewRing(keys[0], keys[1:]...), nil
 }
 
-// WithNonces returns a ring that gets its nonces from fill, so that a simulation can be
-// repeated. Use it only in tests: two equal nonces under one key reveal what was sealed.
+// WithNonces returns a ring that gets its nonces from fill, so that a simulation is reproducible.
+// Use it only in tests: a repeated nonce reveals the plaintext.
 func (r *Ring) WithNonces(fill func([]byte)) *Ring {
 	return &Ring{current: r.current, all: r.all, nonces: fill}
 }
@@ -65,7 +65,7 @@ func (r *Ring) Holds(id ID) bool {
 	return err == nil
 }
 
-// Current returns the id of the key that the ring seals with; zero for the nil ring.
+// Current returns the id of the current key, or zero for the nil ring.
 func (r *Ring) Current() ID {
 	if r == nil {
 		return ID{}
@@ -73,24 +73,24 @@ func (r *Ring) Current() ID {
 	return r.current.id
 }
 
-// Encrypt appends plain, sealed under the current key, to dst. They must not overlap.
+// Encrypt appends the encryption of plain with the current key to dst. They must not overlap.
 func (r *Ring) Encrypt(dst, plain, additionalData []byte) []byte {
 	nonce := r.nonce()
-	return r.current.sealWith(&nonce, dst, plain, additionalData)
+	return r.current.encryptWith(&nonce, dst, plain, additionalData)
 }
 
-// Decrypt decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
-func (r *Ring) Decrypt(dst, sealed, additionalData []byte) ([]byte, error) {
-	id, ok := IDOf(sealed)
+// Decrypt appends the plaintext to dst. After an error dst is unchanged.
+func (r *Ring) Decrypt(dst, encrypted, additionalData []byte) ([]byte, error) {
+	id, ok := IDOf(encrypted)
 	if !ok {
-		return dst, fmt.Errorf("%w: %d bytes, want at least %d", ErrDecrypt, len(sealed), Overhead)
+		return dst, fmt.Errorf("%w: %d bytes, want at least %d", ErrDecrypt, len(encrypted), Overhead)
 	}
 	k, err := r.find(id)
 	if err != nil {
 		return dst, err
 	}
-	nonce, text := sealed[idSize:idSize+nonceSize], sealed[idSize+nonceSize:]
-	plain, err := k.open(dst, nonce, text, additionalData)
+	nonce, text := encrypted[idSize:idSize+nonceSize], encrypted[idSize+nonceSize:]
+	plain, err := k.decrypt(dst, nonce, text, additionalData)
 	if err != nil {
 		return dst, err
 	}
@@ -99,7 +99,7 @@ func (r *Ring) Decrypt(dst, sealed, additionalData []byte) ([]byte, error) {
 
 func (r *Ring) find(id ID) (*Key, error) {
 	if r == nil {
-		return nil, fmt.Errorf("%w: it is sealed under key %v", ErrKeyMissing, id)
+		return nil, fmt.Errorf("%w: it is encrypted with key %v", ErrKeyMissing, id)
 	}
 	i := slices.IndexFunc(r.all, func(k *Key) bool { return k.id == id })
 	if i < 0 {
@@ -108,15 +108,15 @@ func (r *Ring) find(id ID) (*Key, error) {
 	return r.all[i], nil
 }
 
-// Admit returns nil if the ring fits data that are sealed under a key; the zero id stands
-// for data in the clear. Call it before anything in a data directory is changed.
-func (r *Ring) Admit(sealedUnder ID) error {
+// Admit returns nil if the ring can be used with data that is encrypted with the given key. The
+// zero id means unencrypted data. Call it before changing anything in a data directory.
+func (r *Ring) Admit(key ID) error {
 	switch {
-	case sealedUnder == ID{} && r == nil:
+	case key == ID{} && r == nil:
 		return nil
-	case sealedUnder == ID{}:
+	case key == ID{}:
 		return ErrNotEncrypted
 	}
-	_, err := r.find(sealedUnder)
+	_, err := r.find(key)
 	return err
 }

@@ -5,9 +5,8 @@ import (
 	"fmt"
 )
 
-// Vault seals the data of one directory. It binds them to the identity of that directory,
-// so that they do not open in another one. The nil Vault is the one of a directory in the
-// clear.
+// Vault encrypts the data of one data directory. It binds the data to the directory's identity, so
+// that it fails to decrypt in any other. An unencrypted directory has a nil Vault.
 type Vault struct {
 	ring  *Ring
 	owner [16]byte
@@ -21,25 +20,25 @@ func (r *Ring) Vault(owner [16]byte) *Vault {
 	return &Vault{ring: r, owner: owner}
 }
 
-// Kind says what sealed bytes are.
+// Kind is the type of an encrypted item. It is part of the additional data.
 type Kind uint8
 
-// The kinds. The comment lists the numbers that identify a piece of the kind.
+// The kinds, each with the numbers that identify an item of that kind.
 const (
 	KindRecord  Kind = 1 // of a log: kind of the record, group
 	KindBatch   Kind = 2 // of a segment: group, generation, then partition, base offset, both times, length and count
-	KindSection Kind = 3 // of a checkpoint file: group, op, place, kind and version of the section
-	KindOffer   Kind = 4 // of a checkpoint that is being taken: group
-	KindPiece   Kind = 5 // of the checkpoint that is being taken: group, op, offset
+	KindSection Kind = 3 // of a checkpoint file: group, op, index, kind and version of the section
+	KindOffer   Kind = 4 // of a checkpoint that is being fetched from a peer: group
+	KindPiece   Kind = 5 // a chunk of that checkpoint: group, op, offset
 )
 
-// numbersMax bounds the numbers about one piece.
+// numbersMax limits the numbers that identify an item.
 const numbersMax = 9
 
-// additionalData encodes what a piece is: its kind, owner and numbers.
+// additionalData encodes the identity of an item: its kind, owner and numbers.
 func (v *Vault) additionalData(kind Kind, numbers []uint64) []byte {
 	if len(numbers) > numbersMax {
-		panic(fmt.Sprintf("cipher: %d numbers about a piece, at most %d", len(numbers), numbersMax))
+		panic(fmt.Sprintf("cipher: %d numbers identify an item, at most %d", len(numbers), numbersMax))
 	}
 	b := make([]byte, 0, 1+len(v.owner)+8*numbersMax)
 	b = append(append(b, byte(kind)), v.owner[:]...)
@@ -49,7 +48,7 @@ func (v *Vault) additionalData(kind Kind, numbers []uint64) []byte {
 	return b
 }
 
-// Encrypt appends plain, sealed, to dst. They must not overlap.
+// Encrypt appends the encryption of plain to dst. They must not overlap.
 func (v *Vault) Encrypt(dst, plain []byte, kind Kind, numbers ...uint64) []byte {
 	return v.ring.Encrypt(dst, plain, v.additionalData(kind, numbers))
 }
@@ -57,8 +56,8 @@ func (v *Vault) Encrypt(dst, plain []byte, kind Kind, numbers ...uint64) []byte 
 // HeadSize is how many of the Overhead bytes are in front of the ciphertext.
 const HeadSize = idSize + nonceSize
 
-// EncryptInPlace does what Seal does, without a copy. b holds HeadSize free bytes, the
-// plaintext, and free bytes for the rest of Overhead.
+// EncryptInPlace is Encrypt without a copy. b holds HeadSize free bytes, the plaintext, and TagSize
+// free bytes.
 func (v *Vault) EncryptInPlace(b []byte, kind Kind, numbers ...uint64) {
 	k, nonce := v.ring.current, v.ring.nonce()
 	copy(b, k.id[:])
@@ -67,27 +66,26 @@ func (v *Vault) EncryptInPlace(b []byte, kind Kind, numbers ...uint64) {
 	k.mustAEAD(&nonce).Seal(text[:0], nonce[12:], text[:len(text)-tagSize], v.additionalData(kind, numbers))
 }
 
-// Decrypt decrypts sealed and appends the plaintext to dst. After an error dst is unchanged.
-func (v *Vault) Decrypt(dst, sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
+// Decrypt appends the plaintext to dst. After an error dst is unchanged.
+func (v *Vault) Decrypt(dst, encrypted []byte, kind Kind, numbers ...uint64) ([]byte, error) {
 	if v == nil {
-		return (*Ring)(nil).Decrypt(dst, sealed, nil)
+		return (*Ring)(nil).Decrypt(dst, encrypted, nil)
 	}
-	return v.ring.Decrypt(dst, sealed, v.additionalData(kind, numbers))
+	return v.ring.Decrypt(dst, encrypted, v.additionalData(kind, numbers))
 }
 
-// DecryptInPlace does what Open does, without a copy: it overwrites sealed. After an error the
-// bytes are lost.
-func (v *Vault) DecryptInPlace(sealed []byte, kind Kind, numbers ...uint64) ([]byte, error) {
-	if len(sealed) < Overhead {
-		return v.Decrypt(nil, sealed, kind, numbers...)
+// DecryptInPlace is Decrypt without a copy. It overwrites its input, also when it fails.
+func (v *Vault) DecryptInPlace(encrypted []byte, kind Kind, numbers ...uint64) ([]byte, error) {
+	if len(encrypted) < Overhead {
+		return v.Decrypt(nil, encrypted, kind, numbers...)
 	}
-	return v.Decrypt(sealed[HeadSize:HeadSize], sealed, kind, numbers...)
+	return v.Decrypt(encrypted[HeadSize:HeadSize], encrypted, kind, numbers...)
 }
 
-// TagSize is how many free bytes EncryptDetached and DecryptDetached need behind the text.
+// TagSize is the spare capacity that EncryptDetached and DecryptDetached need after the text.
 const TagSize = tagSize
 
-// EncryptDetached seals text in place, and returns the Overhead bytes apart from it, for a format
+// EncryptDetached encrypts text in place, and returns the Overhead bytes separately, for a format
 // that stores them elsewhere:
 //
 //	off  size  field
@@ -95,21 +93,21 @@ const TagSize = tagSize
 //	  8    24  nonce
 //	 32    16  tag
 //
-// TagSize bytes behind text, within its capacity, are overwritten.
+// It overwrites TagSize bytes of the capacity after text.
 func (v *Vault) EncryptDetached(text []byte, kind Kind, numbers ...uint64) (rest [Overhead]byte) {
-	mustHaveRoom(text)
+	mustHaveTagSpace(text)
 	k, nonce := v.ring.current, v.ring.nonce()
 	copy(rest[:], k.id[:])
 	copy(rest[idSize:], nonce[:])
-	sealed := k.mustAEAD(&nonce).Seal(text[:0], nonce[12:], text, v.additionalData(kind, numbers))
-	copy(rest[HeadSize:], sealed[len(text):])
+	encrypted := k.mustAEAD(&nonce).Seal(text[:0], nonce[12:], text, v.additionalData(kind, numbers))
+	copy(rest[HeadSize:], encrypted[len(text):])
 	return rest
 }
 
-// DecryptDetached decrypts text in place. TagSize bytes behind it, within its capacity, are
-// overwritten; after an error text is lost.
+// DecryptDetached decrypts text in place. It overwrites TagSize bytes of the capacity after text.
+// After an error the content of text is undefined.
 func (v *Vault) DecryptDetached(text []byte, rest *[Overhead]byte, kind Kind, numbers ...uint64) error {
-	mustHaveRoom(text)
+	mustHaveTagSpace(text)
 	var ring *Ring
 	if v != nil {
 		ring = v.ring
@@ -118,13 +116,13 @@ func (v *Vault) DecryptDetached(text []byte, rest *[Overhead]byte, kind Kind, nu
 	if err != nil {
 		return err
 	}
-	sealed := append(text, rest[HeadSize:]...)
-	_, err = k.open(sealed[:0], rest[idSize:HeadSize], sealed, v.additionalData(kind, numbers))
+	encrypted := append(text, rest[HeadSize:]...)
+	_, err = k.decrypt(encrypted[:0], rest[idSize:HeadSize], encrypted, v.additionalData(kind, numbers))
 	return err
 }
 
-func mustHaveRoom(text []byte) {
+func mustHaveTagSpace(text []byte) {
 	if cap(text)-len(text) < TagSize {
-		panic(fmt.Sprintf("cipher: %d bytes of room behind the text, want %d", cap(text)-len(text), TagSize))
+		panic(fmt.Sprintf("cipher: %d bytes of capacity after the text, want %d", cap(text)-len(text), TagSize))
 	}
 }

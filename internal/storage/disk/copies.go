@@ -3,8 +3,9 @@ package disk
 const (
 	// CopySuffix is appended to the name of a file for its second copy.
 	CopySuffix = ".copy"
-	// NewSuffix is appended to the name of a file that has a copy while Replace writes it. The
-	// name with TmpSuffix is left alone, so whoever removes that has written without a copy.
+	// NewSuffix is the temporary suffix that Replace uses for a file that has a copy. That leaves
+	// the name with TmpSuffix untouched, so if a file of that name disappears, a release without
+	// copies has written the file.
 	NewSuffix = ".new"
 )
 
@@ -21,8 +22,8 @@ func replaceBoth(d Disk, name string, pieces [][]byte) error {
 	if err := renameNew(d, second+TmpSuffix, second, pieces); err != nil {
 		return err
 	}
-	// Once both names exist one sync of the directory does for both. Before that, a power loss
-	// could keep the name of the file only.
+	// Once both names exist, one directory fsync is enough for both. Until then, a power loss could
+	// keep the file's name and lose the copy's.
 	if !exists(d, name) {
 		if err := syncName(d, second); err != nil {
 			return err

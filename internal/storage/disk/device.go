@@ -1,7 +1,7 @@
 package disk
 
-// Device returns d for readers that want to know what the device has. Files that it opens read past the cache of
-// the system and leave that as it is, where the filesystem can. They must not be written.
+// Device returns a view of d for scrubbing. Files opened through it bypass the page cache and do
+// not disturb it, where the filesystem allows that. They must not be written.
 func Device(d Disk) Disk { return deviceDisk{d} }
 
 type deviceDisk struct{ Disk }

@@ -1,19 +1,19 @@
-// Package disk is the interface between galgo and a filesystem. All data go through
-// it: a node uses the files of the operating system (OpenOS), and tests use a disk in
-// memory that crashes, tears and corrupts (package memdisk).
+// Package disk is galgo's filesystem interface; all stored data passes through it. A node uses the
+// operating system's files (OpenOS), and tests use an in-memory disk that simulates crashes, torn
+// writes and corruption (package memdisk).
 //
-// After a power loss only this is certain to be there:
+// Only the following is guaranteed to survive a power loss:
 //
-//   - the bytes of a file as of its last successful Sync. Of later writes, each sector
-//     may hold old bytes, new bytes, or zeros in place of the new ones;
-//   - the names of a directory as of its last successful SyncDir. Of later creations,
-//     renames and removals, any subset may have happened.
+//   - The bytes of a file as of its last successful Sync. Each sector of a later write may hold
+//     the old bytes, the new bytes, or zeros instead of the new bytes.
+//   - The names in a directory as of its last successful SyncDir. Any subset of the later creations,
+//     renames and removals may have happened.
 //
-// A process that is killed loses nothing that it wrote: the operating system still has it.
+// A process that is killed loses none of its writes, because the operating system still has them.
 //
-// A failed Sync loses what it should have made durable, and a later Sync that succeeds does
-// not bring it back. The same holds for SyncDir. So after a failure the caller must stop,
-// or write to a new file.
+// A failed Sync may lose the data that it should have made durable, and a later successful Sync
+// does not bring it back. The same holds for SyncDir. After such a failure the caller must stop, or
+// write to a new file.
 package disk
 
 import (
@@ -22,7 +22,7 @@ import (
 	"io/fs"
 )
 
-// Sector is the unit, in bytes, in which a device writes whole or not at all.
+// Sector is the unit of atomic writes on a device, in bytes.
 const Sector = 512
 
 // Sentinel errors. Implementations wrap them with the operation and the name.
@@ -31,9 +31,9 @@ var (
 	ErrNotExist = fs.ErrNotExist
 	// ErrExist: Create of a name that is taken.
 	ErrExist = fs.ErrExist
-	// ErrNoSpace: the device is full, or a quota is used up. Any call that changes something may say so, also a
-	// write over bytes that exist. What was written before stays, and a write may be done in part. A Sync
-	// or SyncDir that says so has failed as any other.
+	// ErrNoSpace: the device is full, or a quota is exceeded. Any modifying call may return it,
+	// even an overwrite of existing bytes. Earlier writes are unaffected, and the failed write may
+	// be partly done. From Sync or SyncDir it is as serious as any other failure.
 	ErrNoSpace = errors.New("disk: no space left")
 	// ErrName: a name that is absolute, empty, not clean or leaves the root.
 	ErrName = errors.New("disk: name is not a clean path below the data directory")
@@ -58,9 +58,9 @@ type Entry struct {
 	Size int64 // bytes; 0 for a directory
 }
 
-// Disk is what galgo needs from a filesystem. Names are slash-separated and
-// relative to the root of the data directory; a name that leaves the root is an
-// error. Methods may be called at the same time on different names.
+// Disk is the set of filesystem operations that galgo uses. Names are slash-separated and relative
+// to the data directory; a name that leaves it is an error. Methods may be called concurrently on
+// different names.
 type Disk interface {
 	// Create makes a new file of size bytes, all of them written as zeros
 	// (not only reserved), and opens it. It fails with ErrExist when the name
@@ -85,9 +85,9 @@ type Disk interface {
 	SyncDir(dir string) error
 }
 
-// CreateReserved is Create without writing the zeros: the blocks are set aside, and read as zeros. It takes
-// milliseconds however large the file is, but the sync of a first write to these blocks takes longer than in
-// a file of Create. If d or its filesystem cannot set blocks aside, it is Create.
+// CreateReserved is Create with fallocate instead of writing zeros. It takes milliseconds for any
+// size, but the fsync of the first write to each block is slower than after Create. It falls back
+// to Create if d or its filesystem cannot preallocate.
 func CreateReserved(d Disk, name string, size int64) (File, error) {
 	if r, ok := d.(interface {
 		CreateReserved(name string, size int64) (File, error)
@@ -97,35 +97,32 @@ func CreateReserved(d Disk, name string, size int64) (File, error) {
 	return d.Create(name, size)
 }
 
-// WriteBack asks the system to begin writing a range of f to the device, so that a later
-// Sync takes less time. It guarantees nothing, and does nothing if the File does not
-// support it.
+// WriteBack starts asynchronous writeback of a range of f, so that a later Sync is faster. It
+// guarantees nothing, and does nothing if the File does not support it.
 func WriteBack(f File, off, n int64) {
 	if w, ok := f.(interface{ WriteBack(off, n int64) }); ok {
 		w.WriteBack(off, n)
 	}
 }
 
-// Reserve asks the filesystem to allocate blocks up to end ahead of the writes, which are
-// then faster. It is for files that are written from front to back. It guarantees
-// nothing, changes no length, and does nothing if the File does not support it.
+// Reserve preallocates blocks up to end, which speeds up sequential writes. It guarantees nothing,
+// does not change the file's length, and does nothing if the File does not support it.
 func Reserve(f File, end int64) {
 	if r, ok := f.(interface{ Reserve(end int64) }); ok {
 		r.Reserve(end)
 	}
 }
 
-// Unreserve frees the blocks that are reserved behind the end of a file.
+// Unreserve frees the preallocated blocks beyond the end of a file.
 func Unreserve(f File) {
 	if r, ok := f.(interface{ Unreserve() }); ok {
 		r.Unreserve()
 	}
 }
 
-// File is an open file. ReadAt may run at the same time as anything. For one file the
-// caller makes one write or Truncate at a time, and one Sync at a time; only WriteAt may run
-// beside a write of other bytes. A Sync may run at the same time as a write; then it need not
-// cover that write.
+// File is an open file. ReadAt may run concurrently with anything. The caller makes one write or
+// Truncate at a time, except that WriteAt may run concurrently with a write to other bytes. It
+// makes one Sync at a time. A Sync may run concurrently with a write, and then need not cover it.
 type File interface {
 	// ReadAt is io.ReaderAt: a short read comes with io.EOF.
 	ReadAt(p []byte, off int64) (int, error)

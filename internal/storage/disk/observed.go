@@ -2,13 +2,13 @@ package disk
 
 import "time"
 
-// SyncObserver is told of each sync, on the goroutine that makes it.
+// SyncObserver is notified of each sync, on the goroutine that performs it.
 type SyncObserver interface {
 	SyncBegins()
 	SyncEnded(name string, dir bool, took time.Duration)
 }
 
-// Observed returns a disk that passes every call on to d, and tells o of each Sync and SyncDir.
+// Observed returns a disk that forwards every call to d, and reports each Sync and SyncDir to o.
 func Observed(d Disk, o SyncObserver) Disk { return &observedDisk{d, o} }
 
 type observedDisk struct {

@@ -10,19 +10,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A read past the cache has its position, length and memory aligned to directBlock, and at most directMax bytes.
+// A direct read must have its position, length and buffer aligned to directBlock. It reads at most
+// directMax bytes.
 const (
 	directBlock = 4 << 10
 	directMax   = 512 << 10
 )
 
-// directFile reads past the cache, for one goroutine at a time.
+// directFile reads without the page cache. It is not safe for concurrent use.
 type directFile struct {
 	*osFile
-	buf []byte // mapped, and so aligned
+	buf []byte // from mmap, and therefore aligned
 }
 
-// Uncached is for Device.
+// Uncached implements Device for an osFile.
 func (o *osFile) Uncached() File {
 	buf, err := unix.Mmap(-1, 0, directMax, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
@@ -42,7 +43,7 @@ func (f *directFile) ReadAt(p []byte, off int64) (n int, err error) {
 			return err
 		})
 		switch {
-		case errors.Is(err, unix.EINVAL): // the filesystem wants another alignment
+		case errors.Is(err, unix.EINVAL): // the filesystem needs another alignment
 			bypassCache(f.f.Fd(), false)
 			return f.osFile.ReadAt(p, off)
 		case err != nil:

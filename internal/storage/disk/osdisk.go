@@ -18,15 +18,16 @@ import (
 	"galgo/internal/storage/layout"
 )
 
-// LockName is the file at the root of a data directory that the owning process
-// holds locked. It contains the id of that process, for people.
+// LockName is the lock file at the root of a data directory. It contains the owner's process id,
+// for error messages and operators.
 const LockName = layout.Lock
 
 const (
 	dirMode  = 0o700 // the data holds password hashes
 	fileMode = 0o600
-	// zeroChunk bounds one write of Create. Linux caches a file in pieces as large as the writes
-	// that made them, and ext4 goes through all blocks of a piece for each later write and sync.
+	// zeroChunk limits the size of each write in Create. Linux caches a file in folios as large as
+	// the writes that created them, and ext4 walks all blocks of a folio on each later write and
+	// fsync.
 	zeroChunk = 32 << 10
 	// pidMax bounds what is read of LOCK.
 	pidMax = 32
@@ -65,10 +66,10 @@ func OpenOS(dir string) (*OS, error) {
 	return &OS{dir: dir, root: root, lock: lock}, nil
 }
 
-// CacheBehind sets how many of the newest bytes stay in the page cache when a file is
-// written from front to back; 0, the default: as many as the system wants. A bound sends
-// readers to the device, and helps writers where memory that a virtual machine has not used
-// lately is slow. Call it before the first file is opened.
+// CacheBehind limits how many of the most recent bytes of a sequentially written file stay in the
+// page cache. The default, 0, means no limit. A limit sends more reads to the device, but helps
+// writers on virtual machines where memory that has not been used recently is slow. Call it before
+// the first file is opened.
 func (d *OS) CacheBehind(bytes int64) { d.cachedBehind = bytes }
 
 // makeRoot makes dir and its missing parents, and syncs the directories that got a new
@@ -109,7 +110,7 @@ func lockRoot(root *os.Root, dir string) (*os.File, error) {
 	if locked {
 		err = writePid(f)
 	}
-	if err == nil || locked && errors.Is(reason(err), ErrNoSpace) { // the number is only for people
+	if err == nil || locked && errors.Is(reason(err), ErrNoSpace) { // the process id is only informational
 		return f, nil
 	}
 	defer f.Close()
@@ -127,13 +128,13 @@ func writePid(f *os.File) error {
 	return err
 }
 
-// holder describes the process that has the lock, as far as LOCK tells.
+// holder describes the process that holds the lock, according to LOCK.
 func holder(f *os.File) string {
 	var buf [pidMax]byte
 	n, _ := f.ReadAt(buf[:], 0)
 	pid := strings.TrimSpace(string(buf[:n]))
 	if pid == "" || strings.Trim(pid, "0123456789") != "" {
-		return "a process that left no number"
+		return "an unknown process"
 	}
 	return "process " + pid
 }
@@ -298,7 +299,7 @@ func (d *OS) openDir(name string) (*os.File, error) {
 	return d.root.OpenFile(name, os.O_RDONLY|unix.O_DIRECTORY, 0)
 }
 
-// wrap adds to an error what was done to which file, and marks a full device: see reason.
+// wrap adds the operation and the file name to an error, and marks a full device; see reason.
 func (d *OS) wrap(doing, name string, err error) error {
 	if err == nil {
 		return nil

@@ -13,12 +13,11 @@ import (
 // holds locked.
 const LockName = layout.Lock
 
-// OS is a data directory on the operating system's filesystem. There is none on this
-// system: see OpenOS.
+// OS is a data directory on the operating system's filesystem. It is not supported on this system;
+// see OpenOS.
 type OS struct{ Disk }
 
-// OpenOS fails: on this system galgo cannot promise that what it has synced is there after
-// a crash.
+// OpenOS always fails, because galgo cannot guarantee durability on this system.
 func OpenOS(dir string) (*OS, error) {
 	return nil, fmt.Errorf("disk: open data directory %s: a galgo server does not run on %s; run it in WSL, in a Linux container or on another machine, and use it from here with --tcp-server-address", dir, runtime.GOOS)
 }
@@ -26,11 +25,11 @@ func OpenOS(dir string) (*OS, error) {
 // Dir returns the path of the data directory.
 func (d *OS) Dir() string { return "" }
 
-// Close releases nothing.
+// Close does nothing.
 func (d *OS) Close() error { return nil }
 
-// CacheBehind changes nothing.
+// CacheBehind does nothing.
 func (d *OS) CacheBehind(int64) {}
 
-// Free knows no sizes.
+// Free returns zeros.
 func (d *OS) Free() (free, total uint64, err error) { return 0, 0, nil }

@@ -15,11 +15,10 @@ import (
 // iovMax is the most buffers the system takes in one call (IOV_MAX).
 const iovMax = 1024
 
-// osFile is a file of an OS disk. It is read and written through the page cache: O_DIRECT is
-// faster in memory that the system has not used before, slower in memory that it has, and makes
-// reads from the device a third slower. The arguments of a vectored write or a sync are kept here
-// instead of in a closure, so that neither allocates. That works because each has only one
-// caller at a time: see File.
+// osFile is a file of an OS disk. It uses the page cache: O_DIRECT is faster only while the
+// system's memory is untouched, is slower afterwards, and makes reads from the device a third
+// slower. The arguments of a vectored write or a sync are stored here instead of in a closure, so
+// that neither allocates. That is safe because File allows only one of each at a time.
 type osFile struct {
 	d    *OS
 	f    *os.File
@@ -35,7 +34,7 @@ type osFile struct {
 	syncErr  error
 	bufs     [][]byte     // scratch of WritevAt
 	dropped  atomic.Int64 // WriteBack has dropped the page cache up to this offset
-	reserved atomic.Int64 // Reserve has asked for blocks up to this offset
+	reserved atomic.Int64 // Reserve has preallocated up to this offset
 	doWritev func(fd uintptr) bool
 	doSync   func(fd uintptr)
 }
@@ -146,8 +145,8 @@ func (o *osFile) Truncate(size int64) error {
 	return nil
 }
 
-// Sync puts contents on the device, and of the metadata at least what is needed to read
-// them back, which includes the length: see syncData.
+// Sync makes the contents durable, and the metadata that is needed to read them, including the
+// length; see syncData.
 func (o *osFile) Sync() error {
 	err := o.raw.Control(o.doSync)
 	if err == nil {
@@ -227,10 +226,9 @@ func (o *osFile) writeZeros(size int64) error {
 // dropStep is how much of a file WriteBack drops from the page cache at a time, in bytes.
 const dropStep = 8 << 20
 
-// WriteBack implements the function WriteBack: the system begins to write the range, and
-// nobody waits. It also drops the page cache far behind the range, which is on the device
-// by now. Neither call hides an error of the device from the next Sync; a call that waits
-// would.
+// WriteBack implements the function WriteBack: it starts writeback of the range and does not wait.
+// It also drops the page cache well before the range, which is on the device by now. Neither system
+// call consumes an I/O error, which the next Sync must see; a call that waits would.
 func (o *osFile) WriteBack(off, n int64) {
 	from, to := o.dropped.Load(), off-o.d.cachedBehind
 	o.raw.Control(func(fd uintptr) {
@@ -241,8 +239,8 @@ func (o *osFile) WriteBack(off, n int64) {
 	})
 }
 
-// Reserve asks for end/reservePart bytes more than it is told to, at most reserveMax. So
-// what is reserved for all files together stays small beside their contents.
+// Reserve preallocates end/reservePart bytes beyond end, at most reserveMax. The preallocated space
+// of all files thus stays small relative to their contents.
 const (
 	reservePart = 8
 	reserveMax  = 64 << 20
@@ -257,8 +255,8 @@ func (o *osFile) Reserve(end int64) {
 	}
 }
 
-// Unreserve implements the function Unreserve. It sets the file to the length that it has:
-// that frees all blocks behind the end, even those from before the file was opened.
+// Unreserve implements the function Unreserve. It truncates the file to its current length, which
+// frees all blocks beyond the end, even those that were reserved before the file was opened.
 func (o *osFile) Unreserve() {
 	o.reserved.Store(0)
 	o.raw.Control(func(fd uintptr) {

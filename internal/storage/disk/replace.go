@@ -52,14 +52,14 @@ func (e *ReplaceError) Error() string {
 // Unwrap returns the cause.
 func (e *ReplaceError) Unwrap() error { return e.Err }
 
-// Replace makes pieces, back to back, the whole content of a file. Whatever happens, the
-// name has either the old content or the new one; when Replace succeeds the new one is
-// durable. Errors are *ReplaceError.
+// Replace atomically replaces the content of a file with the concatenation of pieces. After any
+// failure or crash the file has either the old content or the new one; when Replace succeeds, the
+// new one is durable. Errors are *ReplaceError.
 //
-// The content is written to name + TmpSuffix, synced, and only then renamed: otherwise a
-// power loss could leave the name with bytes that never reached the device. Then the
-// directory is synced, which makes the rename durable. A later process cannot know
-// whether that sync happened: it must call SyncDir before it relies on what it reads.
+// The content is written to name + TmpSuffix, synced, and only then renamed; otherwise a power loss
+// could leave the file with bytes that never reached the device. Then the directory is synced,
+// which makes the rename durable. A later process cannot know whether that sync happened, so it
+// must call SyncDir before it relies on what it reads.
 func Replace(d Disk, name string, pieces [][]byte) error {
 	if _, twice := d.(copying); twice {
 		return replaceBoth(d, name, pieces)
@@ -70,7 +70,7 @@ func Replace(d Disk, name string, pieces [][]byte) error {
 	return syncName(d, name)
 }
 
-// renameNew writes and syncs tmp, and gives it the name.
+// renameNew writes and syncs tmp, and renames it to name.
 func renameNew(d Disk, tmp, name string, pieces [][]byte) error {
 	stage, err := writeNew(d, tmp, pieces)
 	if err == nil {

@@ -2,9 +2,9 @@ package disk
 
 import "golang.org/x/sys/unix"
 
-// syncData puts a file on the device. fsync is not enough here: it leaves data in the cache of
-// the device, which a loss of power empties. Filesystems without F_FULLFSYNC, such as network
-// mounts, get fsync, as from os.File.Sync, which syncs the directories.
+// syncData makes a file durable. On macOS, fsync leaves the data in the device's volatile cache, so
+// it uses F_FULLFSYNC. On filesystems without that, such as network mounts, it falls back to fsync,
+// like os.File.Sync, which syncs the directories.
 func syncData(fd int) error {
 	_, err := unix.FcntlInt(uintptr(fd), unix.F_FULLFSYNC, 0)
 	if err == unix.ENOTSUP {
@@ -13,8 +13,8 @@ func syncData(fd int) error {
 	return err
 }
 
-// allocateBlocks leaves it to the caller to write zeros, as F_PREALLOCATE gives blocks, but no
-// length. It only refuses what does not fit, so that nobody fills the device to find out.
+// allocateBlocks makes the caller write zeros, because F_PREALLOCATE does not set the length. It
+// only checks the free space, so that the caller does not fill the device before it fails.
 func allocateBlocks(fd int, size int64) error {
 	var st unix.Statfs_t
 	if err := unix.Fstatfs(fd, &st); err != nil {
@@ -26,7 +26,7 @@ func allocateBlocks(fd int, size int64) error {
 	return unix.EOPNOTSUPP
 }
 
-// The others only make later writes and syncs cheaper, and have no counterpart here.
+// These are only optimizations on Linux, and have no equivalent here.
 
 func reserveBlocks(int, int64, int64) {}
 func beginWrite(int, int64, int64)    {}
@@ -39,5 +39,5 @@ func bypassCache(fd uintptr, on bool) {
 	}
 }
 
-// blockSize is the unit of the counts of blocks. Here the preferred size of a write is in Iosize.
+// blockSize is the unit of the block counts in st. On macOS the preferred write size is in Iosize.
 func blockSize(st *unix.Statfs_t) uint64 { return uint64(st.Bsize) }

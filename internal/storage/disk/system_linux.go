@@ -13,13 +13,13 @@ func allocateBlocks(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, 
 // reserveBlocks gives a file blocks for a range and leaves its length as it is.
 func reserveBlocks(fd int, off, n int64) { unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n) }
 
-// beginWrite has the system begin to write a range to the device.
+// beginWrite starts asynchronous writeback of a range.
 func beginWrite(fd int, off, n int64) { unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) }
 
 // dropCache takes a range that is on the device out of the page cache.
 func dropCache(fd int, off, n int64) { unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) }
 
-// bypassCache has reads of a descriptor go to the device, if the filesystem can do that.
+// bypassCache turns O_DIRECT on or off for a descriptor, if the filesystem supports it.
 func bypassCache(fd uintptr, on bool) {
 	flags := 0
 	if on {
@@ -28,8 +28,8 @@ func bypassCache(fd uintptr, on bool) {
 	unix.FcntlInt(fd, unix.F_SETFL, flags)
 }
 
-// blockSize is the unit of the counts of blocks. Bsize is the preferred size of a write, which is far larger on some
-// FUSE and virtiofs mounts.
+// blockSize is the unit of the block counts in st. Bsize is the preferred write size, which is far
+// larger on some FUSE and virtiofs mounts.
 func blockSize(st *unix.Statfs_t) uint64 {
 	if st.Frsize > 0 {
 		return uint64(st.Frsize)

@@ -15,13 +15,13 @@ import (
 //	header
 //	off  size  field
 //	  0     8  magic       "GALGOSNP"
-//	  8     4  version     1; 2 if the data of all sections are sealed
+//	  8     4  version     1; 2 if the data of all sections is encrypted
 //	 12     4  sections    how many, at most 1024
 //	 16    16  cluster
 //	 32     8  group
 //	 40     8  op
 //	 48     8  created at  µs since the Unix epoch
-//	 56     8  size        of the whole file in bytes: tells a cut from rot
+//	 56     8  size        of the whole file in bytes: distinguishes truncation from corruption
 //	 64     8  checksum    XXH3-64 over all before it
 //
 //	section
@@ -49,7 +49,7 @@ type container struct {
 	sum    Sum
 }
 
-// build makes the pieces of a file. It copies the data of the sections only to seal them.
+// build creates the pieces of a file. It copies the section data only to encrypt it.
 func build(h Header, sections []Section, vault *cipher.Vault) (container, error) {
 	size, err := fileSize(sections, vault != nil)
 	if err != nil {
@@ -57,7 +57,7 @@ func build(h Header, sections []Section, vault *cipher.Vault) (container, error)
 	}
 	version := uint32(FormatVersion)
 	if vault != nil {
-		version, sections = EncryptedVersion, sealSections(vault, h, sections)
+		version, sections = EncryptedVersion, encryptSections(vault, h, sections)
 	}
 	pieces := [][]byte{appendHeader(nil, h, version, uint32(len(sections)), size)}
 	for i := range sections {
@@ -74,14 +74,14 @@ func build(h Header, sections []Section, vault *cipher.Vault) (container, error)
 	return c, nil
 }
 
-func fileSize(sections []Section, sealed bool) (uint64, error) {
+func fileSize(sections []Section, encrypted bool) (uint64, error) {
 	if len(sections) > SectionsMax {
 		return 0, fmt.Errorf("%w: %d sections of at most %d", ErrLimit, len(sections), SectionsMax)
 	}
 	size := uint64(sizeMin)
 	for i := range sections {
 		size += sectionHead + sections[i].Size()
-		if sealed {
+		if encrypted {
 			size += cipher.Overhead
 		}
 	}
@@ -117,7 +117,7 @@ func appendSectionHead(b []byte, s *Section) []byte {
 	return le.AppendUint64(b, sum.Sum64())
 }
 
-// Encode returns the bytes of a file in the clear, in one piece.
+// Encode returns the bytes of an unencrypted file.
 func Encode(h Header, sections []Section) ([]byte, error) {
 	c, err := build(h, sections, nil)
 	if err != nil {
@@ -130,10 +130,9 @@ func Encode(h Header, sections []Section) ([]byte, error) {
 	return b, nil
 }
 
-// Decode verifies the bytes of a file and returns its content. The sections share b. If
-// they are sealed, use Snapshot.Open before their data. Magic, version, header, length
-// and the checksum of the whole file are verified before the sections are looked at. name
-// is for the errors.
+// Decode verifies the bytes of a file and returns its content. The sections alias b. If they are
+// encrypted, call Snapshot.Open before using them. Magic, version, header, length and the file
+// checksum are verified before the sections are parsed. name is used in errors.
 func Decode(name string, b []byte) (*Snapshot, error) {
 	head, err := decodeHeader(name, b, int64(len(b)))
 	if err != nil {
@@ -144,7 +143,7 @@ func Decode(name string, b []byte) (*Snapshot, error) {
 	if want := Sum(b[end:]); sum != want {
 		return nil, whichChecksum(name, b[:end], head.sections, sum, want)
 	}
-	s := &Snapshot{Name: name, Header: head.Header, Sum: sum, closed: head.version == EncryptedVersion}
+	s := &Snapshot{Name: name, Header: head.Header, Sum: sum, encrypted: head.version == EncryptedVersion}
 	s.Sections, err = decodeSections(name, b[:end], head.sections)
 	if err != nil {
 		return nil, err
@@ -237,8 +236,8 @@ func cutSection(b []byte) (s Section, sum uint64, rest []byte, ok bool) {
 	return s, le.Uint64(b[16:]), b[end:], true
 }
 
-// whichChecksum makes the error for a file whose checksum is wrong. It names the section
-// that is damaged, if there is one.
+// whichChecksum returns the error for a file whose checksum is wrong. It names the corrupt section,
+// if there is one.
 func whichChecksum(name string, b []byte, count uint32, found, want Sum) error {
 	e := &ChecksumError{Name: name, Part: "file", Found: hex.EncodeToString(found[:]), Want: hex.EncodeToString(want[:])}
 	rest := b[headerSize:]

@@ -1,18 +1,16 @@
-// Package snapshot keeps checkpoint files: the state of a machine at an op. A file is
-// written whole or not at all, and verified before any of it is decoded. The metadata
-// and the partitions use the same container; their machines define what is in its
-// sections.
+// Package snapshot stores checkpoint files, each of which holds a state machine's state at an op. A
+// file is written atomically, and verified before any of it is decoded. The metadata and the
+// partitions use the same container format, and each defines its own sections.
 //
-// A checkpoint counts only when something durable names it. The order never changes:
+// A checkpoint takes effect only when a durable record refers to it. The order is always:
 //
-//  1. the file is made durable (Store.Write);
-//  2. the record that names the checksum of the file is made durable: the superblock, or
-//     for partitions the pairing in the log of their shard;
-//  3. what the checkpoint replaces is freed: the log before it, and older files
-//     (Store.Prune).
+//  1. Make the file durable (Store.Write).
+//  2. Make the record with the file's checksum durable: the superblock or, for partitions, the
+//     pairing record in their shard's log.
+//  3. Free what the checkpoint replaces: the log below it, and older files (Store.Prune).
 //
-// Equal states have equal bytes, and so equal checksums, on every replica. For that a
-// machine sorts what it encodes, and leaves out what is local to a node.
+// Equal states have equal bytes, and so equal checksums, on every replica. To ensure that, a state
+// machine encodes in sorted order and leaves out everything that is local to a node.
 package snapshot
 
 import (
@@ -22,8 +20,8 @@ import (
 )
 
 const (
-	// FormatVersion is the version of the container, EncryptedVersion that of one whose
-	// sections are sealed.
+	// FormatVersion is the version of the container, and EncryptedVersion that of a container with
+	// encrypted sections.
 	FormatVersion    = 1
 	EncryptedVersion = 2
 	// SectionsMax bounds the sections of a file.
@@ -40,7 +38,7 @@ type Sum [16]byte
 // String shows the first four bytes.
 func (s Sum) String() string { return hex.EncodeToString(s[:4]) }
 
-// Header says what a file is a checkpoint of.
+// Header identifies the state that a checkpoint file holds.
 type Header struct {
 	Cluster   [16]byte
 	Group     uint64 // for the metadata the group, for partitions the shard
@@ -69,17 +67,17 @@ func (s *Section) Size() uint64 {
 type Snapshot struct {
 	Name string // of the file
 	Header
-	Sections []Section // as written, in that order
-	Sum      Sum
-	closed   bool // the data of the sections are still sealed: see Open
+	Sections  []Section // as written, in that order
+	Sum       Sum
+	encrypted bool // the sections are not decrypted yet; see Open
 }
 
 // Section returns the data of the first section of a kind. It fails with
 // ErrNoSection if there is none, and with a *VersionError if the section does not
 // have the version that the caller wants.
 func (s *Snapshot) Section(kind, version uint32) ([]byte, error) {
-	if s.closed {
-		panic(fmt.Sprintf("snapshot: %s: section of kind %d is asked for before the file is opened", s.Name, kind))
+	if s.encrypted {
+		panic(fmt.Sprintf("snapshot: %s: section of kind %d is read before the file is decrypted", s.Name, kind))
 	}
 	for i := range s.Sections {
 		sec := &s.Sections[i]
@@ -116,8 +114,8 @@ var (
 	ErrTruncated = errors.New("snapshot: truncated")
 	// ErrChecksum is matched by ChecksumError.
 	ErrChecksum = errors.New("snapshot: checksum mismatch")
-	// ErrMalformed: the checksums are right and the structure is not, or there
-	// are bytes after the end: no galgo wrote this.
+	// ErrMalformed: the checksums are valid but the structure is not, or there are bytes after the
+	// end. No release of galgo writes such a file.
 	ErrMalformed = errors.New("snapshot: malformed")
 	// ErrLimit: above SectionsMax or SizeMax.
 	ErrLimit = errors.New("snapshot: above the limit")
@@ -178,7 +176,8 @@ func (e *ChecksumError) Error() string {
 // Is matches ErrChecksum.
 func (e *ChecksumError) Is(target error) bool { return target == ErrChecksum }
 
-// ForeignError names the field in which a file belongs to something else.
+// ForeignError means that a file belongs to another cluster or group, and names the field that
+// differs.
 type ForeignError struct{ Name, Field, Expected, Found string }
 
 // Error names file, field, both values and the next step.

@@ -28,11 +28,11 @@ type Store struct {
 	d     disk.Disk
 	dir   string
 	ext   string
-	vault *cipher.Vault // nil: files are in the clear
+	vault *cipher.Vault // nil if files are not encrypted
 }
 
-// NewStore returns the store of the files with an extension in dir, which must
-// exist before the first use. With a vault it writes and reads only sealed files.
+// NewStore returns a store for the files with the given extension in dir, which must exist before
+// the first use. With a vault it writes and reads only encrypted files.
 func NewStore(d disk.Disk, dir, ext string, vault *cipher.Vault) *Store {
 	return &Store{d: d, dir: dir, ext: ext, vault: vault}
 }
@@ -73,7 +73,7 @@ func (s *Store) Read(number uint64) (*Snapshot, error) {
 	return found, nil
 }
 
-// ReadClosed is Read without a key: it verifies sealed sections, and does not decrypt them.
+// ReadClosed is Read without decryption, so it needs no key. It still verifies the checksums.
 func (s *Store) ReadClosed(number uint64) (*Snapshot, error) {
 	name := s.Name(number)
 	b, err := readFile(s.d, name)
@@ -110,9 +110,8 @@ func readFile(d disk.Disk, name string) ([]byte, error) {
 	return b, nil
 }
 
-// Renew writes the checkpoint with a number once more, durably. The sync of the directory
-// may have failed after the first time, and then no later sync makes the name durable.
-// The caller has verified the file.
+// Renew durably rewrites a checkpoint that the caller has verified. The directory fsync may have
+// failed after the first write, and no later fsync would make that name durable.
 func (s *Store) Renew(number uint64) error {
 	b, err := readFile(s.d, s.Name(number))
 	if err != nil {
@@ -131,9 +130,9 @@ type Generation struct {
 	Size   int64 // bytes
 }
 
-// List returns the checkpoints in the directory, the newest first. It syncs the directory
-// before that: a process may have been killed between a rename and the sync. Then the file
-// can be read, but a power loss would take it away after the superblock names it.
+// List returns the checkpoints in the directory, newest first. It first syncs the directory,
+// because the previous process may have been killed between a rename and its sync. That file would
+// be readable now, but a power loss could remove it after the superblock refers to it.
 func (s *Store) List() ([]Generation, error) {
 	if err := s.d.SyncDir(s.dir); err != nil {
 		return nil, fmt.Errorf("snapshot: list %s: %w", s.dir, err)
@@ -168,10 +167,9 @@ func (s *Store) number(base string) (uint64, bool) {
 	return n, true
 }
 
-// Prune removes all checkpoints but the newest keep, the oldest first, their copies, and the temporary
-// files of interrupted writes. Call it only when the superblock names the newest
-// checkpoint: then nobody needs what it removes. If it fails, the next Prune removes the
-// rest. Files with other names are left alone.
+// Prune removes all but the newest keep checkpoints, oldest first, along with their second copies
+// and the temporary files of interrupted writes. Call it only when the superblock refers to the
+// newest checkpoint. If it fails, the next Prune removes the rest. It ignores other files.
 func (s *Store) Prune(keep int) error {
 	if keep < 1 {
 		panic(fmt.Sprintf("snapshot: prune %s down to %d: the newest is needed", s.dir, keep))

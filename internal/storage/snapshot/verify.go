@@ -12,8 +12,8 @@ func IsName(base string) bool {
 	return numbered && (s.ext == ExtMetadata || s.ext == ExtPartition)
 }
 
-// Verify checks the bytes of a file as Decode does. With an error, later tells that they look
-// like the work of a later galgo.
+// Verify checks the bytes of a file as Decode does. If it fails, later reports whether they appear
+// to come from a later release.
 func Verify(name string, b []byte) (later bool, err error) {
 	_, err = Decode(name, b)
 	version, ok := errors.AsType[*VersionError](err)

@@ -17,20 +17,20 @@ import (
 // directory.
 const IdentityName = layout.Identity
 
-// IdentitySize is the exact length of the file in bytes; IdentitySizeEncrypted if the data
-// of the directory are sealed.
+// IdentitySize is the exact size of the file in bytes, and IdentitySizeEncrypted its size in an
+// encrypted directory.
 const (
 	IdentitySize          = 72
 	IdentitySizeEncrypted = IdentitySize + 8
 )
 
 const (
-	identityMagic   = "GALGOFMT"
-	identityVersion = 1
-	identitySealed  = 2 // of a sealed directory, so that a galgo without encryption refuses it
+	identityMagic            = "GALGOFMT"
+	identityVersion          = 1
+	identityVersionEncrypted = 2 // so that a release without encryption refuses an encrypted directory
 )
 
-// Errors of the identity file. What is returned also names the file.
+// Errors of the identity file. They are returned wrapped with the file's name.
 var (
 	// ErrIdentityAbsent: the directory was never formatted.
 	ErrIdentityAbsent = errors.New("superblock: data directory is not formatted")
@@ -49,7 +49,7 @@ var (
 //
 //	off  size  field
 //	  0     8  magic         "GALGOFMT"
-//	  8     2  version       1, of the format of the whole directory; 2 if it is sealed
+//	  8     2  version       1, of the format of the whole directory; 2 if it is encrypted
 //	 10     1  replica       from 0
 //	 11     1  replica count
 //	 12     4  reserved      zero
@@ -66,7 +66,7 @@ type Identity struct {
 	ReplicaCount uint8
 	CreatedAt    uint64
 	MemberSince  uint64
-	Key          [8]byte // zero: the directory is in the clear
+	Key          [8]byte // zero if the directory is not encrypted
 }
 
 // IdentityVersionError: the directory has a format that this galgo does not
@@ -82,8 +82,8 @@ func (e *IdentityVersionError) Error() string {
 // Is matches ErrIdentityVersion.
 func (e *IdentityVersionError) Is(target error) bool { return target == ErrIdentityVersion }
 
-// IdentityForeignError names the first field in which the directory differs from
-// what the node was told to be.
+// IdentityForeignError names the first field in which the directory differs from the node's
+// configuration.
 type IdentityForeignError struct{ Field, Expected, Found string }
 
 // Error names the field, both values and the next step.
@@ -97,7 +97,7 @@ func (e *IdentityForeignError) Is(target error) bool { return target == ErrIdent
 
 func (id *Identity) version() uint16 {
 	if id.Key != [8]byte{} {
-		return identitySealed
+		return identityVersionEncrypted
 	}
 	return identityVersion
 }
@@ -113,7 +113,7 @@ func (id *Identity) Append(b []byte) []byte {
 	b = append(b, id.Node[:]...)
 	b = le.AppendUint64(b, id.CreatedAt)
 	b = le.AppendUint64(b, id.MemberSince)
-	if id.version() == identitySealed {
+	if id.version() == identityVersionEncrypted {
 		b = append(b, id.Key[:]...)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
@@ -129,10 +129,10 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	version, size := le.Uint16(b[8:]), IdentitySize
 	switch version {
 	case identityVersion:
-	case identitySealed:
+	case identityVersionEncrypted:
 		size = IdentitySizeEncrypted
 	default:
-		return Identity{}, &IdentityVersionError{Found: version, Expected: identitySealed}
+		return Identity{}, &IdentityVersionError{Found: version, Expected: identityVersionEncrypted}
 	}
 	if len(b) != size {
 		return Identity{}, corruptIdentity("%d bytes, want %d", len(b), size)
@@ -146,9 +146,9 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	id := Identity{Replica: b[10], ReplicaCount: b[11], CreatedAt: le.Uint64(b[48:]), MemberSince: le.Uint64(b[56:])}
 	copy(id.Cluster[:], b[16:])
 	copy(id.Node[:], b[32:])
-	if version == identitySealed {
+	if version == identityVersionEncrypted {
 		copy(id.Key[:], b[64:])
-		if id.version() != identitySealed {
+		if id.version() != identityVersionEncrypted {
 			return Identity{}, corruptIdentity("version %d without a key", version)
 		}
 	}
@@ -160,8 +160,8 @@ func corruptIdentity(format string, args ...any) error {
 		ErrIdentityCorrupt, IdentityName, fmt.Sprintf(format, args...))
 }
 
-// WriteIdentity writes durably who owns the data directory. It is the last step of
-// formatting, and fails with ErrIdentityExists if the directory has an owner.
+// WriteIdentity durably records the owner of the data directory. It is the last step of formatting,
+// and fails with ErrIdentityExists if the directory already has an owner.
 func WriteIdentity(d disk.Disk, id Identity) error {
 	switch f, err := d.Open(IdentityName); {
 	case err == nil:
@@ -173,8 +173,8 @@ func WriteIdentity(d disk.Disk, id Identity) error {
 	return ReplaceIdentity(d, id)
 }
 
-// ReplaceIdentity replaces the identity, durably. Whatever happens, the file holds the
-// old one or the new one. In a cluster it has a second copy.
+// ReplaceIdentity replaces the identity atomically and durably. In a cluster it also writes a
+// second copy.
 func ReplaceIdentity(d disk.Disk, id Identity) error {
 	if id.ReplicaCount > 1 {
 		d = disk.WithCopies(d)
@@ -185,8 +185,8 @@ func ReplaceIdentity(d disk.Disk, id Identity) error {
 	return nil
 }
 
-// ReadIdentity reads who owns the data directory. It syncs the directory first, for the
-// same reason as Open.
+// ReadIdentity reads the owner of the data directory. It syncs the directory first, for the same
+// reason as Open.
 func ReadIdentity(d disk.Disk) (Identity, error) {
 	if err := d.SyncDir("."); err != nil {
 		return Identity{}, fmt.Errorf("superblock: read %s: %w", IdentityName, err)
@@ -199,7 +199,7 @@ func ReadIdentity(d disk.Disk) (Identity, error) {
 		return Identity{}, fmt.Errorf("superblock: read %s: %w", IdentityName, err)
 	}
 	defer f.Close()
-	var buf [IdentitySizeEncrypted + 1]byte // one more tells a longer file
+	var buf [IdentitySizeEncrypted + 1]byte // one extra byte detects a file that is too long
 	n, err := f.ReadAt(buf[:], 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return Identity{}, fmt.Errorf("superblock: read %s: %w", IdentityName, err)
@@ -207,8 +207,8 @@ func ReadIdentity(d disk.Disk) (Identity, error) {
 	return DecodeIdentity(buf[:n])
 }
 
-// Check compares the identity with what the node was told to be, and returns an
-// *IdentityForeignError for the first field that differs.
+// Check compares the identity with the node's configuration, and returns an *IdentityForeignError
+// for the first field that differs.
 func (id *Identity) Check(cluster [16]byte, replica, replicaCount uint8) error {
 	switch {
 	case id.Cluster != cluster:

@@ -113,14 +113,12 @@ func tooLong(size int64) Slot {
 	return corrupt("%d bytes, a record has at most %d", size, recordMax)
 }
 
-// DecodeSlots returns what a Store would find in the bytes of superblock.a and
-// superblock.b; nil or empty stands for a missing file. It is for tools: a node uses
-// Open.
+// DecodeSlots returns the outcome for the given bytes of superblock.a and superblock.b; empty means
+// that the file is missing. It is for tools; a node uses Open.
 func DecodeSlots(a, b []byte) Outcome { return combine(DecodeSlot(a), DecodeSlot(b)) }
 
-// combine decides what two slots mean together. The newest valid record counts, but only
-// if no slot is corrupt or of an unknown version: such a slot may have held a newer
-// record.
+// combine merges the two slots into one outcome. The newest valid record wins, but only if neither
+// slot is corrupt or has an unknown version, because such a slot may have held a newer record.
 func combine(a, b Slot) Outcome {
 	o := Outcome{Slots: [2]Slot{a, b}}
 	for _, s := range o.Slots {

@@ -15,12 +15,12 @@ const stateSizeOld = 58
 
 // Errors of a State.
 var (
-	// ErrStateLength: a payload is not a state, although the checksum of its record is
-	// right. It is a bug, or the record of something else: do not start.
+	// ErrStateLength: the record's checksum is valid, but its payload is not a State. That is a bug
+	// or a foreign record, and the node must not start.
 	ErrStateLength = errors.New("superblock: state has a wrong length")
 	// ErrStateViews: log_view is above view, which no replica can reach.
 	ErrStateViews = errors.New("superblock: state has log_view above view")
-	// ErrForeign: the record belongs to another cluster, replica or roster.
+	// ErrForeign: the record has another cluster id, replica index or replica count.
 	ErrForeign = errors.New("superblock: record of another node")
 	// ErrCheckpointAhead: the superblock names a checkpoint newer than the
 	// newest snapshot there is.
@@ -30,7 +30,7 @@ var (
 	ErrCheckpointChecksum = errors.New("superblock: checkpoint is paired with another snapshot")
 )
 
-// State is what a replica must not forget: the payload of the superblock. All
+// State is a replica's durable consensus state, the payload of the superblock. All
 // little-endian:
 //
 //	off  size  field
@@ -99,9 +99,9 @@ func DecodeState(b []byte) (State, error) {
 	return s, nil
 }
 
-// CheckNode returns an error wrapping ErrForeign when the state was written by
-// another node than the one configured: a swapped disk or a wrong configuration.
-// dir is the directory of the superblock, for the message.
+// CheckNode returns an error wrapping ErrForeign if the state was written by a node other than the
+// configured one, because a disk was swapped or the configuration is wrong. dir is the directory of
+// the superblock, for the message.
 func (s *State) CheckNode(dir string, cluster [16]byte, replica, replicaCount uint8) error {
 	var field, found, want string
 	switch {

@@ -1,34 +1,26 @@
-// Package superblock keeps the small records that say whose data directory this is,
-// and what the replica has promised.
-//
-// Where to look:
-//   - superblock.go: Store, which holds the newest record, and what can be found at start
-//   - state.go: State, the record of a replica: its view, and the checkpoint it starts from
-//   - twofile.go, record.go: the Store in two files, and the bytes of a file
-//   - mem.go: a Store in memory, for tests
-//   - identity.go: the file FORMAT, which says whose directory this is
-//   - life.go: the file LIFE, which numbers the lives of a replica in a cluster
-//   - verify.go: whether one of these files is sound, for who keeps copies of them
+// Package superblock stores three small records of a data directory: the superblock, with the
+// replica's durable consensus state and checkpoint (State); the file FORMAT, which identifies the
+// directory's owner (Identity); and the file LIFE, with the boot number (Boot).
 //
 // # The superblock
 //
-// A replica that forgets its view can vote twice, and let a quorum elect a shorter log.
-// So the record is durable before any message that reveals a view is sent.
+// A replica that forgets its view can vote twice, and let a quorum choose a log that lacks
+// committed ops. So the superblock is durable before any message with a new view is sent.
 //
-// At start there are exactly three outcomes: Empty (never written), Present, and Unreadable
-// (there are bytes that cannot be trusted: do not start).
+// Reading it at startup has three outcomes: Empty (never written), Present, and Unreadable (the
+// node must not start).
 //
-// The record is kept in two files, the slots superblock.a and superblock.b. Each write
-// replaces the older one. Since a rename is atomic, a crash never leaves half a record in
-// a slot. So bytes that do not verify were damaged later, and may have been the newer
-// record. Therefore a store with one damaged slot is Unreadable, even if the other one is
-// good. It refuses to write, so that both files can be examined.
+// The record is stored in two slots, the files superblock.a and superblock.b, and each write
+// replaces the older one. A rename is atomic, so a crash never leaves a partial record in a slot.
+// An invalid slot was therefore corrupted later, and may have held the newer record. Falling back
+// to the other slot could roll the view back, so a store with one corrupt slot is Unreadable. It
+// also refuses writes, so that both files can be examined.
 //
 // # FORMAT
 //
-// FORMAT is read before anything else in the directory, and written last when the
-// directory is formatted. So if it exists, the first superblock was written, and an empty
-// superblock was lost.
+// FORMAT is read before anything else in the directory, and written last when the directory is
+// formatted. If it exists, a superblock was written too, so an Empty superblock means that it was
+// lost.
 package superblock
 
 import (
@@ -49,13 +41,13 @@ var (
 	ErrDegraded = errors.New("superblock: store is unreadable and keeps its files as they are")
 	// ErrUnreadable is matched by every UnreadableError.
 	ErrUnreadable = errors.New("superblock: unreadable")
-	// ErrSequence: the sequence number cannot grow any more. No node writes so often:
-	// something else made the record.
+	// ErrSequence: the sequence number is at its maximum. No node writes that often, so something
+	// else created the record.
 	ErrSequence = errors.New("superblock: sequence number exhausted")
 )
 
-// Store holds the newest record. It has one owner, who makes one call at a time. A Write
-// during another Write panics, since both would use the same sequence number.
+// Store holds the newest record. It is not safe for concurrent use: overlapping Writes panic,
+// because they would use the same sequence number.
 type Store interface {
 	// Latest returns what was found when the store was opened or, after the
 	// first successful Write, what was last written.
@@ -100,7 +92,7 @@ type Outcome struct {
 	// Version; the higher one if both have.
 	Version      uint16
 	VersionKnown bool
-	// Slots describes superblock.a and superblock.b, for people and tools.
+	// Slots describes superblock.a and superblock.b, for error messages and tools.
 	Slots [2]Slot
 }
 

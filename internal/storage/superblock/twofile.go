@@ -100,8 +100,8 @@ func (s *TwoFile) Write(payload []byte) error {
 	if err := disk.Replace(s.d, name, [][]byte{record}); err != nil {
 		return fmt.Errorf("superblock: write record %d: %w", s.next, err)
 	}
-	// Only now, after the write succeeded: a write that fails is repeated with the same
-	// number into the same slot, and the newest record stays untouched.
+	// Advance only after a successful write. A failed one is retried with the same number in the
+	// same slot, so the newest record is never touched.
 	s.advance(payload)
 	return nil
 }

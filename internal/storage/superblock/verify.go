@@ -16,8 +16,8 @@ func Names(dir string) []string {
 	return []string{path.Join(dir, slotNames[0]), path.Join(dir, slotNames[1])}
 }
 
-// Verify checks the bytes of FORMAT, LIFE or a slot, whichever the name says. With an error,
-// later tells that the bytes name a version above those that this galgo knows.
+// Verify checks the bytes of FORMAT, LIFE or a slot, according to the name. If it fails, later
+// reports whether they have a version above those that this release knows.
 func Verify(name string, b []byte) (later bool, err error) {
 	switch name {
 	case IdentityName:
@@ -26,8 +26,8 @@ func Verify(name string, b []byte) (later bool, err error) {
 		return ok && version.Found > version.Expected, err
 	case BootName:
 		_, err = DecodeBoot(b)
-		version, ok := bytes.CutPrefix(b, []byte(lifeMagic))
-		return ok && len(version) >= 2 && binary.LittleEndian.Uint16(version) > lifeVersion, err
+		version, ok := bytes.CutPrefix(b, []byte(bootMagic))
+		return ok && len(version) >= 2 && binary.LittleEndian.Uint16(version) > bootVersion, err
 	}
 	if slot := DecodeSlot(b); slot.State != SlotValid {
 		return slot.Version > recordVersion, fmt.Errorf("%w: %s: %v", ErrUnreadable, name, slot)

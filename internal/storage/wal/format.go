@@ -164,7 +164,8 @@ func decodeFileHeader(b []byte) (fileHeader, error) {
 	}
 	h.size = int64(size)
 	var again [blockSize]byte
-	if h.put(again[:]); !bytes.Equal(again[:], b[:blockSize]) {
+	h.put(again[:])
+	if !bytes.Equal(again[:], b[:blockSize]) {
 		return fileHeader{}, errReserved
 	}
 	return h, nil
@@ -180,7 +181,7 @@ func decodeFileHeader(b []byte) (fileHeader, error) {
 //	 13     1  reserved  zero
 //	 14     2  pad       bytes of zeros after the payload
 //	 16     8  file      sequence number: a recycled file still holds records of
-//	                     its former life
+//	                     its previous use
 //	 24     8  group     0 where the kind has none
 //	 32     8  synced    file and, in units of 8 bytes, ...
 //	 40     4            ... offset up to which the log was known synced

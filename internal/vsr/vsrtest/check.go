@@ -15,23 +15,23 @@ import (
 //   - a message shows a view or log_view that the disk of its sender does not hold;
 //   - an acknowledgement is of another view than the sender is in, or of an op that its
 //     disk does not hold or is about to drop;
-//   - a vote leaves out an op that the disk of its sender holds, or claims to tell while a
+//   - a vote leaves out an op that the disk of its sender holds, or is not "unknown" while a
 //     checkpoint replaces the log;
 //   - a commit point is named that no replication quorum has reached;
 //   - an op that a replication quorum acknowledged in one view is replaced, also
 //     if nobody came to apply it;
 //   - two replicas commit in one view as its primary;
 //   - view or log_view goes back, also over a restart, or a commit point in one
-//     life, or the head of a normal replica in one view.
+//     boot, or the head of a normal replica in one view.
 type checks struct {
 	chosen    map[vsr.Op]vsr.Identity
 	highest   vsr.Op
 	primaries map[vsr.View]uint8
 	states    map[uint8]vsr.State
-	acks      map[ackKey]uint32             // who acknowledged and still has it, by bit
-	said      map[ackKey]uint32             // who ever acknowledged
+	acks      map[ackKey]uint32             // bitmap of the replicas that acknowledged the op and still have it
+	said      map[ackKey]uint32             // bitmap of the replicas that ever acknowledged it
 	reached   vsr.Op                        // the highest that a replication quorum ever acknowledged
-	acked     map[vsr.View]map[uint8]vsr.Op // up to where
+	acked     map[vsr.View]map[uint8]vsr.Op // the highest acknowledged op, by view and replica
 	err       error
 	kinds     map[vsr.MessageKind]int
 	installed int
@@ -50,8 +50,8 @@ type ackKey struct {
 	identity vsr.Identity
 }
 
-// acknowledges counts acknowledgements as they leave, apart from the core. What
-// has a replication quorum of them is chosen, whether or not they arrive.
+// acknowledges counts acknowledgements when they are sent, independently of the core. An op with a
+// replication quorum of them is committed, whether or not they arrive.
 func (k *checks) acknowledges(c *Cluster, r *replica, m vsr.Message) {
 	if k.acked[m.View] == nil {
 		k.acked[m.View] = map[uint8]vsr.Op{}
@@ -80,7 +80,7 @@ func (k *checks) counts(c *Cluster, r *replica, key ackKey, by uint32) {
 	}
 }
 
-// lost takes back the acknowledgements of ops that a replica does not have any more.
+// lost withdraws the acknowledgements of a replica that has lost its log.
 func (k *checks) lost(r *replica) {
 	for key := range k.acks {
 		k.acks[key] &^= 1 << r.id
@@ -147,8 +147,8 @@ func (k *checks) holds(c *Cluster, r *replica, p *vsr.Prepare) {
 	k.counts(c, r, ackKey{s.View, p.Op, p.Identity}, 1<<r.id)
 }
 
-// sight is the state in which a replica was last seen, in one life.
-type sight struct {
+// observed is the last observed state of a replica since its start.
+type observed struct {
 	state    vsr.State
 	normal   bool
 	head     vsr.Op
@@ -157,7 +157,7 @@ type sight struct {
 
 func (k *checks) sees(c *Cluster, r *replica) {
 	was, state := r.seen, r.core.View()
-	r.seen = sight{
+	r.seen = observed{
 		state: state, head: r.core.Head(), min: r.core.CommitMin(), max: r.core.CommitMax(),
 		normal: r.core.Status() == vsr.StatusNormal && state.View == state.LogView && state.Doubt == 0,
 	}

@@ -28,14 +28,14 @@ type replica struct {
 	history []vsr.Identity
 	handed  vsr.Op // last op that was handed out to be applied
 	skew    uint64 // of its clock
-	seen    sight
+	seen    observed
 	held    bool // its writes wait for the script
 	// noState makes each write of the state record fail.
 	noState bool
 }
 
-// job is work of a host other than writing. Ops are applied in order; reads and steps of transfers
-// are answered in any order.
+// job is a host's work other than writing. Ops are applied in order; reads and transfer steps
+// complete in any order.
 type job struct {
 	apply    *vsr.Committed
 	read     *vsr.Read
@@ -57,14 +57,14 @@ type Cluster struct {
 	sent     int
 	clock    uint64
 	proposed int
-	stepped  int                     // primaries that gave their place up
-	names    map[vsr.Identity]string // of prepares, for people
+	stepped  int                     // primaries that stepped down
+	names    map[vsr.Identity]string // of prepares, for the trace
 	checks   checks
 	events   []string // since the last command
 	quiet    bool     // keep no events
-	frames   bool     // messages go through their bytes
+	frames   bool     // messages are encoded and decoded
 	async    bool     // jobs wait for work
-	wakeful  bool     // no core dozes
+	wakeful  bool     // cores never skip idle ticks
 }
 
 // New returns a cluster of n fresh replicas.
@@ -93,7 +93,7 @@ func (c *Cluster) start(i uint8) {
 	config := c.config
 	config.Replica, config.Boot = i, r.boot
 	r.core, r.history, r.writes, r.jobs = vsr.New(config, recovered), history, nil, nil
-	r.handed, r.seen = recovered.Commit, sight{}
+	r.handed, r.seen = recovered.Commit, observed{}
 	r.disk.formatted = true
 	c.perform(i)
 }
@@ -120,7 +120,7 @@ func (c *Cluster) crash(i uint8, kept int, stateKept bool) {
 	c.eventf("%d crashes: head %d, %s", i, r.disk.head(), stateString(r.disk.state))
 }
 
-// replace gives a replica an empty disk, and tells it so.
+// replace gives a replica an empty disk, with DoubtAll.
 func (c *Cluster) replace(i uint8) {
 	r := c.replicas[i]
 	r.core, r.writes, r.jobs, r.history = nil, nil, nil, nil
@@ -128,9 +128,9 @@ func (c *Cluster) replace(i uint8) {
 	c.checks.replaced(r)
 }
 
-// rot makes the log of a replica that is down unreadable from an op on. The host knows that the log
-// was longer, so it starts the core with a doubt.
-func (c *Cluster) rot(r *replica, from vsr.Op) {
+// corrupt makes the log of a stopped replica unreadable from an op on. The host knows that the log
+// was longer, so it sets State.Doubt.
+func (c *Cluster) corrupt(r *replica, from vsr.Op) {
 	c.checks.lost(r)
 	r.disk.state.Doubt = max(r.disk.state.Doubt, r.disk.head())
 	r.disk.log = r.disk.log[: from-r.disk.first() : from-r.disk.first()]
@@ -142,7 +142,7 @@ func (c *Cluster) must(i uint8, err error) {
 	}
 }
 
-// perform does what the core of a replica wants, as a host would.
+// perform executes the Readys of a replica's core, as a host would.
 func (c *Cluster) perform(i uint8) {
 	r := c.replicas[i]
 	for r.core != nil {
@@ -316,8 +316,8 @@ func (c *Cluster) serve(r *replica, t vsr.Transfer) {
 	}
 }
 
-// install makes a taken checkpoint the state. Writes that are under way are done
-// first, as a host with one log would.
+// install makes a fetched checkpoint the state. Pending writes complete first, as on a host with
+// one log.
 func (c *Cluster) install(r *replica, t vsr.Transfer) {
 	for len(r.writes) > 0 {
 		c.complete(r.id, 0)
@@ -341,7 +341,7 @@ func (c *Cluster) install(r *replica, t vsr.Transfer) {
 	r.core.TransferDone(t.Offer, true)
 }
 
-// complete makes a write durable and tells the core.
+// complete makes a write durable and reports it to the core.
 func (c *Cluster) complete(i uint8, n int) {
 	r := c.replicas[i]
 	w := r.writes[n]

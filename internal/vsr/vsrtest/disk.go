@@ -15,12 +15,12 @@ type disk struct {
 	checkpoint checkpoint
 	log        []*vsr.Prepare // the ops checkpoint.op+1.. in order
 	freed      vsr.Op         // ops up to here are not in the log any more
-	staged     []byte         // of a checkpoint that is being taken
+	staged     []byte         // of a checkpoint that is being fetched
 	stagedOf   vsr.Offer
 }
 
-// checkpoint is the state of a machine whose state is the identities of all it
-// applied.
+// checkpoint is a snapshot of the test state machine, whose state is the list of applied
+// identities.
 type checkpoint struct {
 	op        vsr.Op
 	timestamp uint64

@@ -1,6 +1,6 @@
 // Package vsrtest runs whole groups of the consensus core in memory. Each replica has a log
 // and a state record that behave like a disk in a crash. The network delivers a message only
-// when it is told to.
+// on command.
 //
 //   - Scripts (testdata/*.txt) are a list of commands and the expected trace. script.go lists
 //     the commands; a new case needs no Go.

@@ -372,7 +372,7 @@ func (s *schedule) rot(r *replica) {
 	}
 	s.lost = int(r.id)
 	s.rotten++
-	s.cluster.rot(r, low+1+vsr.Op(s.rng.IntN(int(high-low))))
+	s.cluster.corrupt(r, low+1+vsr.Op(s.rng.IntN(int(high-low))))
 }
 
 // mayLose reports whether a replica may lose a part of its disk. A group survives one such loss at

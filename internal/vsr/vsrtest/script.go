@@ -31,7 +31,7 @@ import (
 //	checkpoint 0 [keep=2]     and the log is freed but for two ops
 //	cut 0>1, cut 0-1, heal    links, one way or both
 //	link-down 0 1             replica 0 sees the connection to 1 break
-//	step-down 0 to=2          replica 0 gives its place up
+//	step-down 0 to=2          replica 0 steps down
 //	show [0], net             replicas; what is on its way
 //
 // FILTER is any of from=0 to=1 kind=prepare op=3.
@@ -44,7 +44,7 @@ type Script struct {
 // settleMax bounds the packets of one settle.
 const settleMax = 5000
 
-// timing of scripts: short, and with a whole number of each in the larger ones.
+// timing has short timeouts for scripts; the longer ones are multiples of the shorter ones.
 var timing = vsr.Timing{
 	HeartbeatTicks: 5, RetransmitTicks: 3, ElectionTicks: 30, ViewChangeTicks: 40, RepeatTicks: 5,
 	ProbeTicks: 10, ProbeAttempts: 3, RepairTicks: 10, TransferRounds: 3,
@@ -159,7 +159,7 @@ func (s *Script) fault(name string, a *arguments) error {
 		if r.core != nil || r.disk.at(from) == nil {
 			return fmt.Errorf("replica %d is up, or op %d is not in its log", i, from)
 		}
-		c.rot(r, from)
+		c.corrupt(r, from)
 	case "checkpoint":
 		c.takeCheckpoint(i, vsr.Op(a.number("keep", 0)))
 	case "link-down":
@@ -293,7 +293,7 @@ func split(from, to []packet, match func(vsr.Message) bool) (rest, taken []packe
 	return rest, to
 }
 
-// arguments are the words behind a command; err is the first that was wrong.
+// arguments are the words after a command. err is the first parse error.
 type arguments struct {
 	words []string
 	err   error

@@ -1,4 +1,4 @@
-// Package ciphertest has keys for tests. What they seal is the same in every run.
+// Package ciphertest has keys for tests. Their ciphertext is the same in every run.
 package ciphertest
 
 import (

@@ -23,7 +23,7 @@ type blob struct {
 
 func newBlob() *blob { return &blob{owner: new(token)} }
 
-// share returns a copy: from now on a change to one of the two is not seen in the other.
+// share returns a copy-on-write copy.
 func (b *blob) share() *blob {
 	b.owner = new(token)
 	return &blob{size: b.size, pages: slices.Clone(b.pages), owner: new(token)}

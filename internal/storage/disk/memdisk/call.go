@@ -53,18 +53,18 @@ type Call struct {
 // String is what a test prints: "sync metadata/superblock.a.tmp".
 func (c Call) String() string { return c.Op.String() + " " + c.Name }
 
-// verdict is what begin decided about a call: whether it fails, and how.
+// verdict is the decision of begin about a call: whether it fails, and how.
 type verdict struct {
-	err     error // what the caller will be told; nil: go on
+	err     error // the error to return; nil if the call proceeds
 	crashed bool  // err is ErrCrashed and this is the call that crashed
 	fault   *Fault
 	rng     *rand.Rand
 }
 
-// takesEffect decides whether a call that crashes is done all the same.
+// takesEffect decides whether a call that crashes still takes effect.
 func (v *verdict) takesEffect() bool { return v.rng != nil && v.rng.IntN(2) == 0 }
 
-// part decides how much of a call of a size is done although it fails.
+// part decides how many of total bytes a failing call still processes.
 func (v *verdict) part(total int64) int64 {
 	if !v.crashed {
 		if v.fault == nil || v.fault.Keep < 0 {
@@ -90,7 +90,7 @@ func (d *Disk) notify(op Op, name string) {
 	}
 }
 
-// begin counts a call and decides whether it crashes or meets a fault.
+// begin counts a call, and decides whether it crashes or hits an injected fault.
 func (d *Disk) begin(op Op, name string) verdict {
 	if d.dead {
 		return verdict{err: wrap(op, name, ErrCrashed)}
@@ -111,8 +111,7 @@ func (d *Disk) begin(op Op, name string) verdict {
 	return d.meetFault(op, name)
 }
 
-// Calls returns how many calls there were so far that change or sync something, also if
-// they failed.
+// Calls returns the number of modifying and syncing calls so far, including failed ones.
 func (d *Disk) Calls() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

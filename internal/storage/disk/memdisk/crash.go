@@ -8,10 +8,9 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Kill ends the process: the disk and its handles are dead, and the one returned
-// has every byte that was written, synced or not. What was not synced can still
-// be lost by a PowerLoss of the new disk. Faults, counters and the crash
-// schedule are not copied.
+// Kill simulates the death of the process. All further calls on d and its handles fail. The
+// returned disk has every written byte, synced or not, and a PowerLoss of it can still lose the
+// unsynced ones. Faults, counters and the crash schedule are not copied.
 func (d *Disk) Kill() *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -27,24 +26,24 @@ func (d *Disk) Clone() *Disk {
 	return d.clone()
 }
 
-// EvictCaches drops the cache: readers then see what the device has, and what waits for the
-// next Sync. So lost and misdirected writes become visible.
+// EvictCaches drops the page cache. Readers then see the device's content plus the pending writes,
+// so lost and misdirected writes become visible.
 func (d *Disk) EvictCaches() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	eachFile(d.root, (*node).evict)
 }
 
-// PowerLoss ends the machine: the disk and its handles are dead, and the one
-// returned has what was synced and a mixture, drawn from rng, of what was not:
+// PowerLoss simulates a power failure. All further calls on d and its handles fail. The returned
+// disk has the synced state and a random part of the rest:
 //
-//   - of the changes to names since the last SyncDir any subset;
-//   - of each file any length that it had since its last Sync;
-//   - of each sector written since then any content that it had, or zeros in
-//     place of the bytes that were written.
+//   - any subset of the changes to names since the last SyncDir;
+//   - for each file, any length that it had since its last Sync;
+//   - for each sector written since then, any content that it had, or zeros instead of the
+//     written bytes.
 //
-// With a nil rng all that was not synced is lost. d itself does not change, so
-// it can be asked again for another mixture.
+// With a nil rng everything unsynced is lost. The content of d does not change, so PowerLoss can be
+// called again for another outcome.
 func (d *Disk) PowerLoss(rng *rand.Rand) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -61,8 +60,8 @@ func (d *Disk) PowerLoss(rng *rand.Rand) *Disk {
 	return after
 }
 
-// coin returns a random coin. It is often one that always falls on the same side, so that
-// "all kept" and "all lost" are tried often, however many things are decided.
+// coin returns a randomly biased coin. It is often completely biased, so that "all kept" and "all
+// lost" are tested often, however many decisions there are.
 func coin(rng *rand.Rand) func() bool {
 	if rng == nil {
 		return func() bool { return false }
@@ -77,8 +76,8 @@ func coin(rng *rand.Rand) func() bool {
 	return func() bool { return rng.IntN(8) < bias }
 }
 
-// losePower leaves, below a directory, only the names of the base tree, and of each file
-// what a power loss might.
+// losePower reverts the tree below a directory to its durable names, and applies a power loss to
+// each file.
 func (n *node) losePower(rng *rand.Rand, mixed func() bool) {
 	for _, name := range slices.Sorted(maps.Keys(n.base)) {
 		child := n.base[name]
@@ -91,7 +90,7 @@ func (n *node) losePower(rng *rand.Rand, mixed func() bool) {
 	n.live = maps.Clone(n.base)
 }
 
-// loseCache leaves a file as a power loss might.
+// loseCache applies a power loss to a file.
 func (n *node) loseCache(rng *rand.Rand, keep func() bool) {
 	if len(n.pending) > 0 && rng != nil {
 		n.tear(rng, keep)
@@ -100,7 +99,7 @@ func (n *node) loseCache(rng *rand.Rand, keep func() bool) {
 	n.cache = n.platter.share()
 }
 
-// tear gives each sector that was written, and the length, a state of its own.
+// tear chooses an outcome independently for each written sector and for the length.
 func (n *node) tear(rng *rand.Rand, keep func() bool) {
 	size, longest := n.platter.size, n.platter.size
 	lengths := []int64{size}
@@ -109,7 +108,8 @@ func (n *node) tear(rng *rand.Rand, keep func() bool) {
 		longest = max(longest, size)
 		lengths = append(lengths, size)
 	}
-	if keep = fileCoin(rng, keep); rng.IntN(8) != 0 {
+	keep = fileCoin(rng, keep)
+	if rng.IntN(8) != 0 {
 		size = lengths[pickVersion(rng, keep, len(n.pending))]
 	} else {
 		size = lengths[rng.IntN(len(lengths))]

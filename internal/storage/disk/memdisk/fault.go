@@ -6,7 +6,7 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Class is what goes wrong.
+// Class is a type of fault.
 type Class uint8
 
 // The classes of faults. Each applies to the calls named here unless Fault.Ops says
@@ -22,17 +22,17 @@ const (
 	// SyncFailure makes a Sync or SyncDir fail with ErrIO and lose what it
 	// should have made durable: the next one succeeds without it. See KeepCache.
 	SyncFailure
-	// LostWrite reports success, but the bytes never reach the device, not even
-	// with a later sync. The new length of the file does. Readers see the bytes in
-	// the cache until EvictCaches or a power loss.
+	// LostWrite reports success, but the bytes never reach the device, even after a sync; the new
+	// file length does. Readers see the bytes in the cache until EvictCaches or a power loss.
 	LostWrite
-	// MisdirectedWrite reports success, but the bytes go to ToOffset of file To (the
-	// same file if empty), at once, and are cut at its end. Readers see them where they
-	// should be, as with LostWrite.
+	// MisdirectedWrite reports success, but the bytes are written at once to ToOffset of file To
+	// (the same file if empty), without extending it. Readers see them at the intended position, as
+	// with LostWrite.
 	MisdirectedWrite
-	// FullCopyOnWrite is a full btrfs, or XFS with shared blocks: each written byte takes room, also over
-	// bytes that exist, and there is room for Keep bytes in all. The write that does not fit is done in part.
-	// It fails with disk.ErrNoSpace, as do create, truncate, mkdirall, rename and remove.
+	// FullCopyOnWrite simulates a full btrfs, or XFS with shared blocks: every written byte needs
+	// space, even when it overwrites, and Keep bytes are free. The write that does not fit is
+	// partly done and fails with disk.ErrNoSpace. So do create, truncate, mkdirall, rename and
+	// remove.
 	FullCopyOnWrite
 )
 
@@ -51,7 +51,7 @@ type Fault struct {
 	At int
 	// Times is how many matching calls fail from At on. 0 means 1.
 	Times int
-	// Keep is how many bytes of a failing write are written all the same.
+	// Keep is the number of bytes that a failing write still writes.
 	Keep int64
 	// KeepCache: after a failed Sync readers still see the data until power is lost. Linux
 	// does this: it marks such pages clean. Without KeepCache the data are gone at once.
@@ -158,8 +158,8 @@ func (d *Disk) strayWrite(n *node, f *Fault, p []byte, off int64) error {
 		}
 		n = to
 	}
-	room := min(int64(len(p)), max(0, n.platter.size-f.ToOffset))
-	n.platter.write(p[:room], f.ToOffset)
+	space := min(int64(len(p)), max(0, n.platter.size-f.ToOffset))
+	n.platter.write(p[:space], f.ToOffset)
 	return nil
 }
 

@@ -67,14 +67,15 @@ func (f *file) write(p []byte, off int64) error {
 		n := v.part(int64(len(p)))
 		f.put(p[:n], off)
 		if v.fault != nil && v.fault.Class == FullCopyOnWrite {
-			if v.fault.Keep -= n; n == int64(len(p)) {
+			v.fault.Keep -= n
+			if n == int64(len(p)) {
 				return nil
 			}
 		}
 		return v.err
 	}
-	if room := f.d.room() - max(0, off+int64(len(p))-f.n.cache.size); room < 0 {
-		f.put(p[:max(0, int64(len(p))+room)], off)
+	if space := f.d.space() - max(0, off+int64(len(p))-f.n.cache.size); space < 0 {
+		f.put(p[:max(0, int64(len(p))+space)], off)
 		return wrap(OpWrite, f.name, disk.ErrNoSpace)
 	}
 	if v.fault != nil {

@@ -28,8 +28,8 @@ func (d *Disk) Names() []string {
 	return slices.Sorted(maps.Keys(flatten(d.root)))
 }
 
-// Bytes returns the content of one file as readers see it, or nil when there is
-// no such file. It is not counted as a call, and meets no faults.
+// Bytes returns the content of a file as readers see it, or nil if there is no such file. It is not
+// counted as a call, and ignores faults.
 func (d *Disk) Bytes(name string) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -40,9 +40,8 @@ func (d *Disk) Bytes(name string) []byte {
 	return n.cache.bytes()
 }
 
-// Put sets the content of a file, durably, and makes the file and its directories if they
-// are missing. It prepares what a test starts from: it is not counted as a call, and
-// meets no faults.
+// Put durably sets the content of a file, and creates the file and its directories if needed. It is
+// for test setup: it is not counted as a call, and ignores faults.
 func (d *Disk) Put(name string, content []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

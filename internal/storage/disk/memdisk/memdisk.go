@@ -1,12 +1,11 @@
-// Package memdisk is a disk in memory that crashes, tears and corrupts, for
-// tests. After a power loss it has what package disk guarantees, and of everything
-// else a random part.
+// Package memdisk is an in-memory disk for tests that simulates crashes, torn writes and
+// corruption. After a power loss it has everything that package disk guarantees, and a random part
+// of the rest.
 //
-// A test runs its workload against a Disk and ends it in one of two ways. Kill
-// ends the process: the bytes written stay, synced or not. PowerLoss ends the
-// machine: a random mixture of what was not synced stays. Both return a new Disk to
-// recover from. The old one is dead, and every call of it returns ErrCrashed. To crash
-// at each call in turn, run the workload again and again with a higher CrashAt:
+// A test runs its workload against a Disk and ends it in one of two ways. Kill simulates the death
+// of the process: all written bytes stay. PowerLoss keeps only a random part of the unsynced ones.
+// Both return a new Disk to recover from, and every call on the old one returns ErrCrashed. To
+// crash at each call in turn, repeat the workload with an increasing CrashAt:
 //
 //	for k := 1; ; k++ {
 //		d := memdisk.New(memdisk.Options{CrashAt: k, Rand: rng})
@@ -17,16 +16,7 @@
 //		}
 //	}
 //
-// Everything is deterministic: all chance comes from the generators that the test passes
-// in.
-//
-// Where to look:
-//   - memdisk.go, file.go: the methods of disk.Disk and disk.File
-//   - crash.go, clone.go: Kill, PowerLoss, Clone, and what survives them
-//   - fault.go: injected failures
-//   - call.go: kinds of calls, counting them, and crashing at one
-//   - inspect.go: what tests use to look at a disk, to change it and to compare two
-//   - node.go, names.go, blob.go: files, directories and contents, synced and not
+// The disk is deterministic: all randomness comes from the generators that the test passes in.
 package memdisk
 
 import (
@@ -328,9 +318,9 @@ func (d *Disk) Free() (free, total uint64, err error) {
 }
 
 // fits reports whether files may grow by so many bytes.
-func (d *Disk) fits(growth int64) bool { return growth <= d.room() }
+func (d *Disk) fits(growth int64) bool { return growth <= d.space() }
 
-func (d *Disk) room() int64 {
+func (d *Disk) space() int64 {
 	if d.opt.Capacity == 0 {
 		return 1 << 60
 	}

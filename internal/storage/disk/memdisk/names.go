@@ -16,7 +16,7 @@ type nameChange struct {
 	kind    nameKind
 	node    *node
 	dir     *node  // directory of name
-	name    string // the name that appears, or goes
+	name    string // the name that is created or removed
 	oldDir  *node  // rename: where the node was,
 	oldName string // and under which name
 	synced  [2]bool
@@ -73,8 +73,8 @@ func applyName(root *node, c *nameChange) {
 	c.dir.base[c.name] = c.node
 }
 
-// vacate takes the node from a name. If that was synced the name is gone, even where an earlier
-// rename over it was lost and the base tree has the replaced file there.
+// vacate removes the node's name. If that change was synced the name is gone, even if an earlier
+// rename over it was lost and the base tree still has the replaced file there.
 func (c *nameChange) vacate(root, dir *node, name string) {
 	unlink(root, c.node, dir, name)
 	if c.durable() {

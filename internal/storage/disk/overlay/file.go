@@ -46,8 +46,8 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// read fills p, which lies within the file: first from the base, and then from the pages
-// that were changed.
+// read fills p, which must be within the file: first from the base, and then from the changed
+// pages.
 func (n *node) read(p []byte, off int64) error {
 	below := int(min(int64(len(p)), max(0, n.baseBytes-off)))
 	if got, err := n.readBelow(p[:below], off); err != nil {

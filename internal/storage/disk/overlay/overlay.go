@@ -1,5 +1,5 @@
-// Package overlay is a disk that keeps changes in memory, and reads everything else from
-// another disk, which it never writes to. So a node can be started on a data directory that
+// Package overlay is a copy-on-write disk: it keeps changes in memory, and reads everything else
+// from a base disk, which it never writes. With it, a node can be started on a data directory that
 // must not be changed.
 package overlay
 
@@ -37,7 +37,7 @@ type node struct {
 
 var _ disk.Disk = (*Disk)(nil)
 
-// New lays an empty overlay over base, of which only Open, List, ReadAt and Size are used.
+// New returns an empty overlay over base. It uses only Open, List, ReadAt and Size of base.
 func New(base disk.Disk) *Disk {
 	return &Disk{base: base, names: make(map[string]*node)}
 }

@@ -7,10 +7,10 @@ import (
 	"galgo/internal/storage/cipher"
 )
 
-// sealSections seals the data of each section on its own. A section that is moved to
-// another place, group or op does not open there.
-func sealSections(vault *cipher.Vault, h Header, sections []Section) []Section {
-	sealed := make([]Section, len(sections))
+// encryptSections encrypts each section separately. A section that is moved to another index, group
+// or op fails to decrypt.
+func encryptSections(vault *cipher.Vault, h Header, sections []Section) []Section {
+	encrypted := make([]Section, len(sections))
 	for i := range sections {
 		s := &sections[i]
 		plain := make([]byte, cipher.HeadSize, cipher.Overhead+s.Size())
@@ -19,20 +19,20 @@ func sealSections(vault *cipher.Vault, h Header, sections []Section) []Section {
 		}
 		plain = plain[:cap(plain)]
 		vault.EncryptInPlace(plain, cipher.KindSection, sectionNumbers(h, i, s)...)
-		sealed[i] = Section{Kind: s.Kind, Version: s.Version, Data: [][]byte{plain}}
+		encrypted[i] = Section{Kind: s.Kind, Version: s.Version, Data: [][]byte{plain}}
 	}
-	return sealed
+	return encrypted
 }
 
-// sectionNumbers returns the numbers that a sealed section is bound to.
+// sectionNumbers returns the additional data that an encrypted section is bound to.
 func sectionNumbers(h Header, i int, s *Section) []uint64 {
 	return []uint64{h.Group, h.Op, uint64(i), uint64(s.Kind), uint64(s.Version)}
 }
 
-// Open decrypts the sections of a file that was verified. With a vault it refuses a file in
-// the clear. The error is a *DecryptError.
+// Open decrypts the sections of a verified file. With a vault it rejects an unencrypted file. The
+// error is a *DecryptError.
 func (s *Snapshot) Open(vault *cipher.Vault) error {
-	if !s.closed {
+	if !s.encrypted {
 		if vault != nil {
 			return &DecryptError{Name: s.Name, Part: "file", Err: cipher.ErrNotEncrypted}
 		}
@@ -47,20 +47,20 @@ func (s *Snapshot) Open(vault *cipher.Vault) error {
 		}
 		sections[i] = Section{Kind: sec.Kind, Version: sec.Version, Data: [][]byte{plain[:len(plain):len(plain)]}}
 	}
-	s.Sections, s.closed = sections, false
+	s.Sections, s.encrypted = sections, false
 	return nil
 }
 
-// Key returns the id of the key that a file from Decode is sealed under; zero if it is in
-// the clear, or has no sections.
+// Key returns the id of the key that a file from Decode is encrypted with. It is zero if the file
+// is unencrypted or has no sections.
 func (s *Snapshot) Key() (id cipher.ID) {
-	if s.closed && len(s.Sections) > 0 {
+	if s.encrypted && len(s.Sections) > 0 {
 		id, _ = cipher.IDOf(s.Sections[0].Data[0])
 	}
 	return id
 }
 
-// DecryptError: a file is not damaged, but does not open. It wraps the cipher's error.
+// DecryptError means that a file is intact but cannot be decrypted. It wraps the cipher's error.
 type DecryptError struct {
 	Name string // of the file
 	Part string // which section, or "file"
