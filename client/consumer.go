@@ -116,7 +116,7 @@ func (k *Consumer) poll(ctx context.Context) error {
 		return k.awaitStart(ctx)
 	}
 	v, err := k.cursor.poll(ctx, k.strategy, &k.batch)
-	if v == bookmark.Anew {
+	if v == bookmark.Recreated {
 		k.strategy, k.position, k.cursor.bookmark = galgo.FromFirst(), position{}, bookmark.Bookmark{}
 	}
 	return k.failure(v, err)

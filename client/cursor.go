@@ -141,13 +141,13 @@ func (p *cursor) check(ctx context.Context) (bookmark.Verdict, error) {
 	if _, refusal := galgo.CodeOf(err); err != nil && (!refusal || isOutage(err)) {
 		return v, err
 	}
-	p.unchecked = p.unchecked && v == bookmark.Anew // stays set until undoStore has run
+	p.unchecked = p.unchecked && v == bookmark.Recreated // stays set until undoStore has run
 	return v, nil
 }
 
 // undoStore deletes the offset that may have been stored in a purged or recreated partition.
 func (p *cursor) undoStore(ctx context.Context, v bookmark.Verdict) (bookmark.Verdict, error) {
-	if v != bookmark.Anew || !p.stored {
+	if v != bookmark.Recreated || !p.stored {
 		return v, nil
 	}
 	r := p.request

@@ -13,9 +13,9 @@ const (
 	idleCheck = time.Second
 	// freshFor is how long after a look a store need not wait for another.
 	freshFor = 100 * time.Millisecond
-	// patience is how long a partition may end before the reader's place, as it does at a node that
+	// shortTimeout is how long a partition may end before the reader's place, as it does at a node that
 	// is behind.
-	patience = 10 * time.Second
+	shortTimeout = 10 * time.Second
 )
 
 // Verdict says what has become of a partition.
@@ -28,21 +28,21 @@ const (
 	// Unsure: the partition is empty or ends before the place. The reader drops what the poll has
 	// returned, and polls again.
 	Unsure
-	// Anew: all messages of the partition are new to the reader.
-	Anew
+	// Recreated: all messages of the partition are new to the reader.
+	Recreated
 	// Changed: the place is not one of this partition, but the reader may know some of its messages.
 	Changed
 )
 
 // Lost reports whether the reader's place means nothing any more.
-func (v Verdict) Lost() bool { return v == Anew || v == Changed }
+func (v Verdict) Lost() bool { return v == Recreated || v == Changed }
 
 // Peek polls one message, and changes no stored offset.
 type Peek func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error)
 
 // mark tells a message from another one at its offset. The zero value is no message.
 type mark struct {
-	there        bool
+	present      bool
 	offset, time uint64
 	id           galgo.MessageID
 }
@@ -73,7 +73,7 @@ type Bookmark struct {
 // EndsAt takes the partition's last offset from a poll that is about to be judged. It saves looks.
 func (b *Bookmark) EndsAt(current uint64) { b.end = current + 1 }
 
-func (b *Bookmark) atEnd() bool { return b.last.there && b.end == b.last.offset+1 }
+func (b *Bookmark) atEnd() bool { return b.last.present && b.end == b.last.offset+1 }
 
 // seen notes that nothing is missed up to a message.
 func (b *Bookmark) seen(last mark) { b.last, b.checked, b.shortSince = last, time.Now(), time.Time{} }
@@ -110,7 +110,7 @@ func (b *Bookmark) GotNewer(count int, last galgo.Message) bool {
 // to the last.
 func (b *Bookmark) Got(peek Peek, first, last galgo.Message) (v Verdict, err error) {
 	switch at := first.ServerTimestamp; {
-	case !b.last.there, b.last.time <= at && at <= max(b.last.time, b.horizon):
+	case !b.last.present, b.last.time <= at && at <= max(b.last.time, b.horizon):
 	case b.end > last.Offset+2*(last.Offset-first.Offset+1): // two more such polls pay for the horizon
 		v, err = b.checkAhead(peek)
 	default:
@@ -142,7 +142,7 @@ func (b *Bookmark) Confirm(peek Peek) (Verdict, error) {
 		if err != nil {
 			return Unsure, err
 		}
-		if !m.there || m.offset == b.end {
+		if !m.present || m.offset == b.end {
 			b.seen(b.last)
 			return Same, nil
 		}
@@ -158,7 +158,7 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 		return Same, nil
 	case current == from.Value-1 && time.Since(b.checked) < idleCheck:
 		return Same, nil
-	case b.last.there:
+	case b.last.present:
 		return b.Confirm(peek)
 	}
 	// The reader was told where to begin. The message before that place serves as well.
@@ -166,8 +166,8 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 	switch {
 	case err != nil:
 		return Unsure, err
-	case !m.there && current == from.Value-1: // it has expired
-	case !m.there:
+	case !m.present && current == from.Value-1: // it has expired
+	case !m.present:
 		return b.short(peek, from.Value-1)
 	}
 	b.seen(m)
@@ -175,11 +175,11 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 }
 
 // Covers reports whether the reader has come as far as an offset.
-func (b *Bookmark) Covers(offset uint64) bool { return b.last.there && offset <= b.last.offset }
+func (b *Bookmark) Covers(offset uint64) bool { return b.last.present && offset <= b.last.offset }
 
 // Check looks whether the last message is still at its offset.
 func (b *Bookmark) Check(peek Peek) (Verdict, error) {
-	if !b.last.there {
+	if !b.last.present {
 		return Same, nil
 	}
 	m, err := peek.at(galgo.FromOffset(b.last.offset))
@@ -195,12 +195,12 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	switch {
 	case err != nil || first.offset > b.last.offset: // retention and a send came in between
 		return Unsure, err
-	case !first.there:
+	case !first.present:
 		b.seen(b.last)
 		return Unsure, nil
 	case first.time > b.last.time:
-		return Anew, nil
-	case m.there:
+		return Recreated, nil
+	case m.present:
 		return Changed, nil
 	}
 	return b.short(peek, b.last.offset)
@@ -210,14 +210,14 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 func (b *Bookmark) short(peek Peek, offset uint64) (Verdict, error) {
 	end, err := peek.at(galgo.FromLast())
 	switch {
-	case err != nil || !end.there || end.offset >= offset:
+	case err != nil || !end.present || end.offset >= offset:
 		b.shortSince = time.Time{}
 		return Unsure, err
-	case b.last.there && end.time > b.last.time: // within one partition, times grow with offsets
+	case b.last.present && end.time > b.last.time: // within one partition, times grow with offsets
 		return Changed, nil
-	case b.shortSince.IsZero() || b.last.there && end != b.shortEnd: // the node may be catching up
+	case b.shortSince.IsZero() || b.last.present && end != b.shortEnd: // the node may be catching up
 		b.shortEnd, b.shortSince = end, time.Now()
-	case time.Since(b.shortSince) >= patience:
+	case time.Since(b.shortSince) >= shortTimeout:
 		return Changed, nil
 	}
 	return Unsure, nil

@@ -32,20 +32,20 @@ func TestCheck(t *testing.T) {
 		"grown":                       {partition(0, 10, 20, 30, 40), Same, Same},
 		"expired, and grown":          {partition(4, 50), Same, Same},
 		"empty":                       {partition(0), Unsure, Unsure},
-		"anew, shorter":               {partition(0, 40), Anew, Anew},
-		"anew, longer":                {partition(0, 40, 50, 60, 70), Anew, Anew},
+		"anew, shorter":               {partition(0, 40), Recreated, Recreated},
+		"anew, longer":                {partition(0, 40, 50, 60, 70), Recreated, Recreated},
 		"anew with an earlier clock":  {partition(0, 1, 2, 3, 4), Changed, Changed},
 		"restored, or behind":         {partition(0, 10), Unsure, Changed},
 		"restored, and a message new": {partition(0, 10, 40), Changed, Changed},
 		"restored, and grown beyond":  {partition(0, 10, 40, 50, 60), Changed, Changed},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			b := Bookmark{last: mark{there: true, offset: 2, time: 30}}
+			b := Bookmark{last: mark{present: true, offset: 2, time: 30}}
 			for _, want := range []Verdict{tt.now, tt.later} {
 				if got, err := b.Check(tt.peek); got != want || err != nil {
 					t.Errorf("%s: verdict %d, %v; want %d", name, got, err, want)
 				}
-				time.Sleep(patience)
+				time.Sleep(shortTimeout)
 			}
 		})
 	}
@@ -53,12 +53,12 @@ func TestCheck(t *testing.T) {
 
 func TestNodeThatCatchesUpIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := Bookmark{last: mark{there: true, offset: 2, time: 30}}
+		b := Bookmark{last: mark{present: true, offset: 2, time: 30}}
 		for _, peek := range []Peek{partition(0, 10), partition(0, 10, 20)} {
 			if got, _ := b.Check(peek); got != Unsure {
 				t.Errorf("verdict %d", got)
 			}
-			time.Sleep(patience)
+			time.Sleep(shortTimeout)
 		}
 	})
 }
@@ -69,7 +69,7 @@ func TestReaderThatBeginsAtTheEnd(t *testing.T) {
 		t.Errorf("verdict %d at the end", got)
 	}
 	m := galgo.Message{Offset: 1, ServerTimestamp: 30}
-	if got, _ := b.Got(partition(0, 20, 30), m, m); got != Anew {
+	if got, _ := b.Got(partition(0, 20, 30), m, m); got != Recreated {
 		t.Errorf("verdict %d after a purge", got)
 	}
 }

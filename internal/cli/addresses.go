@@ -49,9 +49,9 @@ func (e *env) addressSources(t client.Transport) []addressSource {
 	return slices.DeleteFunc(all, func(s addressSource) bool { return s.address == "" })
 }
 
-// tellAddress says, once, where a command goes if two sources differ.
-func (e *env) tellAddress() {
-	e.told.Do(func() {
+// printAddress says, once, where a command goes if two sources differ.
+func (e *env) printAddress() {
+	e.addressPrinted.Do(func() {
 		t, _ := e.transport()
 		sources, others := e.addressSources(t), ""
 		for _, s := range sources {
@@ -66,7 +66,7 @@ func (e *env) tellAddress() {
 }
 
 // checkAddress refuses what cannot be an address, without repeating it: a URL may have a password in it. Else it
-// calls tellAddress.
+// calls printAddress.
 func (e *env) checkAddress() error {
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		host, port, _ := net.SplitHostPort(address)
@@ -74,6 +74,6 @@ func (e *env) checkAddress() error {
 			return usagef("invalid server address: want host or host:port, such as %s, or a comma-separated list; no URL", defaultAddress)
 		}
 	}
-	e.tellAddress()
+	e.printAddress()
 	return nil
 }

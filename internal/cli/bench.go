@@ -50,7 +50,7 @@ consumers are the members of one consumer group, and the server stores their off
 	}
 }
 
-type benchRun func(ctx context.Context, b *bench) ([]*side, error)
+type benchRun func(ctx context.Context, b *bench) ([]*pool, error)
 
 func benchSubcommand(use, short string, run benchRun, more ...func(*benchFlags, *flagSet)) *command {
 	f := benchFlags{}
@@ -141,7 +141,7 @@ type bench struct {
 	stream, topic galgo.Identifier
 	admin         *client.Client
 	progress      *progress
-	found         client.TopicDetails // the topic before the run, once lookAtTopic has read it
+	found         client.TopicDetails // the topic before the run, once readTopic has read it
 }
 
 func runBench(ctx context.Context, e *env, f *benchFlags, kind string, run benchRun) (err error) {
@@ -160,12 +160,12 @@ func runBench(ctx context.Context, e *env, f *benchFlags, kind string, run bench
 		defer func() { err = errors.Join(err, b.cleanUp(ctx)) }()
 	}
 	b.progress = startProgress(e)
-	sides, err := run(ctx, b)
+	pools, err := run(ctx, b)
 	b.progress.stop()
 	if err != nil {
 		return err
 	}
-	return report(e, f, kind, sides)
+	return report(e, f, kind, pools)
 }
 
 // prepare creates the stream and the topic. made is whether the stream is new.
@@ -190,9 +190,9 @@ func (b *bench) prepare(ctx context.Context) (made bool, err error) {
 	return made, nil
 }
 
-// lookAtTopic reads the topic. One that was there before may have other partitions than the flags say, and
+// readTopic reads the topic. One that was there before may have other partitions than the flags say, and
 // balanced sends and groups use all of them.
-func (b *bench) lookAtTopic(ctx context.Context) (err error) {
+func (b *bench) readTopic(ctx context.Context) (err error) {
 	if b.found, err = b.admin.Topic(ctx, b.stream, b.topic); err != nil {
 		return err
 	}
@@ -218,13 +218,13 @@ func (b *bench) cleanUp(ctx context.Context) error {
 
 // each runs work perClient times at once for each client, until all have ended or one fails. A
 // client has a connection of its own and a number from 0.
-func (b *bench) each(ctx context.Context, clients, perClient int, work func(ctx context.Context, c *client.Client, number int, w *worker) error) (*side, error) {
+func (b *bench) each(ctx context.Context, clients, perClient int, work func(ctx context.Context, c *client.Client, number int, w *worker) error) (*pool, error) {
 	connections, err := b.connections(ctx, clients)
 	defer closeClients(connections)
 	if err != nil {
 		return nil, err
 	}
-	s := b.newSide("", clients*perClient)
+	s := b.newPool("", clients*perClient)
 	return s, s.run(ctx, func(ctx context.Context, i int, w *worker) error {
 		return work(ctx, connections[i/perClient], i/perClient, w)
 	})
@@ -294,13 +294,13 @@ func benchMetadata(ctx context.Context, e *env, f *benchFlags) error {
 			if _, err := c.CreateStream(ctx, name); err != nil {
 				return err
 			}
-			w.note(start, 1)
+			w.record(start, 1)
 			start = time.Now()
 			if err := c.DeleteStream(ctx, galgo.NamedID(name)); err != nil {
 				return err
 			}
 			if quota.take(1) > 0 {
-				w.note(start, 1)
+				w.record(start, 1)
 			}
 		}
 		return nil

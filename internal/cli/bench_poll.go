@@ -19,8 +19,8 @@ const pollPause = 100 * time.Microsecond
 // benchReaders are the consumers of a benchmark. Each partition is polled by one of them.
 type benchReaders struct {
 	each   []benchReader
-	polls  *side
-	delays *side // from send to poll; nil if the messages are those of an earlier run
+	polls  *pool
+	delays *pool // from send to poll; nil if the messages are those of an earlier run
 	pace   *pacer
 	want   uint64
 	got    atomic.Uint64
@@ -41,10 +41,10 @@ type benchReader struct {
 // now on, else what the topic has. A group exists until run returns.
 func (b *bench) withReaders(ctx context.Context, connections []*client.Client, live bool, run func(*benchReaders) error) (err error) {
 	n := len(connections)
-	all := &benchReaders{each: make([]benchReader, n), polls: b.newSide("consumers", n), want: b.f.count}
+	all := &benchReaders{each: make([]benchReader, n), polls: b.newPool("consumers", n), want: b.f.count}
 	ends := map[uint32]uint64{}
 	if live {
-		all.delays = &side{name: "send to poll", workers: make([]worker, n)}
+		all.delays = &pool{name: "send to poll", workers: make([]worker, n)}
 		for _, p := range b.found.Partitions {
 			if p.MessagesCount > 0 {
 				ends[p.ID] = p.CurrentOffset + 1
@@ -52,7 +52,7 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 		}
 	}
 	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
-	shares := make([][]uint32, n)
+	assignments := make([][]uint32, n)
 	if b.f.group {
 		// A new group has no offsets of earlier runs, and no members of other ones.
 		consumer = galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("bench-" + rand.Text())}
@@ -60,17 +60,17 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 			return err
 		}
 		defer func() { err = errors.Join(err, b.deleteGroup(ctx, consumer.ID)) }()
-		if shares, err = b.join(ctx, connections, consumer.ID); err != nil {
+		if assignments, err = b.join(ctx, connections, consumer.ID); err != nil {
 			return err
 		}
 	} else {
 		for p := range b.f.partitions {
-			shares[int(p)%n] = append(shares[int(p)%n], p)
+			assignments[int(p)%n] = append(assignments[int(p)%n], p)
 		}
 	}
 	for i, c := range connections {
 		all.each[i] = benchReader{all: all, number: i, client: c}
-		for _, p := range shares[i] {
+		for _, p := range assignments[i] {
 			from := galgo.FromFirst()
 			if end, ok := ends[p]; ok {
 				from = galgo.FromOffset(end)
@@ -91,18 +91,18 @@ func (b *bench) join(ctx context.Context, members []*client.Client, group galgo.
 			return nil, err
 		}
 	}
-	shares := make([][]uint32, len(members))
+	assignments := make([][]uint32, len(members))
 	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		for i, c := range members {
 			a, _, err := c.SyncConsumerGroup(ctx, b.stream, b.topic, group)
 			if err != nil {
 				return nil, err
 			}
-			shares[i] = a.Partitions
+			assignments[i] = a.Partitions
 		}
-		owned := len(slices.Concat(shares...))
+		owned := len(slices.Concat(assignments...))
 		if owned == int(b.f.partitions) {
-			return shares, nil
+			return assignments, nil
 		}
 		if time.Since(start) > b.e.globals.timeout {
 			return nil, fmt.Errorf("group %s has assigned %d of %d partitions after %v: try a longer --timeout", group.Name, owned, b.f.partitions, b.e.globals.timeout)
@@ -189,11 +189,11 @@ func (r *benchReader) poll(ctx context.Context, request *client.PollRequest) err
 	if n == 0 {
 		return nil
 	}
-	r.all.polls.workers[r.number].note(start, n)
+	r.all.polls.workers[r.number].record(start, n)
 	r.all.got.Add(n)
 	if r.all.delays != nil {
 		for first := range r.batch.Messages() {
-			r.all.delays.workers[r.number].note(time.UnixMicro(int64(first.Timestamp)), n)
+			r.all.delays.workers[r.number].record(time.UnixMicro(int64(first.Timestamp)), n)
 			break
 		}
 	}

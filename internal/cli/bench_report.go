@@ -68,7 +68,7 @@ type latencies struct {
 	Max  float64 `json:"max_ms"`
 }
 
-func (s *side) summary(size int) sideReport {
+func (s *pool) summary(size int) sideReport {
 	var h histogram
 	r := sideReport{Name: s.name, Seconds: s.took.Seconds()}
 	for i := range s.workers {
@@ -85,7 +85,7 @@ func (s *side) summary(size int) sideReport {
 	return r
 }
 
-func report(e *env, f *benchFlags, kind string, sides []*side) error {
+func report(e *env, f *benchFlags, kind string, pools []*pool) error {
 	v := struct {
 		Kind       string       `json:"kind"`
 		Clients    int          `json:"clients"`
@@ -100,7 +100,7 @@ func report(e *env, f *benchFlags, kind string, sides []*side) error {
 		Sides      []sideReport `json:"results"`
 	}{kind, f.clients, f.inFlight, f.partitions, f.size, f.batch, f.balanced, f.group, f.consumers, f.rate, nil}
 	t := table{{"", "Messages", "Seconds", "Messages/s", "MB/s", "Mean (ms)", "p50", "p90", "p99", "p99.9", "Max"}}
-	for _, s := range sides {
+	for _, s := range pools {
 		r := s.summary(f.size)
 		v.Sides = append(v.Sides, r)
 		t.add(r.Name, numberCell(r.Messages), decimal(r.Seconds), numberCell(uint64(r.PerSecond+0.5)), fmt.Sprintf("%.1f", r.MBps),
@@ -109,7 +109,7 @@ func report(e *env, f *benchFlags, kind string, sides []*side) error {
 	return e.print(v, t)
 }
 
-func reportOperations(e *env, f *benchFlags, s *side) error {
+func reportOperations(e *env, f *benchFlags, s *pool) error {
 	r := s.summary(0)
 	v := struct {
 		Kind       string  `json:"kind"`

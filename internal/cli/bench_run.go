@@ -15,15 +15,15 @@ import (
 	"galgo/client"
 )
 
-// side is all producers, or all consumers, of a benchmark.
-type side struct {
+// pool is all producers, or all consumers, of a benchmark.
+type pool struct {
 	name    string
 	workers []worker
 	took    time.Duration
 }
 
-func (b *bench) newSide(name string, workers int) *side {
-	s := &side{name: name, workers: make([]worker, workers)}
+func (b *bench) newPool(name string, workers int) *pool {
+	s := &pool{name: name, workers: make([]worker, workers)}
 	for i := range s.workers {
 		s.workers[i].progress = b.progress
 	}
@@ -31,7 +31,7 @@ func (b *bench) newSide(name string, workers int) *side {
 }
 
 // run runs all workers at once, until all have ended or one fails.
-func (s *side) run(ctx context.Context, work func(ctx context.Context, i int, w *worker) error) error {
+func (s *pool) run(ctx context.Context, work func(ctx context.Context, i int, w *worker) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	start := time.Now()
 	for i := range s.workers {
@@ -50,7 +50,7 @@ type worker struct {
 	_        [64]byte // keeps the next worker's counts off this cache line
 }
 
-func (w *worker) note(start time.Time, messages uint64) {
+func (w *worker) record(start time.Time, messages uint64) {
 	w.latency.add(time.Since(start))
 	w.messages += messages
 	if w.progress != nil {
@@ -149,13 +149,13 @@ func (s *benchSender) send(ctx context.Context, w *worker, n int) error {
 	if _, err := s.client.SendMessages(ctx, s.b.stream, s.b.topic, to, s.messages[:n]); err != nil {
 		return err
 	}
-	w.note(start, uint64(n))
+	w.record(start, uint64(n))
 	return nil
 }
 
-func benchProduce(ctx context.Context, b *bench) ([]*side, error) {
+func benchProduce(ctx context.Context, b *bench) ([]*pool, error) {
 	if b.f.balanced {
-		if err := b.lookAtTopic(ctx); err != nil {
+		if err := b.readTopic(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -165,12 +165,12 @@ func benchProduce(ctx context.Context, b *bench) ([]*side, error) {
 		return nil, err
 	}
 	s, err := b.produce(ctx, b.senders(connections, false))
-	return []*side{s}, err
+	return []*pool{s}, err
 }
 
 // produce sends all messages.
-func (b *bench) produce(ctx context.Context, senders []*benchSender) (*side, error) {
-	s, quota, pace := b.newSide("producers", len(senders)), newQuota(b.f.count), b.newPacer()
+func (b *bench) produce(ctx context.Context, senders []*benchSender) (*pool, error) {
+	s, quota, pace := b.newPool("producers", len(senders)), newQuota(b.f.count), b.newPacer()
 	return s, s.run(ctx, func(ctx context.Context, i int, w *worker) error {
 		for n := quota.take(b.f.batch); n > 0; n = quota.take(b.f.batch) {
 			if err := awaitTime(ctx, pace.due(n)); err != nil {
@@ -195,8 +195,8 @@ func (b *bench) messages() []galgo.Message {
 	return messages
 }
 
-func benchConsume(ctx context.Context, b *bench) (sides []*side, err error) {
-	if err := b.lookAtTopic(ctx); err != nil {
+func benchConsume(ctx context.Context, b *bench) (pools []*pool, err error) {
+	if err := b.readTopic(ctx); err != nil {
 		return nil, fmt.Errorf("nothing to consume: run galgo bench producer --keep first: %w", err)
 	}
 	b.f.partitions = b.found.PartitionsCount
@@ -209,18 +209,18 @@ func benchConsume(ctx context.Context, b *bench) (sides []*side, err error) {
 		return nil, err
 	}
 	err = b.withReaders(ctx, connections, false, func(readers *benchReaders) error {
-		sides, readers.pace = []*side{readers.polls}, b.newPacer()
+		pools, readers.pace = []*pool{readers.polls}, b.newPacer()
 		return readers.run(ctx)
 	})
-	return sides, err
+	return pools, err
 }
 
 // consumers is the number of consumers that have a partition to poll.
 func (b *bench) consumers() int { return min(cmp.Or(b.f.consumers, b.f.clients), int(b.f.partitions)) }
 
 // benchBoth has producers and consumers on connections of their own. A rate limit holds the producers.
-func benchBoth(ctx context.Context, b *bench) (sides []*side, err error) {
-	if err := b.lookAtTopic(ctx); err != nil {
+func benchBoth(ctx context.Context, b *bench) (pools []*pool, err error) {
+	if err := b.readTopic(ctx); err != nil {
 		return nil, err
 	}
 	connections, err := b.connections(ctx, b.f.clients+b.consumers())
@@ -230,7 +230,7 @@ func benchBoth(ctx context.Context, b *bench) (sides []*side, err error) {
 	}
 	senders := b.senders(connections[:b.f.clients], true)
 	err = b.withReaders(ctx, connections[b.f.clients:], true, func(readers *benchReaders) error {
-		var sends *side
+		var sends *pool
 		readers.sending.Store(1)
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() (err error) {
@@ -241,16 +241,16 @@ func benchBoth(ctx context.Context, b *bench) (sides []*side, err error) {
 		g.Go(func() error { return readers.run(ctx) })
 		err := g.Wait()
 		readers.delays.took = readers.polls.took
-		sides = []*side{sends, readers.polls, readers.delays}
+		pools = []*pool{sends, readers.polls, readers.delays}
 		return err
 	})
-	return sides, err
+	return pools, err
 }
 
 // benchEndToEnd has each client send a batch and poll what its partitions have, in turn. So no backlog
 // grows, and the time from send to poll is that of the way through the server.
-func benchEndToEnd(ctx context.Context, b *bench) (sides []*side, err error) {
-	if err := b.lookAtTopic(ctx); err != nil {
+func benchEndToEnd(ctx context.Context, b *bench) (pools []*pool, err error) {
+	if err := b.readTopic(ctx); err != nil {
 		return nil, err
 	}
 	connections, err := b.connections(ctx, b.f.clients)
@@ -260,7 +260,7 @@ func benchEndToEnd(ctx context.Context, b *bench) (sides []*side, err error) {
 	}
 	senders := b.senders(connections, true)
 	err = b.withReaders(ctx, connections, true, func(readers *benchReaders) error {
-		sends, quota, pace := b.newSide("producers", len(senders)), newQuota(b.f.count), b.newPacer()
+		sends, quota, pace := b.newPool("producers", len(senders)), newQuota(b.f.count), b.newPacer()
 		readers.sending.Store(int64(len(senders)))
 		err := sends.run(ctx, func(ctx context.Context, i int, w *worker) error {
 			reader := &readers.each[i]
@@ -279,14 +279,14 @@ func benchEndToEnd(ctx context.Context, b *bench) (sides []*side, err error) {
 			return reader.drain(ctx)
 		})
 		readers.polls.took, readers.delays.took = sends.took, sends.took
-		sides = []*side{sends, readers.polls, readers.delays}
+		pools = []*pool{sends, readers.polls, readers.delays}
 		return err
 	})
-	return sides, err
+	return pools, err
 }
 
 // benchOffsets stores offsets. Each worker is a consumer, and stores one offset after the other.
-func benchOffsets(ctx context.Context, b *bench) ([]*side, error) {
+func benchOffsets(ctx context.Context, b *bench) ([]*pool, error) {
 	b.f.size, b.f.batch = 1, 1
 	for p := range b.f.partitions { // an offset must be that of a message
 		if _, err := b.admin.SendMessages(ctx, b.stream, b.topic, galgo.ToPartition(p), b.messages()); err != nil {
@@ -303,12 +303,12 @@ func benchOffsets(ctx context.Context, b *bench) ([]*side, error) {
 			if err := c.StoreOffset(ctx, consumer, b.stream, b.topic, own[i%len(own)], 0); err != nil {
 				return err
 			}
-			w.note(start, 1)
+			w.record(start, 1)
 		}
 		return nil
 	})
 	if s != nil {
 		s.name = "consumers"
 	}
-	return []*side{s}, err
+	return []*pool{s}, err
 }

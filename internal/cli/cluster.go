@@ -15,10 +15,10 @@ import (
 
 // statusFilter has the flags of galgo cluster status: what is shown.
 type statusFilter struct {
-	groups bool
-	unwell bool
-	only   []uint
-	node   string
+	groups    bool
+	unhealthy bool
+	only      []uint
+	node      string
 }
 
 func clusterStatusCommand() *command {
@@ -38,31 +38,31 @@ feature level of the cluster and the nodes that block an upgrade of the level.`,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
 			fs.UintSliceVar(&f.only, "group", nil, "show only these groups (with --groups)")
-			fs.BoolVar(&f.unwell, "unwell", false, "show only unhealthy replicas (with --groups)")
+			fs.BoolVar(&f.unhealthy, "unwell", false, "show only unhealthy replicas (with --groups)")
 			fs.StringVar(&f.node, "node", "", "show only this node's report")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error { return clusterStatus(ctx, e, &f) },
 	}
 }
 
-// nodeAnswer is how a node sees its cluster.
-type nodeAnswer struct {
-	Name    string               `json:"name"`
-	Address string               `json:"address"`
-	Answers bool                 `json:"answers"`
-	Millis  float64              `json:"answered_in_ms"`
-	Leader  string               `json:"sees_as_leader"`
-	Reaches int                  `json:"nodes_it_reaches"`
-	Leads   int                  `json:"groups_it_leads"`
-	Unwell  int                  `json:"groups_not_well"`
-	Groups  []groupAnswer        `json:"groups"`
-	Damage  *client.NodeDamage   `json:"damage,omitempty"`
-	Level   *client.ClusterLevel `json:"level,omitempty"`
-	Error   string               `json:"error,omitempty"`
+// nodeStatus is how a node sees its cluster.
+type nodeStatus struct {
+	Name      string               `json:"name"`
+	Address   string               `json:"address"`
+	Responds  bool                 `json:"answers"`
+	Millis    float64              `json:"answered_in_ms"`
+	Leader    string               `json:"sees_as_leader"`
+	Reaches   int                  `json:"nodes_it_reaches"`
+	Leads     int                  `json:"groups_it_leads"`
+	Unhealthy int                  `json:"groups_not_well"`
+	Groups    []replicaStatus      `json:"groups"`
+	Damage    *client.NodeDamage   `json:"damage,omitempty"`
+	Level     *client.ClusterLevel `json:"level,omitempty"`
+	Error     string               `json:"error,omitempty"`
 }
 
-// groupAnswer is the state of a node in a consensus group.
-type groupAnswer struct {
+// replicaStatus is the state of a node in a consensus group.
+type replicaStatus struct {
 	Group     uint64 `json:"group"`
 	Stream    uint32 `json:"stream_id"`
 	Topic     uint32 `json:"topic_id"`
@@ -77,10 +77,10 @@ type groupAnswer struct {
 	known     uint64
 }
 
-var errUnwell = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, or a replica is unhealthy")
+var errUnhealthy = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, or a replica is unhealthy")
 
 func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
-	e.globals.timeout = min(e.globals.timeout, 2*askTimeout)
+	e.globals.timeout = min(e.globals.timeout, 2*queryTimeout)
 	err := e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		m, err := c.ClusterMetadata(ctx)
 		if err != nil {
@@ -90,53 +90,53 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		if err != nil {
 			return err
 		}
-		carried, err := e.transportOptions()
+		transport, err := e.transportOptions()
 		if err != nil {
 			return err
 		}
-		answers := make([]nodeAnswer, len(m.Nodes))
+		statuses := make([]nodeStatus, len(m.Nodes))
 		for i, n := range m.Nodes {
-			answers[i].Name, answers[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
+			statuses[i].Name, statuses[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
 		}
-		askNodes(ctx, answers, append(carried, client.WithTransport(client.TCP), login), askStanding)
-		compareGroups(answers)
+		queryNodes(ctx, statuses, append(transport, client.WithTransport(client.TCP), login), queryStatus)
+		compareGroups(statuses)
 		well := true
-		for i := range answers {
-			a := &answers[i]
-			well = well && a.Answers && a.Leader != "" && a.Leader == answers[0].Leader && a.Reaches == len(answers) && a.Unwell == 0
+		for i := range statuses {
+			a := &statuses[i]
+			well = well && a.Responds && a.Leader != "" && a.Leader == statuses[0].Leader && a.Reaches == len(statuses) && a.Unhealthy == 0
 		}
-		for i := range answers {
-			answers[i].Groups = f.choose(answers[i].Groups)
+		for i := range statuses {
+			statuses[i].Groups = f.choose(statuses[i].Groups)
 		}
-		level := levelLines(answers)
-		shown := slices.DeleteFunc(answers, func(a nodeAnswer) bool { return f.node != "" && a.Name != f.node })
-		err = errors.Join(e.print(shown, f.table(shown)), e.tellDamage(shown))
+		level := levelLines(statuses)
+		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
+		err = errors.Join(e.print(shown, f.table(shown)), e.printCorruption(shown))
 		for _, line := range level {
 			e.say("%s", line)
 		}
 		if !well {
-			err = errors.Join(err, errUnwell)
+			err = errors.Join(err, errUnhealthy)
 		}
 		return err
 	})
-	if silent, ok := errors.AsType[*noSignIn](err); ok {
-		return e.showWhoAnswers(silent.answers)
+	if silent, ok := errors.AsType[*loginStalledError](err); ok {
+		return e.printReachability(silent.statuses)
 	}
 	return err
 }
 
-func (f *statusFilter) choose(groups []groupAnswer) []groupAnswer {
-	return slices.DeleteFunc(groups, func(g groupAnswer) bool {
-		return f.unwell && g.Health == healthWell || len(f.only) > 0 && !slices.Contains(f.only, uint(g.Group))
+func (f *statusFilter) choose(groups []replicaStatus) []replicaStatus {
+	return slices.DeleteFunc(groups, func(g replicaStatus) bool {
+		return f.unhealthy && g.Health == healthWell || len(f.only) > 0 && !slices.Contains(f.only, uint(g.Group))
 	})
 }
 
-func (f *statusFilter) table(answers []nodeAnswer) table {
+func (f *statusFilter) table(statuses []nodeStatus) table {
 	if !f.groups {
-		return nodeTable(answers)
+		return nodeTable(statuses)
 	}
 	t := table{{"Group", "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
-	for _, a := range answers {
+	for _, a := range statuses {
 		for _, g := range a.Groups {
 			t.add(g.Group, g.Stream, g.Topic, g.Partition, a.Name, g.Role, g.Health, g.View, g.LogView, g.Commit, numberCell(g.Lag), g.Head)
 		}
@@ -144,39 +144,39 @@ func (f *statusFilter) table(answers []nodeAnswer) table {
 	return t
 }
 
-func nodeTable(answers []nodeAnswer) table {
+func nodeTable(statuses []nodeStatus) table {
 	t := table{{"Name", "Address", "Answers", "Sees as leader", "Nodes it reaches", "View", "Log view", "Commit", "Lag", "Leads", "Not well", "Error"}}
-	for i := range answers {
-		a := &answers[i]
-		var meta groupAnswer
+	for i := range statuses {
+		a := &statuses[i]
+		var meta replicaStatus
 		if len(a.Groups) > 0 && a.Groups[0].Group == 0 {
 			meta = a.Groups[0]
 		}
-		t.add(a.Name, a.Address, a.took(), a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, numberCell(meta.Lag), a.Leads, a.Unwell, a.Error)
+		t.add(a.Name, a.Address, a.took(), a.Leader, a.Reaches, meta.View, meta.LogView, meta.Commit, numberCell(meta.Lag), a.Leads, a.Unhealthy, a.Error)
 	}
 	return t
 }
 
 // took is how long the node took to answer, or "no".
-func (a *nodeAnswer) took() string {
-	if !a.Answers {
+func (a *nodeStatus) took() string {
+	if !a.Responds {
 		return "no"
 	}
 	return strconv.FormatFloat(a.Millis, 'f', 1, 64) + " ms"
 }
 
-// askTimeout is how long a node may take to sign a client in and answer.
-const askTimeout = 5 * time.Second
+// queryTimeout is how long a node may take to sign a client in and answer.
+const queryTimeout = 5 * time.Second
 
-// askNodes connects to each node and asks it, all at the same time.
-func askNodes(ctx context.Context, answers []nodeAnswer, options []client.Option, ask func(context.Context, *client.Client, *nodeAnswer) error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// queryNodes connects to each node and asks it, all at the same time.
+func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Option, ask func(context.Context, *client.Client, *nodeStatus) error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	options = append(options, client.WithRetryBudget(askTimeout))
+	options = append(options, client.WithRetryBudget(queryTimeout))
 	var all sync.WaitGroup
-	for i := range answers {
-		a := &answers[i]
-		a.Groups = []groupAnswer{}
+	for i := range statuses {
+		a := &statuses[i]
+		a.Groups = []replicaStatus{}
 		all.Go(func() {
 			c, err := client.Dial(ctx, a.Address, options...)
 			if err == nil {
@@ -191,9 +191,9 @@ func askNodes(ctx context.Context, answers []nodeAnswer, options []client.Option
 	all.Wait()
 }
 
-// answered notes that the node has answered a request that began then.
-func (a *nodeAnswer) answered(begun time.Time) {
-	a.Answers, a.Millis = true, float64(time.Since(begun).Microseconds())/1000
+// responded notes that the node has answered a request that began then.
+func (a *nodeStatus) responded(begun time.Time) {
+	a.Responds, a.Millis = true, float64(time.Since(begun).Microseconds())/1000
 }
 
 // Health of a node in a group.
@@ -206,20 +206,20 @@ const (
 
 // compareGroups sets the lag of each node: what any node knows to be committed, less what this one has
 // applied.
-func compareGroups(answers []nodeAnswer) {
+func compareGroups(statuses []nodeStatus) {
 	known := map[uint64]uint64{}
-	for i := range answers {
-		for _, g := range answers[i].Groups {
+	for i := range statuses {
+		for _, g := range statuses[i].Groups {
 			known[g.Group] = max(known[g.Group], g.known)
 		}
 	}
-	for i := range answers {
-		a := &answers[i]
+	for i := range statuses {
+		a := &statuses[i]
 		for j := range a.Groups {
 			g := &a.Groups[j]
 			g.Lag = known[g.Group] - g.Commit
 			if g.Health != healthWell {
-				a.Unwell++
+				a.Unhealthy++
 			}
 			if g.Role == rolePrimary {
 				a.Leads++
@@ -233,8 +233,8 @@ const (
 	roleBackup  = "backup"
 )
 
-func groupAnswerOf(s client.GroupStatus) groupAnswer {
-	g := groupAnswer{
+func replicaStatusOf(s client.GroupStatus) replicaStatus {
+	g := replicaStatus{
 		Group: s.Group, Stream: s.Stream, Topic: s.Topic, Partition: s.Partition, Role: roleBackup, Health: healthWell,
 		View: s.View, LogView: s.LogView, Head: s.Head, Commit: s.CommitMin, known: s.CommitMax,
 	}
@@ -254,14 +254,14 @@ func groupAnswerOf(s client.GroupStatus) groupAnswer {
 	return g
 }
 
-// askStanding asks a node how it sees the cluster, and how it stands in its groups.
-func askStanding(ctx context.Context, c *client.Client, a *nodeAnswer) error {
+// queryStatus asks a node how it sees the cluster, and how it stands in its groups.
+func queryStatus(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	start := time.Now()
 	m, err := c.ClusterMetadata(ctx)
 	if err != nil {
 		return err
 	}
-	a.answered(start)
+	a.responded(start)
 	for _, n := range m.Nodes {
 		if n.Role == client.RoleLeader {
 			a.Leader = n.Name
@@ -275,10 +275,10 @@ func askStanding(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 		return fmt.Errorf("get consensus groups: %w", err)
 	}
 	for _, g := range groups.Groups {
-		a.Groups = append(a.Groups, groupAnswerOf(g))
+		a.Groups = append(a.Groups, replicaStatusOf(g))
 	}
-	if err := askLevel(ctx, c, a); err != nil {
+	if err := queryLevel(ctx, c, a); err != nil {
 		return err
 	}
-	return askDamage(ctx, c, a)
+	return queryCorruption(ctx, c, a)
 }

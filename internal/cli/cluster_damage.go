@@ -10,10 +10,10 @@ import (
 	"galgo/client"
 )
 
-var errDamaged = errors.New("a node has unrepaired corruption")
+var errCorrupt = errors.New("a node has unrepaired corruption")
 
-// askDamage leaves the answer empty for a node of an earlier release.
-func askDamage(ctx context.Context, c *client.Client, a *nodeAnswer) error {
+// queryCorruption leaves the answer empty for a node of an earlier release.
+func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	damage, err := c.Damage(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
 		return nil
@@ -25,10 +25,10 @@ func askDamage(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 	return nil
 }
 
-// tellDamage writes below the table, whose columns scripts rely on. It fails if something waits to be mended.
-func (e *env) tellDamage(answers []nodeAnswer) (err error) {
-	for i := range answers {
-		name, d := printable(answers[i].Name), answers[i].Damage
+// printCorruption writes below the table, whose columns scripts rely on. It fails if something waits to be mended.
+func (e *env) printCorruption(statuses []nodeStatus) (err error) {
+	for i := range statuses {
+		name, d := printable(statuses[i].Name), statuses[i].Damage
 		if d == nil {
 			continue
 		}
@@ -42,7 +42,7 @@ func (e *env) tellDamage(answers []nodeAnswer) (err error) {
 		}
 		for _, f := range d.Waiting {
 			e.say("%s: NOT REPAIRED: %s", name, findingText(f))
-			err = errDamaged
+			err = errCorrupt
 		}
 	}
 	return err

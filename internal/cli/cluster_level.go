@@ -9,8 +9,8 @@ import (
 	"galgo/client"
 )
 
-// askLevel leaves the level empty for a node of a release below level 3.
-func askLevel(ctx context.Context, c *client.Client, a *nodeAnswer) error {
+// queryLevel leaves the level empty for a node of a release below level 3.
+func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	level, err := c.Level(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
 		return nil
@@ -23,10 +23,10 @@ func askLevel(ctx context.Context, c *client.Client, a *nodeAnswer) error {
 }
 
 // levelLines describes the level of the cluster, and names the nodes that keep it from being raised.
-func levelLines(answers []nodeAnswer) (lines []string) {
+func levelLines(statuses []nodeStatus) (lines []string) {
 	var cluster client.ClusterLevel
-	for i := range answers {
-		if l := answers[i].Level; l != nil {
+	for i := range statuses {
+		if l := statuses[i].Level; l != nil {
 			cluster.Level, cluster.Known = max(cluster.Level, l.Level), max(cluster.Known, l.Known)
 			cluster.ClusterID = max(cluster.ClusterID, l.ClusterID)
 		}
@@ -39,15 +39,15 @@ func levelLines(answers []nodeAnswer) (lines []string) {
 		first += ", cluster id " + printable(cluster.ClusterID)
 	}
 	lines = []string{first}
-	for i := range answers {
-		if reason := answers[i].holdsLevel(cluster.Level); reason != "" && cluster.Level < cluster.Known {
-			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", printable(answers[i].Name), reason))
+	for i := range statuses {
+		if reason := statuses[i].blocksLevel(cluster.Level); reason != "" && cluster.Level < cluster.Known {
+			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", printable(statuses[i].Name), reason))
 		}
 	}
 	return lines
 }
 
-func (a *nodeAnswer) holdsLevel(level int) string {
+func (a *nodeStatus) blocksLevel(level int) string {
 	switch {
 	case a.Level == nil && a.Error != "":
 		return "it does not respond"

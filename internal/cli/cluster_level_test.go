@@ -9,16 +9,16 @@ import (
 
 func TestLevelLines(t *testing.T) {
 	for _, test := range []struct {
-		answers []nodeAnswer
-		want    []string
+		statuses []nodeStatus
+		want     []string
 	}{
-		{[]nodeAnswer{{Name: "old"}}, nil},
+		{[]nodeStatus{{Name: "old"}}, nil},
 		{
-			[]nodeAnswer{{Name: "a", Level: &client.ClusterLevel{Level: 3, Known: 3, Allowed: 3, ClusterID: "id"}}, {Name: "b", Error: "refused"}},
+			[]nodeStatus{{Name: "a", Level: &client.ClusterLevel{Level: 3, Known: 3, Allowed: 3, ClusterID: "id"}}, {Name: "b", Error: "refused"}},
 			[]string{"level 3 of 3, cluster id id"},
 		},
 		{
-			[]nodeAnswer{
+			[]nodeStatus{
 				{Name: "a", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 3}}, {Name: "b", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 2}},
 				{Name: "c"}, {Name: "d", Error: "refused"},
 			},
@@ -28,7 +28,7 @@ func TestLevelLines(t *testing.T) {
 			},
 		},
 	} {
-		if got := levelLines(test.answers); !slices.Equal(got, test.want) {
+		if got := levelLines(test.statuses); !slices.Equal(got, test.want) {
 			t.Errorf("got %q, want %q", got, test.want)
 		}
 	}

@@ -10,62 +10,62 @@ import (
 	"galgo/client"
 )
 
-// noSignIn is the error of connecting to nodes that answer, but sign nobody in. Only a client that is signed in
+// loginStalledError is the error of connecting to nodes that answer, but sign nobody in. Only a client that is signed in
 // gets the roster and the stats, so all that is known is which of the given addresses answer.
-type noSignIn struct {
+type loginStalledError struct {
 	error
-	answers []nodeAnswer
+	statuses []nodeStatus
 }
 
-func (n *noSignIn) Unwrap() error { return n.error }
+func (n *loginStalledError) Unwrap() error { return n.error }
 
 // pingAll asks each address of the command for a sign of life.
-func (e *env) pingAll(ctx context.Context) (answers []nodeAnswer) {
-	carried, _ := e.transportOptions() // connecting has checked them
+func (e *env) pingAll(ctx context.Context) (statuses []nodeStatus) {
+	transport, _ := e.transportOptions() // connecting has checked them
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
-		answers = append(answers, nodeAnswer{Address: address})
+		statuses = append(statuses, nodeStatus{Address: address})
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
-	askNodes(ctx, answers, carried, askLife)
-	return answers
+	queryNodes(ctx, statuses, transport, pingNode)
+	return statuses
 }
 
-func someAnswer(answers []nodeAnswer) bool {
-	return slices.ContainsFunc(answers, func(a nodeAnswer) bool { return a.Answers })
+func anyResponds(statuses []nodeStatus) bool {
+	return slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Responds })
 }
 
-func whyNoSignIn(answers []nodeAnswer) string {
+func loginStalledHint(statuses []nodeStatus) string {
 	var silent []string
-	for _, a := range answers {
-		if !a.Answers {
+	for _, a := range statuses {
+		if !a.Responds {
 			silent = append(silent, a.Address)
 		}
 	}
 	switch {
-	case len(answers) < 3: // not a whole cluster
+	case len(statuses) < 3: // not a whole cluster
 		return "The server responds, but did not commit the login in time. " + hintStalled
-	case 2*len(silent) >= len(answers):
+	case 2*len(silent) >= len(statuses):
 		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not respond. Start these nodes."
 	}
 	return "Most nodes respond, but did not commit the login in time. Their disks may be full, or they cannot reach each other: see galgo health and the log on each node."
 }
 
-// showWhoAnswers is the status of a cluster that signs nobody in.
-func (e *env) showWhoAnswers(answers []nodeAnswer) error {
+// printReachability is the status of a cluster that signs nobody in.
+func (e *env) printReachability(statuses []nodeStatus) error {
 	t := table{{"Address", "Answers", "Error"}}
-	for _, a := range answers {
+	for _, a := range statuses {
 		t.add(a.Address, a.took(), a.Error)
 	}
-	return errors.Join(e.print(answers, t), withHint(errors.New("no node accepts a login"), whyNoSignIn(answers)))
+	return errors.Join(e.print(statuses, t), withHint(errors.New("no node accepts a login"), loginStalledHint(statuses)))
 }
 
-// askLife sends the one request that needs no sign-in.
-func askLife(ctx context.Context, c *client.Client, a *nodeAnswer) error {
+// pingNode sends the one request that needs no sign-in.
+func pingNode(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	start := time.Now()
 	err := c.Ping(ctx)
 	if err == nil {
-		a.answered(start)
+		a.responded(start)
 	}
 	return err
 }

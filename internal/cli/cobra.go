@@ -27,8 +27,8 @@ type command struct {
 	// plain: the command prints no data and has no --output.
 	plain  bool
 	hidden bool
-	// oldLetters has the flags of the command that the letter of a global flag stands for; see oldLetter.
-	oldLetters map[string]string
+	// legacyShorthands has the flags of the command that the letter of a global flag stands for; see legacyShorthand.
+	legacyShorthands map[string]string
 	// meansOutput reports whether -o with this value is --output, in a command with an old -o of its own.
 	meansOutput func(value string) bool
 	run         func(ctx context.Context, e *env, args []string) error
@@ -148,8 +148,8 @@ func addFlags(fs *flagSet, e *env, c *command) {
 		if fs.Lookup(f.Name) != nil {
 			return
 		}
-		if name, old := c.oldLetters[f.Shorthand]; old {
-			fs.AddFlag(keepOldLetter(e, c, fs.Lookup(name), f))
+		if name, old := c.legacyShorthands[f.Shorthand]; old {
+			fs.AddFlag(keepLegacyShorthand(e, c, fs.Lookup(name), f))
 		}
 		f.Annotations = map[string][]string{globalMark: nil}
 		fs.AddFlag(f)

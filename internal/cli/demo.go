@@ -21,7 +21,7 @@ type demo struct {
 	dir      string
 
 	e          *env
-	fleet      demoFleet
+	cluster    demoCluster
 	partitions []*demoPartition
 	began      time.Time
 	kills      atomic.Int32
@@ -77,16 +77,16 @@ func (d *demo) run(ctx context.Context) (err error) {
 			d.e.say("Data and logs are in %s.", dir)
 		}
 	}()
-	if d.fleet, err = newDemoFleet(dir, d.nodes, d.e.program.Environ); err != nil {
+	if d.cluster, err = newDemoCluster(dir, d.nodes, d.e.program.Environ); err != nil {
 		return err
 	}
-	defer d.fleet.end()
+	defer d.cluster.kill()
 	d.began = time.Now()
-	if err := d.fleet.begin(ctx); err != nil {
+	if err := d.cluster.start(ctx); err != nil {
 		return err
 	}
 	d.event("%d nodes have formed a cluster, after %v", d.nodes, time.Since(d.began).Round(time.Millisecond))
-	return d.play(ctx)
+	return d.exercise(ctx)
 }
 
 // event prints what happens, with the time.
@@ -95,12 +95,12 @@ func (d *demo) event(format string, args ...any) {
 }
 
 func (d *demo) dial(ctx context.Context, first int) (*client.Client, error) {
-	a := d.fleet.addresses(first)
+	a := d.cluster.addresses(first)
 	return client.Dial(ctx, a[0], client.WithAddresses(a[1:]...), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute))
 }
 
-// play runs the load and kills primaries until the time is over, and then checks all nodes.
-func (d *demo) play(ctx context.Context) error {
+// exercise runs the load and kills primaries until the time is over, and then checks all nodes.
+func (d *demo) exercise(ctx context.Context) error {
 	admin, err := d.dial(ctx, 0)
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (d *demo) killPrimaries(ctx context.Context, c *client.Client) error {
 		if err := n.start(); err != nil {
 			return err
 		}
-		if err := n.serves(context.WithoutCancel(ctx)); err != nil {
+		if err := n.waitReady(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}
 		d.event("%s is back", n.name)
@@ -215,7 +215,7 @@ func (d *demo) leader(ctx context.Context, c *client.Client) (*demoNode, error) 
 		}
 		for i, n := range m.Nodes {
 			if n.Role == client.RoleLeader {
-				return d.fleet[i], nil
+				return d.cluster[i], nil
 			}
 		}
 		if !sleep(ctx, 10*time.Millisecond) {
@@ -239,13 +239,13 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (d *demo) checkMessages(ctx context.Context, stream, topic galgo.Identifier) error {
 	ctx, cancel := context.WithTimeout(ctx, demoCheckMax)
 	defer cancel()
-	for _, n := range d.fleet {
+	for _, n := range d.cluster {
 		c, err := client.Dial(ctx, n.address, client.WithPassword("iggy", "iggy"))
 		if err != nil {
 			return fmt.Errorf("%s: %w", n.name, err)
 		}
 		for _, p := range d.partitions {
-			if err := p.all(ctx, c, stream, topic); err != nil {
+			if err := p.readAll(ctx, c, stream, topic); err != nil {
 				c.Close()
 				return fmt.Errorf("%s: %w", n.name, err)
 			}
@@ -274,9 +274,9 @@ func (d *demo) checkMessages(ctx context.Context, stream, topic galgo.Identifier
 
 // verify kills all nodes and compares their files.
 func (d *demo) verify(ctx context.Context) error {
-	d.fleet.end()
+	d.cluster.kill()
 	var dirs []string
-	for _, n := range d.fleet {
+	for _, n := range d.cluster {
 		dirs = append(dirs, n.dir)
 	}
 	r, err := verifyDirectories(ctx, dirs, nil)
@@ -286,6 +286,6 @@ func (d *demo) verify(ctx context.Context) error {
 	if !r.Sound {
 		return fmt.Errorf("the files of the nodes failed verification: %s; see galgo verify", printable(r.Problems[0].String()))
 	}
-	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.fleet[0].name)
+	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.cluster[0].name)
 	return nil
 }

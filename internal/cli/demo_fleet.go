@@ -28,11 +28,11 @@ type demoNode struct {
 	ended   chan struct{} // closed when the process is gone
 }
 
-// demoFleet is all servers of the demonstration.
-type demoFleet []*demoNode
+// demoCluster is all servers of the demonstration.
+type demoCluster []*demoNode
 
-// newDemoFleet configures a cluster with its data below dir, on free ports. It starts nothing.
-func newDemoFleet(dir string, size int, environ []string) (demoFleet, error) {
+// newDemoCluster configures a cluster with its data below dir, on free ports. It starts nothing.
+func newDemoCluster(dir string, size int, environ []string) (demoCluster, error) {
 	env := slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
 		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // of other servers
 	})
@@ -47,7 +47,7 @@ func newDemoFleet(dir string, size int, environ []string) (demoFleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	var f demoFleet
+	var f demoCluster
 	for i := range size {
 		n := &demoNode{
 			id: i, name: "node-" + strconv.Itoa(i), address: freeport.Loopback(ports[2*i]),
@@ -65,7 +65,7 @@ func newDemoFleet(dir string, size int, environ []string) (demoFleet, error) {
 	return f, nil
 }
 
-func (f demoFleet) addresses(first int) (addresses []string) {
+func (f demoCluster) addresses(first int) (addresses []string) {
 	for i := range f {
 		addresses = append(addresses, f[(first+i)%len(f)].address)
 	}
@@ -97,8 +97,8 @@ func (n *demoNode) start() error {
 	return nil
 }
 
-// serves waits until the server accepts connections.
-func (n *demoNode) serves(ctx context.Context) error {
+// waitReady waits until the server accepts connections.
+func (n *demoNode) waitReady(ctx context.Context) error {
 	for {
 		conn, err := net.Dial("tcp", n.address)
 		if err == nil {
@@ -123,8 +123,8 @@ func (n *demoNode) kill() {
 	}
 }
 
-// begin starts all servers and waits until they accept connections.
-func (f demoFleet) begin(ctx context.Context) error {
+// start starts all servers and waits until they accept connections.
+func (f demoCluster) start(ctx context.Context) error {
 	for _, n := range f {
 		if err := n.start(); err != nil {
 			return err
@@ -132,12 +132,12 @@ func (f demoFleet) begin(ctx context.Context) error {
 	}
 	var errs []error
 	for _, n := range f {
-		errs = append(errs, n.serves(ctx))
+		errs = append(errs, n.waitReady(ctx))
 	}
 	return errors.Join(errs...)
 }
 
-func (f demoFleet) end() {
+func (f demoCluster) kill() {
 	for _, n := range f {
 		n.kill()
 	}

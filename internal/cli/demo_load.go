@@ -80,8 +80,8 @@ func (p *demoPartition) poll(ctx context.Context, c *client.Client, stream, topi
 	return n, nil
 }
 
-// all reads and checks all acknowledged messages at one node.
-func (p *demoPartition) all(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+// readAll reads and checks all acknowledged messages at one node.
+func (p *demoPartition) readAll(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	for next := int64(0); next < p.acked.Load(); {
 		n, err := p.poll(ctx, c, stream, topic, next)
 		if err != nil {

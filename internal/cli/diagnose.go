@@ -42,7 +42,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	if m, unknown := c.ClusterMetadata(ctx); unknown == nil {
-		if away := nodesAway(m); len(away) > 0 && 2*len(away) >= len(m.Nodes) {
+		if away := unreachableNodes(m); len(away) > 0 && 2*len(away) >= len(m.Nodes) {
 			return withHint(err, fmt.Sprintf("The cluster has no majority: of its %d nodes, this one does not reach %s. Start them, or repair the network between them.",
 				len(m.Nodes), strings.Join(away, " and ")))
 		}
@@ -58,7 +58,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
 }
 
-func nodesAway(m client.ClusterMetadata) (names []string) {
+func unreachableNodes(m client.ClusterMetadata) (names []string) {
 	for _, n := range m.Nodes {
 		if n.Status != client.NodeHealthy {
 			names = append(names, printable(n.Name))
@@ -73,8 +73,8 @@ func (e *env) explainConnect(ctx context.Context, err error) error {
 		return err
 	}
 	if isStalled(err) {
-		if answers := e.pingAll(ctx); someAnswer(answers) {
-			return &noSignIn{withHint(err, whyNoSignIn(answers)), answers}
+		if statuses := e.pingAll(ctx); anyResponds(statuses) {
+			return &loginStalledError{withHint(err, loginStalledHint(statuses)), statuses}
 		}
 	}
 	if hint := e.wrongTLS(ctx); hint != "" {
@@ -95,7 +95,7 @@ func (e *env) wrongTLS(ctx context.Context) string {
 		switch secure := e.usesTLS(); {
 		case !secure && speaksTLS(ctx, address):
 			return "The server at " + address + " wants TLS: add --tls, or --tls-ca-file FILE if its certificate is signed by a private CA."
-		case secure && answersPlain(ctx, address, t):
+		case secure && acceptsPlaintext(ctx, address, t):
 			return "The server at " + address + " does not use TLS: enable TLS there, or omit the --tls flags and the GALGO_TLS variables."
 		}
 	}
@@ -110,7 +110,7 @@ func speaksTLS(ctx context.Context, address string) bool {
 	return err == nil || isCertificate(err)
 }
 
-func answersPlain(ctx context.Context, address string, t client.Transport) bool {
+func acceptsPlaintext(ctx context.Context, address string, t client.Transport) bool {
 	c, err := client.Dial(ctx, address, client.WithTransport(t))
 	if err != nil {
 		return false

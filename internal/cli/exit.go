@@ -123,11 +123,11 @@ func withHint(err error, hint string) error { return &hinted{err, hint} }
 
 // hintsFor returns the hint that err carries, or else the one for its kind. An unknown outcome is always told.
 func hintsFor(err error) (hints []string) {
-	h, carried := errors.AsType[*hinted](err)
-	if carried {
+	h, transport := errors.AsType[*hinted](err)
+	if transport {
 		hints = append(hints, h.hint)
 	}
-	if hint := hintFor(err); hint != "" && (!carried || exitOf(err) == ExitUnknown) {
+	if hint := hintFor(err); hint != "" && (!transport || exitOf(err) == ExitUnknown) {
 		hints = append(hints, hint)
 	}
 	return hints

@@ -53,7 +53,7 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume needs the FILE with the partial export: an export to stdout cannot be resumed")
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
-		x := exporter{exportFlags: f, topic: place{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
+		x := exporter{exportFlags: f, topic: partitionRef{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Exporting"}}
 		if x.plan, err = planExport(ctx, x.topic); err != nil {
 			return err
 		}
@@ -73,14 +73,14 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 }
 
 // planExport finds what the partitions of a topic hold now.
-func planExport(ctx context.Context, p place) (*exportPlan, error) {
+func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if err != nil {
 		return nil, err
 	}
 	plan := &exportPlan{Version: exportVersion, Stream: p.stream.String(), Topic: d.Name, CreatedAt: timeOf(d.CreatedAt)}
 	for _, partition := range d.Partitions {
-		r, err := p.in(partition.ID).extent(ctx, partition)
+		r, err := p.withPartition(partition.ID).extent(ctx, partition)
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +91,7 @@ func planExport(ctx context.Context, p place) (*exportPlan, error) {
 
 // extent finds the offsets of a partition. A server that cannot read answers a poll as if there were no messages,
 // so it compares with what the topic has told.
-func (p place) extent(ctx context.Context, told client.Partition) (r offsetRange, err error) {
+func (p partitionRef) extent(ctx context.Context, told client.Partition) (r offsetRange, err error) {
 	first, err := p.find(ctx, galgo.FromFirst())
 	if err != nil {
 		return r, err
@@ -110,7 +110,7 @@ func (p place) extent(ctx context.Context, told client.Partition) (r offsetRange
 
 type exporter struct {
 	*exportFlags
-	topic    place
+	topic    partitionRef
 	plan     *exportPlan
 	begun    bool // the output has the first line
 	out      *json.Encoder
@@ -130,7 +130,7 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	complete, err := x.takeUp(ctx, f)
+	complete, err := x.resumeFrom(ctx, f)
 	if err != nil {
 		return err
 	}
@@ -144,9 +144,9 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 	return f.Sync()
 }
 
-// takeUp reads what a file has of an export, and cuts it behind the last whole line. The file is the only state
+// resumeFrom reads what a file has of an export, and cuts it behind the last whole line. The file is the only state
 // of an export, so no moment of a kill can make two records disagree.
-func (x *exporter) takeUp(ctx context.Context, f *os.File) (complete bool, err error) {
+func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, err error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
 		return false, errors.Join(err, fmt.Errorf("%s is not a regular file: omit FILE to write to stdout", f.Name()))
 	}
@@ -155,7 +155,7 @@ func (x *exporter) takeUp(ctx context.Context, f *os.File) (complete bool, err e
 	if first, _ := r.in.Peek(len(exportBegins)); !strings.HasPrefix(exportBegins, string(first)) {
 		return false, fmt.Errorf("%s is not an export, and was not changed: give another FILE", f.Name())
 	}
-	if err := r.each(func(inputMessage) error { return ctx.Err() }); err != nil && !errors.Is(err, errCutOff) {
+	if err := r.each(func(inputMessage) error { return ctx.Err() }); err != nil && !errors.Is(err, errTruncated) {
 		return false, err
 	}
 	if r.plan != nil {
@@ -167,10 +167,10 @@ func (x *exporter) takeUp(ctx context.Context, f *os.File) (complete bool, err e
 	if r.ended {
 		return true, nil
 	}
-	if err := f.Truncate(r.sound); err != nil {
+	if err := f.Truncate(r.validBytes); err != nil {
 		return false, err
 	}
-	_, err = f.Seek(r.sound, io.SeekStart)
+	_, err = f.Seek(r.validBytes, io.SeekStart)
 	return false, err
 }
 
@@ -185,7 +185,7 @@ func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
 	x.out.SetEscapeHTML(false)
 	x.progress.total = x.progress.done + x.plan.left()
 	if !x.begun {
-		if err := x.out.Encode(exportMark{Begin: x.plan}); err != nil {
+		if err := x.out.Encode(exportMarker{Begin: x.plan}); err != nil {
 			return err
 		}
 	}
@@ -196,14 +196,14 @@ func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
 			}
 		}
 	}
-	return x.out.Encode(exportMark{End: true})
+	return x.out.Encode(exportMarker{End: true})
 }
 
 var errPurged = errors.New("it was purged or recreated since the export began; start a new export")
 
 // writeSome writes the messages of one poll, and takes them off r.
 func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
-	b, err := x.topic.in(r.Partition).read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
+	b, err := x.topic.withPartition(r.Partition).read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
 	if err == nil {
 		err = b.Verify()
 	}
@@ -241,5 +241,5 @@ func (x *exporter) skip(r *offsetRange, end uint64) error {
 	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}
 	x.progress.total -= end - r.First
 	r.First = end
-	return x.out.Encode(exportMark{Removed: &gone})
+	return x.out.Encode(exportMarker{Removed: &gone})
 }

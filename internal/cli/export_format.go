@@ -17,9 +17,9 @@ const (
 	exportLineMax = 128 << 20 // the largest message of a server fits, in base64
 )
 
-// exportMark is a line of an export that is no message; one field is set. The first line of an export is Begin,
+// exportMarker is a line of an export that is no message; one field is set. The first line of an export is Begin,
 // the last one End. Between them each offset that Begin announces is a messageLine or is Removed, in order.
-type exportMark struct {
+type exportMarker struct {
 	Begin   *exportPlan  `json:"galgo_export,omitempty"`
 	Removed *offsetRange `json:"galgo_export_removed,omitempty"`
 	End     bool         `json:"galgo_export_end,omitempty"`
@@ -77,7 +77,7 @@ func (p *exportPlan) take(got offsetRange) error {
 	return nil
 }
 
-var errCutOff = errors.New("is truncated")
+var errTruncated = errors.New("is truncated")
 
 // exportReader reads the messages of an export, or lines of messages without marks, and checks them.
 type exportReader struct {
@@ -86,11 +86,11 @@ type exportReader struct {
 	// wholeLines takes a last line without its line feed for one that is cut off.
 	wholeLines bool
 
-	plan     *exportPlan // nil without marks
-	ended    bool
-	line     int
-	messages uint64
-	sound    int64 // bytes up to the end of the last good line
+	plan       *exportPlan // nil without marks
+	ended      bool
+	line       int
+	messages   uint64
+	validBytes int64 // bytes up to the end of the last good line
 }
 
 func newExportReader(name string, in io.Reader) *exportReader {
@@ -112,11 +112,11 @@ func (r *exportReader) each(do func(inputMessage) error) error {
 		m, err := r.decode(line)
 		switch {
 		case last && errors.Is(err, errHalfLine):
-			return r.cutOff(fmt.Sprint("within line ", r.line))
+			return r.truncated(fmt.Sprint("within line ", r.line))
 		case err != nil:
 			return fmt.Errorf("%s, line %d: %w", r.name, r.line, err)
 		}
-		r.sound += int64(len(line))
+		r.validBytes += int64(len(line))
 		if m != nil {
 			r.messages++
 			if err := do(*m); err != nil {
@@ -129,15 +129,15 @@ func (r *exportReader) each(do func(inputMessage) error) error {
 func (r *exportReader) checkEnd() error {
 	switch {
 	case r.plan == nil && r.messages == 0:
-		return r.cutOff("before its first line, or empty")
+		return r.truncated("before its first line, or empty")
 	case r.plan != nil && !r.ended:
-		return r.cutOff("after " + grouped(r.messages) + " of " + count(r.messages+r.plan.left(), "message"))
+		return r.truncated("after " + withCommas(r.messages) + " of " + count(r.messages+r.plan.left(), "message"))
 	}
 	return nil
 }
 
-func (r *exportReader) cutOff(where string) error {
-	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errCutOff, where)
+func (r *exportReader) truncated(where string) error {
+	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errTruncated, where)
 }
 
 // decode returns the message of a line; nil for a mark or a blank line.
@@ -146,7 +146,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 		return nil, nil
 	}
 	var l struct {
-		exportMark
+		exportMarker
 		messageLine
 	}
 	switch err := decodeObject(line, &l); {
@@ -154,10 +154,10 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 		return nil, err
 	case r.ended:
 		return nil, errors.New("the export has ended before this line; import one export at a time")
-	case l.exportMark != exportMark{} && l.Payload != nil:
+	case l.exportMarker != exportMarker{} && l.Payload != nil:
 		return nil, errors.New("a message and an export marker on one line")
-	case l.exportMark != exportMark{}:
-		return nil, r.mark(l.exportMark)
+	case l.exportMarker != exportMarker{}:
+		return nil, r.mark(l.exportMarker)
 	}
 	m, err := l.message()
 	if err == nil && r.plan != nil {
@@ -167,7 +167,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 	return &m, err
 }
 
-func (r *exportReader) mark(m exportMark) error {
+func (r *exportReader) mark(m exportMarker) error {
 	switch {
 	case m.Begin != nil && (r.plan != nil || r.messages > 0):
 		return errors.New("another export begins here; import one export at a time")

@@ -24,7 +24,7 @@ func TestExportThatIsCutOffIsNoticed(t *testing.T) {
 	in := bufio.NewReaderSize(nil, sendBatchBytes) // one for all
 	for n := range len(whole) {
 		in.Reset(strings.NewReader(whole[:n]))
-		if err := newExportReader("input", in).each(func(inputMessage) error { return nil }); !errors.Is(err, errCutOff) {
+		if err := newExportReader("input", in).each(func(inputMessage) error { return nil }); !errors.Is(err, errTruncated) {
 			t.Fatalf("the first %d bytes: %v", n, err)
 		}
 	}

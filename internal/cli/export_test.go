@@ -79,7 +79,7 @@ func (x *copying) small() string {
 
 func (x *copying) messages(topic string) (all []string) {
 	for partition := range uint32(2) {
-		b, err := place{x.client, galgo.NamedID("s"), galgo.NamedID(topic), partition}.read(x.Context(), galgo.FromFirst(), 10_000)
+		b, err := partitionRef{x.client, galgo.NamedID("s"), galgo.NamedID(topic), partition}.read(x.Context(), galgo.FromFirst(), 10_000)
 		noError(x.T, err)
 		for m := range b.Messages() {
 			all = append(all, fmt.Sprintf("%d %x %d %x %q", partition, m.ID, m.Timestamp, m.UserHeaders, m.Payload))

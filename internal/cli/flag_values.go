@@ -37,12 +37,12 @@ func flagForms(f *pflag.Flag) string {
 	return ""
 }
 
-// takeGrouped has a flag for a number of messages take it as tables print it, too.
-func takeGrouped(fs *flagSet, name string) {
+// acceptCommas has a flag for a number of messages take it as tables print it, too.
+func acceptCommas(fs *flagSet, name string) {
 	f := fs.Lookup(name)
-	f.Value = groupedValue{f.Value}
+	f.Value = commaValue{f.Value}
 }
 
-type groupedValue struct{ pflag.Value }
+type commaValue struct{ pflag.Value }
 
-func (v groupedValue) Set(s string) error { return v.Value.Set(ungrouped(s)) }
+func (v commaValue) Set(s string) error { return v.Value.Set(withoutCommas(s)) }

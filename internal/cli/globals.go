@@ -88,7 +88,7 @@ func (e *env) connect(ctx context.Context, opts ...client.Option) (*client.Clien
 func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, error) {
 	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
-	carried, err := e.transportOptions()
+	transport, err := e.transportOptions()
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, 
 		client.WithAddresses(addresses[1:]...),
 		client.WithConnectTimeout(e.globals.timeout / time.Duration(len(addresses))), // one that is silent leaves time for the others
 		client.WithRetryBudget(e.globals.timeout),
-	}, append(carried, opts...)...)
+	}, append(transport, opts...)...)
 	c, err := client.Dial(limited, addresses[0], opts...)
 	return c, e.explainConnect(ctx, err)
 }
@@ -159,7 +159,7 @@ func (e *env) credentials() (credentials, error) {
 	}
 	username, password, token := g.username, g.password, g.token
 	if username == "" && token == "" {
-		if session := p.Sessions[e.serverAddress()]; !e.ignoreLogin && session.holds(time.Now()) {
+		if session := p.Sessions[e.serverAddress()]; !e.ignoreLogin && session.valid(time.Now()) {
 			return credentials{token: session.Token}, nil
 		}
 		c := p.context()
@@ -182,7 +182,7 @@ func (e *env) credentials() (credentials, error) {
 	case username == "":
 		return credentials{}, usagef("no user name: give --username, or set GALGO_USERNAME")
 	case password == "":
-		if password, err = e.askPassword(username); err != nil {
+		if password, err = e.promptPassword(username); err != nil {
 			return credentials{}, err
 		}
 	}
@@ -198,10 +198,10 @@ func isLoopback(addr string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// askPassword asks for the password of a user at the terminal.
-func (e *env) askPassword(username string) (string, error) {
+// promptPassword asks for the password of a user at the terminal.
+func (e *env) promptPassword(username string) (string, error) {
 	if f, ok := e.program.Stdin.(*os.File); !ok || !isTerminal(f) {
 		return "", usagef("no password for %s: give --password, or set GALGO_PASSWORD", username)
 	}
-	return e.ask("Password for " + username)
+	return e.promptSecret("Password for " + username)
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func userPermissionsCommand() *command {
-	var rights rightsFlags
+	var rights permissionFlags
 	var none, yes bool
 	return &command{
 		use: "permissions USER", aliases: []string{"p"}, short: "Show or replace a user's permissions", args: exactly(1), connects: true,
@@ -19,7 +19,7 @@ func userPermissionsCommand() *command {
 grant and revoke change single ones. In a script, where stdin is not a terminal, no
 flags mean --none: use galgo user get there to show the permissions.
 
-` + rightsHelp,
+` + permissionsHelp,
 		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s 1:m_str",
 		flags: func(fs *flagSet) {
 			rights.register(fs)
@@ -51,16 +51,16 @@ func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Perm
 			if err != nil {
 				return err
 			}
-			lost = lostRights(u.Permissions, to, scopeNames{limited, c})
+			lost = lostPermissions(u.Permissions, to, scopeNames{limited, c})
 		}
 		loss := func(context.Context) (string, error) {
-			return fmt.Sprintf("these permissions of user %s: %s", spelled(user), strings.Join(lost, "; ")), nil
+			return fmt.Sprintf("these permissions of user %s: %s", argumentFor(user), strings.Join(lost, "; ")), nil
 		}
-		return e.lose(ctx, limited, len(lost) == 0, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, len(lost) == 0, loss, func(ctx context.Context) error {
 			if err := c.UpdatePermissions(ctx, user, to); err != nil {
 				return err
 			}
-			e.say("The permissions of user %s are replaced.", spelled(user))
+			e.say("The permissions of user %s are replaced.", argumentFor(user))
 			return nil
 		})
 	})
@@ -69,38 +69,38 @@ func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Perm
 // scope is what rights are on: everything if it is empty, a stream with one id, and a topic with two.
 type scope []uint32
 
-// rightsIn returns the long names of the rights that p has on exactly this scope.
-func (s scope) rightsIn(p *galgo.Permissions) []string {
+// permissionsIn returns the long names of the rights that p has on exactly this scope.
+func (s scope) permissionsIn(p *galgo.Permissions) []string {
 	switch {
 	case p == nil:
 		return nil
 	case len(s) == 0:
-		return granted(&p.Global, globalRights)
+		return granted(&p.Global, globalPermissions)
 	case len(s) == 1:
-		return granted(new(p.Stream(s[0])), streamRights)
+		return granted(new(p.Stream(s[0])), streamPermissions)
 	}
-	return granted(new(p.Stream(s[0]).Topic(s[1])), topicRights)
+	return granted(new(p.Stream(s[0]).Topic(s[1])), topicPermissions)
 }
 
 // set gives the rights of a list on the scope, or takes them away. Entries without any right are dropped.
 func (s scope) set(p *galgo.Permissions, list string, to bool) error {
 	if len(s) == 0 {
-		return setRights(&p.Global, globalRights, list, to)
+		return setPermissions(&p.Global, globalPermissions, list, to)
 	}
 	var err error
 	stream := p.Stream(s[0])
 	if len(s) == 1 {
-		err = setRights(&stream, streamRights, list, to)
+		err = setPermissions(&stream, streamPermissions, list, to)
 	} else {
 		topic := stream.Topic(s[1])
-		err = setRights(&topic, topicRights, list, to)
+		err = setPermissions(&topic, topicPermissions, list, to)
 		stream.Topics = slices.DeleteFunc(stream.Topics, func(t galgo.TopicPermissions) bool { return t.TopicID == s[1] })
-		if len(granted(&topic, topicRights)) > 0 {
+		if len(granted(&topic, topicPermissions)) > 0 {
 			stream.Topics = append(stream.Topics, topic)
 		}
 	}
 	p.Streams = slices.DeleteFunc(p.Streams, func(other galgo.StreamPermissions) bool { return other.StreamID == s[0] })
-	if len(stream.Topics) > 0 || len(granted(&stream, streamRights)) > 0 {
+	if len(stream.Topics) > 0 || len(granted(&stream, streamPermissions)) > 0 {
 		p.Streams = append(p.Streams, stream)
 	}
 	return err
@@ -129,8 +129,8 @@ func (n scopeNames) of(s scope) string {
 	return fmt.Sprint("topic ", idPrefix, s[1], " of ", stream)
 }
 
-// lostRights lists the rights that from has and to lacks.
-func lostRights(from, to *galgo.Permissions, names scopeNames) (lost []string) {
+// lostPermissions lists the rights that from has and to lacks.
+func lostPermissions(from, to *galgo.Permissions, names scopeNames) (lost []string) {
 	if from == nil {
 		return nil
 	}
@@ -142,8 +142,8 @@ func lostRights(from, to *galgo.Permissions, names scopeNames) (lost []string) {
 		}
 	}
 	for _, s := range scopes {
-		kept := s.rightsIn(to)
-		gone := slices.DeleteFunc(s.rightsIn(from), func(right string) bool { return slices.Contains(kept, right) })
+		kept := s.permissionsIn(to)
+		gone := slices.DeleteFunc(s.permissionsIn(from), func(right string) bool { return slices.Contains(kept, right) })
 		if len(gone) > 0 {
 			lost = append(lost, strings.Join(gone, ", ")+" on "+names.of(s))
 		}
@@ -163,20 +163,20 @@ func userGrantCommand(to bool) *command {
 existing stream or topic. The command reads all permissions and writes them back, so do
 not run it twice concurrently for one user.
 
-` + rightNamesHelp,
+` + permissionNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop orders\n  galgo user %[1]s ann read_servers", name),
 		run: func(ctx context.Context, e *env, args []string) error {
 			if err := make(scope, len(args)-2).set(new(galgo.Permissions), args[1], to); err != nil {
 				return err
 			}
 			return e.onUser(ctx, args[0], func(ctx context.Context, c *client.Client, user galgo.Identifier) error {
-				return e.changeRights(ctx, c, user, args[1], args[2:], to)
+				return e.changePermissions(ctx, c, user, args[1], args[2:], to)
 			})
 		},
 	}
 }
 
-func (e *env) changeRights(ctx context.Context, c *client.Client, user galgo.Identifier, list string, path []string, to bool) error {
+func (e *env) changePermissions(ctx context.Context, c *client.Client, user galgo.Identifier, list string, path []string, to bool) error {
 	s, err := resolveScope(ctx, c, path)
 	if err != nil {
 		return err
@@ -189,18 +189,18 @@ func (e *env) changeRights(ctx context.Context, c *client.Client, user galgo.Ide
 	if p == nil {
 		p = new(galgo.Permissions)
 	}
-	before := s.rightsIn(p)
+	before := s.permissionsIn(p)
 	if err := s.set(p, list, to); err != nil {
 		return err
 	}
-	if slices.Equal(before, s.rightsIn(p)) {
+	if slices.Equal(before, s.permissionsIn(p)) {
 		e.say("Nothing is changed.")
 	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
 		return err
 	}
-	e.say("User %s has on %s: %s.", spelled(user), names.of(s), orElse(strings.Join(s.rightsIn(p), ", "), "no permissions"))
+	e.say("User %s has on %s: %s.", argumentFor(user), names.of(s), orElse(strings.Join(s.permissionsIn(p), ", "), "no permissions"))
 	for i := range s {
-		if wider := s[:i].rightsIn(p); !to && len(wider) > 0 {
+		if wider := s[:i].permissionsIn(p); !to && len(wider) > 0 {
 			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(s[:i]))
 		}
 	}

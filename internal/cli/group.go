@@ -18,7 +18,7 @@ func groupCommand() *command {
 			{use: "create STREAM TOPIC NAME", aliases: []string{"c"}, short: "Create a consumer group", args: exactly(3), connects: true, run: groupCreate},
 			{use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the consumer groups of a topic", args: exactly(2), connects: true, run: groupList},
 			{use: "get STREAM TOPIC GROUP", aliases: []string{"g"}, short: "Show a consumer group, its members and their partitions", args: exactly(3), connects: true, run: groupGet},
-			losing(&command{use: "delete STREAM TOPIC GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: exactly(3)}, groupDelete),
+			destructive(&command{use: "delete STREAM TOPIC GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: exactly(3)}, groupDelete),
 			groupSeekCommand(),
 			groupLagCommand(),
 		},
@@ -98,27 +98,27 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.ConsumerGroup(ctx, stream, topic, group)
 			return fmt.Sprintf("consumer group %s of topic %s of stream %s and its stored offsets: it has %s now",
-				printable(d.Name), spelled(topic), spelled(stream), count(uint64(d.MembersCount), "member")), err
+				printable(d.Name), argumentFor(topic), argumentFor(stream), count(uint64(d.MembersCount), "member")), err
 		}
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeleteConsumerGroup(ctx, stream, topic, group); err != nil {
 				return err
 			}
-			e.say("Consumer group %s of topic %s of stream %s is deleted.", spelled(group), spelled(topic), spelled(stream))
+			e.say("Consumer group %s of topic %s of stream %s is deleted.", argumentFor(group), argumentFor(topic), argumentFor(stream))
 			return nil
 		})
 	})
 }
 
-// shareOf returns the partitions to poll: those of the member, or those in only. It is an error if the
+// partitionsToPoll returns the partitions to poll: those of the member, or those in only. It is an error if the
 // member does not have one of these.
-func shareOf(share, only []uint32) ([]uint32, error) {
+func partitionsToPoll(assigned, only []uint32) ([]uint32, error) {
 	if len(only) == 0 {
-		return share, nil
+		return assigned, nil
 	}
 	for _, p := range only {
-		if !slices.Contains(share, p) {
-			return nil, fmt.Errorf("partition %d is assigned to another member, or is being reassigned: this member has %v; omit PARTITION to poll those", p, share)
+		if !slices.Contains(assigned, p) {
+			return nil, fmt.Errorf("partition %d is assigned to another member, or is being reassigned: this member has %v; omit PARTITION to poll those", p, assigned)
 		}
 	}
 	return only, nil

@@ -26,7 +26,7 @@ counts as 0.`,
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&over, "over", over, "exit with status 1 if a group's total lag exceeds this many messages")
-			takeGrouped(fs, "over")
+			acceptCommas(fs, "over")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			if over < -1 {
@@ -56,11 +56,11 @@ func groupLag(ctx context.Context, e *env, over int64, args []string) error {
 			return err
 		}
 		views, slow := []lagView{}, []error(nil)
-		err = eachGroup(ctx, c, ids, func(g groupPlace) error {
+		err = eachGroup(ctx, c, ids, func(g groupRef) error {
 			lags, total, err := g.lag(ctx, c, time.Now())
 			if over >= 0 && total > uint64(over) {
 				slow = append(slow, fmt.Errorf("group %s of topic %s of stream %s is %s behind, more than %s",
-					printable(g.group.Name), printable(g.topic.Name), printable(g.stream.Name), count(total, "message"), grouped(uint64(over))))
+					printable(g.group.Name), printable(g.topic.Name), printable(g.stream.Name), count(total, "message"), withCommas(uint64(over))))
 			}
 			views = append(views, lags...)
 			return err
@@ -77,7 +77,7 @@ func lagTable(views []lagView) table {
 	for _, v := range views {
 		age := any("-")
 		if v.Age != nil {
-			age = worded{durationOf(uint64(*v.Age)*1e6) + " ago", ageInWords(uint64(*v.Age)) + " ago"}
+			age = dualCell{durationOf(uint64(*v.Age)*1e6) + " ago", humanAge(uint64(*v.Age)) + " ago"}
 		}
 		lag := any(numberCell(v.Lag))
 		if v.NoCommit {
@@ -88,8 +88,8 @@ func lagTable(views []lagView) table {
 	return t
 }
 
-// groupPlace is a consumer group, and where it is.
-type groupPlace struct {
+// groupRef is a consumer group, and where it is.
+type groupRef struct {
 	stream client.Stream
 	topic  client.TopicDetails
 	group  client.GroupInfo
@@ -97,7 +97,7 @@ type groupPlace struct {
 
 // eachGroup calls do with the consumer groups of what ids name: a stream, a topic and a group, each of them
 // perhaps nil for all.
-func eachGroup(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier, do func(groupPlace) error) error {
+func eachGroup(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier, do func(groupRef) error) error {
 	streams, err := streamsOf(ctx, c, ids[0])
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func eachGroup(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier, 
 				return err
 			}
 			for _, g := range groups {
-				if err := do(groupPlace{s, t, g}); err != nil {
+				if err := do(groupRef{s, t, g}); err != nil {
 					return err
 				}
 			}
@@ -162,14 +162,14 @@ func groupsOf(ctx context.Context, c *client.Client, stream, topic galgo.Identif
 }
 
 // lag returns how far the group is behind in each partition, and in all.
-func (g *groupPlace) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total uint64, err error) {
+func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total uint64, err error) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
-	uncommitted, err := orUnknown(c.UncommittedPartitions(ctx, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), group.ID))
+	uncommitted, err := ignoreUnsupported(c.UncommittedPartitions(ctx, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), group.ID))
 	if err != nil {
 		return nil, 0, err
 	}
 	for _, partition := range g.topic.Partitions {
-		p := place{c, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), partition.ID}
+		p := partitionRef{c, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), partition.ID}
 		next, _, stored, err := p.next(ctx, group)
 		if err != nil {
 			return all, total, err

@@ -52,12 +52,12 @@ like a new group, and retention does not wait for it.`,
 }
 
 // seekTo finds where a group is to go on in a partition; from is where it is.
-type seekTo func(ctx context.Context, p place, from uint64) (spot, error)
+type seekTo func(ctx context.Context, p partitionRef, from uint64) (spot, error)
 
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(s galgo.PollingStrategy) {
-		given = append(given, func(ctx context.Context, p place, _ uint64) (spot, error) { return p.find(ctx, s) })
+		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (spot, error) { return p.find(ctx, s) })
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
@@ -74,7 +74,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		at(galgo.FromFirst())
 	}
 	if f.end {
-		given = append(given, func(ctx context.Context, p place, _ uint64) (spot, error) {
+		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (spot, error) {
 			s, err := p.find(ctx, galgo.FromLast())
 			return spot{offset: s.end, end: s.end}, err
 		})
@@ -94,11 +94,11 @@ func (f *seekFlags) target() (seekTo, error) {
 		at(galgo.FromTimestamp(µs))
 	}
 	if f.by != "" {
-		n, err := strconv.ParseInt(ungrouped(f.by), 10, 64)
+		n, err := strconv.ParseInt(withoutCommas(f.by), 10, 64)
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
-		given = append(given, func(ctx context.Context, p place, from uint64) (spot, error) {
+		given = append(given, func(ctx context.Context, p partitionRef, from uint64) (spot, error) {
 			return p.find(ctx, galgo.FromOffset(moved(from, n)))
 		})
 	}
@@ -124,7 +124,7 @@ type seekStep struct {
 	Again     uint64 `json:"messages_again"`
 	Passed    uint64 `json:"messages_passed_over"`
 
-	at place
+	at partitionRef
 }
 
 func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
@@ -154,7 +154,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		}
 		stream, topic, group := *ids[0], *ids[1], *ids[2]
 		seek := func() error {
-			steps, err := planSeek(ctx, place{client: c, stream: stream, topic: topic}, group, only, target)
+			steps, err := planSeek(ctx, partitionRef{client: c, stream: stream, topic: topic}, group, only, target)
 			if err != nil {
 				return err
 			}
@@ -182,7 +182,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 }
 
 // planSeek says what to do in each partition of a topic, or in those in only.
-func planSeek(ctx context.Context, p place, group galgo.Identifier, only []uint32, target seekTo) ([]seekStep, error) {
+func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only []uint32, target seekTo) ([]seekStep, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if err != nil {
 		return nil, err
@@ -238,9 +238,9 @@ func seekTable(steps []seekStep) table {
 		what := any("-")
 		switch {
 		case s.Again > 0:
-			what = worded{fmt.Sprint(s.Again, " come again"), grouped(s.Again) + " come again"}
+			what = dualCell{fmt.Sprint(s.Again, " come again"), withCommas(s.Again) + " come again"}
 		case s.Passed > 0:
-			what = worded{fmt.Sprint(s.Passed, " are passed over"), grouped(s.Passed) + " are passed over"}
+			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), withCommas(s.Passed) + " are passed over"}
 		}
 		t.add(s.Partition, s.From, s.To, what)
 	}

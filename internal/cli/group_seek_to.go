@@ -17,7 +17,7 @@ const secondsOf2001 = 1_000_000_000
 
 // parseSeekTo reads the value of --to as the flag that it stands for.
 func parseSeekTo(s string) (f seekFlags, err error) {
-	s = ungrouped(strings.TrimSpace(s))
+	s = withoutCommas(strings.TrimSpace(s))
 	n, notNumber := strconv.ParseInt(s, 10, 64)
 	switch word := strings.ToLower(s); {
 	case word == "start" || word == "first":
@@ -68,22 +68,22 @@ func (e *env) seekArguments(ctx context.Context, c *client.Client, f *seekFlags,
 
 // onlyGroupNamed finds the one group of this name among those of all topics.
 func (e *env) onlyGroupNamed(ctx context.Context, c *client.Client, name string) (args []string, err error) {
-	var places []string
-	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupPlace) error {
+	var topics []string
+	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
 		if g.group.Name == name {
 			args = []string{namePrefix + g.stream.Name, namePrefix + g.topic.Name, namePrefix + name}
-			places = append(places, printable(fmt.Sprintf("topic %s of stream %s", g.topic.Name, g.stream.Name)))
+			topics = append(topics, printable(fmt.Sprintf("topic %s of stream %s", g.topic.Name, g.stream.Name)))
 		}
 		return nil
 	})
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", printable(name), err)
-	case len(places) == 0:
+	case len(topics) == 0:
 		return nil, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
-	case len(places) > 1:
-		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP", printable(name), strings.Join(places, " and in "))
+	case len(topics) > 1:
+		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP", printable(name), strings.Join(topics, " and in "))
 	}
-	e.say("Group %s of %s:", printable(name), places[0])
+	e.say("Group %s of %s:", printable(name), topics[0])
 	return args, nil
 }

@@ -15,7 +15,7 @@ func TestShareOf(t *testing.T) {
 		{[]uint32{3}, []uint32{3}},
 		{[]uint32{2}, nil},
 	} {
-		got, err := shareOf([]uint32{1, 3}, tt.only)
+		got, err := partitionsToPoll([]uint32{1, 3}, tt.only)
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("of %v: %v, want %v", tt.only, got, tt.want)
 		}

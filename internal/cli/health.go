@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	healthPort      = "9600"          // of the shipped configurations
-	healthTimeout   = 4 * time.Second // a node needs 3 s to find a loop that hangs, and probes get 5 s
-	healthAnswerMax = 1 << 20
+	healthPort        = "9600"          // of the shipped configurations
+	healthTimeout     = 4 * time.Second // a node needs 3 s to find a loop that hangs, and probes get 5 s
+	healthResponseMax = 1 << 20
 )
 
-// healthAnswer is what /readyz and /livez answer.
-type healthAnswer struct {
+// healthResponse is what /readyz and /livez answer.
+type healthResponse struct {
 	OK       bool     `json:"ok"`
 	Phase    string   `json:"phase"`
 	WaitsFor []string `json:"waits_for,omitempty"`
@@ -66,7 +66,7 @@ func (f *healthFlags) run(ctx context.Context, e *env, args []string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	s, err := askHealth(ctx, "http://"+address+path)
+	s, err := getHealth(ctx, "http://"+address+path)
 	if err != nil {
 		return withHint(err, "Is a node running, and is "+printable(address)+" its admin.address? That is not the address for clients.")
 	}
@@ -120,8 +120,8 @@ func dialable(address string) string {
 	return address
 }
 
-// askHealth uses no proxy and follows no redirect: the answer must be the node's own.
-func askHealth(ctx context.Context, url string) (s healthAnswer, err error) {
+// getHealth uses no proxy and follows no redirect: the answer must be the node's own.
+func getHealth(ctx context.Context, url string) (s healthResponse, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return s, err
@@ -131,7 +131,7 @@ func askHealth(ctx context.Context, url string) (s healthAnswer, err error) {
 		return s, fmt.Errorf("GET %s: %w", url, err)
 	}
 	defer answer.Body.Close()
-	err = json.NewDecoder(io.LimitReader(answer.Body, healthAnswerMax)).Decode(&s)
+	err = json.NewDecoder(io.LimitReader(answer.Body, healthResponseMax)).Decode(&s)
 	if err != nil || s.Phase == "" || s.OK != (answer.StatusCode == http.StatusOK) {
 		return s, fmt.Errorf("GET %s: the response, with status %d, is not a galgo health report", url, answer.StatusCode)
 	}

@@ -53,8 +53,8 @@ func isID(s string) bool {
 	return err == nil
 }
 
-// spelled is the argument for an identifier: with a prefix if it would be read as another without.
-func spelled(id galgo.Identifier) string {
+// argumentFor is the argument for an identifier: with a prefix if it would be read as another without.
+func argumentFor(id galgo.Identifier) string {
 	s := id.String()
 	if read, err := parseID("", s); err == nil && read != id {
 		s = namePrefix + s
@@ -189,7 +189,7 @@ func resolvePath(ctx context.Context, c *client.Client, args []string) (given [3
 
 // resolveConsumer returns the consumer or group that arg names; who is arg as it was parsed. A single consumer is
 // known only by its stored offset. Digits are its id, and are refused if a consumer of that name has an offset.
-func (p place) resolveConsumer(ctx context.Context, who galgo.Consumer, arg string) (_ galgo.Consumer, err error) {
+func (p partitionRef) resolveConsumer(ctx context.Context, who galgo.Consumer, arg string) (_ galgo.Consumer, err error) {
 	if who.Kind == galgo.ConsumerGroup {
 		who.ID, err = resolveGroup(ctx, p.client, p.stream, p.topic, arg)
 		return who, err

@@ -42,8 +42,8 @@ func TestParseID(t *testing.T) {
 		if err != nil || id != want {
 			t.Errorf("%s is %+v, %v, want %+v", text, id, err, want)
 		}
-		if again, err := parseID("STREAM", spelled(id)); err != nil || again != id {
-			t.Errorf("%s is spelled %s, which is %+v, %v", text, spelled(id), again, err)
+		if again, err := parseID("STREAM", argumentFor(id)); err != nil || again != id {
+			t.Errorf("%s is spelled %s, which is %+v, %v", text, argumentFor(id), again, err)
 		}
 	}
 	if id, err := parseID("STREAM", "name:"); exitOf(err) != ExitUsage {

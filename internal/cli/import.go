@@ -55,7 +55,7 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("want FILE, or an export piped to stdin")
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		m := importer{importFlags: f, e: e, topic: place{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Importing"}}
+		m := importer{importFlags: f, e: e, topic: partitionRef{client: c, stream: stream, topic: topic}, progress: progressLines{e: e, verb: "Importing"}}
 		if err := m.open(ctx); err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ const importHeldMax = 16 << 20
 type importer struct {
 	*importFlags
 	e          *env
-	topic      place
+	topic      partitionRef
 	partitions []importedPartition
 	resumeWith string // flags
 	held       int    // bytes since all partitions were sent
@@ -97,19 +97,19 @@ func (m *importer) open(ctx context.Context) error {
 	}
 	var begins []string
 	for i, r := range has.Partitions {
-		stored := storedMessages{place: m.topic.in(r.Partition), end: r.End, shared: m.from != nil}
+		stored := storedMessages{partitionRef: m.topic.withPartition(r.Partition), end: r.End, shared: m.from != nil}
 		switch {
 		case m.from != nil:
 			stored.next = uint64(m.from[i])
 		case m.append:
 			stored.next = r.End
 		case !m.resume && r.End > 0:
-			return fmt.Errorf("topic %s has been written to, and holds %s: --resume completes an import of this input, --append adds all of it", spelled(m.topic.topic), count(has.left(), "message"))
+			return fmt.Errorf("topic %s has been written to, and holds %s: --resume completes an import of this input, --append adds all of it", argumentFor(m.topic.topic), count(has.left(), "message"))
 		}
 		if stored.next > r.End {
 			return fmt.Errorf("--from-offsets: partition %d ends before offset %d; was it purged?", i, stored.next)
 		}
-		m.partitions = append(m.partitions, importedPartition{place: stored.place, stored: stored, next: r.End})
+		m.partitions = append(m.partitions, importedPartition{partitionRef: stored.partitionRef, stored: stored, next: r.End})
 		begins = append(begins, strconv.FormatUint(stored.next, 10))
 	}
 	if m.resumeWith = "--resume"; m.append || m.from != nil {
@@ -187,7 +187,7 @@ func (m *importer) partitionOf(message inputMessage) (*importedPartition, error)
 		id = uint32(m.partition)
 	}
 	if n := uint32(len(m.partitions)); id >= n {
-		return nil, fmt.Errorf("line %d: %w; galgo partition create adds some, and --partition sends everything to one", message.line, m.topic.in(id).noPartition(n))
+		return nil, fmt.Errorf("line %d: %w; galgo partition create adds some, and --partition sends everything to one", message.line, m.topic.withPartition(id).noPartition(n))
 	}
 	return &m.partitions[id], nil
 }

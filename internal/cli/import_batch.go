@@ -13,7 +13,7 @@ import (
 
 // importedPartition is a partition that is imported into, and the batch that waits for it.
 type importedPartition struct {
-	place
+	partitionRef
 	stored storedMessages // what it had when this run began
 	next   uint64         // the offset of the next batch, unless somebody else sends
 
@@ -61,7 +61,7 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 		return fmt.Errorf("messages from line %d on: %w", p.first.line, err)
 	}
 	done.add(len(p.batch))
-	if err := p.checkPlace(ctx, placed.BaseOffset); err != nil {
+	if err := p.checkBaseOffset(ctx, placed.BaseOffset); err != nil {
 		return err
 	}
 	p.next = placed.BaseOffset + uint64(len(p.batch))
@@ -69,20 +69,20 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	return nil
 }
 
-// checkPlace looks at what has happened to the partition between the batch before and this one. Others may send,
+// checkBaseOffset looks at what has happened to the partition between the batch before and this one. Others may send,
 // but not the same messages.
-func (p *importedPartition) checkPlace(ctx context.Context, base uint64) error {
+func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) error {
 	if base < p.next {
-		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintAnew)
+		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintNewTopic)
 	}
 	if !p.first.identified() {
 		return nil
 	}
-	between := storedMessages{place: p.place, next: p.next, end: base, shared: true}
+	between := storedMessages{partitionRef: p.partitionRef, next: p.next, end: base, shared: true}
 	twice, err := between.pass(ctx, p.first)
 	if twice {
 		return withHint(fmt.Errorf("partition %d has the message of line %d twice, at offsets %d and %d: another import of this input has sent it meanwhile",
-			p.partition, p.first.line, between.next-1, base), hintAnew)
+			p.partition, p.first.line, between.next-1, base), hintNewTopic)
 	}
 	return err
 }

@@ -17,13 +17,13 @@ const (
 	// resumeAhead is how many fingerprints are held of each partition.
 	resumeAhead = 500
 
-	hintAnew = "For an exact copy, import into a new topic."
+	hintNewTopic = "For an exact copy, import into a new topic."
 )
 
 // awaitEarlierSends returns when polls show all sends that the partitions have taken. The last batch of an import
 // that was killed may still wait for a disk, or not have reached this node. The first poll of a new member of a group
 // goes through the partition's log, behind that batch, and is the only such request that an empty partition takes.
-func awaitEarlierSends(ctx context.Context, p place) (err error) {
+func awaitEarlierSends(ctx context.Context, p partitionRef) (err error) {
 	c, group := p.client, galgo.NamedID(resumeGroup)
 	if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, group); err != nil && !isMissing(err) {
 		return err
@@ -78,7 +78,7 @@ func (m *inputMessage) is(stored fingerprint) bool {
 
 // storedMessages are those of a partition from next on and before end, to be compared with the input.
 type storedMessages struct {
-	place
+	partitionRef
 	next, end uint64
 	shared    bool // messages of other producers may be among them
 	ahead     []fingerprint
@@ -108,9 +108,9 @@ func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error)
 func (s *storedMessages) differs(m inputMessage) error {
 	hint := "Is this the same input? If it is, and others send to this topic too, add --from-offsets with where the import began in each partition, such as 0,0,0."
 	if !m.identified() {
-		hint = "Without an id, a message cannot be distinguished from those of other producers. " + hintAnew
+		hint = "Without an id, a message cannot be distinguished from those of other producers. " + hintNewTopic
 	} else if s.shared {
-		hint = "They have the same id: the input has changed. " + hintAnew
+		hint = "They have the same id: the input has changed. " + hintNewTopic
 	}
 	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
 }
@@ -121,7 +121,7 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 		return err
 	}
 	if b.Len() == 0 || b.LastOffset()+1 != s.next+uint64(b.Len()) {
-		return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintAnew)
+		return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintNewTopic)
 	}
 	for m := range b.Messages() {
 		s.ahead = append(s.ahead, fingerprintOf(m))

@@ -38,16 +38,16 @@ are given: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
 
 // inspection is a data directory and what was found wrong in it.
 type inspection struct {
-	e        *env
-	disk     *readOnly
-	problems []error
-	keyFile  string
-	vault    *cipher.Vault        // nil: sealed parts are not opened
-	sealed   map[cipher.ID]uint64 // how many parts are sealed under each key
+	e         *env
+	disk      *readOnly
+	problems  []error
+	keyFile   string
+	vault     *cipher.Vault        // nil: sealed parts are not opened
+	encrypted map[cipher.ID]uint64 // how many parts are sealed under each key
 }
 
-// unlock reads the keys, if there are any and the directory is sealed.
-func (in *inspection) unlock() error {
+// loadKeys reads the keys, if there are any and the directory is sealed.
+func (in *inspection) loadKeys() error {
 	ring, err := in.e.keys(in.keyFile)
 	if err != nil {
 		return err
@@ -79,23 +79,23 @@ func keyFileFlag(fs *flagSet, file *string) {
 	fs.StringVar(file, "key-file", "", "file with the encryption keys, one per line")
 }
 
-// note counts n parts that are sealed under key.
-func (in *inspection) note(key cipher.ID, n uint64) {
+// countKey counts n parts that are sealed under key.
+func (in *inspection) countKey(key cipher.ID, n uint64) {
 	if key == (cipher.ID{}) {
 		return
 	}
-	if in.sealed == nil {
-		in.sealed = map[cipher.ID]uint64{}
+	if in.encrypted == nil {
+		in.encrypted = map[cipher.ID]uint64{}
 	}
-	in.sealed[key] += n
+	in.encrypted[key] += n
 }
 
-// saySealed prints which keys are still needed.
-func (in *inspection) saySealed() {
-	for _, id := range slices.SortedFunc(maps.Keys(in.sealed), func(a, b cipher.ID) int { return slices.Compare(a[:], b[:]) }) {
-		in.e.say("%d items are encrypted with key %v.", in.sealed[id], id)
+// printKeysInUse prints which keys are still needed.
+func (in *inspection) printKeysInUse() {
+	for _, id := range slices.SortedFunc(maps.Keys(in.encrypted), func(a, b cipher.ID) int { return slices.Compare(a[:], b[:]) }) {
+		in.e.say("%d items are encrypted with key %v.", in.encrypted[id], id)
 	}
-	if len(in.sealed) > 0 && in.vault == nil {
+	if len(in.encrypted) > 0 && in.vault == nil {
 		in.e.say("They were verified but not decrypted; --key-file decrypts them.")
 	}
 }
@@ -129,7 +129,7 @@ func inspectSubcommand(name, short string, flags func(*flagSet), look func(conte
 				return err
 			}
 			defer in.disk.Close()
-			if err := in.unlock(); err != nil {
+			if err := in.loadKeys(); err != nil {
 				return err
 			}
 			if err := look(ctx, in); err != nil {
@@ -141,7 +141,7 @@ func inspectSubcommand(name, short string, flags func(*flagSet), look func(conte
 }
 
 func (in *inspection) verdict(dir string) error {
-	in.saySealed()
+	in.printKeysInUse()
 	if len(in.problems) == 0 {
 		in.e.say("Nothing is wrong in %s.", dir)
 		return nil

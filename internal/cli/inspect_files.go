@@ -80,7 +80,7 @@ type logRecord struct {
 func (w *walReport) inspect(ctx context.Context, dir string) error {
 	w.files, w.order = map[string]*logFile{}, nil
 	err := wal.Inspect(w.in.disk, dir, w.in.vault, func(it wal.Item) error {
-		w.in.note(it.Key, 1)
+		w.in.countKey(it.Key, 1)
 		w.note(it)
 		return ctx.Err()
 	})
@@ -191,7 +191,7 @@ func (in *inspection) checkpoints(store *snapshot.Store, visit func(*snapshot.Sn
 		r := checkpointReport{File: g.Name, Bytes: g.Size, CreatedAt: "-"}
 		s, err := store.ReadClosed(g.Number)
 		if err == nil {
-			in.note(s.Key(), uint64(len(s.Sections)))
+			in.countKey(s.Key(), uint64(len(s.Sections)))
 			if in.vault != nil {
 				err = s.Open(in.vault)
 			}
@@ -304,7 +304,7 @@ func inspectSegments(ctx context.Context, in *inspection, dirs []string) error {
 
 func (in *inspection) segmentOf(r partition.SegmentReport) segmentReport {
 	for key, n := range r.Keys {
-		in.note(key, n)
+		in.countKey(key, n)
 	}
 	return segmentReport{
 		File: r.File, Partition: r.Partition, Bytes: r.Size, Sound: r.ValidBytes, Records: r.Records, Messages: r.Messages,

@@ -206,8 +206,8 @@ func TestVerify(t *testing.T) {
 	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
-	life := filepath.Join(dir, "metadata", "superblock.a")
-	if err := os.WriteFile(life, []byte("no superblock"), 0o600); err != nil {
+	ttl := filepath.Join(dir, "metadata", "superblock.a")
+	if err := os.WriteFile(ttl, []byte("no superblock"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if r := run([]string{"verify", dir, "-o", "json"}, nil, ""); r.status != 1 || !strings.Contains(r.stdout, `"sound":false`) || !strings.Contains(r.stderr, "superblock.a") {

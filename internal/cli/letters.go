@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// oldLetter is the letter of a global flag where a command has always used it for a flag of its own. Scripts
+// legacyShorthand is the letter of a global flag where a command has always used it for a flag of its own. Scripts
 // rely on these, so they stay; no command gets a new one.
-type oldLetter struct {
+type legacyShorthand struct {
 	e           *env
 	own, global *pflag.Flag
 	letter      string
@@ -17,10 +17,10 @@ type oldLetter struct {
 	meansGlobal func(value string) bool
 }
 
-// keepOldLetter moves the letter that two flags share to a hidden third one, which can tell that the letter was
+// keepLegacyShorthand moves the letter that two flags share to a hidden third one, which can tell that the letter was
 // used, and not a long name.
-func keepOldLetter(e *env, c *command, own, global *pflag.Flag) *pflag.Flag {
-	l := &oldLetter{e: e, own: own, global: global, letter: global.Shorthand}
+func keepLegacyShorthand(e *env, c *command, own, global *pflag.Flag) *pflag.Flag {
+	l := &legacyShorthand{e: e, own: own, global: global, letter: global.Shorthand}
 	if global.Name == "output" {
 		l.meansGlobal = c.meansOutput
 	}
@@ -29,16 +29,16 @@ func keepOldLetter(e *env, c *command, own, global *pflag.Flag) *pflag.Flag {
 	return &pflag.Flag{Name: l.letter, Shorthand: l.letter, Value: l, NoOptDefVal: own.NoOptDefVal, Hidden: true}
 }
 
-func (l *oldLetter) String() string { return l.own.Value.String() }
-func (l *oldLetter) Type() string   { return l.own.Value.Type() }
+func (l *legacyShorthand) String() string { return l.own.Value.String() }
+func (l *legacyShorthand) Type() string   { return l.own.Value.Type() }
 
-func (l *oldLetter) Set(value string) error {
+func (l *legacyShorthand) Set(value string) error {
 	if l.meansGlobal != nil && l.meansGlobal(value) {
 		return l.global.Value.Set(value)
 	}
 	note := fmt.Sprintf("In this command -%s is --%s; if you mean --%s, write that.", l.letter, l.own.Name, l.global.Name)
-	if !slices.Contains(l.e.letterNotes, note) {
-		l.e.letterNotes = append(l.e.letterNotes, note)
+	if !slices.Contains(l.e.shorthandNotes, note) {
+		l.e.shorthandNotes = append(l.e.shorthandNotes, note)
 	}
 	if l.own.Value.Set(value) != nil {
 		return usagef("-%s: want %s", l.letter, flagForms(l.own)) // without the value: it may be a password
@@ -46,9 +46,9 @@ func (l *oldLetter) Set(value string) error {
 	return nil
 }
 
-// tellLetters says what the old letters of the command line mean. A script that works is not told.
-func (e *env) tellLetters(err error) {
-	for _, note := range e.letterNotes {
+// printShorthandNotes says what the old letters of the command line mean. A script that works is not told.
+func (e *env) printShorthandNotes(err error) {
+	for _, note := range e.shorthandNotes {
 		if err != nil || isTerminal(e.program.Stderr) && !e.globals.quiet {
 			fmt.Fprintln(e.program.Stderr, note)
 		}

@@ -13,7 +13,7 @@ func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
 	for {
 		part, err := in.ReadSlice('\n')
 		if line = append(line, part...); len(line) > limit {
-			return nil, fmt.Errorf("a line of the input is longer than %s", limitInWords(uint64(limit)))
+			return nil, fmt.Errorf("a line of the input is longer than %s", humanLimit(uint64(limit)))
 		}
 		if !errors.Is(err, bufio.ErrBufferFull) {
 			return line, err

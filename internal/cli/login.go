@@ -11,7 +11,7 @@ import (
 const (
 	// sessionToken is the name of the access token that galgo login creates.
 	sessionToken = "galgo-cli-session"
-	sessionLife  = 15 * time.Minute
+	sessionTTL   = 15 * time.Minute
 )
 
 func loginCommand() *command {
@@ -42,24 +42,24 @@ func sessionCommand() *command {
 }
 
 func login(ctx context.Context, e *env, args []string) error {
-	life := sessionLife
+	ttl := sessionTTL
 	if len(args) > 0 {
 		var err error
-		if life, err = parseLife(args); err != nil {
+		if ttl, err = parseTTL(args); err != nil {
 			return err
 		}
 	}
 	e.ignoreLogin = true
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		var session profileSession
-		if life > 0 {
-			session.Expires = time.Now().Add(life).UTC()
+		if ttl > 0 {
+			session.Expires = time.Now().Add(ttl).UTC()
 		}
 		var err error
-		session.Token, err = c.CreateToken(ctx, sessionToken, life)
+		session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
 		if code, _ := galgo.CodeOf(err); code == galgo.CodePersonalAccessTokenAlreadyExists { // of another login
 			if err = c.DeleteToken(ctx, sessionToken); err == nil {
-				session.Token, err = c.CreateToken(ctx, sessionToken, life)
+				session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
 			}
 		}
 		if err != nil {
@@ -96,7 +96,7 @@ func logout(ctx context.Context, e *env, _ []string) error {
 		e.say("No login at %s is saved.", e.serverAddress())
 		return nil
 	}
-	if session.holds(time.Now()) {
+	if session.valid(time.Now()) {
 		err = e.withLogin(ctx, client.WithToken(session.Token), func(ctx context.Context, c *client.Client) error {
 			return c.DeleteToken(ctx, sessionToken)
 		})
@@ -125,7 +125,7 @@ func sessionStatus(_ context.Context, e *env, _ []string) error {
 		Server  string `json:"server"`
 		Active  bool   `json:"active"`
 		Expires string `json:"expires_at,omitempty"`
-	}{Server: e.serverAddress(), Active: session.holds(time.Now())}
+	}{Server: e.serverAddress(), Active: session.valid(time.Now())}
 	state := "none"
 	if v.Active {
 		state = "active"

@@ -10,8 +10,8 @@ import (
 	"galgo/client"
 )
 
-// losing completes a command that deletes something: it gets --yes, and run learns whether that is given.
-func losing(c *command, run func(ctx context.Context, e *env, yes bool, args []string) error) *command {
+// destructive completes a command that deletes something: it gets --yes, and run learns whether that is given.
+func destructive(c *command, run func(ctx context.Context, e *env, yes bool, args []string) error) *command {
 	yes := false
 	c.connects = true
 	c.flags = func(fs *flagSet) {
@@ -21,9 +21,9 @@ func losing(c *command, run func(ctx context.Context, e *env, yes bool, args []s
 	return c
 }
 
-// lose calls change. If a person is there and yes is not given, it first says what will be lost, and asks.
+// confirmThen calls change. If a person is there and yes is not given, it first says what will be lost, and asks.
 // limited ends with the timeout of the command; the time for an answer does not count, so change gets another.
-func (e *env) lose(ctx, limited context.Context, yes bool, loss func(context.Context) (string, error), change func(context.Context) error) error {
+func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(context.Context) (string, error), change func(context.Context) error) error {
 	if yes || !isTerminal(e.program.Stdin) || !isTerminal(e.program.Stderr) {
 		return change(limited)
 	}
@@ -31,7 +31,7 @@ func (e *env) lose(ctx, limited context.Context, yes bool, loss func(context.Con
 	if err != nil {
 		return err
 	}
-	if err := e.agree(ctx, what); err != nil {
+	if err := e.confirm(ctx, what); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
@@ -41,8 +41,8 @@ func (e *env) lose(ctx, limited context.Context, yes bool, loss func(context.Con
 
 const answerMax = 1024
 
-// agree returns an error unless the answer to the question is yes.
-func (e *env) agree(ctx context.Context, what string) error {
+// confirm returns an error unless the answer to the question is yes.
+func (e *env) confirm(ctx context.Context, what string) error {
 	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escapeLines(what))
 	answer := make(chan string, 1)
 	go func() { // an interrupt does not end a read
@@ -65,38 +65,38 @@ func (e *env) agree(ctx context.Context, what string) error {
 // onlyContent stands before a thing that stays, but loses what it holds.
 const onlyContent = "all messages and stored offsets of "
 
-// loseStream calls change with the stream that arg names, after lose has asked, and prints done. before is
+// confirmOnStream calls change with the stream that arg names, after lose has asked, and prints done. before is
 // empty or onlyContent.
-func (e *env) loseStream(ctx context.Context, yes bool, arg, before, done string, change func(*client.Client, context.Context, galgo.Identifier) error) error {
+func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done string, change func(*client.Client, context.Context, galgo.Identifier) error) error {
 	return e.inStream(ctx, arg, func(limited context.Context, c *client.Client, stream galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.Stream(ctx, stream)
 			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, printable(d.Name),
 				count(uint64(d.TopicsCount), "topic"), count(d.MessagesCount, "message"), sizeOf(d.Size)), err
 		}
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := change(c, ctx, stream); err != nil {
 				return err
 			}
-			e.say(done, spelled(stream))
+			e.say(done, argumentFor(stream))
 			return nil
 		})
 	})
 }
 
-// loseTopic is loseStream for a topic, which the first two arguments name.
-func (e *env) loseTopic(ctx context.Context, yes bool, args []string, before, done string, change func(*client.Client, context.Context, galgo.Identifier, galgo.Identifier) error) error {
+// confirmOnTopic is confirmOnStream for a topic, which the first two arguments name.
+func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, before, done string, change func(*client.Client, context.Context, galgo.Identifier, galgo.Identifier) error) error {
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.Topic(ctx, stream, topic)
 			return fmt.Sprintf("%s%s: %s, %s, %s", before, topicIn(ctx, c, stream, d),
 				count(uint64(d.PartitionsCount), "partition"), count(d.MessagesCount, "message"), sizeOf(d.Size)), err
 		}
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := change(c, ctx, stream, topic); err != nil {
 				return err
 			}
-			e.say(done, spelled(topic), spelled(stream))
+			e.say(done, argumentFor(topic), argumentFor(stream))
 			return nil
 		})
 	})
@@ -104,7 +104,7 @@ func (e *env) loseTopic(ctx context.Context, yes bool, args []string, before, do
 
 // topicIn names a topic and its stream. Who may not read of the stream gets it as it was given.
 func topicIn(ctx context.Context, c *client.Client, stream galgo.Identifier, d client.TopicDetails) string {
-	name := spelled(stream)
+	name := argumentFor(stream)
 	if s, err := c.Stream(ctx, stream); err == nil {
 		name = printable(s.Name)
 	}

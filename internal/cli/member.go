@@ -15,7 +15,7 @@ const leaveTimeout = 5 * time.Second
 
 // asMember joins a consumer group, calls do with the partitions that it gets, and leaves the group, also after
 // an interrupt or the end of ctx.
-func asMember(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier, do func(share []uint32) error) (err error) {
+func asMember(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier, do func(assigned []uint32) error) (err error) {
 	if err := c.JoinConsumerGroup(ctx, stream, topic, group); err != nil {
 		return err
 	}
@@ -24,11 +24,11 @@ func asMember(ctx context.Context, c *client.Client, stream, topic, group galgo.
 		defer cancel()
 		err = errors.Join(err, c.LeaveConsumerGroup(ctx, stream, topic, group))
 	}()
-	share, _, err := c.SyncConsumerGroup(ctx, stream, topic, group)
+	assigned, _, err := c.SyncConsumerGroup(ctx, stream, topic, group)
 	if err != nil {
 		return err
 	}
-	return do(share.Partitions)
+	return do(assigned.Partitions)
 }
 
 // whileIdle calls do as the only member of a consumer group: the server takes offsets of a group from members

@@ -113,12 +113,12 @@ func TestMemoryLimitFollows(t *testing.T) {
 		"proc/self/mountinfo": "30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n"})
 	var log bytes.Buffer
 	w := memoryWatch{config: config.Default(), root: root, allowed: 1 << 30, log: slog.New(slog.NewTextHandler(&log, nil))}
-	w.look()
+	w.check()
 	if got := debug.SetMemoryLimit(-1); got != math.MaxInt64 || log.Len() > 0 {
 		t.Fatalf("limit %d and log %s without a change", got, &log)
 	}
 	root["sys/fs/cgroup/memory.max"] = &fstest.MapFile{Data: []byte("536870912\n")}
-	w.look()
+	w.check()
 	if got := debug.SetMemoryLimit(-1); got != 448<<20 || !strings.Contains(log.String(), "512 MiB") {
 		t.Errorf("limit %d MiB, want 448; log %s", got>>20, &log)
 	}

@@ -11,13 +11,13 @@ import (
 
 // merger reads all partitions of a topic, in the order of time as far as messages are there.
 type merger struct {
-	place      // its partition is not used
-	partitions []*mergedPartition
+	partitionRef // its partition is not used
+	partitions   []*mergedPartition
 }
 
 // mergedPartition is a partition and its messages that were read ahead.
 type mergedPartition struct {
-	place
+	partitionRef
 	from    galgo.PollingStrategy
 	ahead   []tailed
 	mark    bookmark.Bookmark
@@ -25,19 +25,19 @@ type mergedPartition struct {
 }
 
 // open finds the partitions and where to begin in each.
-func (m *merger) open(ctx context.Context, begin func(place) (galgo.PollingStrategy, error)) error {
+func (m *merger) open(ctx context.Context, begin func(partitionRef) (galgo.PollingStrategy, error)) error {
 	d, err := m.client.Topic(ctx, m.stream, m.topic)
 	if err != nil {
 		return err
 	}
 	for _, partition := range d.Partitions {
-		p := m.place
+		p := m.partitionRef
 		p.partition = partition.ID
 		from, err := begin(p)
 		if err != nil {
 			return err
 		}
-		m.partitions = append(m.partitions, &mergedPartition{place: p, from: from})
+		m.partitions = append(m.partitions, &mergedPartition{partitionRef: p, from: from})
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func (m *merger) open(ctx context.Context, begin func(place) (galgo.PollingStrat
 func (m *merger) refresh(ctx context.Context) error {
 	known := m.partitions
 	m.partitions = nil
-	err := m.open(ctx, func(place) (galgo.PollingStrategy, error) { return galgo.FromFirst(), nil })
+	err := m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromFirst(), nil })
 	if err != nil {
 		m.partitions = known
 		return err

@@ -32,7 +32,7 @@ func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo
 
 // nameMissing is the function of that name for requests to a partition, whose refusals do not always tell which
 // thing is missing. who is the consumer, if there is one.
-func (p place) nameMissing(ctx context.Context, err error, who galgo.Consumer) error {
+func (p partitionRef) nameMissing(ctx context.Context, err error, who galgo.Consumer) error {
 	if !isMissing(err) {
 		return err
 	}
@@ -50,12 +50,12 @@ func (p place) nameMissing(ctx context.Context, err error, who galgo.Consumer) e
 }
 
 // noPartition is the error for a partition beyond those that the topic has.
-func (p place) noPartition(partitions uint32) error {
+func (p partitionRef) noPartition(partitions uint32) error {
 	has := "none"
 	if partitions > 0 {
 		has = partitionRange(0, partitions)
 	}
-	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s, which has %s", p.partition, spelled(p.topic), spelled(p.stream), has)
+	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s, which has %s", p.partition, argumentFor(p.topic), argumentFor(p.stream), has)
 }
 
 // missing is the error for a thing that does not exist. path has its kind and identifier, then those of what
@@ -65,7 +65,7 @@ func missing(code galgo.Code, path ...any) error {
 	for i, part := range path {
 		switch part := part.(type) {
 		case galgo.Identifier:
-			b.WriteString(" " + spelled(part))
+			b.WriteString(" " + argumentFor(part))
 		case string:
 			if i > 0 {
 				b.WriteString(" of ")

@@ -68,7 +68,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 		if len(c.Cluster.Nodes) > 1 {
 			// The nodes of a cluster wait for each other. Who starts one after the other must not
 			// have to wait for the first.
-			s.tell("READY=1\nSTATUS=waits for the other nodes")
+			s.notify("READY=1\nSTATUS=waits for the other nodes")
 		}
 		return logToFile(logs)
 	}

@@ -64,7 +64,7 @@ func parseOffsetTarget(kind string, args []string) (p offsetTarget, err error) {
 func (p *offsetTarget) with(ctx context.Context, e *env, args []string, do func(context.Context, *client.Client) error) error {
 	return e.inTopic(ctx, args[1:], func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) (err error) {
 		p.stream, p.topic = stream, topic
-		at := place{c, stream, topic, p.partition}
+		at := partitionRef{c, stream, topic, p.partition}
 		if p.consumer, err = at.resolveConsumer(ctx, p.consumer, args[0]); err == nil {
 			err = do(ctx, c)
 		}
@@ -74,7 +74,7 @@ func (p *offsetTarget) with(ctx context.Context, e *env, args []string, do func(
 
 func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error {
 	return p.with(ctx, e, args, func(ctx context.Context, c *client.Client) error {
-		next, o, found, err := place{c, p.stream, p.topic, p.partition}.next(ctx, p.consumer)
+		next, o, found, err := partitionRef{c, p.stream, p.topic, p.partition}.next(ctx, p.consumer)
 		if err != nil {
 			return err
 		}

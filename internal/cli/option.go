@@ -47,9 +47,9 @@ func shownOption(o galgo.Header) string {
 	case err == nil && n == galgo.ServerDefault && (key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize):
 		return "server_default"
 	case err == nil && key == galgo.OptionMessageExpiry:
-		return durationInWords(n)
+		return humanDuration(n)
 	case err == nil && (key == galgo.OptionMaxTopicSize || key == galgo.OptionSegmentSize || key == galgo.OptionSizeOfMessagesRequiredToSave):
-		return limitInWords(n)
+		return humanLimit(n)
 	}
 	return o.Value.String()
 }

@@ -29,12 +29,12 @@ func (e *env) print(v any, t table) error {
 	if e.globals.output == outputJSON {
 		return e.printJSON(v)
 	}
-	inWords := e.inWords()
+	humanized := e.humanized()
 	w := tabwriter.NewWriter(e.program.Stdout, 0, 0, 2, ' ', 0)
 	for _, row := range t {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = printable(cellText(cell, inWords))
+			cells[i] = printable(cellText(cell, humanized))
 		}
 		fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}
@@ -62,7 +62,9 @@ func (e *env) sayInline(format string, args ...any) {
 	fmt.Fprint(e.program.Stderr, format[:len(format)-len(rest)], escapeLines(fmt.Sprintf(rest, args...)))
 }
 
-func (e *env) inWords() bool { return e.globals.output == outputWords || isTerminal(e.program.Stdout) }
+func (e *env) humanized() bool {
+	return e.globals.output == outputWords || isTerminal(e.program.Stdout)
+}
 
 // printable quotes text with control characters, which could change the terminal or break a table.
 func printable(s string) string {

@@ -14,7 +14,7 @@ func partitionCommand() *command {
 		long: "Partitions of a topic.\n\n" + identifierHelp,
 		subs: []*command{
 			{use: "create STREAM TOPIC COUNT", aliases: []string{"c"}, short: "Add partitions to a topic", args: exactly(3), connects: true, run: partitionCreate},
-			losing(&command{
+			destructive(&command{
 				use: "delete STREAM TOPIC COUNT", aliases: []string{"d"}, short: "Delete the last partitions of a topic", args: exactly(3),
 				long: "Delete the last partitions of a topic, with their messages. COUNT is how many, not which:\nof partitions 0 to 4, 3 deletes 2, 3 and 4.",
 			}, partitionDelete),
@@ -71,7 +71,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 	}
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) { return lastPartitions(ctx, c, stream, topic, n) }
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeletePartitions(ctx, stream, topic, n); err != nil {
 				if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidPartitionsCount || code == galgo.CodeTooManyPartitions {
 					return withHint(err, "COUNT is how many of the last partitions to delete, not which one; galgo partition list shows them.")
@@ -82,7 +82,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 			if d, err := c.Topic(ctx, stream, topic); err == nil && n > 0 {
 				which = ": " + partitionRange(d.PartitionsCount, n)
 			}
-			e.say("Topic %s of stream %s has %d fewer partitions%s.", spelled(topic), spelled(stream), n, which)
+			e.say("Topic %s of stream %s has %d fewer partitions%s.", argumentFor(topic), argumentFor(stream), n, which)
 			return nil
 		})
 	})
@@ -96,7 +96,7 @@ func lastPartitions(ctx context.Context, c *client.Client, stream, topic galgo.I
 	}
 	all := uint32(len(d.Partitions))
 	if n == 0 || n > all {
-		return "", usagef("COUNT %d: topic %s has %s; COUNT is how many of them to delete", n, spelled(topic), count(uint64(all), "partition"))
+		return "", usagef("COUNT %d: topic %s has %s; COUNT is how many of them to delete", n, argumentFor(topic), count(uint64(all), "partition"))
 	}
 	var messages, size uint64
 	for _, p := range d.Partitions[all-n:] {
@@ -119,7 +119,7 @@ func segmentCommand() *command {
 	return &command{
 		use: "segment", aliases: []string{"seg"}, short: "Segments of a partition", connects: true,
 		long: "Segments of a partition.\n\n" + identifierHelp,
-		subs: []*command{losing(&command{
+		subs: []*command{destructive(&command{
 			use: "delete STREAM TOPIC PARTITION COUNT", aliases: []string{"d"}, short: "Delete the oldest sealed segments of a partition", args: exactly(4),
 			long: "Delete the oldest sealed segments of a partition, with their messages. COUNT is how many at most.",
 		}, segmentDelete)},
@@ -137,8 +137,8 @@ func segmentDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	}
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) { return oldestSegments(ctx, c, stream, topic, partition, n) }
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
-			return deleteSegments(ctx, e, place{c, stream, topic, partition}, n)
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
+			return deleteSegments(ctx, e, partitionRef{c, stream, topic, partition}, n)
 		})
 	})
 }
@@ -156,5 +156,5 @@ func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.I
 				topicIn(ctx, c, stream, d), count(uint64(p.SegmentsCount), "segment"), count(p.MessagesCount, "message"), sizeOf(p.Size)), nil
 		}
 	}
-	return "", place{c, stream, topic, partition}.noPartition(d.PartitionsCount)
+	return "", partitionRef{c, stream, topic, partition}.noPartition(d.PartitionsCount)
 }

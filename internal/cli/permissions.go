@@ -7,13 +7,13 @@ import (
 	"galgo"
 )
 
-// right is a permission as it is given on the command line, by its short or its long name.
-type right[T any] struct {
+// permission is a permission as it is given on the command line, by its short or its long name.
+type permission[T any] struct {
 	short, long string
 	flag        func(*T) *bool
 }
 
-var globalRights = []right[galgo.GlobalPermissions]{
+var globalPermissions = []permission[galgo.GlobalPermissions]{
 	{"m_srv", "manage_servers", func(p *galgo.GlobalPermissions) *bool { return &p.ManageServers }},
 	{"r_srv", "read_servers", func(p *galgo.GlobalPermissions) *bool { return &p.ReadServers }},
 	{"m_usr", "manage_users", func(p *galgo.GlobalPermissions) *bool { return &p.ManageUsers }},
@@ -26,7 +26,7 @@ var globalRights = []right[galgo.GlobalPermissions]{
 	{"s_msg", "send_messages", func(p *galgo.GlobalPermissions) *bool { return &p.SendMessages }},
 }
 
-var streamRights = []right[galgo.StreamPermissions]{
+var streamPermissions = []permission[galgo.StreamPermissions]{
 	{"m_str", "manage_stream", func(p *galgo.StreamPermissions) *bool { return &p.ManageStream }},
 	{"r_str", "read_stream", func(p *galgo.StreamPermissions) *bool { return &p.ReadStream }},
 	{"m_top", "manage_topics", func(p *galgo.StreamPermissions) *bool { return &p.ManageTopics }},
@@ -35,7 +35,7 @@ var streamRights = []right[galgo.StreamPermissions]{
 	{"s_msg", "send_messages", func(p *galgo.StreamPermissions) *bool { return &p.SendMessages }},
 }
 
-var topicRights = []right[galgo.TopicPermissions]{
+var topicPermissions = []permission[galgo.TopicPermissions]{
 	{"m_top", "manage_topic", func(p *galgo.TopicPermissions) *bool { return &p.ManageTopic }},
 	{"r_top", "read_topic", func(p *galgo.TopicPermissions) *bool { return &p.ReadTopic }},
 	{"p_msg", "poll_messages", func(p *galgo.TopicPermissions) *bool { return &p.PollMessages }},
@@ -43,11 +43,11 @@ var topicRights = []right[galgo.TopicPermissions]{
 }
 
 // grant sets the rights of a list such as "m_str,poll_messages". Spaces separate them too, as in what is printed.
-func grant[T any](to *T, rights []right[T], list string) error {
-	return setRights(to, rights, list, true)
+func grant[T any](to *T, rights []permission[T], list string) error {
+	return setPermissions(to, rights, list, true)
 }
 
-func setRights[T any](to *T, rights []right[T], list string, value bool) error {
+func setPermissions[T any](to *T, rights []permission[T], list string, value bool) error {
 	for word := range strings.SplitSeq(strings.ReplaceAll(list, " ", ","), ",") {
 		found := false
 		for _, r := range rights {
@@ -67,7 +67,7 @@ func setRights[T any](to *T, rights []right[T], list string, value bool) error {
 }
 
 // granted returns the long names of the rights that are set.
-func granted[T any](p *T, rights []right[T]) []string {
+func granted[T any](p *T, rights []permission[T]) []string {
 	list := []string{}
 	for _, r := range rights {
 		if *r.flag(p) {
@@ -77,21 +77,21 @@ func granted[T any](p *T, rights []right[T]) []string {
 	return list
 }
 
-// rightsFlags has the flags with the permissions of a user.
-type rightsFlags struct {
+// permissionFlags has the flags with the permissions of a user.
+type permissionFlags struct {
 	global  []string
 	streams []string
 }
 
-func (f *rightsFlags) register(fs *flagSet) {
+func (f *permissionFlags) register(fs *flagSet) {
 	fs.StringSliceVarP(&f.global, "global-permissions", "g", nil, "global permissions, such as m_str,r_top (repeat)")
 	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "permissions on a stream and its topics by id, such as 1:r_str,p_msg or 1#2:m_top#3:p_msg (repeat)")
 }
 
-const rightsHelp = rightNamesHelp + ` Streams and topics are given by id, and it is not checked
+const permissionsHelp = permissionNamesHelp + ` Streams and topics are given by id, and it is not checked
 that they exist.`
 
-const rightNamesHelp = `Global permissions: manage_servers (m_srv), read_servers (r_srv), manage_users
+const permissionNamesHelp = `Global permissions: manage_servers (m_srv), read_servers (r_srv), manage_users
 (m_usr), read_users (r_usr), manage_streams (m_str), read_streams (r_str),
 manage_topics (m_top), read_topics (r_top), poll_messages (p_msg) and
 send_messages (s_msg). Those on a stream are manage_stream, read_stream and the
@@ -99,28 +99,28 @@ last four; those on a topic manage_topic, read_topic and the last two; with the
 same abbreviations.`
 
 // permissions returns the permissions that the flags give; nil without these flags.
-func (f *rightsFlags) permissions() (*galgo.Permissions, error) {
+func (f *permissionFlags) permissions() (*galgo.Permissions, error) {
 	if len(f.global) == 0 && len(f.streams) == 0 {
 		return nil, nil
 	}
 	p := &galgo.Permissions{}
 	if len(f.global) > 0 {
-		if err := grant(&p.Global, globalRights, strings.Join(f.global, ",")); err != nil {
+		if err := grant(&p.Global, globalPermissions, strings.Join(f.global, ",")); err != nil {
 			return nil, err
 		}
 	}
 	for _, text := range f.streams {
-		s, err := parseStreamRights(text)
+		s, err := parseStreamPermissions(text)
 		if err != nil {
 			return nil, err
 		}
 		p.Streams = append(p.Streams, s)
 	}
-	return p, checkTwice(p)
+	return p, checkDuplicates(p)
 }
 
-// checkTwice refuses permissions that have a stream or a topic twice.
-func checkTwice(p *galgo.Permissions) error {
+// checkDuplicates refuses permissions that have a stream or a topic twice.
+func checkDuplicates(p *galgo.Permissions) error {
 	streams := map[uint32]bool{}
 	for _, s := range p.Streams {
 		if streams[s.StreamID] {
@@ -138,15 +138,15 @@ func checkTwice(p *galgo.Permissions) error {
 	return nil
 }
 
-// parseStreamRights reads STREAM[:RIGHT,...][#TOPIC[:RIGHT,...]]...
-func parseStreamRights(text string) (s galgo.StreamPermissions, err error) {
+// parseStreamPermissions reads STREAM[:RIGHT,...][#TOPIC[:RIGHT,...]]...
+func parseStreamPermissions(text string) (s galgo.StreamPermissions, err error) {
 	head, topics, more := strings.Cut(text, "#")
 	id, list, some := strings.Cut(head, ":")
 	if s.StreamID, err = parseUint32("stream of --stream-permissions", id); err != nil {
 		return s, err
 	}
 	if some {
-		if err := grant(&s, streamRights, list); err != nil {
+		if err := grant(&s, streamPermissions, list); err != nil {
 			return s, err
 		}
 	}
@@ -160,7 +160,7 @@ func parseStreamRights(text string) (s galgo.StreamPermissions, err error) {
 			return s, err
 		}
 		if some {
-			if err := grant(&t, topicRights, list); err != nil {
+			if err := grant(&t, topicPermissions, list); err != nil {
 				return s, err
 			}
 		}
@@ -171,17 +171,17 @@ func parseStreamRights(text string) (s galgo.StreamPermissions, err error) {
 
 // permissionsView is the permissions of a user as they are printed.
 type permissionsView struct {
-	Global  []string             `json:"global"`
-	Streams []streamPermissionsV `json:"streams"`
+	Global  []string                `json:"global"`
+	Streams []streamPermissionsView `json:"streams"`
 }
 
-type streamPermissionsV struct {
-	Stream uint32              `json:"stream_id"`
-	Rights []string            `json:"rights"`
-	Topics []topicPermissionsV `json:"topics"`
+type streamPermissionsView struct {
+	Stream uint32                 `json:"stream_id"`
+	Rights []string               `json:"rights"`
+	Topics []topicPermissionsView `json:"topics"`
 }
 
-type topicPermissionsV struct {
+type topicPermissionsView struct {
 	Topic  uint32   `json:"topic_id"`
 	Rights []string `json:"rights"`
 }
@@ -190,12 +190,12 @@ func permissionsOf(p *galgo.Permissions) *permissionsView {
 	if p == nil {
 		return nil
 	}
-	v := &permissionsView{Global: granted(&p.Global, globalRights), Streams: []streamPermissionsV{}}
+	v := &permissionsView{Global: granted(&p.Global, globalPermissions), Streams: []streamPermissionsView{}}
 	for i := range p.Streams {
 		s := &p.Streams[i]
-		sv := streamPermissionsV{s.StreamID, granted(s, streamRights), []topicPermissionsV{}}
+		sv := streamPermissionsView{s.StreamID, granted(s, streamPermissions), []topicPermissionsView{}}
 		for j := range s.Topics {
-			sv.Topics = append(sv.Topics, topicPermissionsV{s.Topics[j].TopicID, granted(&s.Topics[j], topicRights)})
+			sv.Topics = append(sv.Topics, topicPermissionsView{s.Topics[j].TopicID, granted(&s.Topics[j], topicPermissions)})
 		}
 		v.Streams = append(v.Streams, sv)
 	}

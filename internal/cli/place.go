@@ -8,15 +8,15 @@ import (
 	"galgo/internal/position"
 )
 
-// place is a partition, as it is looked into.
-type place struct {
+// partitionRef is a partition, as it is looked into.
+type partitionRef struct {
 	client        *client.Client
 	stream, topic galgo.Identifier
 	partition     uint32
 }
 
-// in returns another partition of the same topic.
-func (p place) in(partition uint32) place {
+// withPartition returns another partition of the same topic.
+func (p partitionRef) withPartition(partition uint32) partitionRef {
 	p.partition = partition
 	return p
 }
@@ -32,7 +32,7 @@ type spot struct {
 func (s spot) unread() uint64 { return position.Spot{Offset: s.offset, End: s.end}.Unread() }
 
 // read polls messages for nobody: no offset of a consumer changes.
-func (p place) read(ctx context.Context, from galgo.PollingStrategy, count uint32) (*client.Batch, error) {
+func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, count uint32) (*client.Batch, error) {
 	return p.client.Poll(ctx, client.PollRequest{
 		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)},
 		Stream:   p.stream, Topic: p.topic, Partition: p.partition, Strategy: from, Count: count,
@@ -40,7 +40,7 @@ func (p place) read(ctx context.Context, from galgo.PollingStrategy, count uint3
 }
 
 // find finds where a poll would begin.
-func (p place) find(ctx context.Context, from galgo.PollingStrategy) (spot, error) {
+func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (spot, error) {
 	b, err := p.read(ctx, from, 1)
 	if err != nil {
 		return spot{}, err
@@ -64,7 +64,7 @@ func (p place) find(ctx context.Context, from galgo.PollingStrategy) (spot, erro
 
 // next finds the first message that a consumer has not read; stored is false if it has no offset here, and gets
 // all messages.
-func (p place) next(ctx context.Context, consumer galgo.Consumer) (s spot, o client.Offset, stored bool, err error) {
+func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s spot, o client.Offset, stored bool, err error) {
 	o, stored, err = p.client.Offset(ctx, consumer, p.stream, p.topic, p.partition)
 	if err != nil {
 		return s, o, stored, err

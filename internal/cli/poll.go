@@ -39,11 +39,11 @@ number of seconds, ms, µs or ns since 1970, distinguished by its magnitude.
 With --group it joins a consumer group, polls its assigned partitions after the offsets
 that the group has committed, and leaves; this causes a rebalance. PARTITION is
 required only without --group.`,
-		example:     "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
-		args:        between(2, 3),
-		connects:    true,
-		oldLetters:  map[string]string{"o": "offset", "a": "auto-commit"},
-		meansOutput: isOutputFormat,
+		example:          "  galgo message poll orders events 0 --first -m 10\n  galgo message poll orders events 0 --next --auto-commit -c worker\n  galgo message poll orders events 0 --timestamp \"1h ago\" -m 10\n  galgo message poll orders events --group workers -m 100 --auto-commit",
+		args:             between(2, 3),
+		connects:         true,
+		legacyShorthands: map[string]string{"o": "offset", "a": "auto-commit"},
+		meansOutput:      isOutputFormat,
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.offset, "offset", "", "from this offset on")
 			fs.BoolVarP(&f.first, "first", "f", false, "from the first message on")
@@ -51,7 +51,7 @@ required only without --group.`,
 			fs.BoolVarP(&f.next, "next", "n", false, "after the consumer's stored offset")
 			fs.StringVar(&f.timestamp, "timestamp", "", "from the first batch stored then or later")
 			fs.Uint32VarP(&f.count, "message-count", "m", 1, "maximum number of messages")
-			takeGrouped(fs, "message-count")
+			acceptCommas(fs, "message-count")
 			fs.BoolVar(&f.commit, "auto-commit", false, "commit the offset of the last message, after all are written out")
 			fs.StringVarP(&f.consumer, "consumer", "c", idPrefix+"1", "consumer, a number or a name")
 			fs.StringVarP(&f.group, "group", "g", "", "poll as a member of this consumer group, a number or a name")
@@ -85,7 +85,7 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 		if r.Stream, r.Topic, err = resolveTopic(limited, c, args); err != nil {
 			return err
 		}
-		p := place{c, r.Stream, r.Topic, r.Partition}
+		p := partitionRef{c, r.Stream, r.Topic, r.Partition}
 		defer func() { err = p.nameMissing(limited, err, r.Consumer) }()
 		if r.Consumer, err = p.resolveConsumer(limited, r.Consumer, orElse(f.group, f.consumer)); err != nil {
 			return err
@@ -267,7 +267,7 @@ func printMessages(e *env, batches []*client.Batch, withHeaders bool) error {
 		all = append(all, p)
 	}
 	t := messageTable(all, withHeaders)
-	if e.inWords() { // programs read the columns of a pipe
+	if e.humanized() { // programs read the columns of a pipe
 		addKeys(t, all)
 	}
 	return e.print(nil, t)

@@ -17,8 +17,8 @@ func pollAs(ctx context.Context, c *client.Client, r client.PollRequest, only []
 		}
 		return then([]*client.Batch{b})
 	}
-	return asMember(ctx, c, r.Stream, r.Topic, r.Consumer.ID, func(share []uint32) error {
-		partitions, err := shareOf(share, only)
+	return asMember(ctx, c, r.Stream, r.Topic, r.Consumer.ID, func(assigned []uint32) error {
+		partitions, err := partitionsToPoll(assigned, only)
 		if err != nil {
 			return err
 		}

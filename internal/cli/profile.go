@@ -36,7 +36,7 @@ type profileSession struct {
 	Expires time.Time `json:"expires_at,omitzero"` // zero: never
 }
 
-func (s *profileSession) holds(now time.Time) bool {
+func (s *profileSession) valid(now time.Time) bool {
 	return s.Token != "" && (s.Expires.IsZero() || now.Before(s.Expires))
 }
 

@@ -12,19 +12,19 @@ type progressLines struct {
 	e           *env
 	verb        string
 	done, total uint64 // messages; a total of 0 is not known
-	told        time.Time
+	printedAt   time.Time
 }
 
 // add counts messages, and tells of them if it is time to.
 func (p *progressLines) add(messages int) {
 	p.done += uint64(messages)
-	if p.done == p.total || time.Since(p.told) < progressEvery {
+	if p.done == p.total || time.Since(p.printedAt) < progressEvery {
 		return
 	}
-	p.told = time.Now()
+	p.printedAt = time.Now()
 	amount := count(p.done, "message")
 	if p.total > 0 {
-		amount = fmt.Sprintf("%s of %s (%d %%)", grouped(p.done), count(p.total, "message"), 100*p.done/p.total)
+		amount = fmt.Sprintf("%s of %s (%d %%)", withCommas(p.done), count(p.total, "message"), 100*p.done/p.total)
 	}
 	p.e.say("%s: %s", p.verb, amount)
 }

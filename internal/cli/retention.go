@@ -8,8 +8,8 @@ import (
 	"galgo/client"
 )
 
-// orUnknown takes the refusal of a server that does not know a command for an empty result.
-func orUnknown[T any](v T, err error) (T, error) {
+// ignoreUnsupported takes the refusal of a server that does not know a command for an empty result.
+func ignoreUnsupported[T any](v T, err error) (T, error) {
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable {
 		return v, nil
 	}
@@ -74,15 +74,15 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 }
 
 // deleteSegments deletes up to n segments of a partition, and says how many went and why no more did.
-func deleteSegments(ctx context.Context, e *env, p place, n uint32) error {
-	before, err := p.figures(ctx)
+func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error {
+	before, err := p.stats(ctx)
 	if err != nil {
 		return err
 	}
 	if err := p.client.DeleteSegments(ctx, p.stream, p.topic, p.partition, n); err != nil {
 		return p.nameMissing(ctx, err, galgo.Consumer{})
 	}
-	after, err := p.figures(ctx)
+	after, err := p.stats(ctx)
 	if err != nil {
 		return err
 	}
@@ -96,13 +96,13 @@ func deleteSegments(ctx context.Context, e *env, p place, n uint32) error {
 		deleted = max(deleted, 1)
 	}
 	e.say("Deleted %s with %s from partition %d of topic %s of stream %s. It has %s left, %s.", count(uint64(deleted), "segment"), count(messages, "message"),
-		p.partition, spelled(p.topic), spelled(p.stream), count(after.MessagesCount, "message"), sizeOf(after.Size))
+		p.partition, argumentFor(p.topic), argumentFor(p.stream), count(after.MessagesCount, "message"), sizeOf(after.Size))
 	switch {
 	case deleted >= n || after.MessagesCount == 0:
 	case after.SegmentsCount == 1:
 		e.say("The active segment is not deleted.")
 	default:
-		return sayWhoHolds(ctx, e, p)
+		return printSlowestConsumer(ctx, e, p)
 	}
 	return nil
 }
@@ -112,9 +112,9 @@ func firstOffset(p *client.Partition) uint64 {
 	return p.CurrentOffset + 1 - min(p.CurrentOffset+1, p.MessagesCount)
 }
 
-// sayWhoHolds names the consumer that is furthest behind in a partition.
-func sayWhoHolds(ctx context.Context, e *env, p place) error {
-	list, err := orUnknown(p.client.TopicOffsets(ctx, p.stream, p.topic))
+// printSlowestConsumer names the consumer that is furthest behind in a partition.
+func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
+	list, err := ignoreUnsupported(p.client.TopicOffsets(ctx, p.stream, p.topic))
 	var last client.TopicOffset
 	for _, o := range list.Offsets {
 		if o.Partition == p.partition && o.Lag > last.Lag {
@@ -127,8 +127,8 @@ func sayWhoHolds(ctx context.Context, e *env, p place) error {
 	return err
 }
 
-// figures returns what the partition holds; nothing if there is no such partition.
-func (p place) figures(ctx context.Context) (client.Partition, error) {
+// stats returns what the partition holds; nothing if there is no such partition.
+func (p partitionRef) stats(ctx context.Context) (client.Partition, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if i := slices.IndexFunc(d.Partitions, func(one client.Partition) bool { return one.ID == p.partition }); i >= 0 {
 		return d.Partitions[i], nil

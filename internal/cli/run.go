@@ -50,7 +50,7 @@ func Run(ctx context.Context, p Program) int {
 	if err != nil {
 		e.reportError(err)
 	}
-	e.tellLetters(err)
+	e.printShorthandNotes(err)
 	return int(statusOf(err))
 }
 
@@ -59,9 +59,9 @@ type env struct {
 	program Program
 	globals globals
 	// ignoreLogin has the command sign in without the remembered login.
-	ignoreLogin bool
-	told        sync.Once // where the command goes
-	letterNotes []string  // see oldLetter
+	ignoreLogin    bool
+	addressPrinted sync.Once // where the command goes
+	shorthandNotes []string  // see legacyShorthand
 }
 
 // getenv returns the value of a variable. Those of galgo are read as the server reads them.

@@ -38,10 +38,10 @@ batches go to the partitions in turn. Prints where the messages were stored.
 
 Every line of stdin is a message; a blank line has an empty payload. The line
 ending, LF or CRLF, is not part of the message.`,
-		example:    "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
-		args:       atLeast(2),
-		connects:   true,
-		oldLetters: map[string]string{"p": "partition-id"},
+		example:          "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
+		args:             atLeast(2),
+		connects:         true,
+		legacyShorthands: map[string]string{"p": "partition-id"},
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
 			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message; its hash picks the partition")
@@ -71,7 +71,7 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
 		err := s.run(ctx, source) // without a deadline: stdin may take its time
-		return errors.Join(place{c, stream, topic, to.PartitionID}.nameMissing(ctx, err, galgo.Consumer{}), s.report())
+		return errors.Join(partitionRef{c, stream, topic, to.PartitionID}.nameMissing(ctx, err, galgo.Consumer{}), s.report())
 	})
 }
 
@@ -137,7 +137,7 @@ func readFileMax(name string, limit int64) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s is larger than %s, the most for one message", name, limitInWords(uint64(limit)))
+		err = fmt.Errorf("%s is larger than %s, the most for one message", name, humanLimit(uint64(limit)))
 	}
 	return b, err
 }
@@ -189,11 +189,11 @@ type sender struct {
 	headers       []byte
 	batch         []galgo.Message
 	bytes         int
-	placed        []placed
+	sent          []sentRange
 }
 
-// placed is where messages were stored.
-type placed struct {
+// sentRange is where messages were stored.
+type sentRange struct {
 	Stream    uint32 `json:"stream_id"`
 	Topic     uint32 `json:"topic_id"`
 	Partition uint32 `json:"partition_id"`
@@ -230,32 +230,32 @@ func (s *sender) send(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.note(placed{p.StreamID, p.TopicID, p.PartitionID, p.BaseOffset, len(s.batch)})
+	s.note(sentRange{p.StreamID, p.TopicID, p.PartitionID, p.BaseOffset, len(s.batch)})
 	clear(s.batch)
 	s.batch, s.bytes = s.batch[:0], 0
 	return nil
 }
 
 // note adds a batch to placed. It joins batches that follow each other in a partition.
-func (s *sender) note(p placed) {
-	if n := len(s.placed); n > 0 {
-		last := &s.placed[n-1]
+func (s *sender) note(p sentRange) {
+	if n := len(s.sent); n > 0 {
+		last := &s.sent[n-1]
 		if last.Stream == p.Stream && last.Topic == p.Topic && last.Partition == p.Partition && last.Base+uint64(last.Count) == p.Base {
 			last.Count += p.Count
 			return
 		}
 	}
-	s.placed = append(s.placed, p)
+	s.sent = append(s.sent, p)
 }
 
 // report prints where the messages were stored, even if some were not.
 func (s *sender) report() error {
 	t := table{{"Stream", "Topic", "Partition", "Base Offset", "Messages"}}
-	for _, p := range s.placed {
+	for _, p := range s.sent {
 		t.add(p.Stream, p.Topic, p.Partition, p.Base, numberCell(uint64(p.Count)))
 	}
-	if s.placed == nil {
-		s.placed = []placed{}
+	if s.sent == nil {
+		s.sent = []sentRange{}
 	}
-	return s.e.print(s.placed, t)
+	return s.e.print(s.sent, t)
 }

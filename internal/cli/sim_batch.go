@@ -84,21 +84,21 @@ func (b *simBatch) run(ctx context.Context) {
 			return
 		}
 		for from <= to && ctx.Err() == nil {
-			from = b.play(ctx, from, to)
+			from = b.runWorker(ctx, from, to)
 		}
 	}
 }
 
-// play runs seeds in one process. It returns the seed to continue with: the one after the last, or after
+// runWorker runs seeds in one process. It returns the seed to continue with: the one after the last, or after
 // the one that has crashed the process.
-func (b *simBatch) play(ctx context.Context, from, to uint64) (next uint64) {
+func (b *simBatch) runWorker(ctx context.Context, from, to uint64) (next uint64) {
 	self, _ := os.Executable()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, self, b.flags.workerArgs(from, to)...)
-	cmd.Env = append([]string{fmt.Sprint("GOGC=", garbagePercent)}, os.Environ()...) // a run keeps little and allocates much
-	var complaint strings.Builder
-	cmd.Stderr = &complaint
+	cmd.Env = append([]string{fmt.Sprint("GOGC=", gcPercent)}, os.Environ()...) // a run keeps little and allocates much
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -137,10 +137,10 @@ func (b *simBatch) play(ctx context.Context, from, to uint64) (next uint64) {
 	case ctx.Err() != nil: // the batch ends
 		return to + 1
 	case exitStatus(err) == ExitUsage:
-		b.abort(errors.New(strings.TrimSpace(complaint.String())))
+		b.abort(errors.New(strings.TrimSpace(stderr.String())))
 		return to + 1
 	default:
-		b.addCrash(seed, "process", fmt.Sprintf("%v\n%s", err, head(complaint.String(), 60)))
+		b.addCrash(seed, "process", fmt.Sprintf("%v\n%s", err, head(stderr.String(), 60)))
 	}
 	return seed + 1
 }

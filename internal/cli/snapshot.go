@@ -28,8 +28,8 @@ func snapshotCommand() *command {
 		long: `Save diagnostics for troubleshooting: a listing of the data directory, process names,
 resource usage, the end of the log, and the configuration. Passwords and keys are
 omitted. The file name has a timestamp.`,
-		example:    "  galgo snapshot -s server_logs,server_config",
-		oldLetters: map[string]string{"o": "out-dir"},
+		example:          "  galgo snapshot -s server_logs,server_config",
+		legacyShorthands: map[string]string{"o": "out-dir"},
 		meansOutput: func(value string) bool {
 			info, err := os.Stat(value)
 			return isOutputFormat(value) && (err != nil || !info.IsDir())
@@ -70,7 +70,7 @@ func saveSnapshot(ctx context.Context, e *env, method string, sections []string,
 		if err := writeNew(name, archive); err != nil {
 			return err
 		}
-		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", worded{"Bytes", "Size"}}, {name, sizeCell(uint64(len(archive)))}})
+		return e.print(map[string]any{"file": name, "bytes": len(archive)}, table{{"File", dualCell{"Bytes", "Size"}}, {name, sizeCell(uint64(len(archive)))}})
 	})
 }
 

@@ -33,7 +33,7 @@ type steppedDownView struct {
 	Successor *uint8 `json:"successor_replica,omitempty"`
 }
 
-var errKept = errors.New("the step-down is incomplete")
+var errStepDownIncomplete = errors.New("the step-down is incomplete")
 
 func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -49,7 +49,7 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 		if err != nil {
 			return err
 		}
-		node, err := client.Dial(ctx, address, login, client.WithRetryBudget(askTimeout))
+		node, err := client.Dial(ctx, address, login, client.WithRetryBudget(queryTimeout))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -96,7 +96,7 @@ func (e *env) printStepDown(name string, stepped []client.SteppedDown) error {
 	}
 	e.say("%s has handed over %d groups.", name, len(stepped)-kept)
 	if kept > 0 {
-		return fmt.Errorf("%w: %d of %d groups stay with %s; see galgo cluster status --groups", errKept, kept, len(stepped), name)
+		return fmt.Errorf("%w: %d of %d groups stay with %s; see galgo cluster status --groups", errStepDownIncomplete, kept, len(stepped), name)
 	}
 	return nil
 }

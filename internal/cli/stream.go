@@ -16,8 +16,8 @@ func streamCommand() *command {
 			{use: "list", aliases: []string{"l"}, short: "List the streams", args: exactly(0), connects: true, run: streamList},
 			{use: "get STREAM", aliases: []string{"g"}, short: "Show a stream", args: exactly(1), connects: true, run: streamGet},
 			{use: "update STREAM NAME", aliases: []string{"u"}, short: "Rename a stream", args: exactly(2), connects: true, run: streamUpdate},
-			losing(&command{use: "delete STREAM", aliases: []string{"d"}, short: "Delete a stream and everything in it", args: exactly(1)}, streamDelete),
-			losing(&command{use: "purge STREAM", aliases: []string{"p"}, short: "Delete all messages of a stream", args: exactly(1)}, streamPurge),
+			destructive(&command{use: "delete STREAM", aliases: []string{"d"}, short: "Delete a stream and everything in it", args: exactly(1)}, streamDelete),
+			destructive(&command{use: "purge STREAM", aliases: []string{"p"}, short: "Delete all messages of a stream", args: exactly(1)}, streamPurge),
 		},
 	}
 }
@@ -84,11 +84,11 @@ func streamUpdate(ctx context.Context, e *env, args []string) error {
 }
 
 func streamDelete(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.loseStream(ctx, yes, args[0], "", "Stream %s is deleted.", (*client.Client).DeleteStream)
+	return e.confirmOnStream(ctx, yes, args[0], "", "Stream %s is deleted.", (*client.Client).DeleteStream)
 }
 
 func streamPurge(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.loseStream(ctx, yes, args[0], onlyContent, "Stream %s is empty.", (*client.Client).PurgeStream)
+	return e.confirmOnStream(ctx, yes, args[0], onlyContent, "Stream %s is empty.", (*client.Client).PurgeStream)
 }
 
 // onStream calls change with the stream that arg names, and prints done.
@@ -97,7 +97,7 @@ func (e *env) onStream(ctx context.Context, arg, done string, change func(contex
 		if err := change(ctx, c, id); err != nil {
 			return err
 		}
-		e.say(done, spelled(id))
+		e.say(done, argumentFor(id))
 		return nil
 	})
 }

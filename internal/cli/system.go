@@ -66,8 +66,8 @@ func (r *pingReport) add(took time.Duration) {
 	r.MeanMillis += ms
 }
 
-// pingDoubt is the time without an answer after which ping looks for the reason.
-const pingDoubt = 500 * time.Millisecond
+// pingDiagnoseAfter is the time without an answer after which ping looks for the reason.
+const pingDiagnoseAfter = 500 * time.Millisecond
 
 func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
@@ -75,7 +75,7 @@ func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, err
 	// Without a sign-in, connecting succeeds at a port for TLS, too, and the client would try until the timeout.
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	defer time.AfterFunc(min(pingDoubt, e.globals.timeout/2), func() {
+	defer time.AfterFunc(min(pingDiagnoseAfter, e.globals.timeout/2), func() {
 		if hint := e.wrongTLS(ctx); hint != "" {
 			fail(withHint(client.ErrDisconnected, hint))
 		}

@@ -21,7 +21,7 @@ type supervisor struct {
 	interval time.Duration // between signs of life; 0 if none are wanted
 	live     atomic.Value  // func(context.Context) bool, once there is a node that serves
 	log      *slog.Logger
-	beats    sync.WaitGroup
+	pings    sync.WaitGroup
 }
 
 func newSupervisor(getenv func(string) string, log *slog.Logger) *supervisor {
@@ -45,14 +45,14 @@ func newSupervisor(getenv func(string) string, log *slog.Logger) *supervisor {
 	return s
 }
 
-// tellTimeout is how long a full socket may hold up the start or the stop of the server.
-const tellTimeout = time.Second
+// notifyTimeout is how long a full socket may hold up the start or the stop of the server.
+const notifyTimeout = time.Second
 
-func (s *supervisor) tell(state string) {
+func (s *supervisor) notify(state string) {
 	if s.socket == nil {
 		return
 	}
-	_ = s.socket.SetWriteDeadline(time.Now().Add(tellTimeout)) // Write has the same error
+	_ = s.socket.SetWriteDeadline(time.Now().Add(notifyTimeout)) // Write has the same error
 	if _, err := s.socket.Write([]byte(state)); err != nil {
 		s.log.Warn("cannot notify systemd", "state", state, "err", err)
 	}
@@ -61,7 +61,7 @@ func (s *supervisor) tell(state string) {
 // serves is called when clients can connect.
 func (s *supervisor) serves(n *node.Node) {
 	s.live.Store(func(ctx context.Context) bool { return n.Live(ctx).OK })
-	s.tell(fmt.Sprintf("READY=1\nSTATUS=serves clients at %v", n.Addr()))
+	s.notify(fmt.Sprintf("READY=1\nSTATUS=serves clients at %v", n.Addr()))
 }
 
 // begin has signs of life sent, and the begin of the stop when ctx ends, until end is called.
@@ -69,24 +69,24 @@ func (s *supervisor) begin(ctx context.Context) (end func()) {
 	if s.socket == nil {
 		return func() {}
 	}
-	stopping := context.AfterFunc(ctx, func() { s.tell("STOPPING=1") })
-	beating, stop := context.WithCancel(context.Background())
+	stopping := context.AfterFunc(ctx, func() { s.notify("STOPPING=1") })
+	pinging, stop := context.WithCancel(context.Background())
 	if s.interval > 0 {
-		s.beats.Go(func() { s.beat(beating) })
+		s.pings.Go(func() { s.pingLoop(pinging) })
 	}
 	return func() {
 		stopping()
 		stop()
-		s.beats.Wait()
+		s.pings.Wait()
 		s.socket.Close()
 	}
 }
 
-func (s *supervisor) beat(ctx context.Context) {
+func (s *supervisor) pingLoop(ctx context.Context) {
 	again := time.NewTicker(s.interval)
 	defer again.Stop()
 	for {
-		s.sign(ctx)
+		s.ping(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -95,10 +95,10 @@ func (s *supervisor) beat(ctx context.Context) {
 	}
 }
 
-// sign sends a sign of life if every loop of the node answers. A node that is recovering, or waits for
+// ping sends a sign of life if every loop of the node answers. A node that is recovering, or waits for
 // other nodes, is alive.
-func (s *supervisor) sign(ctx context.Context) {
+func (s *supervisor) ping(ctx context.Context) {
 	if live, ok := s.live.Load().(func(context.Context) bool); !ok || live(ctx) {
-		s.tell("WATCHDOG=1")
+		s.notify("WATCHDOG=1")
 	}
 }

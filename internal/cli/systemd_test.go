@@ -89,10 +89,10 @@ func TestNoSignOfLifeFromAHangingNode(t *testing.T) {
 	d := newSystemd(t)
 	s := newSupervisor((&env{program: Program{Environ: []string{"NOTIFY_SOCKET=" + d.name}}}).getenv, slog.New(slog.DiscardHandler))
 	defer s.begin(t.Context())()
-	s.sign(t.Context())
+	s.ping(t.Context())
 	s.live.Store(func(context.Context) bool { return false })
-	s.sign(t.Context())
-	s.tell("STATUS=next")
+	s.ping(t.Context())
+	s.notify("STATUS=next")
 	if first, second := d.next(), d.next(); first != "WATCHDOG=1" || second != "STATUS=next" {
 		t.Errorf("systemd got %q and %q, want one sign of life, from before the node hung", first, second)
 	}
@@ -133,6 +133,6 @@ func TestSystemdThatDoesNotRead(t *testing.T) {
 	s := newSupervisor(e.getenv, slog.New(slog.NewTextHandler(&log, nil)))
 	defer s.socket.Close()
 	for !strings.Contains(log.String(), "cannot notify systemd") {
-		s.tell("WATCHDOG=1")
+		s.notify("WATCHDOG=1")
 	}
 }

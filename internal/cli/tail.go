@@ -41,7 +41,7 @@ stores no offsets and joins no group, so it does not affect other consumers. Wit
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.since, "since", "", "begin with the messages stored then or later; times as for message poll")
 			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with the last N messages")
-			takeGrouped(fs, "lines")
+			acceptCommas(fs, "lines")
 			fs.StringVar(&f.grep, "grep", "", "print only messages whose payload has this text")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return tail(ctx, e, &f, args) },
@@ -53,7 +53,7 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 		return usagef("--since and --lines exclude each other")
 	}
 	if f.last > tailLastMax {
-		return usagef("--lines %d: want %s at most; --since has no limit", f.last, grouped(tailLastMax))
+		return usagef("--lines %d: want %s at most; --since has no limit", f.last, withCommas(tailLastMax))
 	}
 	var since uint64
 	if f.since != "" {
@@ -62,16 +62,16 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 		}
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		return f.follow(ctx, e, place{client: c, stream: stream, topic: topic}, since) // without a deadline
+		return f.follow(ctx, e, partitionRef{client: c, stream: stream, topic: topic}, since) // without a deadline
 	})
 }
 
-func (f *tailFlags) follow(ctx context.Context, e *env, topic place, since uint64) (err error) {
+func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64) (err error) {
 	out := &tailPrinter{json: e.globals.output == outputJSON, grep: []byte(f.grep), out: bufio.NewWriter(e.program.Stdout)}
-	m := merger{place: topic}
+	m := merger{partitionRef: topic}
 	switch {
 	case f.since != "":
-		err = m.open(ctx, func(place) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
+		err = m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
 	default:
 		err = m.openLast(ctx, uint64(f.last), out)
 	}
@@ -148,7 +148,7 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 // openLast begins behind what is there now, and prints the last messages before that.
 func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) error {
 	left := uint64(0) // messages to read until there are only new ones
-	err := m.open(ctx, func(p place) (galgo.PollingStrategy, error) {
+	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {
 		end, err := p.find(ctx, galgo.FromLast())
 		if err != nil || last == 0 {
 			return galgo.FromOffset(end.end), err

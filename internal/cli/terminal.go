@@ -12,8 +12,8 @@ func isTerminal(v any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// ask reads a secret from the terminal. What is typed is not shown.
-func (e *env) ask(prompt string) (string, error) {
+// promptSecret reads a secret from the terminal. What is typed is not shown.
+func (e *env) promptSecret(prompt string) (string, error) {
 	f, ok := e.program.Stdin.(*os.File)
 	if !ok || !isTerminal(f) {
 		return "", usagef("%s: give it as an argument, since there is no terminal to prompt at", prompt)

@@ -22,13 +22,13 @@ func tokenCommand() *command {
 				run:     tokenCreate,
 			},
 			{use: "list", aliases: []string{"l"}, short: "List the tokens", args: exactly(0), connects: true, run: tokenList},
-			losing(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, tokenDelete),
+			destructive(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, tokenDelete),
 		},
 	}
 }
 
-// parseLife reads how long a token is valid; 0 is for ever.
-func parseLife(words []string) (time.Duration, error) {
+// parseTTL reads how long a token is valid; 0 is for ever.
+func parseTTL(words []string) (time.Duration, error) {
 	if len(words) == 0 {
 		return 0, nil
 	}
@@ -37,28 +37,28 @@ func parseLife(words []string) (time.Duration, error) {
 		return 0, nil
 	}
 	if end, ok := when.ParseZoned(text); ok { // as the list says it, too
-		if life := time.Until(end).Truncate(time.Microsecond); life > 0 {
-			return life, nil
+		if ttl := time.Until(end).Truncate(time.Microsecond); ttl > 0 {
+			return ttl, nil
 		}
 		return 0, usagef("EXPIRY %q: that time has passed", text)
 	}
-	life, err := config.ParseExpiry(text)
+	ttl, err := config.ParseExpiry(text)
 	switch {
 	case err != nil:
 		return 0, usagef("EXPIRY %q: %v", text, err)
-	case life == galgo.Never:
+	case ttl == galgo.Never:
 		return 0, nil
 	}
-	return time.Duration(life) * time.Microsecond, nil
+	return time.Duration(ttl) * time.Microsecond, nil
 }
 
 func tokenCreate(ctx context.Context, e *env, args []string) error {
-	life, err := parseLife(args[1:])
+	ttl, err := parseTTL(args[1:])
 	if err != nil {
 		return err
 	}
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		token, err := c.CreateToken(ctx, args[0], life)
+		token, err := c.CreateToken(ctx, args[0], ttl)
 		if err != nil {
 			return err
 		}
@@ -99,7 +99,7 @@ func tokenDelete(ctx context.Context, e *env, yes bool, args []string) error {
 		loss := func(context.Context) (string, error) {
 			return "the access tokens " + printable(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
 		}
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			for _, name := range args {
 				err := c.DeleteToken(ctx, name)
 				if code, _ := galgo.CodeOf(err); code == galgo.CodeResourceNotFound {

@@ -18,8 +18,8 @@ func topicCommand() *command {
 			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
 			{use: "list STREAM", aliases: []string{"l"}, short: "List the topics of a stream", args: exactly(1), connects: true, run: topicList},
 			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
-			losing(&command{use: "delete STREAM TOPIC", aliases: []string{"d"}, short: "Delete a topic and everything in it", args: exactly(2)}, topicDelete),
-			losing(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
+			destructive(&command{use: "delete STREAM TOPIC", aliases: []string{"d"}, short: "Delete a topic and everything in it", args: exactly(2)}, topicDelete),
+			destructive(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
 		},
 	}
 }
@@ -181,7 +181,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		v := topicOf(d.Topic)
 		v.Partitions = partitionsOf(d.Partitions)
-		v.TopicRetention, err = orUnknown(c.TopicRetention(ctx, stream, name))
+		v.TopicRetention, err = ignoreUnsupported(c.TopicRetention(ctx, stream, name))
 		if err != nil {
 			return err
 		}
@@ -207,11 +207,11 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 }
 
 func topicDelete(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.loseTopic(ctx, yes, args, "", "Topic %s of stream %s is deleted.", (*client.Client).DeleteTopic)
+	return e.confirmOnTopic(ctx, yes, args, "", "Topic %s of stream %s is deleted.", (*client.Client).DeleteTopic)
 }
 
 func topicPurge(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.loseTopic(ctx, yes, args, onlyContent, "Topic %s of stream %s is empty.", (*client.Client).PurgeTopic)
+	return e.confirmOnTopic(ctx, yes, args, onlyContent, "Topic %s of stream %s is empty.", (*client.Client).PurgeTopic)
 }
 
 // onTopic calls change with the topic that the first two arguments name, and prints done.
@@ -220,7 +220,7 @@ func (e *env) onTopic(ctx context.Context, args []string, done string, change fu
 		if err := change(ctx, c, stream, topic); err != nil {
 			return err
 		}
-		e.say(done, spelled(topic), spelled(stream))
+		e.say(done, argumentFor(topic), argumentFor(stream))
 		return nil
 	})
 }

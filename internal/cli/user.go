@@ -16,7 +16,7 @@ func userCommand() *command {
 			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
 			{use: "list", aliases: []string{"l"}, short: "List the users", args: exactly(0), connects: true, run: userList},
 			{use: "get USER", aliases: []string{"g"}, short: "Show a user and its permissions", args: exactly(1), connects: true, run: userGet},
-			losing(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
+			destructive(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
 			{use: "name USER NAME", aliases: []string{"n"}, short: "Rename a user", args: exactly(2), connects: true, run: userName},
 			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
 			{
@@ -29,13 +29,13 @@ func userCommand() *command {
 }
 
 func userCreateCommand() *command {
-	var rights rightsFlags
+	var rights permissionFlags
 	status := "active"
 	return &command{
 		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
-		long:       "Create a user. Prompts for the password if it is not given.\n\n" + rightsHelp,
-		example:    "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
-		oldLetters: map[string]string{"u": "user-status"},
+		long:             "Create a user. Prompts for the password if it is not given.\n\n" + permissionsHelp,
+		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
+		legacyShorthands: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
 			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may sign in")
 			rights.register(fs)
@@ -78,7 +78,7 @@ func (e *env) passwordArg(args []string, at int, prompt string) (string, error) 
 	if at < len(args) {
 		return args[at], nil
 	}
-	return e.ask(prompt)
+	return e.promptSecret(prompt)
 }
 
 type userView struct {
@@ -102,7 +102,7 @@ func printUser(e *env, d client.UserDetails, names scopeNames) error {
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
 	v.Permissions.addTo(&t, func(numbers string, s scope) any {
-		if e.globals.output == outputJSON || !e.inWords() {
+		if e.globals.output == outputJSON || !e.humanized() {
 			return numbers
 		}
 		return "On " + names.of(s)
@@ -142,11 +142,11 @@ func userDelete(ctx context.Context, e *env, yes bool, args []string) error {
 			u, err := c.User(ctx, user)
 			return fmt.Sprintf("user %s with its access tokens, and ends its sessions", printable(u.Name)), err
 		}
-		return e.lose(ctx, limited, yes, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeleteUser(ctx, user); err != nil {
 				return err
 			}
-			e.say("User %s is deleted.", spelled(user))
+			e.say("User %s is deleted.", argumentFor(user))
 			return nil
 		})
 	})
@@ -188,7 +188,7 @@ func (e *env) changeUser(ctx context.Context, arg, done string, change func(cont
 		if err := change(ctx, c, id); err != nil {
 			return err
 		}
-		e.say(done, spelled(id))
+		e.say(done, argumentFor(id))
 		return nil
 	})
 }

@@ -62,7 +62,7 @@ func verifyDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 			return nil, err
 		}
 		defer d.Close()
-		release, err := d.hold()
+		release, err := d.lock()
 		if err != nil {
 			return nil, err
 		}
@@ -89,8 +89,8 @@ func repairDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 	return verify.Repair(ctx, sources)
 }
 
-// hold locks the directory against servers. If it has no file LOCK, there is nothing to lock.
-func (d *readOnly) hold() (release func(), err error) {
+// lock locks the directory against servers. If it has no file LOCK, there is nothing to lock.
+func (d *readOnly) lock() (release func(), err error) {
 	f, err := d.root.Open(disk.LockName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return func() {}, nil
@@ -120,7 +120,7 @@ func (e *env) printReport(r *verify.Report) error {
 	for _, d := range r.Directories {
 		e.say("%s: replica %d of %d, view %d, metadata up to op %d, %s, %s in %s", d.Name, d.Replica, d.Replicas, d.View, d.Op, count(uint64(d.Groups), "partition"), count(d.Messages, "message"), sizeOf(d.Bytes))
 	}
-	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", worded{"Bytes", "Size"}, "Verdict"}}
+	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", dualCell{"Bytes", "Size"}, "Verdict"}}
 	for _, g := range r.Groups {
 		held := fmt.Sprintf("%d of %d", g.Held, g.Of)
 		if g.Group == 0 {

@@ -13,8 +13,8 @@ import (
 // Amounts as tables and messages print them. Commands take each of these forms. Ids and offsets are no amounts,
 // and stay plain digits.
 
-// grouped is a number such as "10,000".
-func grouped(n uint64) string {
+// withCommas is a number such as "10,000".
+func withCommas(n uint64) string {
 	digits := strconv.FormatUint(n, 10)
 	for i := len(digits) - 3; i > 0; i -= 3 {
 		digits = digits[:i] + "," + digits[i:]
@@ -22,11 +22,11 @@ func grouped(n uint64) string {
 	return digits
 }
 
-var groupedNumber = regexp.MustCompile(`^[-+]?[1-9][0-9]{0,2}(,[0-9]{3})+$`)
+var numberWithCommas = regexp.MustCompile(`^[-+]?[1-9][0-9]{0,2}(,[0-9]{3})+$`)
 
-// ungrouped undoes grouped. Other text, such as "1,5", stays as it is.
-func ungrouped(s string) string {
-	if groupedNumber.MatchString(s) {
+// withoutCommas undoes grouped. Other text, such as "1,5", stays as it is.
+func withoutCommas(s string) string {
+	if numberWithCommas.MatchString(s) {
 		return strings.ReplaceAll(s, ",", "")
 	}
 	return s
@@ -37,7 +37,7 @@ func count(n uint64, thing string) string {
 	if n != 1 {
 		thing += "s"
 	}
-	return grouped(n) + " " + thing
+	return withCommas(n) + " " + thing
 }
 
 // sizeOf is a measured number of bytes, rounded, such as "1.2 MB".
@@ -52,8 +52,8 @@ func sizeOf(bytes uint64) string {
 	return fmt.Sprintf("%.1f %cB", size, "kMGTPE"[unit])
 }
 
-// limitInWords is a size that somebody has set, such as "10 GiB". It is exact, so that it can be set again.
-func limitInWords(bytes uint64) string {
+// humanLimit is a size that somebody has set, such as "10 GiB". It is exact, so that it can be set again.
+func humanLimit(bytes uint64) string {
 	if bytes == galgo.Never {
 		return "unlimited"
 	}
@@ -66,7 +66,7 @@ func limitInWords(bytes uint64) string {
 	return fmt.Sprint(number, " ", unit)
 }
 
-var durationWords = []struct {
+var durationUnits = []struct {
 	length    time.Duration
 	one, many string
 }{
@@ -74,13 +74,13 @@ var durationWords = []struct {
 	{time.Second, "second", "seconds"}, {time.Millisecond, "ms", "ms"}, {time.Microsecond, "µs", "µs"},
 }
 
-// durationInWords is an exact duration, such as "1 day 12 hours".
-func durationInWords(µs uint64) string {
+// humanDuration is an exact duration, such as "1 day 12 hours".
+func humanDuration(µs uint64) string {
 	if µs > galgo.DurationTextMax*1e6 { // never, or longer than servers read in words
 		return durationOf(µs)
 	}
 	var parts []string
-	for _, unit := range durationWords {
+	for _, unit := range durationUnits {
 		length := uint64(unit.length.Microseconds())
 		switch n := µs / length; {
 		case n == 1:
@@ -93,15 +93,15 @@ func durationInWords(µs uint64) string {
 	return orElse(strings.Join(parts, " "), "0 seconds")
 }
 
-// ageInWords is a measured duration, cut to its two largest units.
-func ageInWords(seconds uint64) string {
+// humanAge is a measured duration, cut to its two largest units.
+func humanAge(seconds uint64) string {
 	switch {
 	case seconds >= 24*3600:
 		seconds -= seconds % 3600
 	case seconds >= 3600:
 		seconds -= seconds % 60
 	}
-	return durationInWords(seconds * 1e6)
+	return humanDuration(seconds * 1e6)
 }
 
 const dateLayout = "2006-01-02 15:04:05 UTC"

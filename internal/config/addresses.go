@@ -95,7 +95,7 @@ type Member struct {
 //   - Alone, it is tcp.advertised_address, or else the address that is bound.
 func (c Config) Roster(bound Bound, client netip.Addr) []Member {
 	if !c.Cluster.Enabled {
-		return []Member{c.alone(bound)}
+		return []Member{c.singleMember(bound)}
 	}
 	members := make([]Member, 0, len(c.Cluster.Nodes))
 	for _, n := range c.Cluster.Nodes {
@@ -106,10 +106,10 @@ func (c Config) Roster(bound Bound, client netip.Addr) []Member {
 	return members
 }
 
-func (c *Config) alone(bound Bound) Member {
+func (c *Config) singleMember(bound Bound) Member {
 	tcp := orElse(bound.TCP, c.TCP.Address)
-	host, port := hostOf(c.toldAddress(tcp)), portOf(tcp)
-	if unspecified(c.toldAddress(tcp)) {
+	host, port := hostOf(c.advertisedSource(tcp)), portOf(tcp)
+	if unspecified(c.advertisedSource(tcp)) {
 		host = loopback
 	}
 	if a := c.TCP.AdvertisedAddress; a != "" {
@@ -127,9 +127,9 @@ func (c *Config) alone(bound Bound) Member {
 	})}
 }
 
-// toldAddress is the address whose host clients are told: that of TCP, or of another transport if
+// advertisedSource is the address whose host clients are told: that of TCP, or of another transport if
 // TCP is disabled.
-func (c *Config) toldAddress(tcp string) string {
+func (c *Config) advertisedSource(tcp string) string {
 	switch {
 	case c.TCP.Enabled:
 		return tcp

@@ -17,15 +17,15 @@ func (c *Config) FitPartitions(s *Sources, memory ByteSize) {
 // FitBudget has system.memory_budget fit into the memory of the process. Unless it was set, it is at most
 // share, but no less than other settings need. More than room is a warning: requests alone could then take
 // all memory that is left.
-func (c *Config) FitBudget(s *Sources, share, room, memory ByteSize) {
+func (c *Config) FitBudget(s *Sources, defaultMax, available, memory ByteSize) {
 	const name = "system.memory_budget"
 	k, budget := byName[name], &c.System.MemoryBudget
-	if *budget > share && s.Of(name).Layer == LayerDefault {
-		*budget = min(*budget, max(share, c.Limits.BytesPerConnection, ByteSize(k.bound(k.min))))
+	if *budget > defaultMax && s.Of(name).Layer == LayerDefault {
+		*budget = min(*budget, max(defaultMax, c.Limits.BytesPerConnection, ByteSize(k.bound(k.min))))
 		s.of[name] = Source{LayerDefault, fmt.Sprintf("default for %v of memory", memory)}
 	}
-	if *budget > room {
+	if *budget > available {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s = %v does not fit: the process may use %v of memory, which leaves %v for it; "+
-			"lower it, or give the process more memory", name, *budget, memory, room))
+			"lower it, or give the process more memory", name, *budget, memory, available))
 	}
 }

@@ -11,21 +11,21 @@ import (
 // criticalWords make a variable critical wherever they stand in its name.
 var criticalWords = []string{"ENCRYPT", "ENCRYPTED", "ENCRYPTION", "TLS", "SSL", "CERT", "CERTIFICATE", "AUTH", "AUTHENTICATION", "JWT", "ROOT", "SECRET"}
 
-// placeWords make a variable critical if its name has no other words, as in DATA_DIR.
-var placeWords = []string{"SYSTEM", "LOCAL", "STORAGE", "DATA", "PATH", "DIR", "DATADIR", "DIRECTORY", "CONFIG", "ENV", "FILE"}
+// pathWords make a variable critical if its name has no other words, as in DATA_DIR.
+var pathWords = []string{"SYSTEM", "LOCAL", "STORAGE", "DATA", "PATH", "DIR", "DATADIR", "DIRECTORY", "CONFIG", "ENV", "FILE"}
 
 // isCritical judges a variable by the part after its prefix.
 func isCritical(suffix string) bool {
 	words := strings.FieldsFunc(strings.ToUpper(suffix), func(r rune) bool { return r == '_' || r == '.' || r == '-' })
-	onlyPlaces := len(words) > 0
+	onlyPathWords := len(words) > 0
 	for _, word := range words {
 		resembles := func(known string) bool { return isMisspelling(word, known) }
 		if slices.ContainsFunc(criticalWords, resembles) {
 			return true
 		}
-		onlyPlaces = onlyPlaces && slices.ContainsFunc(placeWords, resembles)
+		onlyPathWords = onlyPathWords && slices.ContainsFunc(pathWords, resembles)
 	}
-	return onlyPlaces || slices.Contains([]string{"PATH", "SYSTEMPATH"}, strings.Join(words, ""))
+	return onlyPathWords || slices.Contains([]string{"PATH", "SYSTEMPATH"}, strings.Join(words, ""))
 }
 
 // isMisspelling reports whether word is known, has two neighbouring letters of it swapped, or differs by a typing
@@ -39,8 +39,8 @@ func isMisspelling(word, known string) bool {
 	return distance(word, known) <= min(len(known)/4, 2)
 }
 
-// asksForNothing reports whether a value switches something off.
-func asksForNothing(text string) bool {
+// isOff reports whether a value switches something off.
+func isOff(text string) bool {
 	return isWord(strings.TrimSpace(text), "false", "0", "off", "no")
 }
 
@@ -48,7 +48,7 @@ func asksForNothing(text string) bool {
 func (l *loader) checkPrefix(v variable) {
 	prefix, suffix, _ := strings.Cut(strings.ToUpper(v.name), "_")
 	known := byEnv[suffix] != nil || aliasByEnv[suffix] != "" || suffix == envConfigPath || suffix == envEnvPath
-	if !known || v.text == "" || !isCritical(suffix) || asksForNothing(v.text) {
+	if !known || v.text == "" || !isCritical(suffix) || isOff(v.text) {
 		return
 	}
 	for _, meant := range []string{ownPrefix, referencePrefix} {

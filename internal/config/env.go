@@ -175,7 +175,7 @@ func (l *loader) applyVariable(name, suffix, text string) {
 		l.setNamedText(alias, text, source)
 		return
 	}
-	if path, ok := rosterPath(suffix); ok {
+	if path, ok := nodePath(suffix); ok {
 		l.setNode(path, text, source, func(p any) error { return setText(p, text) })
 		return
 	}
@@ -198,7 +198,7 @@ func (l *loader) unknownVariable(name, text string) {
 		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], want)
 		return
 	}
-	if isCritical(suffix) && !asksForNothing(text) {
+	if isCritical(suffix) && !isOff(text) {
 		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], strings.TrimSpace(
 			"it may be meant to configure encryption, TLS, authentication or a directory, so correct it or unset it; "+want))
 		return

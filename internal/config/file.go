@@ -111,8 +111,8 @@ func joinKey(prefix, name string) string {
 func (f *file) visit(name string, value any) {
 	sub, isTable := value.(map[string]any)
 	switch {
-	case name == rosterKey:
-		f.roster(value)
+	case name == nodesKey:
+		f.nodes(value)
 	case name == issuersKey:
 		f.issuers(value)
 	case lookup(name) != nil:
@@ -141,14 +141,14 @@ func (f *file) setValue(name string, value any) {
 	f.setNamed(name, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
 }
 
-// roster stores the entries of the roster from the file.
-func (f *file) roster(value any) {
+// nodes stores the entries of the roster from the file.
+func (f *file) nodes(value any) {
 	if list, ok := value.([]any); ok && len(list) == 0 {
 		return // nodes = []
 	}
 	tables, ok := value.([]map[string]any)
 	if !ok {
-		f.fail(ErrInvalid, rosterKey, fmt.Sprint(value), f.source(rosterKey).Where, "want [[cluster.nodes]], one table a node")
+		f.fail(ErrInvalid, nodesKey, fmt.Sprint(value), f.source(nodesKey).Where, "want [[cluster.nodes]], one table a node")
 		return
 	}
 	for i, table := range tables {
@@ -168,7 +168,7 @@ func (f *file) nodeFields(path string, table map[string]any) {
 				f.nodeFields(at+"."+strconv.Itoa(i), sub)
 			}
 		default:
-			f.setNode(at, fmt.Sprint(value), f.source(rosterKey+"."+at), func(p any) error { return setTOML(p, value) })
+			f.setNode(at, fmt.Sprint(value), f.source(nodesKey+"."+at), func(p any) error { return setTOML(p, value) })
 		}
 	}
 }

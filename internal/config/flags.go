@@ -93,7 +93,7 @@ func (l *loader) setByName(name, text string, source Source) {
 		l.setNamedText(name, text, source)
 		return
 	}
-	if path, ok := strings.CutPrefix(name, rosterKey+"."); ok {
+	if path, ok := strings.CutPrefix(name, nodesKey+"."); ok {
 		l.setNode(path, text, source, func(p any) error { return setText(p, text) })
 		return
 	}
@@ -114,5 +114,5 @@ func knownKeys() []string {
 	for i := range keys {
 		names = append(names, keys[i].name)
 	}
-	return append(slices.AppendSeq(names, maps.Keys(aliases)), rosterKey)
+	return append(slices.AppendSeq(names, maps.Keys(aliases)), nodesKey)
 }

@@ -22,9 +22,9 @@ func TestNodesByHostName(t *testing.T) {
 		if err := c.Validate(); err != nil {
 			t.Errorf("%s: %v", host, err)
 		}
-		n, told := c.Cluster.Nodes[0], c.Roster(Bound{}, netip.Addr{})[0].Host
-		if n.PeerBind() != bound+":9090" || n.PeerAddress() != host+":9090" || told != host {
-			t.Errorf("%s: bound %s, dialed %s, told %s", host, n.PeerBind(), n.PeerAddress(), told)
+		n, advertisedHost := c.Cluster.Nodes[0], c.Roster(Bound{}, netip.Addr{})[0].Host
+		if n.PeerBind() != bound+":9090" || n.PeerAddress() != host+":9090" || advertisedHost != host {
+			t.Errorf("%s: bound %s, dialed %s, told %s", host, n.PeerBind(), n.PeerAddress(), advertisedHost)
 		}
 	}
 	for _, host := range []string{"", ".", "10.0.0.256", "10.0.1", "a:9090", "[::1]", "a..svc", "a.$(NAMESPACE).svc", "tcp://a"} {

@@ -37,9 +37,9 @@ type key struct {
 // hidden is shown in place of a secret that is set.
 const hidden = "******"
 
-// rosterKey is the array of tables with the nodes of the cluster. It has no row in the table;
+// nodesKey is the array of tables with the nodes of the cluster. It has no row in the table;
 // its fields are in roster.go.
-const rosterKey = "cluster.nodes"
+const nodesKey = "cluster.nodes"
 
 // keys is the table, in the order of the sample file. As TOML needs it, keys without a section
 // come first, and the keys of a section are together.

@@ -46,17 +46,17 @@ func (c *Config) KafkaOptional() bool {
 
 // KafkaEndpoint is where a Kafka client finds the node with an index in [Config.Roster], which has the host told. The client's
 // connection has arrived at the address local. Port 0 says that the node does not serve such clients.
-func (c *Config) KafkaEndpoint(index int, told, local string) (host string, port int) {
+func (c *Config) KafkaEndpoint(index int, advertisedHost, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress
 	switch _, _, err := net.SplitHostPort(advertised); {
 	case c.Cluster.Enabled:
-		return told, c.Cluster.Nodes[index].Ports.Kafka
+		return advertisedHost, c.Cluster.Nodes[index].Ports.Kafka
 	case err == nil:
 		return hostOf(advertised), portOf(advertised)
 	case advertised != "":
 		return strings.Trim(advertised, "[]"), portOf(local)
 	case c.TCP.AdvertisedAddress != "" && unspecified(c.Kafka.Address):
-		return told, portOf(local)
+		return advertisedHost, portOf(local)
 	}
 	return hostOf(local), portOf(local)
 }

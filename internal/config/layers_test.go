@@ -86,7 +86,7 @@ func TestEnvironmentNamesAreUnique(t *testing.T) {
 		t.Errorf("%d keys have %d names and %d variables", len(keys), len(byName), len(byEnv))
 	}
 	for i := range keys {
-		if _, taken := rosterPath(envSuffix(keys[i].name)); taken {
+		if _, taken := nodePath(envSuffix(keys[i].name)); taken {
 			t.Errorf("%s looks like a field of the roster", keys[i].name)
 		}
 		for prefix := range foreignVariables {

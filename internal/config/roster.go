@@ -81,12 +81,12 @@ const advertisedName = "advertised_addresses"
 
 // setNode stores a value of the roster. path is what follows cluster.nodes, such as 0.ports.tcp.
 func (l *loader) setNode(path, shown string, source Source, assign func(p any) error) {
-	name := rosterKey + "." + path
+	name := nodesKey + "." + path
 	if _, field, _ := strings.Cut(path, "."); field == "rack" {
 		l.warn(source.Where, ": ", name, " has no effect: it belongs to ", partPlacement)
 		return
 	}
-	p, err := l.cfg.Cluster.place(path)
+	p, err := l.cfg.Cluster.field(path)
 	if err != nil {
 		l.fail(ErrUnknown, "key "+name, "", source.Where, err.Error())
 		return
@@ -95,18 +95,18 @@ func (l *loader) setNode(path, shown string, source Source, assign func(p any) e
 		l.fail(ErrInvalid, name, shown, source.Where, err.Error())
 		return
 	}
-	l.sources.of[name], l.sources.of[rosterKey] = source, source
+	l.sources.of[name], l.sources.of[nodesKey] = source, source
 }
 
-// place returns a pointer to a value of the roster. It adds the entry if there is none.
-func (c *Cluster) place(path string) (any, error) {
+// field returns a pointer to a value of the roster. It adds the entry if there is none.
+func (c *Cluster) field(path string) (any, error) {
 	index, field, _ := strings.Cut(path, ".")
 	i, err := parseIndex(index, NodesMax)
 	if err != nil {
 		return nil, err
 	}
 	if rest, ok := strings.CutPrefix(field, advertisedName+"."); ok {
-		return c.placeAdvertised(i, rest)
+		return c.advertisedField(i, rest)
 	}
 	for _, f := range nodeFields {
 		if f.name == field {
@@ -116,7 +116,7 @@ func (c *Cluster) place(path string) (any, error) {
 	return nil, errors.New(hint(field, nodeFieldNames()))
 }
 
-func (c *Cluster) placeAdvertised(i int, path string) (any, error) {
+func (c *Cluster) advertisedField(i int, path string) (any, error) {
 	index, field, _ := strings.Cut(path, ".")
 	j, err := parseIndex(index, AdvertisedMax)
 	if err != nil {
@@ -161,10 +161,10 @@ func nodeFieldNames() []string {
 	return names
 }
 
-// rosterPath turns the part of a variable after its prefix into a path below
+// nodePath turns the part of a variable after its prefix into a path below
 // cluster.nodes: CLUSTER_NODES_0_PORTS_TCP_REPLICA is 0.ports.tcp_replica.
-func rosterPath(suffix string) (path string, ok bool) {
-	rest, ok := strings.CutPrefix(suffix, envSuffix(rosterKey)+"_")
+func nodePath(suffix string) (path string, ok bool) {
+	rest, ok := strings.CutPrefix(suffix, envSuffix(nodesKey)+"_")
 	if !ok {
 		return "", false
 	}

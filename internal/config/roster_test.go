@@ -238,11 +238,11 @@ func TestRosterInCluster(t *testing.T) {
 	if got := c.Listen().TCP; got != "0.0.0.0:8091" {
 		t.Errorf("binds %s, want the host of tcp.address and the port of the entry", got)
 	}
-	var told []string
+	var advertisedHost []string
 	for _, m := range c.Roster(Bound{}, netip.Addr{}) {
-		told = append(told, fmt.Sprintf("%s %s:%d %d", m.Name, m.Host, m.Ports.TCP, m.Ports.TCPReplica))
+		advertisedHost = append(advertisedHost, fmt.Sprintf("%s %s:%d %d", m.Name, m.Host, m.Ports.TCP, m.Ports.TCPReplica))
 	}
-	if got, want := strings.Join(told, ", "), "node-0 127.0.0.1:8090 0, node-1 127.0.0.1:8091 0, node-2 third:8092 0"; got != want {
+	if got, want := strings.Join(advertisedHost, ", "), "node-0 127.0.0.1:8090 0, node-1 127.0.0.1:8091 0, node-2 third:8092 0"; got != want {
 		t.Errorf("clients are told %s, want %s", got, want)
 	}
 }

@@ -30,7 +30,7 @@ func Rows(c Config, sources Sources) []Row {
 func nodeRows(i int, n *Node, sources Sources) []Row {
 	var rows []Row
 	add := func(name string, p any) {
-		name = fmt.Sprintf("%s.%d.%s", rosterKey, i, name)
+		name = fmt.Sprintf("%s.%d.%s", nodesKey, i, name)
 		rows = append(rows, Row{name, valueText(p), sources.Of(name).Where})
 	}
 	for _, f := range nodeFields {
@@ -61,7 +61,7 @@ func Sample() string {
 		b.WriteString("\n# " + k.help + k.remark() + "\n")
 		b.WriteString("#" + leaf(k.name) + " = " + valueTOML(k.at(&c)) + "\n")
 	}
-	b.WriteString(sampleRoster())
+	b.WriteString(sampleNodes())
 	return b.String()
 }
 
@@ -76,9 +76,9 @@ func (k *key) remark() string {
 	return ""
 }
 
-func sampleRoster() string {
+func sampleNodes() string {
 	var b strings.Builder
-	b.WriteString("\n# One table for each node of the cluster.\n#[[" + rosterKey + "]]\n")
+	b.WriteString("\n# One table for each node of the cluster.\n#[[" + nodesKey + "]]\n")
 	n := Node{Name: "node-0", IP: "127.0.0.1", Ports: Ports{8090, 8080, 3000, 8092, 9090, 9092}}
 	for _, f := range nodeFields {
 		b.WriteString("#" + f.name + " = " + valueTOML(f.at(&n)) + " # " + f.help + "\n")
@@ -162,12 +162,12 @@ func (w *tomlWriter) section(name string) {
 }
 
 func writeNode(b *strings.Builder, n *Node) {
-	b.WriteString("\n[[" + rosterKey + "]]\n")
+	b.WriteString("\n[[" + nodesKey + "]]\n")
 	for _, f := range nodeFields {
 		b.WriteString(f.name + " = " + valueTOML(f.at(n)) + "\n")
 	}
 	for j := range n.AdvertisedAddresses {
-		b.WriteString("\n[[" + rosterKey + "." + advertisedName + "]]\n")
+		b.WriteString("\n[[" + nodesKey + "." + advertisedName + "]]\n")
 		for _, f := range advertisedFields {
 			b.WriteString(f.name + " = " + valueTOML(f.at(&n.AdvertisedAddresses[j])) + "\n")
 		}

@@ -34,7 +34,7 @@ func (c *Config) problems() []*Problem {
 	v.http(&c.HTTP)
 	v.cluster(&c.Cluster)
 	if c.Cluster.Enabled {
-		v.roster(c)
+		v.nodes(c)
 	}
 	return v.problems
 }
@@ -222,25 +222,25 @@ func checkName(text string) error {
 	return nil
 }
 
-// roster checks the entries by themselves and against each other.
-func (v *validation) roster(c *Config) {
+// nodes checks the entries by themselves and against each other.
+func (v *validation) nodes(c *Config) {
 	nodes := c.Cluster.Nodes
 	if len(nodes) == 0 || len(nodes) > NodesMax {
-		v.add(rosterKey, strconv.Itoa(len(nodes))+" nodes", fmt.Sprintf("want 1 to %d nodes when cluster.enabled is true", NodesMax))
+		v.add(nodesKey, strconv.Itoa(len(nodes))+" nodes", fmt.Sprintf("want 1 to %d nodes when cluster.enabled is true", NodesMax))
 		return
 	}
 	if _, ok := c.Cluster.Self(); !ok {
 		v.add("replica_id", strconv.Itoa(c.Cluster.ReplicaID), "want the replica_id of an entry in cluster.nodes")
 	}
-	r := rosterCheck{validation: v, taken: map[string]string{}}
+	r := nodeCheck{validation: v, taken: map[string]string{}}
 	for i := range nodes {
-		r.at = rosterKey + "." + strconv.Itoa(i)
+		r.at = nodesKey + "." + strconv.Itoa(i)
 		r.identity(&nodes[i], len(nodes))
 		r.addresses(&nodes[i])
 		r.ports(c, &nodes[i])
 	}
 	v.timing(&c.Cluster.Timing)
-	v.links(&c.Cluster)
+	v.peerSecurity(&c.Cluster)
 }
 
 // timing checks that a message is repeated a few times before its timeout.
@@ -257,8 +257,8 @@ func (v *validation) timing(t *ClusterTiming) {
 // secretMin is the least length of a shared secret in bytes.
 const secretMin = 32
 
-// links checks the settings that protect the connections between nodes.
-func (v *validation) links(c *Cluster) {
+// peerSecurity checks the settings that protect the connections between nodes.
+func (v *validation) peerSecurity(c *Cluster) {
 	if n := len(c.Auth.SharedSecret); c.Auth.Enabled && n < secretMin {
 		v.add("cluster.auth.shared_secret", mask(c.Auth.SharedSecret), fmt.Sprintf("want at least %d bytes, such as openssl rand -hex 32 prints", secretMin))
 	}
@@ -289,14 +289,14 @@ func IsLoopbackHost(host string) bool {
 	return canonicalHost(host) == "localhost" || err == nil && ip.IsLoopback()
 }
 
-type rosterCheck struct {
+type nodeCheck struct {
 	*validation
 	at    string            // the entry that is checked
 	taken map[string]string // what must be unique, and who has it
 }
 
 // unique reports a value that an earlier entry has.
-func (r *rosterCheck) unique(field, what, value string) {
+func (r *nodeCheck) unique(field, what, value string) {
 	if owner, ok := r.taken[what+" "+value]; ok {
 		r.add(r.at+"."+field, value, "want another "+what+" than "+owner+" has")
 		return
@@ -304,7 +304,7 @@ func (r *rosterCheck) unique(field, what, value string) {
 	r.taken[what+" "+value] = r.at
 }
 
-func (r *rosterCheck) identity(n *Node, count int) {
+func (r *nodeCheck) identity(n *Node, count int) {
 	if err := checkName(n.Name); err != nil {
 		r.add(r.at+".name", n.Name, err.Error())
 	} else {
@@ -317,7 +317,7 @@ func (r *rosterCheck) identity(n *Node, count int) {
 	}
 }
 
-func (r *rosterCheck) addresses(n *Node) {
+func (r *nodeCheck) addresses(n *Node) {
 	ip, err := netip.ParseAddr(n.IP)
 	switch {
 	case err != nil && !isHostName(n.IP):
@@ -352,7 +352,7 @@ func dialable(host string) bool {
 const portMax = 65535
 
 // ports checks that each listener has a port, and that no port is used twice at one host.
-func (r *rosterCheck) ports(c *Config, n *Node) {
+func (r *nodeCheck) ports(c *Config, n *Node) {
 	for _, p := range []struct {
 		field    string
 		port     int
