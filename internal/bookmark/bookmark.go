@@ -8,39 +8,42 @@ import (
 )
 
 const (
-	// idleCheck is how often a reader without new messages looks: a new partition may end exactly
-	// where the old one did.
+	// idleCheck is how often a reader without new messages checks. It must, because a new partition
+	// may end exactly where the old one did.
 	idleCheck = time.Second
-	// freshFor is how long after a look a store need not wait for another.
+	// freshFor is how long after a check a commit need not wait for another check.
 	freshFor = 100 * time.Millisecond
-	// shortTimeout is how long a partition may end before the reader's place, as it does at a node that
-	// is behind.
+	// shortTimeout is how long a partition may end before the reader's position, as it does on a
+	// lagging replica, until it counts as changed.
 	shortTimeout = 10 * time.Second
 )
 
-// Verdict says what has become of a partition.
+// Verdict is the result of a check.
 type Verdict uint8
 
 // The verdicts.
 const (
-	// Same: to go on skips no message.
+	// Same means that continuing skips no message.
 	Same Verdict = iota
-	// Unsure: the partition is empty or ends before the place. The reader drops what the poll has
-	// returned, and polls again.
+	// Unsure means that the partition is empty or ends before the position. The reader discards the
+	// result of the poll, and polls again.
 	Unsure
-	// Recreated: all messages of the partition are new to the reader.
+	// Recreated means that the partition was purged or recreated: all its messages are new to the
+	// reader.
 	Recreated
-	// Changed: the place is not one of this partition, but the reader may know some of its messages.
+	// Changed means that the position is not valid in this partition, but the reader may have seen
+	// some of its messages.
 	Changed
 )
 
-// Lost reports whether the reader's place means nothing any more.
+// Lost reports whether the reader's position has become invalid.
 func (v Verdict) Lost() bool { return v == Recreated || v == Changed }
 
 // Peek polls one message, and changes no stored offset.
 type Peek func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error)
 
-// mark tells a message from another one at its offset. The zero value is no message.
+// mark distinguishes a message from another one at the same offset. The zero value means no
+// message.
 type mark struct {
 	present      bool
 	offset, time uint64
@@ -59,30 +62,32 @@ func (p Peek) at(from galgo.PollingStrategy) (mark, error) {
 	return mark{}, err
 }
 
-// Bookmark is the place of a reader in a partition. The zero value is that of one who has read nothing.
+// Bookmark is the position of a reader in a partition. The zero value is a reader that has read
+// nothing.
 type Bookmark struct {
 	last    mark
-	checked time.Time // when it was last seen that nothing is missed
-	horizon uint64    // time of a later message of the same partition; 0 if none is known
-	end     uint64    // offset behind the partition's last message, see EndsAt; 0 if not known
+	checked time.Time // when the partition was last confirmed as unchanged
+	horizon uint64    // timestamp of a later message of the same partition; 0 if none is known
+	end     uint64    // offset after the partition's last message, see EndsAt; 0 if not known
 
-	shortEnd   mark      // the last message of a partition that ends before the place
-	shortSince time.Time // since when it does; zero if it does not
+	shortEnd   mark      // the last message of a partition that ends before the position
+	shortSince time.Time // since when it ends there; zero if it does not
 }
 
-// EndsAt takes the partition's last offset from a poll that is about to be judged. It saves looks.
+// EndsAt records the partition's last offset from a poll that is about to be checked. This avoids
+// some checks.
 func (b *Bookmark) EndsAt(current uint64) { b.end = current + 1 }
 
 func (b *Bookmark) atEnd() bool { return b.last.present && b.end == b.last.offset+1 }
 
-// seen notes that nothing is missed up to a message.
+// seen records that no message up to last was missed.
 func (b *Bookmark) seen(last mark) { b.last, b.checked, b.shortSince = last, time.Now(), time.Time{} }
 
-// Fresh reports whether the partition was the same a moment ago.
+// Fresh reports whether the partition was confirmed as unchanged within freshFor.
 func (b *Bookmark) Fresh() bool { return time.Since(b.checked) < freshFor }
 
-// Newer returns a poll by time that can take the place of one by offset, if the reader is at the end.
-// Not at offset 0: a server also gives that as the end when it has nothing to say.
+// Newer returns a poll by timestamp that can replace a poll by offset, if the reader is at the end.
+// It does not at offset 0, because a server also reports 0 as the end when it has no information.
 func (b *Bookmark) Newer(from galgo.PollingStrategy) (_ galgo.PollingStrategy, ok bool) {
 	return b.newer(), b.atEnd() && b.last.offset > 0 && from == galgo.FromOffset(b.end)
 }
@@ -91,8 +96,8 @@ func (b *Bookmark) newer() galgo.PollingStrategy {
 	return galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: b.last.time + 1}
 }
 
-// GotNewer reports whether the poll of Newer, which has returned count messages up to last, continues
-// what was read. If not, the reader drops them and polls by offset.
+// GotNewer reports whether the poll from Newer, which returned count messages up to last, continues
+// what was read. If not, the reader discards them and polls by offset.
 func (b *Bookmark) GotNewer(count int, last galgo.Message) bool {
 	switch {
 	case count == 0 && b.atEnd():
@@ -106,12 +111,12 @@ func (b *Bookmark) GotNewer(count int, last galgo.Message) bool {
 	return true
 }
 
-// Got judges a poll that has returned the messages from first to last. With Same the bookmark moves
-// to the last.
+// Got checks a poll that returned the messages from first to last. If the verdict is Same, the
+// bookmark moves to last.
 func (b *Bookmark) Got(peek Peek, first, last galgo.Message) (v Verdict, err error) {
 	switch at := first.ServerTimestamp; {
 	case !b.last.present, b.last.time <= at && at <= max(b.last.time, b.horizon):
-	case b.end > last.Offset+2*(last.Offset-first.Offset+1): // two more such polls pay for the horizon
+	case b.end > last.Offset+2*(last.Offset-first.Offset+1): // more than two such polls remain, so fetching the horizon pays off
 		v, err = b.checkAhead(peek)
 	default:
 		v, err = b.Check(peek)
@@ -122,7 +127,8 @@ func (b *Bookmark) Got(peek Peek, first, last galgo.Message) (v Verdict, err err
 	return v, err
 }
 
-// checkAhead is Check, and moves the horizon. It reads that first, so that the check covers it.
+// checkAhead is like Check, and also advances the horizon. It reads the horizon first, so that the
+// check covers it.
 func (b *Bookmark) checkAhead(peek Peek) (Verdict, error) {
 	end, err := peek.at(galgo.FromLast())
 	if err != nil {
@@ -150,7 +156,7 @@ func (b *Bookmark) Confirm(peek Peek) (Verdict, error) {
 	return b.Check(peek)
 }
 
-// GotNone judges a poll without messages. current is the partition's last offset, as the poll gave it.
+// GotNone checks an empty poll. current is the partition's last offset, as the poll reported it.
 func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64) (Verdict, error) {
 	b.EndsAt(current)
 	switch {
@@ -161,12 +167,13 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 	case b.last.present:
 		return b.Confirm(peek)
 	}
-	// The reader was told where to begin. The message before that place serves as well.
+	// The reader has a start offset but has read nothing. The message before that offset serves as
+	// the bookmark.
 	m, err := peek.at(galgo.FromOffset(from.Value - 1))
 	switch {
 	case err != nil:
 		return Unsure, err
-	case !m.present && current == from.Value-1: // it has expired
+	case !m.present && current == from.Value-1: // retention has deleted the message
 	case !m.present:
 		return b.short(peek, from.Value-1)
 	}
@@ -174,10 +181,10 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 	return Same, nil
 }
 
-// Covers reports whether the reader has come as far as an offset.
+// Covers reports whether the reader has reached offset.
 func (b *Bookmark) Covers(offset uint64) bool { return b.last.present && offset <= b.last.offset }
 
-// Check looks whether the last message is still at its offset.
+// Check verifies that the last message that was read is still at its offset.
 func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	if !b.last.present {
 		return Same, nil
@@ -186,14 +193,14 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	if err != nil {
 		return Unsure, err
 	}
-	if m == b.last || m.offset > b.last.offset { // retention has left nothing that could be skipped
+	if m == b.last || m.offset > b.last.offset { // or retention has deleted it and all before, so nothing can be skipped
 		b.seen(b.last)
 		return Same, nil
 	}
 	b.checked = time.Time{}
 	first, err := peek.at(galgo.FromFirst())
 	switch {
-	case err != nil || first.offset > b.last.offset: // retention and a send came in between
+	case err != nil || first.offset > b.last.offset: // retention and a send happened between the two polls
 		return Unsure, err
 	case !first.present:
 		b.seen(b.last)
@@ -206,7 +213,7 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	return b.short(peek, b.last.offset)
 }
 
-// short judges a partition that had no message at an offset or behind it.
+// short classifies a partition that had no message at or after offset.
 func (b *Bookmark) short(peek Peek, offset uint64) (Verdict, error) {
 	end, err := peek.at(galgo.FromLast())
 	switch {

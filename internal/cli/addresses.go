@@ -11,7 +11,7 @@ import (
 // defaultPorts has the port of each transport.
 var defaultPorts = map[client.Transport]string{client.TCP: "8090", client.QUIC: "8080", client.WebSocket: "8092"}
 
-// withPorts completes a list of addresses, host or host:port, separated by commas.
+// withPorts adds port to each address without one in a comma-separated list.
 func withPorts(list, port string) string {
 	var all []string
 	for address := range strings.SplitSeq(list, ",") {
@@ -33,10 +33,10 @@ func areLoopback(list string) bool {
 	return !slices.ContainsFunc(strings.Split(list, ","), func(address string) bool { return !isLoopback(address) })
 }
 
-// addressSource is a place that gives an address.
+// addressSource is a flag, context or variable that gives an address.
 type addressSource struct{ name, address string }
 
-// addressSources returns the places that give an address for a transport. The first one counts.
+// addressSources returns the sources that give an address for a transport, in order of precedence.
 func (e *env) addressSources(t client.Transport) []addressSource {
 	p, _ := e.profile() // login reports the error
 	all := []addressSource{
@@ -49,7 +49,7 @@ func (e *env) addressSources(t client.Transport) []addressSource {
 	return slices.DeleteFunc(all, func(s addressSource) bool { return s.address == "" })
 }
 
-// printAddress says, once, where a command goes if two sources differ.
+// printAddress prints, once, which address the command uses if two sources disagree.
 func (e *env) printAddress() {
 	e.addressPrinted.Do(func() {
 		t, _ := e.transport()
@@ -65,8 +65,8 @@ func (e *env) printAddress() {
 	})
 }
 
-// checkAddress refuses what cannot be an address, without repeating it: a URL may have a password in it. Else it
-// calls printAddress.
+// checkAddress refuses a malformed address. The error does not quote it, because a URL may contain
+// a password. For a valid address it calls printAddress.
 func (e *env) checkAddress() error {
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		host, port, _ := net.SplitHostPort(address)

@@ -25,7 +25,7 @@ type benchFlags struct {
 	balanced, group bool
 	consumers       int // 0: as many as clients
 	rateText        string
-	rate            uint64 // bytes of payload a second; 0: no limit
+	rate            uint64 // payload bytes per second; 0: no limit
 }
 
 func benchCommand() *command {
@@ -130,7 +130,7 @@ func (f *benchFlags) check(kind string) (err error) {
 // Limits of a benchmark.
 const (
 	benchClientsMax = 4096
-	benchChangesMax = 1 << 16 // of the metadata, in flight
+	benchChangesMax = 1 << 16 // metadata operations in flight
 	benchBatchBytes = 60 << 20
 )
 
@@ -190,8 +190,8 @@ func (b *bench) prepare(ctx context.Context) (made bool, err error) {
 	return made, nil
 }
 
-// readTopic reads the topic. One that was there before may have other partitions than the flags say, and
-// balanced sends and groups use all of them.
+// readTopic fetches the topic. An existing topic may have another partition count than the flags
+// give, and balanced sends and groups use all its partitions.
 func (b *bench) readTopic(ctx context.Context) (err error) {
 	if b.found, err = b.admin.Topic(ctx, b.stream, b.topic); err != nil {
 		return err
@@ -216,8 +216,8 @@ func (b *bench) cleanUp(ctx context.Context) error {
 	return b.admin.DeleteStream(ctx, b.stream)
 }
 
-// each runs work perClient times at once for each client, until all have ended or one fails. A
-// client has a connection of its own and a number from 0.
+// each runs perClient concurrent calls of work for each client, until all have returned or one
+// fails. Each client has its own connection, and a number from 0.
 func (b *bench) each(ctx context.Context, clients, perClient int, work func(ctx context.Context, c *client.Client, number int, w *worker) error) (*pool, error) {
 	connections, err := b.connections(ctx, clients)
 	defer closeClients(connections)
@@ -247,8 +247,8 @@ func (b *bench) connections(ctx context.Context, n int) (all []*client.Client, e
 	return all, nil
 }
 
-// partitionsOf returns the partitions of a client: its share of them, or one that it shares with
-// others if there are fewer partitions than clients.
+// partitionsOf returns the partitions of a client. If there are fewer partitions than clients,
+// several clients use the same one.
 func (b *bench) partitionsOf(number int) []uint32 {
 	if uint32(number) >= b.f.partitions {
 		return []uint32{uint32(number) % b.f.partitions}
@@ -282,7 +282,7 @@ func benchMetadataCommand() *command {
 	}
 }
 
-// benchMetadata has each worker create and delete a stream again and again.
+// benchMetadata makes each worker create and delete a stream in a loop.
 func benchMetadata(ctx context.Context, e *env, f *benchFlags) error {
 	b := &bench{e: e, f: f, progress: startProgress(e)}
 	quota := newQuota(f.count)

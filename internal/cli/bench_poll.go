@@ -24,7 +24,8 @@ type benchReaders struct {
 	pace   *pacer
 	want   uint64
 	got    atomic.Uint64
-	// sending counts who may still send. While it is above 0, an empty poll is not the end.
+	// sending counts the producers that may still send. While it is above 0, an empty poll does not
+	// end a consumer.
 	sending atomic.Int64
 }
 
@@ -37,8 +38,9 @@ type benchReader struct {
 	batch  client.Batch
 }
 
-// withReaders makes a consumer of each connection and calls run. With live they read what is sent from
-// now on, else what the topic has. A group exists until run returns.
+// withReaders makes a consumer of each connection and calls run. If live is set they read the
+// messages sent from now on, and otherwise the existing ones. With a consumer group, the group
+// exists until run returns.
 func (b *bench) withReaders(ctx context.Context, connections []*client.Client, live bool, run func(*benchReaders) error) (err error) {
 	n := len(connections)
 	all := &benchReaders{each: make([]benchReader, n), polls: b.newPool("consumers", n), want: b.f.count}
@@ -54,7 +56,7 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
 	assignments := make([][]uint32, n)
 	if b.f.group {
-		// A new group has no offsets of earlier runs, and no members of other ones.
+		// A new group has no offsets or members left over from other runs.
 		consumer = galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("bench-" + rand.Text())}
 		if _, err := b.admin.CreateConsumerGroup(ctx, b.stream, b.topic, consumer.ID.Name); err != nil {
 			return err
@@ -83,8 +85,8 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 	return run(all)
 }
 
-// join makes all connections members of a group, and returns their partitions when each partition has
-// an owner. So no rebalancing is measured.
+// join makes all connections members of a group, and returns their assignments once every partition
+// is assigned. So the benchmark measures no rebalance.
 func (b *bench) join(ctx context.Context, members []*client.Client, group galgo.Identifier) ([][]uint32, error) {
 	for _, c := range members {
 		if err := c.JoinConsumerGroup(ctx, b.stream, b.topic, group); err != nil {
@@ -116,14 +118,14 @@ func (b *bench) deleteGroup(ctx context.Context, group galgo.Identifier) error {
 	return b.admin.DeleteConsumerGroup(ctx, b.stream, b.topic, group)
 }
 
-// run has all consumers poll to the end.
+// run runs all consumers until they have finished.
 func (all *benchReaders) run(ctx context.Context) error {
 	return all.polls.run(ctx, func(ctx context.Context, i int, _ *worker) error { return all.each[i].drain(ctx) })
 }
 
 func (r *benchReader) finished() bool { return len(r.next) == 0 || r.all.got.Load() >= r.all.want }
 
-// drain polls until the consumers have all messages, or no more can come to this one.
+// drain polls until the consumers have all messages, or this consumer's partitions can get no more.
 func (r *benchReader) drain(ctx context.Context) error {
 	for !r.finished() {
 		found, _, err := r.round(ctx)
@@ -146,7 +148,8 @@ func (r *benchReader) catchUp(ctx context.Context) error {
 	}
 }
 
-// pollUntil passes the time until a send is due: messages of other clients must not wait for that.
+// pollUntil polls until the next send is due, so that the messages of other clients are not delayed
+// by the rate limit.
 func (r *benchReader) pollUntil(ctx context.Context, due time.Time) error {
 	for !r.finished() && time.Now().Before(due) {
 		if err := r.catchUp(ctx); err != nil {
@@ -157,10 +160,10 @@ func (r *benchReader) pollUntil(ctx context.Context, due time.Time) error {
 	return awaitTime(ctx, due)
 }
 
-// round polls each partition once, and gives up those that are at their end for good. It reports whether
-// any had messages, and whether any of those has more.
+// round polls each partition once, and drops those that are fully read and can get no more. It
+// reports whether any partition had messages, and whether any of those has more.
 func (r *benchReader) round(ctx context.Context) (found, behind bool, err error) {
-	final := r.all.sending.Load() == 0 // read before the polls, which then see all that was sent
+	final := r.all.sending.Load() == 0 // read before the polls, so that they see every message that was sent
 	for i := 0; i < len(r.next) && !r.finished(); i++ {
 		if err := r.poll(ctx, &r.next[i]); err != nil {
 			return false, false, err
@@ -175,7 +178,7 @@ func (r *benchReader) round(ctx context.Context) (found, behind bool, err error)
 	return found, behind, nil
 }
 
-// poll polls one batch, and makes request that of the next one.
+// poll polls one batch, and advances request to the next.
 func (r *benchReader) poll(ctx context.Context, request *client.PollRequest) error {
 	start := time.Now()
 	if err := r.client.PollInto(ctx, *request, &r.batch); err != nil {

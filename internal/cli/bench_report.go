@@ -58,7 +58,7 @@ type sideReport struct {
 	latencies
 }
 
-// latencies are of batches, in ms.
+// latencies are per batch, in ms.
 type latencies struct {
 	Mean float64 `json:"mean_ms"`
 	P50  float64 `json:"p50_ms"`

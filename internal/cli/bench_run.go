@@ -15,7 +15,7 @@ import (
 	"galgo/client"
 )
 
-// pool is all producers, or all consumers, of a benchmark.
+// pool is a group of workers whose results are reported together: the producers or the consumers.
 type pool struct {
 	name    string
 	workers []worker
@@ -42,7 +42,7 @@ func (s *pool) run(ctx context.Context, work func(ctx context.Context, i int, w 
 	return err
 }
 
-// worker has what one goroutine has measured. Only that goroutine writes to it.
+// worker holds the measurements of one goroutine. Only that goroutine writes to it.
 type worker struct {
 	latency  histogram
 	messages uint64
@@ -67,14 +67,14 @@ func newQuota(n uint64) *quota {
 	return q
 }
 
-// take takes up to n from what is left, and returns how many.
+// take takes up to n from the quota, and returns how many it got.
 func (q *quota) take(n int) int {
 	left := q.left.Add(-int64(n))
 	return int(max(0, int64(n)+min(left, 0)))
 }
 
-// pacer holds workers to a rate that they share; nil holds nobody. Its schedule counts from the start, so
-// time that was lost is made up for.
+// pacer limits the combined rate of workers; nil means no limit. Its schedule is fixed from the
+// start, so workers that fall behind catch up.
 type pacer struct {
 	start    time.Time
 	interval float64 // ns from one message to the next
@@ -96,7 +96,7 @@ func (p *pacer) due(n int) time.Time {
 	return p.start.Add(time.Duration(min(float64(p.messages.Add(int64(n)))*p.interval, 1<<62)))
 }
 
-// awaitTime waits until a time. It sleeps in steps, as a timer would be an allocation for each batch.
+// awaitTime waits until due. It sleeps in steps, because a timer would allocate for each batch.
 func awaitTime(ctx context.Context, due time.Time) error {
 	for !due.IsZero() && time.Now().Before(due) {
 		if err := ctx.Err(); err != nil {
@@ -107,15 +107,15 @@ func awaitTime(ctx context.Context, due time.Time) error {
 	return nil
 }
 
-// benchSender sends the batches of one worker. All have the same messages, as making new ones would be
-// measured, too.
+// benchSender sends the batches of one worker. It reuses the same messages, so that building them
+// is not measured.
 type benchSender struct {
 	b        *bench
 	client   *client.Client
 	own      []uint32
 	turn     int
 	messages []galgo.Message
-	stamp    bool // messages tell consumers when they were sent
+	stamp    bool // put the send time into each message, for the end-to-end latency
 }
 
 // senders makes a sender for each batch that the connections have in flight.
@@ -218,7 +218,8 @@ func benchConsume(ctx context.Context, b *bench) (pools []*pool, err error) {
 // consumers is the number of consumers that have a partition to poll.
 func (b *bench) consumers() int { return min(cmp.Or(b.f.consumers, b.f.clients), int(b.f.partitions)) }
 
-// benchBoth has producers and consumers on connections of their own. A rate limit holds the producers.
+// benchBoth runs producers and consumers on separate connections. A rate limit applies to the
+// producers.
 func benchBoth(ctx context.Context, b *bench) (pools []*pool, err error) {
 	if err := b.readTopic(ctx); err != nil {
 		return nil, err
@@ -247,8 +248,8 @@ func benchBoth(ctx context.Context, b *bench) (pools []*pool, err error) {
 	return pools, err
 }
 
-// benchEndToEnd has each client send a batch and poll what its partitions have, in turn. So no backlog
-// grows, and the time from send to poll is that of the way through the server.
+// benchEndToEnd makes each client alternate between sending a batch and polling its partitions. No
+// backlog builds up, so the time from send to poll is the latency of the server.
 func benchEndToEnd(ctx context.Context, b *bench) (pools []*pool, err error) {
 	if err := b.readTopic(ctx); err != nil {
 		return nil, err
@@ -288,7 +289,7 @@ func benchEndToEnd(ctx context.Context, b *bench) (pools []*pool, err error) {
 // benchOffsets stores offsets. Each worker is a consumer, and stores one offset after the other.
 func benchOffsets(ctx context.Context, b *bench) ([]*pool, error) {
 	b.f.size, b.f.batch = 1, 1
-	for p := range b.f.partitions { // an offset must be that of a message
+	for p := range b.f.partitions { // the server only stores the offset of an existing message
 		if _, err := b.admin.SendMessages(ctx, b.stream, b.topic, galgo.ToPartition(p), b.messages()); err != nil {
 			return nil, err
 		}

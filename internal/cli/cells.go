@@ -6,8 +6,9 @@ import (
 	"galgo"
 )
 
-// dualCell is a cell of a table that has two forms. A terminal gets the words. A pipe gets the plain one, which is exact and has
-// no blanks: scripts split tables into columns and compute with them.
+// dualCell is a table cell with two forms. A terminal gets the human-readable form. A pipe gets the
+// plain form, which is exact and has no spaces, because scripts split tables into columns and
+// compute with them.
 type dualCell struct {
 	plain any
 	human string
@@ -19,7 +20,8 @@ func limitCell(bytes uint64) dualCell { return dualCell{limitOf(bytes), humanLim
 func durationCell(µs uint64) dualCell { return dualCell{durationOf(µs), humanDuration(µs)} }
 func percentCell(p float32) dualCell  { return dualCell{p, fmt.Sprintf("%.1f %%", p)} }
 
-// inBytes and inPercent are titles, which have the unit where the values lack it.
+// inBytes and inPercent are column titles. Their plain form has the unit, which the plain values
+// lack.
 func inBytes(title string) dualCell   { return dualCell{title + " (B)", title} }
 func inPercent(title string) dualCell { return dualCell{title + " (%)", title} }
 
@@ -30,7 +32,7 @@ func dateCell(µs uint64) dualCell {
 	return dualCell{noTime, noTime}
 }
 
-// optionCell is the value of an option of a topic, with a remark behind it.
+// optionCell is the value of a topic option, followed by a remark.
 func optionCell(o galgo.Header, remark string) dualCell {
 	plain := o.Value.String()
 	switch n, err := o.Value.Uint64(); {

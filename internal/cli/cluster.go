@@ -13,7 +13,7 @@ import (
 	"galgo/client"
 )
 
-// statusFilter has the flags of galgo cluster status: what is shown.
+// statusFilter has the flags of galgo cluster status, which select what is shown.
 type statusFilter struct {
 	groups    bool
 	unhealthy bool
@@ -45,7 +45,7 @@ feature level of the cluster and the nodes that block an upgrade of the level.`,
 	}
 }
 
-// nodeStatus is how a node sees its cluster.
+// nodeStatus is one node's view of its cluster.
 type nodeStatus struct {
 	Name      string               `json:"name"`
 	Address   string               `json:"address"`
@@ -61,7 +61,7 @@ type nodeStatus struct {
 	Error     string               `json:"error,omitempty"`
 }
 
-// replicaStatus is the state of a node in a consensus group.
+// replicaStatus is the state of a node in one consensus group.
 type replicaStatus struct {
 	Group     uint64 `json:"group"`
 	Stream    uint32 `json:"stream_id"`
@@ -157,7 +157,7 @@ func nodeTable(statuses []nodeStatus) table {
 	return t
 }
 
-// took is how long the node took to answer, or "no".
+// took returns the node's response time, or "no".
 func (a *nodeStatus) took() string {
 	if !a.Responds {
 		return "no"
@@ -165,10 +165,10 @@ func (a *nodeStatus) took() string {
 	return strconv.FormatFloat(a.Millis, 'f', 1, 64) + " ms"
 }
 
-// queryTimeout is how long a node may take to sign a client in and answer.
+// queryTimeout limits the login and the queries at one node.
 const queryTimeout = 5 * time.Second
 
-// queryNodes connects to each node and asks it, all at the same time.
+// queryNodes connects to all nodes concurrently, and calls ask for each.
 func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Option, ask func(context.Context, *client.Client, *nodeStatus) error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
@@ -191,7 +191,7 @@ func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Opt
 	all.Wait()
 }
 
-// responded notes that the node has answered a request that began then.
+// responded records the node's response to a request that was sent at begun.
 func (a *nodeStatus) responded(begun time.Time) {
 	a.Responds, a.Millis = true, float64(time.Since(begun).Microseconds())/1000
 }
@@ -204,8 +204,8 @@ const (
 	healthBehind       = "behind"
 )
 
-// compareGroups sets the lag of each node: what any node knows to be committed, less what this one has
-// applied.
+// compareGroups sets the lag of each replica: the highest commit point that any node knows, minus
+// the op that the replica has applied. It also counts each node's primaries and unhealthy replicas.
 func compareGroups(statuses []nodeStatus) {
 	known := map[uint64]uint64{}
 	for i := range statuses {
@@ -254,7 +254,7 @@ func replicaStatusOf(s client.GroupStatus) replicaStatus {
 	return g
 }
 
-// queryStatus asks a node how it sees the cluster, and how it stands in its groups.
+// queryStatus fetches a node's view of the cluster and its state in each consensus group.
 func queryStatus(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	start := time.Now()
 	m, err := c.ClusterMetadata(ctx)

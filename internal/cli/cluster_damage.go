@@ -12,7 +12,7 @@ import (
 
 var errCorrupt = errors.New("a node has unrepaired corruption")
 
-// queryCorruption leaves the answer empty for a node of an earlier release.
+// queryCorruption fetches a node's corruption report. Earlier releases have none.
 func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	damage, err := c.Damage(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
@@ -25,7 +25,8 @@ func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error
 	return nil
 }
 
-// printCorruption writes below the table, whose columns scripts rely on. It fails if something waits to be mended.
+// printCorruption prints below the table, because scripts rely on the table's columns. It returns
+// an error if any corruption is not repaired.
 func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 	for i := range statuses {
 		name, d := printable(statuses[i].Name), statuses[i].Damage

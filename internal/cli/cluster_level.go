@@ -9,7 +9,7 @@ import (
 	"galgo/client"
 )
 
-// queryLevel leaves the level empty for a node of a release below level 3.
+// queryLevel fetches a node's feature level. Releases below level 3 report none.
 func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	level, err := c.Level(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {

@@ -10,8 +10,8 @@ import (
 	"galgo/client"
 )
 
-// loginStalledError is the error of connecting to nodes that answer, but sign nobody in. Only a client that is signed in
-// gets the roster and the stats, so all that is known is which of the given addresses answer.
+// loginStalledError is the error of connecting to nodes that respond, but cannot commit a login.
+// Membership and statistics need a login, so it only records which of the given addresses respond.
 type loginStalledError struct {
 	error
 	statuses []nodeStatus
@@ -19,9 +19,9 @@ type loginStalledError struct {
 
 func (n *loginStalledError) Unwrap() error { return n.error }
 
-// pingAll asks each address of the command for a sign of life.
+// pingAll pings each address of the command.
 func (e *env) pingAll(ctx context.Context) (statuses []nodeStatus) {
-	transport, _ := e.transportOptions() // connecting has checked them
+	transport, _ := e.transportOptions() // dial has already validated them
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		statuses = append(statuses, nodeStatus{Address: address})
 	}
@@ -51,7 +51,7 @@ func loginStalledHint(statuses []nodeStatus) string {
 	return "Most nodes respond, but did not commit the login in time. Their disks may be full, or they cannot reach each other: see galgo health and the log on each node."
 }
 
-// printReachability is the status of a cluster that signs nobody in.
+// printReachability prints the status of a cluster that accepts no logins.
 func (e *env) printReachability(statuses []nodeStatus) error {
 	t := table{{"Address", "Answers", "Error"}}
 	for _, a := range statuses {
@@ -60,7 +60,7 @@ func (e *env) printReachability(statuses []nodeStatus) error {
 	return errors.Join(e.print(statuses, t), withHint(errors.New("no node accepts a login"), loginStalledHint(statuses)))
 }
 
-// pingNode sends the one request that needs no sign-in.
+// pingNode sends a ping, the only request that needs no login.
 func pingNode(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	start := time.Now()
 	err := c.Ping(ctx)

@@ -27,9 +27,11 @@ type command struct {
 	// plain: the command prints no data and has no --output.
 	plain  bool
 	hidden bool
-	// legacyShorthands has the flags of the command that the letter of a global flag stands for; see legacyShorthand.
+	// legacyShorthands maps the shorthand of a global flag to the command's own flag that uses it
+	// instead; see legacyShorthand.
 	legacyShorthands map[string]string
-	// meansOutput reports whether -o with this value is --output, in a command with an old -o of its own.
+	// meansOutput reports whether -o with this value means --output, in a command that has its own
+	// legacy -o.
 	meansOutput func(value string) bool
 	run         func(ctx context.Context, e *env, args []string) error
 	subs        []*command
@@ -46,8 +48,8 @@ func between(a, b int) argRange { return argRange{a, b} }
 func execute(ctx context.Context, e *env, args []string) error {
 	root := build(rootCommand(), e)
 	root.SilenceErrors, root.SilenceUsage = true, true
-	// Global flags may also be given before the command. There each has its letter, even if the
-	// command uses the letter for another flag.
+	// Global flags may also come before the command. There each has its shorthand, even if the
+	// command uses that letter for another flag.
 	root.TraverseChildren = true
 	root.SetArgs(args)
 	root.SetIn(e.program.Stdin)
@@ -65,8 +67,7 @@ func execute(ctx context.Context, e *env, args []string) error {
 	return err
 }
 
-// isCobraUsage reports whether err is cobra's own about a wrong command line. These errors have no type
-// of their own.
+// isCobraUsage reports whether err is one of cobra's usage errors, which have no distinct type.
 func isCobraUsage(err error) bool {
 	if err == nil {
 		return false
@@ -127,11 +128,11 @@ func (r argRange) check(use string, n int) error {
 	return nil
 }
 
-// globalMark marks a flag as one that is the same for all commands.
+// globalMark is the annotation of global flags.
 const globalMark = "global"
 
-// addFlags adds the flags of a command, and the global ones. If the command uses the letter of one for another
-// flag, the global flag has only its long name. Before the command all letters work.
+// addFlags adds the flags of a command, and the global flags. If the command uses the shorthand of
+// a global flag for its own flag, the global flag has only its long name there.
 func addFlags(fs *flagSet, e *env, c *command) {
 	if c.flags != nil {
 		c.flags(fs)
@@ -199,12 +200,12 @@ func flagUsages(c *cobra.Command, global bool) string {
 	return strings.TrimRight(flagLines(fs), "\n")
 }
 
-// flagLines describes flags, a line each.
+// flagLines describes flags, one per line.
 func flagLines(of *flagSet) string {
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	of.VisitAll(func(f *pflag.Flag) {
 		shown := *f
-		if f.Value.Type() == "bool" { // without IsBoolFlag, or pflag writes [=true|false] behind every switch
+		if f.Value.Type() == "bool" { // hide IsBoolFlag, or pflag prints [=true|false] after every switch
 			shown.Value = struct{ pflag.Value }{f.Value}
 		}
 		fs.AddFlag(&shown)

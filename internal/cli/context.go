@@ -95,7 +95,8 @@ func contextDelete(_ context.Context, e *env, args []string) error {
 	})
 }
 
-// contextView is a context as it is printed. It shows whether there are secrets, but not the secrets.
+// contextView is the printed form of a context. It shows whether secrets are set, but not their
+// values.
 type contextView struct {
 	Name     string `json:"name"`
 	Active   bool   `json:"active"`

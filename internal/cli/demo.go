@@ -13,7 +13,7 @@ import (
 	"galgo/client"
 )
 
-// demo is a cluster of processes whose primary is killed again and again.
+// demo is a cluster of processes whose primary is killed repeatedly.
 type demo struct {
 	duration time.Duration
 	every    time.Duration
@@ -29,8 +29,8 @@ type demo struct {
 
 const (
 	demoPartitions = 3
-	demoDowntime   = 1500 * time.Millisecond // from the end of a killed node to its start
-	demoCheckMax   = 30 * time.Second        // in which all nodes must have all messages in the end
+	demoDowntime   = 1500 * time.Millisecond // between the kill of a node and its restart
+	demoCheckMax   = 30 * time.Second        // timeout for all nodes to have all messages at the end
 )
 
 func demoCommand() *command {
@@ -89,7 +89,7 @@ func (d *demo) run(ctx context.Context) (err error) {
 	return d.exercise(ctx)
 }
 
-// event prints what happens, with the time.
+// event prints a line with the elapsed time.
 func (d *demo) event(format string, args ...any) {
 	d.e.say("%6.1fs  %s", time.Since(d.began).Seconds(), fmt.Sprintf(format, args...))
 }
@@ -99,7 +99,8 @@ func (d *demo) dial(ctx context.Context, first int) (*client.Client, error) {
 	return client.Dial(ctx, a[0], client.WithAddresses(a[1:]...), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute))
 }
 
-// exercise runs the load and kills primaries until the time is over, and then checks all nodes.
+// exercise runs the load and kills primaries for the duration of the demo, and then checks all
+// nodes.
 func (d *demo) exercise(ctx context.Context) error {
 	admin, err := d.dial(ctx, 0)
 	if err != nil {

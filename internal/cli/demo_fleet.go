@@ -16,25 +16,25 @@ import (
 	"galgo/internal/freeport"
 )
 
-// demoNode is a server of the demonstration. It can be killed and started again.
+// demoNode is a server process of the demo. It can be killed and restarted.
 type demoNode struct {
 	id      int
 	name    string
 	address string
-	dir     string // of the data
+	dir     string // data directory
 	env     []string
 	log     string
 	cmd     *exec.Cmd
-	ended   chan struct{} // closed when the process is gone
+	ended   chan struct{} // closed when the process has exited
 }
 
-// demoCluster is all servers of the demonstration.
+// demoCluster is all servers of the demo.
 type demoCluster []*demoNode
 
 // newDemoCluster configures a cluster with its data below dir, on free ports. It starts nothing.
 func newDemoCluster(dir string, size int, environ []string) (demoCluster, error) {
 	env := slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
-		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // of other servers
+		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // meant for other servers
 	})
 	env = append(env,
 		"GALGO_CLUSTER_ENABLED=true", "GALGO_CLUSTER_NAME=demo", "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false",
@@ -72,7 +72,7 @@ func (f demoCluster) addresses(first int) (addresses []string) {
 	return addresses
 }
 
-// start starts the server. Its process ends with this one.
+// start starts the server. On Linux its process dies with this one.
 func (n *demoNode) start() error {
 	self, err := os.Executable()
 	if err != nil {
@@ -82,7 +82,7 @@ func (n *demoNode) start() error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the child has its own descriptor
 	n.cmd = exec.Command(self, "server")
 	n.cmd.Env, n.cmd.Stdout, n.cmd.Stderr = n.env, log, log
 	killWithParent(n.cmd)
@@ -114,7 +114,7 @@ func (n *demoNode) waitReady(ctx context.Context) error {
 	}
 }
 
-// kill kills the process, as a crash would end it.
+// kill kills the process, to simulate a crash.
 func (n *demoNode) kill() {
 	if n.cmd != nil {
 		n.cmd.Process.Kill()

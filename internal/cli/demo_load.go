@@ -20,8 +20,8 @@ type demoPartition struct {
 
 const demoBatch = 10
 
-// produce sends numbered messages, one batch after the other, until ctx ends. It waits for the answer
-// to the last batch.
+// produce sends numbered messages, one batch at a time, until ctx is done. It waits for the
+// acknowledgement of the last batch.
 func (p *demoPartition) produce(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	last := time.Now()
 	for next := 0; ctx.Err() == nil; next += demoBatch {

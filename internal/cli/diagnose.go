@@ -12,29 +12,33 @@ import (
 	"galgo/client"
 )
 
-// A server's refusal is a code without a reason, and a port that speaks another protocol only hangs up. So after
-// such a failure a command asks the same server a little more.
+// A server's error is a code without a reason, and a port that speaks another protocol just closes
+// the connection. So after such a failure the command probes the same server, to add a hint to the
+// error.
 
 const (
 	diagnoseTimeout = 3 * time.Second
-	// diskFullBelow is the free space below which a server may be unable to make the next file of its log.
+	// diskFullBelow is the free space below which a server may be unable to allocate its next log
+	// file.
 	diskFullBelow = 256 << 20
 
 	hintStalled = "Its disk may be full, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes respond; galgo health and the node's log show what it is waiting for."
 )
 
-// isTransient reports whether the server has asked to repeat the request until the time was over.
+// isTransient reports whether err has a retriable code, which means that the call was retried until
+// it timed out.
 func isTransient(err error) bool {
 	code, _ := galgo.CodeOf(err)
 	return code.Retriable()
 }
 
-// isStalled reports whether a call has ended because its time was over.
+// isStalled reports whether a call has timed out.
 func isStalled(err error) bool {
 	return isTransient(err) || isCall(err) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrRetryBudget))
 }
 
-// explainStall adds to the error of a call why the server does not go on.
+// explainStall adds to the error of a timed-out call the likely reason: no majority, or a full
+// disk.
 func explainStall(ctx context.Context, c *client.Client, err error) error {
 	if !isStalled(err) || errors.Is(err, client.ErrDisconnected) || ctx.Err() != nil {
 		return err
@@ -67,7 +71,8 @@ func unreachableNodes(m client.ClusterMetadata) (names []string) {
 	return names
 }
 
-// explainConnect adds to the error of connecting what the server does answer. It sends no credentials.
+// explainConnect probes the server after a failed connect, and adds a hint to err. It sends no
+// credentials.
 func (e *env) explainConnect(ctx context.Context, err error) error {
 	if ctx.Err() != nil || isCertificate(err) || !isStalled(err) && !errors.Is(err, client.ErrDisconnected) {
 		return err

@@ -9,13 +9,13 @@ import (
 	"unicode/utf8"
 )
 
-// needsEscape reports whether a character could change the terminal, or the order or the look of the text around it. The
-// console escapes the same ones.
+// needsEscape reports whether a character could control the terminal, or change the order or
+// appearance of the surrounding text. The web console escapes the same characters.
 func needsEscape(r rune) bool {
 	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune("\u200b\u2028\u2029\ufeff", r)
 }
 
-// escapeLines escapes a message that may have texts of users in it. Line ends and tabs stay.
+// escapeLines escapes a message that may contain user-supplied text. It keeps newlines and tabs.
 func escapeLines(message string) string {
 	var b strings.Builder
 	for len(message) > 0 {
@@ -30,11 +30,11 @@ func escapeLines(message string) string {
 	return b.String()
 }
 
-// jsonEscaper writes JSON with escapes for the characters that JSON allows in strings but a terminal acts on. The
-// values stay the same.
+// jsonEscaper escapes the characters that JSON allows in strings but a terminal interprets. The
+// JSON values do not change.
 type jsonEscaper struct {
 	to      io.Writer
-	pending []byte // the beginning of a character that the last write has cut
+	pending []byte // an incomplete UTF-8 sequence from the previous write
 }
 
 func (j *jsonEscaper) Write(p []byte) (int, error) {

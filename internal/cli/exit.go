@@ -17,12 +17,12 @@ type Exit int
 // The exit statuses. Scripts use them, so a number keeps its meaning.
 const (
 	ExitOK          Exit = 0
-	ExitError       Exit = 1 // anything that has no status of its own; inspect: damage
+	ExitError       Exit = 1 // any other failure; for inspect: corruption
 	ExitUsage       Exit = 2 // the command line or the configuration is wrong
 	ExitNotFound    Exit = 3 // a stream, topic, partition, offset or client does not exist
-	ExitDenied      Exit = 4 // not signed in, or not allowed
+	ExitDenied      Exit = 4 // not logged in, or not permitted
 	ExitUnreachable Exit = 5 // no connection to a server
-	ExitUnknown     Exit = 6 // the change may have been made or not: check before you repeat it
+	ExitUnknown     Exit = 6 // the outcome of the change is unknown: check before you retry
 	ExitExists      Exit = 7 // the name is taken
 	ExitInterrupted Exit = 130
 )
@@ -37,7 +37,7 @@ func (e *usageError) Is(target error) bool { return target == errUsage }
 
 func usagef(format string, args ...any) error { return &usageError{fmt.Sprintf(format, args...)} }
 
-// exitCodes has the exit status of codes. Others have ExitError.
+// exitCodes maps error codes to exit statuses. Other codes give ExitError.
 var exitCodes = map[galgo.Code]Exit{
 	galgo.CodeResourceNotFound:               ExitNotFound,
 	galgo.CodeClientNotFound:                 ExitNotFound,
@@ -92,7 +92,7 @@ func isCall(err error) bool {
 	return ok
 }
 
-// isDial reports whether nobody took a connection.
+// isDial reports whether err is a failure to establish a connection.
 func isDial(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial"
@@ -111,7 +111,7 @@ func (e *env) reportError(err error) {
 	}
 }
 
-// hinted is an error whose next step is known.
+// hinted is an error with a hint on what to do next.
 type hinted struct {
 	error
 	hint string
@@ -121,7 +121,8 @@ func (h *hinted) Unwrap() error { return h.error }
 
 func withHint(err error, hint string) error { return &hinted{err, hint} }
 
-// hintsFor returns the hint that err carries, or else the one for its kind. An unknown outcome is always told.
+// hintsFor returns the hint that err carries, or else the general hint for its kind. The hint for
+// an unknown outcome is always included.
 func hintsFor(err error) (hints []string) {
 	h, transport := errors.AsType[*hinted](err)
 	if transport {

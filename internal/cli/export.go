@@ -39,7 +39,7 @@ After any interruption, --resume completes the FILE.`,
 	}
 }
 
-// fileArgument is the FILE behind STREAM and TOPIC; empty for stdin or stdout.
+// fileArgument returns the FILE argument after STREAM and TOPIC; empty for stdin or stdout.
 func fileArgument(args []string) string {
 	if len(args) < 3 || args[2] == "-" {
 		return ""
@@ -72,7 +72,7 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 	})
 }
 
-// planExport finds what the partitions of a topic hold now.
+// planExport returns the current offset range of each partition of a topic.
 func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if err != nil {
@@ -89,8 +89,8 @@ func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 	return plan, nil
 }
 
-// extent finds the offsets of a partition. A server that cannot read answers a poll as if there were no messages,
-// so it compares with what the topic has told.
+// extent returns the offset range of a partition. A server that cannot read a partition returns an
+// empty poll, so extent cross-checks with the message count in the topic's details.
 func (p partitionRef) extent(ctx context.Context, told client.Partition) (r offsetRange, err error) {
 	first, err := p.find(ctx, galgo.FromFirst())
 	if err != nil {
@@ -144,8 +144,8 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 	return f.Sync()
 }
 
-// resumeFrom reads what a file has of an export, and cuts it behind the last whole line. The file is the only state
-// of an export, so no moment of a kill can make two records disagree.
+// resumeFrom reads a partial export, and truncates the file after its last complete line. The file
+// is the only state of an export, so a kill at any point leaves nothing inconsistent.
 func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, err error) {
 	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
 		return false, errors.Join(err, fmt.Errorf("%s is not a regular file: omit FILE to write to stdout", f.Name()))
@@ -201,7 +201,7 @@ func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
 
 var errPurged = errors.New("it was purged or recreated since the export began; start a new export")
 
-// writeSome writes the messages of one poll, and takes them off r.
+// writeSome writes the messages of one poll, and advances r past them.
 func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	b, err := x.topic.withPartition(r.Partition).read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
 	if err == nil {
@@ -231,7 +231,7 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	return nil
 }
 
-// skip notes that the messages of r before end are gone.
+// skip records that the messages of r before end were deleted.
 func (x *exporter) skip(r *offsetRange, end uint64) error {
 	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
 	if !x.skipRemoved {

@@ -17,29 +17,32 @@ const (
 	exportLineMax = 128 << 20 // the largest message of a server fits, in base64
 )
 
-// exportMarker is a line of an export that is no message; one field is set. The first line of an export is Begin,
-// the last one End. Between them each offset that Begin announces is a messageLine or is Removed, in order.
+// exportMarker is a line of an export that is not a message; exactly one field is set. The first
+// line of an export is Begin, and the last is End. Between them, each offset that Begin announces
+// appears in order, as a messageLine or in a Removed range.
 type exportMarker struct {
 	Begin   *exportPlan  `json:"galgo_export,omitempty"`
 	Removed *offsetRange `json:"galgo_export_removed,omitempty"`
 	End     bool         `json:"galgo_export_end,omitempty"`
 }
 
-// exportPlan is what an export holds. While one is written or read, it is what is still to come.
+// exportPlan lists the offsets in an export. While an export is written or read, it lists the
+// remaining ones.
 type exportPlan struct {
 	Version    int           `json:"version"`
 	Stream     string        `json:"stream"`
 	Topic      string        `json:"topic"`
-	CreatedAt  string        `json:"created_at"` // tells the topic from another of its name
+	CreatedAt  string        `json:"created_at"` // distinguishes the topic from a recreated one
 	Partitions []offsetRange `json:"partitions"` // by id
 }
 
-// offsetRange is the messages of a partition from First on, and before End.
+// offsetRange is the offsets [First, End) of a partition.
 type offsetRange struct {
 	Partition uint32 `json:"partition_id"`
 	First     uint64 `json:"first_offset"`
 	End       uint64 `json:"end_offset"`
-	// LastStored is when the server took the last of them. After a purge these offsets have later times.
+	// LastStored is the server timestamp of the last message. After a purge, these offsets have
+	// later timestamps.
 	LastStored uint64 `json:"last_timestamp_us,omitempty"`
 }
 
@@ -79,14 +82,14 @@ func (p *exportPlan) take(got offsetRange) error {
 
 var errTruncated = errors.New("is truncated")
 
-// exportReader reads the messages of an export, or lines of messages without marks, and checks them.
+// exportReader reads and validates an export, or message lines without markers.
 type exportReader struct {
 	name string
 	in   *bufio.Reader
-	// wholeLines takes a last line without its line feed for one that is cut off.
+	// wholeLines treats a last line without a line feed as truncated.
 	wholeLines bool
 
-	plan       *exportPlan // nil without marks
+	plan       *exportPlan // nil without markers
 	ended      bool
 	line       int
 	messages   uint64
@@ -140,7 +143,7 @@ func (r *exportReader) truncated(where string) error {
 	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errTruncated, where)
 }
 
-// decode returns the message of a line; nil for a mark or a blank line.
+// decode returns the message of a line; nil for a marker or a blank line.
 func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 	if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))); len(line) == 0 {
 		return nil, nil
@@ -189,7 +192,7 @@ const lineForm = `want a JSON object on each line, such as {"payload":{"text":"h
 
 var errHalfLine = errors.New("the line ends within an object; " + lineForm + ": jq -c makes that of indented JSON")
 
-// decodeObject refuses what encoding/json would drop or replace without a word.
+// decodeObject decodes a line, and refuses input that encoding/json would silently drop or replace.
 func decodeObject(line []byte, v any) error {
 	if line[0] != '{' || bytes.HasPrefix(line, []byte("{\x00")) {
 		return errors.New(whyNoObject(string(line[:min(len(line), 2)])))
@@ -212,7 +215,7 @@ func decodeObject(line []byte, v any) error {
 	return nil
 }
 
-// whyNoObject tells by its first bytes what a line is instead.
+// whyNoObject guesses from its first bytes what a line is, if not a JSON object.
 func whyNoObject(first string) string {
 	switch {
 	case first == "\xff\xfe" || first == "\xfe\xff" || first == "{\x00" || first == "\x00{":

@@ -18,8 +18,8 @@ import (
 // exportTextMax is the longest payload that is exported as text, which JSON can make six times as long.
 const exportTextMax = 16 << 20
 
-// messageLine is a message in an export. It has the fields that tail prints, and two more for what those cannot
-// hold. An import needs only the payload.
+// messageLine is a message in an export. It has the fields that tail prints, and two more for
+// values that those cannot represent. An import needs only the payload.
 type messageLine struct {
 	Partition uint32   `json:"partition_id"`
 	Offset    uint64   `json:"offset"`
@@ -30,9 +30,11 @@ type messageLine struct {
 	Payload   *text    `json:"payload"`
 	Headers   []header `json:"headers,omitempty"`
 	Key       *text    `json:"key,omitempty"`
-	// OriginMicros replaces an Origin beyond the year 9999, as of a producer that counts ns.
+	// OriginMicros replaces an Origin beyond the year 9999, such as that of a producer that sends
+	// nanoseconds.
 	OriginMicros uint64 `json:"origin_timestamp_us,omitempty,string"`
-	// RawHeaders replaces Headers and Key that text would change, such as those with a key that is no string.
+	// RawHeaders replaces Headers and Key if they do not survive a round trip through text, as with
+	// a key that is not a string.
 	RawHeaders []byte `json:"headers_base64,omitempty"`
 }
 
@@ -59,7 +61,7 @@ type inputMessage struct {
 	galgo.Message
 	partition        uint32
 	line             int
-	hasID, hasOrigin bool // 0 is a value, too
+	hasID, hasOrigin bool // needed because 0 is a valid value
 }
 
 func (l *messageLine) message() (m inputMessage, err error) {
@@ -137,7 +139,7 @@ func (l *messageLine) otherHeaders() ([]byte, error) {
 	return client.EncodeHeaders(all...)
 }
 
-// printedValue undoes the String methods of a value and of its kind.
+// printedValue parses the output of the String methods of a value and its kind.
 func printedValue(kind, s string) (v galgo.Value, err error) {
 	switch kind {
 	case galgo.KindInt128.String():

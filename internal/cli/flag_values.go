@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// flagError words an error of the flag parser, which would name functions of Go instead of the forms.
+// flagError rewrites an error of the flag parser, which would name Go functions instead of the
+// accepted values.
 func flagError(err error) error {
 	if own, ok := errors.AsType[*usageError](err); ok {
 		return own
@@ -20,7 +21,7 @@ func flagError(err error) error {
 	return usagef("%v", err)
 }
 
-// flagForms says which values a flag takes; nothing if its type does not tell.
+// flagForms describes the values that a flag accepts; empty if its type does not determine them.
 func flagForms(f *pflag.Flag) string {
 	switch kind := f.Value.Type(); {
 	case kind == "bool":
@@ -37,7 +38,7 @@ func flagForms(f *pflag.Flag) string {
 	return ""
 }
 
-// acceptCommas has a flag for a number of messages take it as tables print it, too.
+// acceptCommas makes a numeric flag accept thousands separators, as tables print them.
 func acceptCommas(fs *flagSet, name string) {
 	f := fs.Lookup(name)
 	f.Value = commaValue{f.Value}

@@ -18,11 +18,10 @@ import (
 // allowedMemory returns how many bytes of memory the process may use, 0 if that is not known.
 func allowedMemory(root fs.FS) int64 { return host.AllowedMemory(root) }
 
-// gcPercent is the GOGC of a server: how much garbage there may be before it is collected, in
-// percent of the memory in use. Most garbage is received batches of about 1 MB. While little memory is
-// in use, collecting and clearing them costs more than it saves; once much is in use, the memory limit
-// applies. At 100 percent durable sends are a fifth slower; at 200 the server takes a twentieth more
-// processor time; 400 takes a fifth more memory and makes nothing faster.
+// gcPercent is the GOGC of a server. Most garbage is received batches of about 1 MB. While the heap
+// is small, collecting them costs more than it saves; once it is large, the memory limit applies.
+// At 100, durable sends are 20 % slower; at 200 the server uses 5 % more CPU; 400 uses 20 % more
+// memory and is no faster.
 const gcPercent = 300
 
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
@@ -40,11 +39,12 @@ func given(environ []string, name string) bool {
 	return slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 }
 
-// overheadBytes is the memory for what no setting limits: the tables of the metadata, indexes, and the
-// buffers of connections and the log.
+// overheadBytes is the allowance for memory that no setting limits: metadata tables, indexes, and
+// the buffers of connections and the log.
 const overheadBytes = 512 << 20
 
-// memoryLimit is the memory limit of a server in bytes. Near it, garbage is collected all the time.
+// memoryLimit returns the Go memory limit of a server in bytes. Near the limit, the collector runs
+// continuously.
 func memoryLimit(c config.Config, allowed int64) int64 {
 	limit := int64(c.System.MemoryBudget) + node.TailsBytes + overheadBytes
 	if allowed > 0 {
@@ -53,12 +53,13 @@ func memoryLimit(c config.Config, allowed int64) int64 {
 	return limit
 }
 
-// heapLimit is the part of the memory that Go's own limit may have. The rest is for what that does not
-// count: the program itself, and buffers of sockets and files in the kernel.
+// heapLimit returns the part of the process's memory that the Go runtime may use. The rest is for
+// what the runtime does not count: the executable, and the kernel's socket and file buffers.
 func heapLimit(allowed int64) int64 { return allowed - allowed/8 }
 
-// fitMemory has the budget for requests fit into the memory that the process may use. Unless it is set, it
-// is half of what the newest messages leave: requests that were just answered are garbage for a while.
+// fitMemory sizes the request budget for the memory that the process may use. By default the budget
+// is half of what the partition tails leave, because completed requests remain as garbage for a
+// while.
 func fitMemory(c *config.Config, s *config.Sources, allowed int64) {
 	if allowed == 0 {
 		return
@@ -68,18 +69,18 @@ func fitMemory(c *config.Config, s *config.Sources, allowed int64) {
 	c.FitPartitions(s, config.ByteSize(allowed))
 }
 
-// memoryWatch follows the memory that the process may use: the limit of a container can be changed while
-// it runs. The budget for requests stays.
+// memoryWatch tracks the memory that the process may use, because the limit of a container can
+// change while it runs. It adjusts the Go memory limit, but not the request budget.
 type memoryWatch struct {
 	config  config.Config
 	root    fs.FS
-	allowed int64 // as it was last
+	allowed int64 // at the last check
 	log     *slog.Logger
 }
 
 const memoryInterval = 10 * time.Second
 
-// watchMemory looks at the memory now and then until the function that it returns is called.
+// watchMemory checks the memory limit periodically until stop is called.
 func watchMemory(ctx context.Context, w memoryWatch) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup

@@ -14,8 +14,8 @@ import (
 // defaultAddress is where commands look for a server. Transports other than TCP have other ports.
 const defaultAddress = "127.0.0.1:8090"
 
-// The credentials of a new server that only binds loopback addresses. They are used if no others are
-// given and the server is on this machine.
+// The default credentials of a new server that binds only loopback addresses. Commands use them if
+// no others are given and the server is on this machine.
 const (
 	defaultUsername = "iggy"
 	defaultPassword = "iggy"
@@ -41,7 +41,7 @@ func (g *globals) outputFlags(fs *flagSet) {
 func (g *globals) connectFlags(fs *flagSet) {
 	fs.StringVarP(&g.address, "tcp-server-address", "a", g.address, "host:port of the server, or a comma-separated list (GALGO_ADDRESS; default "+defaultAddress+", or the transport's)")
 	fs.StringVar(&g.address, "address", g.address, "")
-	_ = fs.MarkHidden("address") // it is there
+	_ = fs.MarkHidden("address") // cannot fail: the flag exists
 	g.transportFlags.flags(fs)
 	fs.StringVarP(&g.username, "username", "u", g.username, "user name (GALGO_USERNAME, IGGY_USERNAME)")
 	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); prompted for if missing")
@@ -70,13 +70,13 @@ func (g *globals) check() error {
 	return nil
 }
 
-// serverAddress is the address of the server for the chosen transport, or several with commas between.
+// serverAddress returns the comma-separated server addresses for the chosen transport.
 func (e *env) serverAddress() string {
 	t, _ := e.transport() // connecting reports the error
 	return e.addressOf(t)
 }
 
-// connect connects to the server and signs in.
+// connect connects to the server and logs in.
 func (e *env) connect(ctx context.Context, opts ...client.Option) (*client.Client, error) {
 	login, err := e.login()
 	if err != nil {
@@ -99,14 +99,14 @@ func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, 
 	opts = append([]client.Option{
 		client.WithName("galgo-cli", Version),
 		client.WithAddresses(addresses[1:]...),
-		client.WithConnectTimeout(e.globals.timeout / time.Duration(len(addresses))), // one that is silent leaves time for the others
+		client.WithConnectTimeout(e.globals.timeout / time.Duration(len(addresses))), // so that an unresponsive address leaves time for the others
 		client.WithRetryBudget(e.globals.timeout),
 	}, append(transport, opts...)...)
 	c, err := client.Dial(limited, addresses[0], opts...)
 	return c, e.explainConnect(ctx, err)
 }
 
-// with connects, signs in and calls do, within the timeout.
+// with connects, logs in and calls do, within the timeout.
 func (e *env) with(ctx context.Context, do func(context.Context, *client.Client) error) (err error) {
 	login, err := e.login()
 	if err != nil {
@@ -149,7 +149,7 @@ func (e *env) login() (client.Option, error) {
 //   - the environment
 //   - the defaults, if the server is on this machine
 func (e *env) credentials() (credentials, error) {
-	if err := e.checkAddress(); err != nil { // before a password is asked for
+	if err := e.checkAddress(); err != nil { // before prompting for a password
 		return credentials{}, err
 	}
 	g := &e.globals
@@ -198,7 +198,7 @@ func isLoopback(addr string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// promptPassword asks for the password of a user at the terminal.
+// promptPassword prompts for a user's password on the terminal.
 func (e *env) promptPassword(username string) (string, error) {
 	if f, ok := e.program.Stdin.(*os.File); !ok || !isTerminal(f) {
 		return "", usagef("no password for %s: give --password, or set GALGO_PASSWORD", username)

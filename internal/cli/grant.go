@@ -42,7 +42,7 @@ flags mean --none: use galgo user get there to show the permissions.
 	}
 }
 
-// replacePermissions asks a person first if rights would be lost.
+// replacePermissions asks for confirmation on a terminal if the user would lose permissions.
 func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Permissions, yes bool) error {
 	return e.onUser(ctx, arg, func(limited context.Context, c *client.Client, user galgo.Identifier) error {
 		var lost []string
@@ -66,10 +66,11 @@ func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Perm
 	})
 }
 
-// scope is what rights are on: everything if it is empty, a stream with one id, and a topic with two.
+// scope is the target of permissions: global if it is empty, a stream with one id, and a topic with
+// two.
 type scope []uint32
 
-// permissionsIn returns the long names of the rights that p has on exactly this scope.
+// permissionsIn returns the long names of the permissions that p has on exactly this scope.
 func (s scope) permissionsIn(p *galgo.Permissions) []string {
 	switch {
 	case p == nil:
@@ -82,7 +83,7 @@ func (s scope) permissionsIn(p *galgo.Permissions) []string {
 	return granted(new(p.Stream(s[0]).Topic(s[1])), topicPermissions)
 }
 
-// set gives the rights of a list on the scope, or takes them away. Entries without any right are dropped.
+// set grants or revokes a list of permissions on the scope. It drops entries that have none left.
 func (s scope) set(p *galgo.Permissions, list string, to bool) error {
 	if len(s) == 0 {
 		return setPermissions(&p.Global, globalPermissions, list, to)
@@ -106,7 +107,8 @@ func (s scope) set(p *galgo.Permissions, list string, to bool) error {
 	return err
 }
 
-// scopeNames asks a server for the names of scopes. What the caller may not see keeps its number.
+// scopeNames fetches the names of streams and topics. Those that the caller may not read are shown
+// by id.
 type scopeNames struct {
 	ctx    context.Context
 	client *client.Client
@@ -129,7 +131,7 @@ func (n scopeNames) of(s scope) string {
 	return fmt.Sprint("topic ", idPrefix, s[1], " of ", stream)
 }
 
-// lostPermissions lists the rights that from has and to lacks.
+// lostPermissions lists the permissions that from has and to lacks.
 func lostPermissions(from, to *galgo.Permissions, names scopeNames) (lost []string) {
 	if from == nil {
 		return nil

@@ -110,8 +110,8 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	})
 }
 
-// partitionsToPoll returns the partitions to poll: those of the member, or those in only. It is an error if the
-// member does not have one of these.
+// partitionsToPoll returns the partitions in only, or all assigned ones if only is empty. It fails
+// if a partition in only is not assigned to this member.
 func partitionsToPoll(assigned, only []uint32) ([]uint32, error) {
 	if len(only) == 0 {
 		return assigned, nil

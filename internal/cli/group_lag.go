@@ -37,7 +37,7 @@ counts as 0.`,
 	}
 }
 
-// lagView is how far a group is behind in a partition.
+// lagView is the lag of a group in a partition.
 type lagView struct {
 	Stream    string `json:"stream"`
 	Topic     string `json:"topic"`
@@ -45,7 +45,7 @@ type lagView struct {
 	Partition uint32 `json:"partition_id"`
 	Lag       uint64 `json:"lag"`
 	NoCommit  bool   `json:"no_commit,omitempty"`                 // the lag is unknown
-	Oldest    string `json:"oldest_unread,omitempty"`             // when the server took it
+	Oldest    string `json:"oldest_unread,omitempty"`             // its server timestamp
 	Age       *int64 `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
 }
 
@@ -88,15 +88,15 @@ func lagTable(views []lagView) table {
 	return t
 }
 
-// groupRef is a consumer group, and where it is.
+// groupRef is a consumer group with its topic and stream.
 type groupRef struct {
 	stream client.Stream
 	topic  client.TopicDetails
 	group  client.GroupInfo
 }
 
-// eachGroup calls do with the consumer groups of what ids name: a stream, a topic and a group, each of them
-// perhaps nil for all.
+// eachGroup calls do for each consumer group that ids select. ids is a stream, a topic and a group;
+// nil selects all.
 func eachGroup(ctx context.Context, c *client.Client, ids [3]*galgo.Identifier, do func(groupRef) error) error {
 	streams, err := streamsOf(ctx, c, ids[0])
 	if err != nil {
@@ -144,7 +144,7 @@ func topicsOf(ctx context.Context, c *client.Client, stream galgo.Identifier, id
 		}
 	}
 	for _, id := range ids {
-		d, err := c.Topic(ctx, stream, id) // lists have no partitions
+		d, err := c.Topic(ctx, stream, id) // the list of topics omits their partitions
 		if err != nil {
 			return nil, err
 		}
@@ -161,7 +161,7 @@ func groupsOf(ctx context.Context, c *client.Client, stream, topic galgo.Identif
 	return []client.GroupInfo{d.GroupInfo}, err
 }
 
-// lag returns how far the group is behind in each partition, and in all.
+// lag returns the lag of the group in each partition, and the total.
 func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total uint64, err error) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
 	uncommitted, err := ignoreUnsupported(c.UncommittedPartitions(ctx, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), group.ID))

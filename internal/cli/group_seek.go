@@ -51,7 +51,7 @@ like a new group, and retention does not wait for it.`,
 	}
 }
 
-// seekTo finds where a group is to go on in a partition; from is where it is.
+// seekTo returns the target position of a group in a partition; from is its current offset.
 type seekTo func(ctx context.Context, p partitionRef, from uint64) (spot, error)
 
 func (f *seekFlags) target() (seekTo, error) {
@@ -108,7 +108,7 @@ func (f *seekFlags) target() (seekTo, error) {
 	return given[0], nil
 }
 
-// moved is an offset moved by n, and 0 instead of less.
+// moved returns offset plus n, clamped at 0.
 func moved(offset uint64, n int64) uint64 {
 	if n < 0 {
 		return offset - min(offset, -uint64(n))
@@ -181,7 +181,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 	})
 }
 
-// planSeek says what to do in each partition of a topic, or in those in only.
+// planSeek computes the seek for each partition of a topic, or for those in only.
 func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only []uint32, target seekTo) ([]seekStep, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if err != nil {
@@ -218,13 +218,14 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 	return steps, nil
 }
 
-// do stores where the group goes on.
+// do commits the new position of the group.
 func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
 	consumer := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}
 	if offset, store := position.Before(s.To); store {
 		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, offset)
 	}
-	// Also where none is stored: for Kafka clients this commits 0, without which they may begin at the end.
+	// Delete even if no offset is stored: for Kafka clients this commits 0, without which they may
+	// start at the end.
 	err := s.at.client.DeleteOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerOffsetNotFound {
 		return nil

@@ -12,10 +12,10 @@ import (
 	"galgo/internal/when"
 )
 
-// secondsOf2001 is the number from which on digits may as well be a time as an offset.
+// secondsOf2001 is the smallest number that is ambiguous between an offset and a Unix time.
 const secondsOf2001 = 1_000_000_000
 
-// parseSeekTo reads the value of --to as the flag that it stands for.
+// parseSeekTo translates the value of --to into the equivalent flag.
 func parseSeekTo(s string) (f seekFlags, err error) {
 	s = withoutCommas(strings.TrimSpace(s))
 	n, notNumber := strconv.ParseInt(s, 10, 64)

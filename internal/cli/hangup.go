@@ -12,21 +12,23 @@ import (
 	"galgo/internal/observe/logging"
 )
 
-// hangups keeps SIGHUP from ending a server. Tools that renew certificates or rotate logs send it, and systemd takes
-// an end by this signal for a clean one.
+// hangups keeps SIGHUP from terminating a server. Tools that renew certificates or rotate logs send
+// it, and systemd treats an exit by this signal as clean.
 type hangups struct {
 	signals chan os.Signal
 	node    atomic.Pointer[node.Node] // nil until it serves
 }
 
-// catchHangups catches the signal for the rest of the process, so that it does not cut a stop short either.
+// catchHangups catches SIGHUP for the rest of the process's life, so that it cannot abort a
+// shutdown either.
 func catchHangups() *hangups {
 	h := &hangups{signals: make(chan os.Signal, 1)}
 	signal.Notify(h.signals, syscall.SIGHUP)
 	return h
 }
 
-// handle acts on each signal until stop is called. stop does not wait, as the disk of the log may hang.
+// handle reopens the log file and reloads the certificates on each signal, until stop is called.
+// stop does not wait, because the disk of the log file may hang.
 func (h *hangups) handle(logs *logging.Logs) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {

@@ -16,11 +16,11 @@ import (
 
 const (
 	healthPort        = "9600"          // of the shipped configurations
-	healthTimeout     = 4 * time.Second // a node needs 3 s to find a loop that hangs, and probes get 5 s
+	healthTimeout     = 4 * time.Second // a node takes 3 s to detect a stuck event loop, and probes allow 5 s
 	healthResponseMax = 1 << 20
 )
 
-// healthResponse is what /readyz and /livez answer.
+// healthResponse is the body of a response of /readyz or /livez.
 type healthResponse struct {
 	OK       bool     `json:"ok"`
 	Phase    string   `json:"phase"`
@@ -84,7 +84,8 @@ func (f *healthFlags) run(ctx context.Context, e *env, args []string) error {
 	return errors.Join(e.print(s, t), err)
 }
 
-// address is the host:port to ask at. Its errors are not those of usage: Docker reserves exit status 2.
+// address returns the host:port to check. Its errors are not usage errors, because Docker reserves
+// exit status 2.
 func (f *healthFlags) address(e *env, args []string) (string, error) {
 	if len(args) > 0 {
 		address := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(args[0]), "http://"), "/")
@@ -98,7 +99,7 @@ func (f *healthFlags) address(e *env, args []string) (string, error) {
 	}
 	in := f.server.load(e)
 	c, _, err := config.Load(in)
-	if err != nil { // the server of a cluster may have its number from a flag; admin.address is the same with any
+	if err != nil { // a cluster node may get its replica id from a flag; admin.address does not depend on it
 		in.Flags["replica-id"] = "0"
 		c, _, _ = config.Load(in)
 	}
@@ -120,7 +121,7 @@ func dialable(address string) string {
 	return address
 }
 
-// getHealth uses no proxy and follows no redirect: the answer must be the node's own.
+// getHealth uses no proxy and follows no redirect, so that the response comes from the node itself.
 func getHealth(ctx context.Context, url string) (s healthResponse, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -50,7 +50,7 @@ func (h *histogram) merge(o *histogram) {
 	h.max = max(h.max, o.max)
 }
 
-// quantile returns the duration that a share q of all, 0..1, does not exceed; 0 if there are none.
+// quantile returns the q-quantile, for q in 0..1, or 0 if the histogram is empty.
 func (h *histogram) quantile(q float64) time.Duration {
 	rank := uint64(q * float64(h.count))
 	if float64(rank) < q*float64(h.count) || rank == 0 {

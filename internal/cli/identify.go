@@ -20,8 +20,8 @@ const (
 const identifierHelp = `An argument is a name or an id. Digits that are the name of one object and the id
 of another are refused: write name:7 for the name, id:7 for the id.`
 
-// parseID reads an identifier: a number or a name, or one of them behind its prefix. Commands that can ask
-// the server use a resolver, as digits may be meant as a name.
+// parseID parses an identifier: a number or a name, with or without its prefix. Commands that can
+// query the server use resolve instead, because digits may be a name.
 func parseID(what, s string) (id galgo.Identifier, err error) {
 	name, named := strings.CutPrefix(s, namePrefix)
 	digits, numbered := strings.CutPrefix(s, idPrefix)
@@ -53,7 +53,8 @@ func isID(s string) bool {
 	return err == nil
 }
 
-// argumentFor is the argument for an identifier: with a prefix if it would be read as another without.
+// argumentFor returns the command-line argument for an identifier, with a prefix if it would be
+// misread without one.
 func argumentFor(id galgo.Identifier) string {
 	s := id.String()
 	if read, err := parseID("", s); err == nil && read != id {
@@ -62,11 +63,11 @@ func argumentFor(id galgo.Identifier) string {
 	return printable(s)
 }
 
-// lookUp reads the id and the name of the thing that an identifier names.
+// lookUp fetches the id and the name of the object that an identifier refers to.
 type lookUp func(galgo.Identifier) (id uint32, name string, err error)
 
-// resolve returns the identifier of what arg names. It looks things up only for digits, where what the caller
-// may not see counts as there, and for what has a prefix.
+// resolve returns the identifier that arg refers to. It queries the server only if arg is digits or
+// has a prefix. For digits, an object that the caller may not read is assumed to exist.
 func resolve(what, arg string, look lookUp) (galgo.Identifier, error) {
 	id, err := parseID(what, arg)
 	switch {
@@ -80,8 +81,8 @@ func resolve(what, arg string, look lookUp) (galgo.Identifier, error) {
 	return id, nil
 }
 
-// resolvePrefixed returns the thing whose name begins with the prefix, if there is one, and else id, which is
-// what the prefix asks for.
+// resolvePrefixed returns the object whose name is literally arg, prefix included, if there is one.
+// Otherwise it returns id, the parsed form of arg. It fails if they are two different objects.
 func resolvePrefixed(what, arg string, id galgo.Identifier, look lookUp) (galgo.Identifier, error) {
 	whole := galgo.NamedID(arg)
 	first, _, err := look(whole)
@@ -106,7 +107,8 @@ func resolvePrefixed(what, arg string, id galgo.Identifier, look lookUp) (galgo.
 		what, printable(arg), namePrefix, printable(arg), otherWay)
 }
 
-// resolveDigits returns the thing that has the digits as its id or as its name.
+// resolveDigits returns the object that has the digits as its id or its name. It fails if those are
+// two different objects.
 func resolveDigits(what, arg string, id galgo.Identifier, look lookUp) (galgo.Identifier, error) {
 	number, name, byID := look(id)
 	named := galgo.NamedID(arg)
@@ -162,7 +164,7 @@ func resolveGroup(ctx context.Context, c *client.Client, stream, topic galgo.Ide
 	})
 }
 
-// resolvePath returns what [STREAM [TOPIC [GROUP]]] name, which must exist; nil for those that are not given.
+// resolvePath resolves [STREAM [TOPIC [GROUP]]], which must exist. Omitted arguments give nil.
 func resolvePath(ctx context.Context, c *client.Client, args []string) (given [3]*galgo.Identifier, err error) {
 	var ids [3]galgo.Identifier
 	for i := range args {
@@ -207,7 +209,7 @@ func (p partitionRef) resolveConsumer(ctx context.Context, who galgo.Consumer, a
 func resolveUser(ctx context.Context, c *client.Client, arg string) (galgo.Identifier, error) {
 	return resolve("USER", arg, func(id galgo.Identifier) (uint32, string, error) {
 		u, err := c.User(ctx, id)
-		if isDenied(err) { // also for users that do not exist: whoever is told so can only change himself
+		if isDenied(err) { // a user without read_users is denied for every user but itself, existing or not, and can only change itself
 			err = missing(galgo.CodeResourceNotFound, "user", id)
 		}
 		return u.ID, u.Name, err

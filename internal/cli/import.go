@@ -69,14 +69,15 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 // importHeldMax bounds the bytes that wait to be sent, of all partitions together.
 const importHeldMax = 16 << 20
 
-// importer keeps no state outside the topic: what has arrived there is what a later run passes over.
+// importer keeps no state outside the topic: a resumed import skips the messages that the topic
+// already has.
 type importer struct {
 	*importFlags
 	e          *env
 	topic      partitionRef
 	partitions []importedPartition
-	resumeWith string // flags
-	held       int    // bytes since all partitions were sent
+	resumeWith string // the flags that resume this import
+	held       int    // bytes buffered since the last sendAll
 	passed     uint64 // messages that the topic had already
 	progress   progressLines
 }
@@ -118,7 +119,8 @@ func (m *importer) open(ctx context.Context) error {
 	return nil
 }
 
-// readFile reads a regular file twice, so that nothing of one with a fault is imported.
+// readFile reads a regular file twice, first to validate it, so that nothing is imported from an
+// invalid file.
 func (m *importer) readFile(ctx context.Context, name string) error {
 	f, err := os.Open(name)
 	if err != nil {
@@ -151,7 +153,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 }
 
 func (m *importer) read(ctx context.Context, name string, from io.Reader) error {
-	if m.append && !m.resume { // also with --quiet: after a kill nothing else has these offsets
+	if m.append && !m.resume { // even with --quiet: after a kill, these offsets are recorded nowhere else
 		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", escapeLines(m.resumeWith))
 	}
 	in := interruptible(ctx, from)
@@ -164,7 +166,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 		if err := m.add(ctx, message); err != nil || m.held < importHeldMax && r.in.Buffered() > 0 {
 			return err
 		}
-		return m.sendAll(ctx) // the next line may be long in coming, as from tail
+		return m.sendAll(ctx) // the next line may take long to arrive, as from galgo tail
 	})
 	if err == nil {
 		err = m.sendAll(ctx)

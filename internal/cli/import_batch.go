@@ -11,11 +11,11 @@ import (
 	"galgo/internal/batch"
 )
 
-// importedPartition is a partition that is imported into, and the batch that waits for it.
+// importedPartition is a target partition of an import, and its pending batch.
 type importedPartition struct {
 	partitionRef
-	stored storedMessages // what it had when this run began
-	next   uint64         // the offset of the next batch, unless somebody else sends
+	stored storedMessages // its messages when this run began
+	next   uint64         // the offset of the next batch, unless another producer sends
 
 	batch            []galgo.Message
 	first            inputMessage // of the batch
@@ -37,7 +37,7 @@ func sizeInBatch(m galgo.Message) int {
 	return batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
 }
 
-// fits reports whether a message can join the batch, which has 32 bits for the distance of origin times.
+// fits reports whether a message fits into the batch, whose timestamp deltas have 32 bits.
 func (p *importedPartition) fits(m galgo.Message) bool {
 	return len(p.batch) < sendBatchMessages && p.bytes+sizeInBatch(m) <= sendBatchBytes &&
 		max(p.latest, m.Timestamp)-min(p.earliest, m.Timestamp) <= math.MaxUint32
@@ -51,7 +51,8 @@ func (p *importedPartition) hold(m inputMessage) {
 	p.earliest, p.latest = min(p.earliest, m.Timestamp), max(p.latest, m.Timestamp)
 }
 
-// send sends the batch and waits for the answer, so a partition never has a later batch without an earlier one.
+// send sends the batch and waits for the acknowledgement, so a partition never has a later batch
+// without an earlier one.
 func (p *importedPartition) send(ctx context.Context, done *progressLines) error {
 	if len(p.batch) == 0 {
 		return nil
@@ -69,8 +70,8 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	return nil
 }
 
-// checkBaseOffset looks at what has happened to the partition between the batch before and this one. Others may send,
-// but not the same messages.
+// checkBaseOffset checks the messages between the previous batch and this one, which was stored at
+// base. Other producers may have sent, but not the same messages.
 func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) error {
 	if base < p.next {
 		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintNewTopic)

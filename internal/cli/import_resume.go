@@ -11,18 +11,19 @@ import (
 )
 
 const (
-	// resumeGroup is a consumer group that exists for a moment. It never has an offset, so one that a kill leaves
-	// behind does not hold retention.
+	// resumeGroup is a temporary consumer group. It never has an offset, so it does not block
+	// retention if a kill leaves it behind.
 	resumeGroup = "galgo-import-resume"
-	// resumeAhead is how many fingerprints are held of each partition.
+	// resumeAhead is the number of fingerprints that are read ahead per partition.
 	resumeAhead = 500
 
 	hintNewTopic = "For an exact copy, import into a new topic."
 )
 
-// awaitEarlierSends returns when polls show all sends that the partitions have taken. The last batch of an import
-// that was killed may still wait for a disk, or not have reached this node. The first poll of a new member of a group
-// goes through the partition's log, behind that batch, and is the only such request that an empty partition takes.
+// awaitEarlierSends is a read barrier: it returns when polls see every send that the partitions
+// have accepted. The last batch of a killed import may still be waiting for a disk, or may not have
+// reached this node. The first poll of a new group member goes through the partition's log, after
+// that batch, and it is the only such request that an empty partition accepts.
 func awaitEarlierSends(ctx context.Context, p partitionRef) (err error) {
 	c, group := p.client, galgo.NamedID(resumeGroup)
 	if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, group); err != nil && !isMissing(err) {
@@ -50,7 +51,7 @@ func awaitEarlierSends(ctx context.Context, p partitionRef) (err error) {
 	})
 }
 
-// fingerprint stands for a message, so that many partitions can be read ahead.
+// fingerprint is a fixed-size digest of a message, so that many partitions can be read ahead.
 type fingerprint struct {
 	id               galgo.MessageID
 	origin           uint64
@@ -61,10 +62,11 @@ func fingerprintOf(m galgo.Message) fingerprint {
 	return fingerprint{m.ID, m.Timestamp, sha256.Sum256(m.Payload), sha256.Sum256(m.UserHeaders)}
 }
 
-// identified reports whether the message can be told from those of other producers.
+// identified reports whether the message has an id that distinguishes it from those of other
+// producers.
 func (m *inputMessage) identified() bool { return m.hasID && m.ID != galgo.MessageID{} }
 
-// is compares what the line has given.
+// is reports whether m matches a stored message, ignoring the fields that its line omits.
 func (m *inputMessage) is(stored fingerprint) bool {
 	own := fingerprintOf(m.Message)
 	if !m.hasID {
@@ -76,7 +78,7 @@ func (m *inputMessage) is(stored fingerprint) bool {
 	return own == stored
 }
 
-// storedMessages are those of a partition from next on and before end, to be compared with the input.
+// storedMessages are the messages [next, end) of a partition, which are compared with the input.
 type storedMessages struct {
 	partitionRef
 	next, end uint64
@@ -84,7 +86,7 @@ type storedMessages struct {
 	ahead     []fingerprint
 }
 
-// pass reports whether the next message of the input is stored, and moves behind it.
+// pass reports whether the next input message is already stored, and advances past it.
 func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error) {
 	for s.next < s.end {
 		if len(s.ahead) == 0 {

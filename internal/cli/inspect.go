@@ -36,17 +36,17 @@ are given: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
 	}
 }
 
-// inspection is a data directory and what was found wrong in it.
+// inspection is an open data directory and the problems found in it.
 type inspection struct {
 	e         *env
 	disk      *readOnly
 	problems  []error
 	keyFile   string
-	vault     *cipher.Vault        // nil: sealed parts are not opened
-	encrypted map[cipher.ID]uint64 // how many parts are sealed under each key
+	vault     *cipher.Vault        // nil: encrypted data is not decrypted
+	encrypted map[cipher.ID]uint64 // number of items encrypted with each key
 }
 
-// loadKeys reads the keys, if there are any and the directory is sealed.
+// loadKeys loads the keys, if any are given and the directory is encrypted.
 func (in *inspection) loadKeys() error {
 	ring, err := in.e.keys(in.keyFile)
 	if err != nil {
@@ -79,7 +79,7 @@ func keyFileFlag(fs *flagSet, file *string) {
 	fs.StringVar(file, "key-file", "", "file with the encryption keys, one per line")
 }
 
-// countKey counts n parts that are sealed under key.
+// countKey counts n items that are encrypted with key.
 func (in *inspection) countKey(key cipher.ID, n uint64) {
 	if key == (cipher.ID{}) {
 		return
@@ -100,7 +100,7 @@ func (in *inspection) printKeysInUse() {
 	}
 }
 
-// problem notes a problem and returns its text for the table; "" if err is nil.
+// problem records a problem and returns its text for the report; "" if err is nil.
 func (in *inspection) problem(err error) string {
 	if err == nil {
 		return ""

@@ -210,8 +210,8 @@ func (in *inspection) checkpoints(store *snapshot.Store, visit func(*snapshot.Sn
 	return all, nil
 }
 
-// checkPairing checks that the newest good snapshot of the metadata is the one that the superblock
-// names.
+// checkPairing checks that the newest valid metadata checkpoint is the one that the superblock
+// refers to.
 func (in *inspection) checkPairing(newest *snapshot.Snapshot) error {
 	store, err := superblock.Open(in.disk, layout.Metadata)
 	if err != nil {
@@ -272,9 +272,9 @@ func inspectSegmentCommand() *command {
 		})
 }
 
-// inspectSegments verifies all segments in dirs. A crash may have cut the last write to the newest one
-// short, which a start repairs. Only a checkpoint can tell that from damage, so it counts as a problem
-// here.
+// inspectSegments verifies all segments in dirs. A crash may have torn the last write to the newest
+// segment, which recovery repairs. Only a checkpoint can distinguish a torn write from corruption,
+// so it counts as a problem here.
 func inspectSegments(ctx context.Context, in *inspection, dirs []string) error {
 	all, t := []segmentReport{}, table{{"File", "Partition", "Bytes", "Sound", "Messages", "Offsets", "Last Time", "Index", "Problem"}}
 	for _, dir := range dirs {

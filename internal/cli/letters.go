@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// legacyShorthand is the letter of a global flag where a command has always used it for a flag of its own. Scripts
-// rely on these, so they stay; no command gets a new one.
+// legacyShorthand is the shorthand of a global flag that a command has always used for its own
+// flag. These stay because scripts rely on them; do not add new ones.
 type legacyShorthand struct {
 	e           *env
 	own, global *pflag.Flag
@@ -17,8 +17,8 @@ type legacyShorthand struct {
 	meansGlobal func(value string) bool
 }
 
-// keepLegacyShorthand moves the letter that two flags share to a hidden third one, which can tell that the letter was
-// used, and not a long name.
+// keepLegacyShorthand moves the shorthand that two flags share to a third, hidden flag, which can
+// detect that the shorthand was used instead of a long name.
 func keepLegacyShorthand(e *env, c *command, own, global *pflag.Flag) *pflag.Flag {
 	l := &legacyShorthand{e: e, own: own, global: global, letter: global.Shorthand}
 	if global.Name == "output" {
@@ -46,7 +46,8 @@ func (l *legacyShorthand) Set(value string) error {
 	return nil
 }
 
-// printShorthandNotes says what the old letters of the command line mean. A script that works is not told.
+// printShorthandNotes explains the legacy shorthands on the command line, after an error or on a
+// terminal.
 func (e *env) printShorthandNotes(err error) {
 	for _, note := range e.shorthandNotes {
 		if err != nil || isTerminal(e.program.Stderr) && !e.globals.quiet {

@@ -4,5 +4,5 @@ package cli
 
 import "os"
 
-// lockShared has nothing to lock against: no server runs on this system.
+// lockShared does nothing, because no server runs on this system.
 func lockShared(*os.File) (held bool, err error) { return false, nil }

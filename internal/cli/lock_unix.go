@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockShared locks a file against servers until it is closed. It reports whether one holds it.
+// lockShared takes a shared lock, which excludes servers until the file is closed. held reports
+// that a server has the lock.
 func lockShared(f *os.File) (held bool, err error) {
 	for err = unix.EINTR; errors.Is(err, unix.EINTR); {
 		err = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)

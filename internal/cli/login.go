@@ -57,7 +57,7 @@ func login(ctx context.Context, e *env, args []string) error {
 		}
 		var err error
 		session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
-		if code, _ := galgo.CodeOf(err); code == galgo.CodePersonalAccessTokenAlreadyExists { // of another login
+		if code, _ := galgo.CodeOf(err); code == galgo.CodePersonalAccessTokenAlreadyExists { // left by an earlier login
 			if err = c.DeleteToken(ctx, sessionToken); err == nil {
 				session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
 			}
@@ -101,7 +101,7 @@ func logout(ctx context.Context, e *env, _ []string) error {
 			return c.DeleteToken(ctx, sessionToken)
 		})
 		switch code, _ := galgo.CodeOf(err); code {
-		case galgo.CodeInvalidPersonalAccessToken, galgo.CodeResourceNotFound, galgo.CodeUserInactive: // it is gone already
+		case galgo.CodeInvalidPersonalAccessToken, galgo.CodeResourceNotFound, galgo.CodeUserInactive: // the token is already unusable
 			err = nil
 		}
 	}

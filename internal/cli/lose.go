@@ -10,7 +10,7 @@ import (
 	"galgo/client"
 )
 
-// destructive completes a command that deletes something: it gets --yes, and run learns whether that is given.
+// destructive adds the --yes flag to a command that deletes data, and passes its value to run.
 func destructive(c *command, run func(ctx context.Context, e *env, yes bool, args []string) error) *command {
 	yes := false
 	c.connects = true
@@ -21,8 +21,9 @@ func destructive(c *command, run func(ctx context.Context, e *env, yes bool, arg
 	return c
 }
 
-// confirmThen calls change. If a person is there and yes is not given, it first says what will be lost, and asks.
-// limited ends with the timeout of the command; the time for an answer does not count, so change gets another.
+// confirmThen calls change. On a terminal and without yes, it first prints what will be lost and
+// asks for confirmation. limited has the timeout of the command. The wait for the user does not
+// count, so change then gets a new timeout.
 func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(context.Context) (string, error), change func(context.Context) error) error {
 	if yes || !isTerminal(e.program.Stdin) || !isTerminal(e.program.Stderr) {
 		return change(limited)
@@ -41,13 +42,13 @@ func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(cont
 
 const answerMax = 1024
 
-// confirm returns an error unless the answer to the question is yes.
+// confirm prompts the user, and returns an error unless the reply is yes.
 func (e *env) confirm(ctx context.Context, what string) error {
 	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escapeLines(what))
 	answer := make(chan string, 1)
-	go func() { // an interrupt does not end a read
+	go func() { // an interrupt does not unblock a read
 		b := make([]byte, answerMax)
-		n, _ := e.program.Stdin.Read(b) // a terminal hands over whole lines; none is a no
+		n, _ := e.program.Stdin.Read(b) // a terminal returns whole lines; an error counts as no
 		answer <- string(b[:n])
 	}()
 	select {
@@ -62,11 +63,11 @@ func (e *env) confirm(ctx context.Context, what string) error {
 	}
 }
 
-// onlyContent stands before a thing that stays, but loses what it holds.
+// onlyContent is the prefix, in a prompt, of a stream or topic that is purged instead of deleted.
 const onlyContent = "all messages and stored offsets of "
 
-// confirmOnStream calls change with the stream that arg names, after lose has asked, and prints done. before is
-// empty or onlyContent.
+// confirmOnStream calls change with the stream that arg names, after confirmation, and prints done.
+// before is empty or onlyContent.
 func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done string, change func(*client.Client, context.Context, galgo.Identifier) error) error {
 	return e.inStream(ctx, arg, func(limited context.Context, c *client.Client, stream galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
@@ -102,7 +103,8 @@ func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, befor
 	})
 }
 
-// topicIn names a topic and its stream. Who may not read of the stream gets it as it was given.
+// topicIn describes a topic and its stream. If the user may not read the stream, it shows the
+// stream as it was given.
 func topicIn(ctx context.Context, c *client.Client, stream galgo.Identifier, d client.TopicDetails) string {
 	name := argumentFor(stream)
 	if s, err := c.Stream(ctx, stream); err == nil {

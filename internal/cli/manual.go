@@ -65,7 +65,7 @@ func roffCommands(parent string, commands []*command) (items string) {
 	return items
 }
 
-// roffFlags takes the lines of --help apart, so that values and defaults read the same in both.
+// roffFlags parses the lines of --help, so that values and defaults read the same in both.
 func roffFlags(fs *flagSet) (items string) {
 	for line := range strings.Lines(flagLines(fs)) {
 		line = strings.TrimSpace(line)
@@ -95,7 +95,8 @@ func roffText(text string) (roff string) {
 	return roff
 }
 
-// roffLine escapes what roff would take for a request, or print as a character that a shell does not know.
+// roffLine escapes characters that roff would treat as a request, or typeset in a form that a shell
+// does not accept.
 func roffLine(line string) string {
 	line = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`).Replace(line)
 	if strings.HasPrefix(line, ".") {

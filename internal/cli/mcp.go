@@ -56,7 +56,8 @@ func (f *mcpFlags) run(ctx context.Context, e *env, _ []string) error {
 	if remote.TLS, err = e.tlsConfig(); err != nil {
 		return err
 	}
-	// A later galgo context use must not take the credentials to another server.
+	// Pin the address, so that a later galgo context use cannot send the credentials to another
+	// server.
 	e.globals.address = e.serverAddress()
 	remote.Locate = func(ctx context.Context) ([]string, error) {
 		if f.url != "" {
@@ -84,8 +85,8 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 	return nil
 }
 
-// assistantCredentials puts variables before the profile. They are how an assistant is given a user with few rights, and it
-// must not get those of whoever ran galgo login.
+// assistantCredentials gives variables precedence over the profile. Variables are how an assistant
+// is given a restricted user, and it must not inherit the permissions of a saved galgo login.
 func (e *env) assistantCredentials() (credentials, error) {
 	if g := &e.globals; g.username == "" && g.token == "" {
 		if g.token = e.getenv("GALGO_TOKEN"); g.token == "" {
@@ -115,8 +116,9 @@ func (e *env) locateHTTP(ctx context.Context, by credentials, t client.Transport
 	return urls, nil
 }
 
-// httpAddress keeps the host that was given: the roster's may only hold inside the server's network. If no node has the port
-// that was given, it is forwarded, and the roster's port for HTTP may lead to another server.
+// httpAddress returns the HTTP address of the node at address. It keeps the given host, because the
+// advertised one may only be valid inside the server's network. If no node has the given port, the
+// port is forwarded, and the advertised HTTP port could lead to another server, so ok is false.
 func httpAddress(nodes []client.ClusterNode, t client.Transport, address string) (_ string, ok bool) {
 	host, port, _ := net.SplitHostPort(address)
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n client.ClusterNode) bool {

@@ -10,7 +10,8 @@ import (
 	"galgo/client"
 )
 
-// leaveTimeout is how long leaving a consumer group may take. It also ends with the connection.
+// leaveTimeout limits the request to leave a consumer group. Closing the connection ends the
+// membership too.
 const leaveTimeout = 5 * time.Second
 
 // asMember joins a consumer group, calls do with the partitions that it gets, and leaves the group, also after
@@ -31,8 +32,9 @@ func asMember(ctx context.Context, c *client.Client, stream, topic, group galgo.
 	return do(assigned.Partitions)
 }
 
-// whileIdle calls do as the only member of a consumer group: the server takes offsets of a group from members
-// only. It refuses a group that has members, as these would go on from where they are.
+// whileIdle calls do as the only member of a consumer group, because the server accepts a group's
+// offsets only from members. It refuses a group that has other members, which would keep their
+// positions.
 func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier, do func() error) error {
 	check := func(members int) error {
 		d, err := c.ConsumerGroup(ctx, stream, topic, group)
@@ -49,7 +51,7 @@ func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo
 		return err
 	}
 	return asMember(ctx, c, stream, topic, group, func([]uint32) error {
-		if err := check(1); err != nil { // somebody joined at the same moment
+		if err := check(1); err != nil { // another client joined concurrently
 			return err
 		}
 		err := do()

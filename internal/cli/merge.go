@@ -9,7 +9,7 @@ import (
 	"galgo/internal/bookmark"
 )
 
-// merger reads all partitions of a topic, in the order of time as far as messages are there.
+// merger reads all partitions of a topic, and merges the available messages in timestamp order.
 type merger struct {
 	partitionRef // its partition is not used
 	partitions   []*mergedPartition
@@ -42,7 +42,7 @@ func (m *merger) open(ctx context.Context, begin func(partitionRef) (galgo.Polli
 	return nil
 }
 
-// refresh adds the partitions that the topic has got meanwhile, from their first message on.
+// refresh adds the topic's new partitions, to be read from their first message.
 func (m *merger) refresh(ctx context.Context) error {
 	known := m.partitions
 	m.partitions = nil
@@ -59,8 +59,9 @@ func (m *merger) refresh(ctx context.Context) error {
 	return nil
 }
 
-// round polls the partitions of which nothing is read ahead, and hands on messages until that is so for another
-// one: its next message may be the oldest. It reports whether there were any.
+// round polls each partition whose buffer is empty, and then passes on messages until some buffer
+// runs empty, since that partition's next message may be the oldest. It reports whether it passed
+// on any.
 func (m *merger) round(ctx context.Context, do func(tailed) error) (some bool, err error) {
 	for _, p := range m.partitions {
 		if len(p.ahead) == 0 {
@@ -102,7 +103,8 @@ func (p *mergedPartition) poll(ctx context.Context) error {
 	return err
 }
 
-// readAhead polls once. A partition that is not the one that was read is followed from its first message.
+// readAhead polls once. If the partition was purged, recreated or restored, it restarts at the
+// first message.
 func (p *mergedPartition) readAhead(ctx context.Context) error {
 	b, err := p.read(ctx, p.from, tailPollCount)
 	if err != nil {

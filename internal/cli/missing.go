@@ -8,9 +8,9 @@ import (
 	"galgo/client"
 )
 
-// nameMissing returns err, or an error that names what is missing if that is the reason. path is a stream,
-// perhaps a topic of it, and perhaps a group of that. A server that is asked for a thing answers the same if
-// the thing is missing and if what it belongs to is; so nameMissing looks for that too.
+// nameMissing replaces a not-found error by one that names the missing object. path is a stream,
+// optionally a topic, and optionally a group. The server returns the same code whether an object or
+// its parent is missing, so nameMissing checks the parents too.
 func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo.Identifier) error {
 	code, _ := galgo.CodeOf(err)
 	switch {
@@ -30,8 +30,8 @@ func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo
 	return err
 }
 
-// nameMissing is the function of that name for requests to a partition, whose refusals do not always tell which
-// thing is missing. who is the consumer, if there is one.
+// nameMissing does the same for a request to a partition, whose error code does not always identify
+// the missing object. who is the consumer, if there is one.
 func (p partitionRef) nameMissing(ctx context.Context, err error, who galgo.Consumer) error {
 	if !isMissing(err) {
 		return err
@@ -58,8 +58,8 @@ func (p partitionRef) noPartition(partitions uint32) error {
 	return galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d of topic %s of stream %s, which has %s", p.partition, argumentFor(p.topic), argumentFor(p.stream), has)
 }
 
-// missing is the error for a thing that does not exist. path has its kind and identifier, then those of what
-// it would be in.
+// missing returns the error for an object that does not exist. path has its kind and identifier,
+// followed by those of its parents.
 func missing(code galgo.Code, path ...any) error {
 	var b strings.Builder
 	for i, part := range path {

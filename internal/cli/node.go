@@ -23,7 +23,7 @@ const ExitFailed Exit = 8
 // RunNode is the RunServer of this program. It loads the configuration and runs a node. The log goes to
 // stderr, and to its file as soon as the node has locked the data directory.
 func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) error {
-	// The server goes on when the program that reads its output ends.
+	// The server keeps running if the reader of its output exits.
 	signal.Ignore(syscall.SIGPIPE)
 	hangups := catchHangups()
 	c, sources, err := config.Load(in)
@@ -56,7 +56,8 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	return runSupervised(ctx, c, in.Env, logs, hangups.node.Store)
 }
 
-// runSupervised runs a node as soon as its addresses and its data directory are free, and tells systemd.
+// runSupervised runs a node as soon as its addresses and its data directory are free, and notifies
+// systemd.
 func runSupervised(ctx context.Context, c config.Config, environ []string, logs *logging.Logs, serves func(*node.Node)) error {
 	e := env{program: Program{Environ: environ}}
 	s := newSupervisor(e.getenv, logs.Logger())
@@ -66,8 +67,8 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 	}
 	opened := func() func() {
 		if len(c.Cluster.Nodes) > 1 {
-			// The nodes of a cluster wait for each other. Who starts one after the other must not
-			// have to wait for the first.
+			// The nodes of a cluster wait for each other. Report readiness early, or a script that
+			// starts them in sequence would block on the first.
 			s.notify("READY=1\nSTATUS=waits for the other nodes")
 		}
 		return logToFile(logs)
@@ -81,7 +82,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, Version: Version, Opened: opened, Ready: ready}))
 }
 
-// logToFile has the log written to its file, too, until closing is called.
+// logToFile also writes the log to its file, until closing is called.
 func logToFile(logs *logging.Logs) (closing func()) {
 	logs.Open()
 	ctx, stop := context.WithCancel(context.Background())

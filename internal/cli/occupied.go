@@ -20,7 +20,8 @@ import (
 // EX_TEMPFAIL of sysexits.h: the same start may succeed later.
 const ExitOccupied Exit = 75
 
-// occupiedError is an error because of something that another process has, or that is not there yet.
+// occupiedError means that an address or the data directory is in use by another process, or that
+// the address is not available yet.
 type occupiedError struct{ error }
 
 func (e *occupiedError) Unwrap() error { return e.error }
@@ -33,7 +34,8 @@ func statusOf(err error) Exit {
 	return exitOf(err)
 }
 
-// markOccupied marks an error that says that an address or the data directory is not free.
+// markOccupied wraps err in an occupiedError if it means that an address or the data directory is
+// not free.
 func markOccupied(err error) error {
 	if errors.Is(err, disk.ErrLocked) || errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return &occupiedError{err}
@@ -42,14 +44,15 @@ func markOccupied(err error) error {
 }
 
 const (
-	// occupiedMax is how long a start waits for what is not free. A server that ends seldom needs longer.
-	// If it or the network does, whoever supervises the server starts it again.
+	// occupiedMax is how long a starting server waits for its addresses and its data directory. The
+	// previous server rarely takes longer to exit. If it does, or the network is not up yet, the
+	// supervisor restarts this one.
 	occupiedMax   = 10 * time.Second
 	occupiedPause = 250 * time.Millisecond
 )
 
-// waitUntilFree calls look until it finds nothing occupied, for a bounded time. Other errors end the wait
-// as well: the start itself reports them.
+// waitUntilFree calls look until it finds nothing occupied, for at most occupiedMax. Any other
+// error ends the wait too, and is left for the node's startup to report.
 func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) error {
 	begun := time.Now()
 	for first := true; ; first = false {
@@ -83,7 +86,7 @@ func unlessStopped(ctx context.Context, look func() error) error {
 	}
 }
 
-// findOccupied takes the data directory and each address that the server needs, and gives them back.
+// findOccupied acquires and releases the data directory and each address that the server needs.
 func findOccupied(c config.Config) error {
 	d, err := disk.OpenOS(c.System.Path)
 	if err != nil {
@@ -103,11 +106,11 @@ func findOccupied(c config.Config) error {
 	return nil
 }
 
-// errBound ends a Listen between its bind and its listen.
+// errBound aborts a Listen between its bind and its listen.
 var errBound = errors.New("bound")
 
-// bindOnce binds an address and gives it back. It does not listen: a program that waits for the port of the server would
-// connect, and be cut off.
+// bindOnce binds an address and releases it. It does not listen: a program that waits for the
+// server's port would connect, and then be disconnected.
 func bindOnce(network, address string) (err error) {
 	probe := net.ListenConfig{Control: func(family, resolved string, socket syscall.RawConn) error {
 		var err error

@@ -94,7 +94,8 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 	})
 }
 
-// write calls do, which writes the offset. That of a group can be written while it has no members.
+// write calls do, which writes the offset. A group's offset can only be written while the group has
+// no members.
 func (p *offsetTarget) write(ctx context.Context, c *client.Client, do func() error) error {
 	if p.consumer.Kind == galgo.ConsumerGroup {
 		return whileIdle(ctx, c, p.stream, p.topic, p.consumer.ID, do)

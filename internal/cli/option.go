@@ -12,8 +12,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// optionValue returns the value of a topic option. It is text that the server parses, but for forms of an
-// expiry that only this program prints.
+// optionValue returns the value of a topic option. The server parses the text, except for expiry
+// formats that only this program prints, which are converted here.
 func optionValue(key, text string) galgo.Value {
 	if key == galgo.OptionMessageExpiry {
 		if _, err := schema.ParseExpiry(text); err != nil {
@@ -25,8 +25,8 @@ func optionValue(key, text string) galgo.Value {
 	return galgo.StringValue(text)
 }
 
-// printedExpiry reads what durationOf prints, in µs. Other numbers without a unit are refused: whoever writes 7
-// and means days would lose his messages after 7 µs.
+// printedExpiry parses the output of durationOf, in µs. It refuses other numbers without a unit: a
+// user who writes 7 and means days would lose messages after 7 µs.
 func printedExpiry(text string) (µs uint64, ok bool) {
 	if strings.EqualFold(text, "never") || text == strconv.FormatUint(galgo.Never, 10) {
 		return galgo.Never, true
@@ -40,7 +40,7 @@ func printedExpiry(text string) (µs uint64, ok bool) {
 	return uint64(d / time.Microsecond), err == nil && d > 0 && d%time.Microsecond == 0
 }
 
-// shownOption is the value of an option for people, in a form that commands take.
+// shownOption returns the human-readable value of an option, in a form that commands accept.
 func shownOption(o galgo.Header) string {
 	n, err := o.Value.Uint64()
 	switch key := o.Key.String(); {
@@ -54,16 +54,16 @@ func shownOption(o galgo.Header) string {
 	return o.Value.String()
 }
 
-// explainOptions adds to the refusal of a topic's options which one it is about and what that takes. check is
-// what the server does with them.
+// explainOptions adds to the server's error which topic option is invalid, and which values it
+// accepts. check is the server's validation of the options.
 func explainOptions(err error, options []galgo.Header, check func(codec.Options) error) error {
 	switch code, _ := galgo.CodeOf(err); code {
 	case galgo.CodeInvalidOptionValue, galgo.CodeUnsupportedOptionKey, galgo.CodeInvalidTopicSize:
 	default:
 		return err
 	}
-	// Some options are wrong only beside others, and some only without: the one to name is the one that is refused
-	// alone as all are together.
+	// Some options are invalid only in combination with others, and some only alone. Name the
+	// option that, alone, gives the same error as all options together.
 	together := checkOptions(options, check)
 	for _, o := range options {
 		if wrong := checkOptions([]galgo.Header{o}, check); wrong != nil && errors.Is(together, wrong) {
@@ -74,7 +74,7 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	if wrong, ok := errors.AsType[*galgo.Error](together); ok {
 		return fmt.Errorf("%w: %s", err, wrong.Detail)
 	}
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidTopicSize { // an update; only the server has the segment size
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidTopicSize { // an update; only the server knows the segment size
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
 	}
 	return err
@@ -102,7 +102,8 @@ var optionForms = map[string]string{
 	galgo.OptionEnforceFsync:                 "true or false",
 }
 
-// whyRefused says which values an option takes, or why it takes none. code is what its check ended with.
+// whyRefused describes the values that an option accepts, or why it cannot be set. code is the
+// result of its validation.
 func whyRefused(key string, code galgo.Code) string {
 	forms, known := optionForms[key]
 	switch {

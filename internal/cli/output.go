@@ -14,14 +14,14 @@ import (
 
 const (
 	outputTable = "table"
-	outputWords = "words" // a table as a terminal gets it
+	outputWords = "words" // a table in the form for a terminal
 	outputJSON  = "json"
 )
 
 // table is data to print. Its first row is the header.
 type table [][]any
 
-// add adds a row. Values are printed as by fmt.Print, unless they are worded.
+// add adds a row. Values other than a dualCell are printed as by fmt.Print.
 func (t *table) add(values ...any) { *t = append(*t, values) }
 
 // print prints data to stdout: v as JSON or the table t, as --output says.
@@ -87,7 +87,7 @@ func formatTime(µs uint64, layout string) string {
 	return time.UnixMicro(int64(µs)).UTC().Format(layout)
 }
 
-// durationOf returns a duration, given in µs, as JSON has it.
+// durationOf formats a duration, given in µs, for JSON output.
 func durationOf(µs uint64) string {
 	if µs == galgo.Never {
 		return "never"
@@ -98,7 +98,7 @@ func durationOf(µs uint64) string {
 	return (time.Duration(µs) * time.Microsecond).String()
 }
 
-// limitOf returns a size in bytes as JSON has it.
+// limitOf formats a size in bytes for JSON output.
 func limitOf(size uint64) string {
 	if size == galgo.Never {
 		return "unlimited"

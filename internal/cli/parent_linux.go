@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// killWithParent has the system kill the process when this one ends.
+// killWithParent makes the kernel kill the child process when this one exits.
 func killWithParent(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

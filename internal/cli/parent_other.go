@@ -4,5 +4,5 @@ package cli
 
 import "os/exec"
 
-// killWithParent does nothing on this system. If this process is killed, the other one goes on.
+// killWithParent does nothing on this system: the child survives if this process is killed.
 func killWithParent(*exec.Cmd) {}

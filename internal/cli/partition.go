@@ -88,7 +88,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 	})
 }
 
-// lastPartitions says what the last n partitions of a topic hold.
+// lastPartitions describes the contents of the last n partitions of a topic.
 func lastPartitions(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, n uint32) (string, error) {
 	d, err := c.Topic(ctx, stream, topic)
 	if err != nil {
@@ -143,8 +143,8 @@ func segmentDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	})
 }
 
-// oldestSegments says what the partition holds whose oldest n segments go. The server does not tell what
-// is in a segment.
+// oldestSegments describes the partition whose oldest n segments are to be deleted. The server does
+// not report the contents of single segments.
 func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, partition, n uint32) (string, error) {
 	d, err := c.Topic(ctx, stream, topic)
 	if err != nil {

@@ -12,9 +12,9 @@ import (
 // pathVariables are the variables of commands that name a file or a directory.
 var pathVariables = []string{"GALGO_HOME", "GALGO_TLS_CA_FILE", "GALGO_SYSTEM_ENCRYPTION_KEY_FILE"}
 
-// resolvePaths replaces the paths of a command line by the places that they mean: a shell leaves the ~ of --dir=~/x as
-// it is, and a service manager expands nothing. Paths are the flags whose names end in file or dir, and the arguments
-// that the usage calls FILE or DIRECTORY.
+// resolvePaths expands ~ and variables in the paths of a command line: a shell does not expand the
+// ~ of --dir=~/x, and a service manager expands nothing. Paths are the flags whose names end in
+// file or dir, and the arguments that the usage calls FILE or DIRECTORY.
 func (e *env) resolvePaths(c *command, flags *flagSet, args []string) (err error) {
 	resolve := func(what, typed string) string {
 		path, wrong := config.ResolvePath(typed, e.rawVariable)
@@ -26,7 +26,7 @@ func (e *env) resolvePaths(c *command, flags *flagSet, args []string) (err error
 	flags.VisitAll(func(f *pflag.Flag) {
 		isPath := slices.Contains([]string{"file", "dir"}, f.Name[strings.LastIndexByte(f.Name, '-')+1:])
 		if isPath && f.Value.Type() == "string" {
-			_ = f.Value.Set(resolve("--"+f.Name, f.Value.String())) // a string flag takes any text
+			_ = f.Value.Set(resolve("--"+f.Name, f.Value.String())) // cannot fail for a string flag
 		}
 	})
 	names := strings.Fields(c.use)[1:]
@@ -36,7 +36,7 @@ func (e *env) resolvePaths(c *command, flags *flagSet, args []string) (err error
 			args[i] = resolve(name, args[i])
 		}
 	}
-	if c.use != "server" { // it reads its variables itself
+	if c.use != "server" { // the server reads its own variables
 		for _, name := range pathVariables {
 			resolve(name, config.VariableText(e.rawVariable(name)))
 		}

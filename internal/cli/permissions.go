@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-// permission is a permission as it is given on the command line, by its short or its long name.
+// permission is a permission flag with its short and long names on the command line.
 type permission[T any] struct {
 	short, long string
 	flag        func(*T) *bool
@@ -42,7 +42,8 @@ var topicPermissions = []permission[galgo.TopicPermissions]{
 	{"s_msg", "send_messages", func(p *galgo.TopicPermissions) *bool { return &p.SendMessages }},
 }
 
-// grant sets the rights of a list such as "m_str,poll_messages". Spaces separate them too, as in what is printed.
+// grant sets the permissions in a list such as "m_str,poll_messages". Spaces also separate them, as
+// in printed output.
 func grant[T any](to *T, rights []permission[T], list string) error {
 	return setPermissions(to, rights, list, true)
 }
@@ -66,7 +67,7 @@ func setPermissions[T any](to *T, rights []permission[T], list string, value boo
 	return nil
 }
 
-// granted returns the long names of the rights that are set.
+// granted returns the long names of the permissions that are set.
 func granted[T any](p *T, rights []permission[T]) []string {
 	list := []string{}
 	for _, r := range rights {

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/position"
 )
 
-// partitionRef is a partition, as it is looked into.
+// partitionRef is a partition, and the client through which a command reads it.
 type partitionRef struct {
 	client        *client.Client
 	stream, topic galgo.Identifier
@@ -31,7 +31,7 @@ type spot struct {
 // unread is how many messages can be read from the spot on. Those that retention has removed do not count.
 func (s spot) unread() uint64 { return position.Spot{Offset: s.offset, End: s.end}.Unread() }
 
-// read polls messages for nobody: no offset of a consumer changes.
+// read polls messages without changing any consumer's offset.
 func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, count uint32) (*client.Batch, error) {
 	return p.client.Poll(ctx, client.PollRequest{
 		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)},
@@ -39,7 +39,7 @@ func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, coun
 	})
 }
 
-// find finds where a poll would begin.
+// find returns the position at which a poll would begin.
 func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (spot, error) {
 	b, err := p.read(ctx, from, 1)
 	if err != nil {
@@ -49,7 +49,7 @@ func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (spo
 		return spot{m.Offset, max(b.CurrentOffset, m.Offset) + 1, m.ServerTimestamp}, nil
 	}
 	end := b.CurrentOffset + 1
-	if b.CurrentOffset == 0 { // of the only message, or there is none
+	if b.CurrentOffset == 0 { // ambiguous: the partition has one message, or none
 		if from.Kind == galgo.PollFirst {
 			return spot{}, nil
 		}
@@ -62,8 +62,8 @@ func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (spo
 	return spot{offset: end, end: end}, nil
 }
 
-// next finds the first message that a consumer has not read; stored is false if it has no offset here, and gets
-// all messages.
+// next returns the position of the first message that a consumer has not read. If the consumer has
+// no offset in this partition, stored is false and all messages are unread.
 func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s spot, o client.Offset, stored bool, err error) {
 	o, stored, err = p.client.Offset(ctx, consumer, p.stream, p.topic, p.partition)
 	if err != nil {

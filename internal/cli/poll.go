@@ -102,8 +102,9 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 	})
 }
 
-// writeAndCommit writes the messages, and only then stores their offsets: what was not written comes again. Writing
-// may take longer than the timeout of a call, so storing has its own.
+// writeAndCommit writes the messages, and only then commits their offsets, so unwritten messages
+// are redelivered. Writing may take longer than the command's timeout, so the commit gets a new
+// one.
 func (f *pollFlags) writeAndCommit(ctx context.Context, e *env, c *client.Client, r client.PollRequest, batches []*client.Batch) error {
 	if err := f.write(e, batches); err != nil {
 		return err
@@ -140,7 +141,7 @@ func (f *pollFlags) who(partition bool) (galgo.Consumer, error) {
 		return galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}, err
 	}
 	if !f.next && f.offset == "" && f.timestamp == "" && !f.first && !f.last {
-		f.next = true // where the group is
+		f.next = true // from the group's stored offsets
 	}
 	id, err := parseID("--group", f.group)
 	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: id}, err
@@ -222,7 +223,7 @@ type header struct {
 	Value string `json:"value"`
 }
 
-// undecodableKey is the key of the one header that is printed for bytes that are no headers.
+// undecodableKey is the key of the pseudo-header that shows header bytes which cannot be decoded.
 const undecodableKey = "(undecodable)"
 
 func polledOf(m galgo.Message) polled {
@@ -267,7 +268,7 @@ func printMessages(e *env, batches []*client.Batch, withHeaders bool) error {
 		all = append(all, p)
 	}
 	t := messageTable(all, withHeaders)
-	if e.humanized() { // programs read the columns of a pipe
+	if e.humanized() { // piped output keeps its columns, for scripts
 		addKeys(t, all)
 	}
 	return e.print(nil, t)
@@ -284,7 +285,7 @@ func addKeys(t table, all []polled) {
 	}
 }
 
-// bytes is nil only for no text at all.
+// bytes returns nil only if t is nil.
 func (t *text) bytes() []byte {
 	if t == nil {
 		return nil

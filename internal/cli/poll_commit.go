@@ -7,8 +7,9 @@ import (
 	"galgo/client"
 )
 
-// pollAs polls, and calls then with what it has got. A member of a group polls the partitions that it gets, or only
-// those in only, and stays one until then has returned: nobody else gets the same messages meanwhile.
+// pollAs polls, and calls then with the batches. A group member polls its assigned partitions, or
+// those in only. It stays a member until then returns, so that no other member gets the same
+// messages meanwhile.
 func pollAs(ctx context.Context, c *client.Client, r client.PollRequest, only []uint32, then func([]*client.Batch) error) error {
 	if r.Consumer.Kind != galgo.ConsumerGroup {
 		b, err := c.Poll(ctx, r)
@@ -41,7 +42,7 @@ func pollEach(ctx context.Context, c *client.Client, r client.PollRequest, parti
 			return nil, err
 		}
 		if b.PartitionID != r.Partition {
-			continue // another member has it now
+			continue // reassigned to another member
 		}
 		r.Count -= min(r.Count, uint32(b.Len()))
 		batches = append(batches, b)
@@ -49,8 +50,8 @@ func pollEach(ctx context.Context, c *client.Client, r client.PollRequest, parti
 	return batches, nil
 }
 
-// commitPolled stores the offsets of the last messages of batches. Polling old messages again takes no offset
-// back.
+// commitPolled stores the offset of the last message of each batch. It never moves a stored offset
+// backwards.
 func commitPolled(ctx context.Context, c *client.Client, r client.PollRequest, batches []*client.Batch) error {
 	for _, b := range batches {
 		if b.Len() == 0 {

@@ -2,9 +2,9 @@ package cli
 
 import "runtime"
 
-// A goroutine that waits for the disk keeps its place among the GOMAXPROCS that may run, until the
-// runtime notices, which takes up to 10 ms. With few processors two or three syncs then stop the
-// whole server. So it gets spareProcs places more, up to paddedProcsMax.
+// A goroutine that blocks in disk I/O keeps its P (one of the GOMAXPROCS scheduler slots) until the
+// runtime notices, which takes up to 10 ms. With few CPUs, two or three syncs then stall the whole
+// server. So the server gets spareProcs extra Ps, up to paddedProcsMax.
 const (
 	spareProcs     = 4
 	paddedProcsMax = 8
@@ -18,8 +18,8 @@ func tuneProcs(environ []string) {
 	}
 }
 
-// procsFor returns the GOMAXPROCS of a server for which Go has chosen procs. Fewer than the
-// processors mean a quota: more threads would use it up early, and then all would wait.
+// procsFor returns the GOMAXPROCS of a server for which Go has chosen procs. Fewer procs than CPUs
+// indicate a CPU quota, which more threads would exhaust early, throttling all of them.
 func procsFor(procs, cpus int) int {
 	if procs != cpus {
 		return procs

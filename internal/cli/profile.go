@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// profile is what commands remember for the next ones: contexts, which are servers with a name, and
-// sessions, which are access tokens of `galgo login`. It is in a file in GALGO_HOME or ~/.galgo, which
-// only its owner can read.
+// profile is the state that persists between commands: contexts, which are named servers, and
+// sessions, which are the access tokens of `galgo login`. It is stored in a file in GALGO_HOME or
+// ~/.galgo that only its owner can read.
 type profile struct {
 	// Active is the context in use; empty: none.
 	Active   string                    `json:"active,omitempty"`
@@ -73,8 +73,7 @@ func (e *env) profile() (profile, error) {
 	return p, nil
 }
 
-// changeProfile changes the profile. It writes a new file and renames it, so that the profile is always
-// complete.
+// changeProfile updates the profile atomically, by writing a new file and renaming it.
 func (e *env) changeProfile(change func(*profile) error) error {
 	path := e.profilePath()
 	if path == "" {

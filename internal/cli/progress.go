@@ -7,7 +7,7 @@ import (
 
 const progressEvery = 2 * time.Second
 
-// progressLines tells on stderr how far an export or import is.
+// progressLines reports the progress of an export or import on stderr.
 type progressLines struct {
 	e           *env
 	verb        string
@@ -15,7 +15,7 @@ type progressLines struct {
 	printedAt   time.Time
 }
 
-// add counts messages, and tells of them if it is time to.
+// add counts messages, and prints a line if one is due.
 func (p *progressLines) add(messages int) {
 	p.done += uint64(messages)
 	if p.done == p.total || time.Since(p.printedAt) < progressEvery {

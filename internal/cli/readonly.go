@@ -62,7 +62,7 @@ func (d *readOnly) List(dir string) ([]disk.Entry, error) {
 	return entries, nil
 }
 
-// SyncDir does nothing. Some readers sync a directory before they trust what it has.
+// SyncDir does nothing. Some readers sync a directory before they trust its entries.
 func (d *readOnly) SyncDir(string) error { return nil }
 
 func (d *readOnly) Create(string, int64) (disk.File, error) { return nil, errReadOnly }

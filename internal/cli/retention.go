@@ -8,7 +8,8 @@ import (
 	"galgo/client"
 )
 
-// ignoreUnsupported takes the refusal of a server that does not know a command for an empty result.
+// ignoreUnsupported turns the error of a server that does not support a command into an empty
+// result.
 func ignoreUnsupported[T any](v T, err error) (T, error) {
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable {
 		return v, nil
@@ -26,7 +27,8 @@ func effectRemark(r *client.TopicRetention, o galgo.Header) string {
 	return ""
 }
 
-// addRetention adds the Kafka configs of a topic to its properties, and those who hold its messages.
+// addRetention adds to a topic's properties its Kafka configs, and the consumers that hold back its
+// retention.
 func addRetention(t *table, r *client.TopicRetention) {
 	for _, c := range r.KafkaConfigs {
 		if !c.HasEffect {
@@ -73,7 +75,8 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 	})
 }
 
-// deleteSegments deletes up to n segments of a partition, and says how many went and why no more did.
+// deleteSegments deletes up to n segments of a partition, and prints how many were deleted and why
+// any were kept.
 func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error {
 	before, err := p.stats(ctx)
 	if err != nil {
@@ -107,7 +110,8 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 	return nil
 }
 
-// firstOffset is that of the oldest message, or of the next one. A partition that has never had one counts as 1.
+// firstOffset returns the offset of the oldest message, or else of the next one. It returns 1 for a
+// partition that has never had a message.
 func firstOffset(p *client.Partition) uint64 {
 	return p.CurrentOffset + 1 - min(p.CurrentOffset+1, p.MessagesCount)
 }
@@ -127,7 +131,7 @@ func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
 	return err
 }
 
-// stats returns what the partition holds; nothing if there is no such partition.
+// stats returns the statistics of the partition; zero if it does not exist.
 func (p partitionRef) stats(ctx context.Context) (client.Partition, error) {
 	d, err := p.client.Topic(ctx, p.stream, p.topic)
 	if i := slices.IndexFunc(d.Partitions, func(one client.Partition) bool { return one.ID == p.partition }); i >= 0 {

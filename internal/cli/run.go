@@ -58,9 +58,9 @@ func Run(ctx context.Context, p Program) int {
 type env struct {
 	program Program
 	globals globals
-	// ignoreLogin has the command sign in without the remembered login.
+	// ignoreLogin makes the command log in without the saved login.
 	ignoreLogin    bool
-	addressPrinted sync.Once // where the command goes
+	addressPrinted sync.Once // see printAddress
 	shorthandNotes []string  // see legacyShorthand
 }
 

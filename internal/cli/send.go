@@ -70,7 +70,7 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
-		err := s.run(ctx, source) // without a deadline: stdin may take its time
+		err := s.run(ctx, source) // no deadline: stdin may be slow
 		return errors.Join(partitionRef{c, stream, topic, to.PartitionID}.nameMissing(ctx, err, galgo.Consumer{}), s.report())
 	})
 }
@@ -172,7 +172,8 @@ func (p *payloads) line() ([]byte, error) {
 	return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
 }
 
-// more reports whether next returns without waiting for input. If not, what was read is sent first.
+// more reports whether next would return without blocking. If not, the caller first sends what it
+// has.
 func (p *payloads) more() bool {
 	if p.lines == nil {
 		return len(p.fixed) > 0
@@ -236,7 +237,7 @@ func (s *sender) send(ctx context.Context) error {
 	return nil
 }
 
-// note adds a batch to placed. It joins batches that follow each other in a partition.
+// note adds a batch to sent. It merges batches that are adjacent in a partition.
 func (s *sender) note(p sentRange) {
 	if n := len(s.sent); n > 0 {
 		last := &s.sent[n-1]

@@ -33,7 +33,7 @@ func (s *serverInput) register(fs *flagSet) {
 
 func (s *serverInput) load(e *env) config.LoadInput {
 	in := config.LoadInput{Env: e.program.Environ, Flags: make(map[string]string), Set: s.set, OtherEnv: otherEnv}
-	in.Hostname, _ = os.Hostname() // without one, a node of a cluster is asked for its replica_id
+	in.Hostname, _ = os.Hostname() // without a host name, a cluster node needs an explicit replica_id
 	described := make(map[string]config.Flag)
 	for _, f := range config.ServerFlags() {
 		described[f.Name] = f
@@ -70,7 +70,7 @@ SIGHUP reloads the certificates and reopens a log file that was rotated.`,
 	}
 }
 
-// asUsage has a mistake in the configuration end with ExitUsage.
+// asUsage turns a configuration error into a usage error, for ExitUsage.
 func asUsage(err error) error {
 	if _, ok := errors.AsType[*config.Problem](err); ok {
 		return usagef("%v", err)

@@ -125,7 +125,7 @@ func (f *simFlags) command(seed uint64) string {
 	return words
 }
 
-// one runs a single seed and prints all about it.
+// one runs a single seed and prints its details.
 func (f *simFlags) one(out io.Writer) error {
 	o := f.options(f.seed)
 	if f.trace {
@@ -189,7 +189,7 @@ func (t *simTotal) err() error {
 	return fmt.Errorf("%d of %d seeds failed", t.failed, t.seeds)
 }
 
-// simLine is a line that a worker process prints: it begins a seed, or has the result of one.
+// simLine is a line of a worker's output: the start of a seed, or its result.
 type simLine struct {
 	Begin  uint64      `json:"begin,omitempty"`
 	Result *sim.Result `json:"result,omitempty"`

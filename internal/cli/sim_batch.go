@@ -55,7 +55,7 @@ type simBatch struct {
 	next    uint64
 	last    uint64
 	total   simTotal
-	broken  error // why no more seeds are run: no process could be started, or a flag is wrong
+	broken  error // why the batch was aborted: a process could not be started, or a flag is invalid
 	retried map[uint64]bool
 }
 
@@ -131,7 +131,7 @@ func (b *simBatch) runWorker(ctx context.Context, from, to uint64) (next uint64)
 	case done && seed == to:
 		return to + 1
 	case hung.Load() && cmd.ProcessState.UserTime() < b.flags.limit/4 && b.mayRetry(seed):
-		return seed // the machine was busy with other things: run the seed again
+		return seed // the machine was overloaded: run the seed again
 	case hung.Load():
 		b.addCrash(seed, "hang", fmt.Sprintf("no end after %v of real time", b.flags.limit))
 	case ctx.Err() != nil: // the batch ends
@@ -183,7 +183,7 @@ func (b *simBatch) add(r *sim.Result) {
 	b.progress.show(b.total.String())
 }
 
-// mayRetry reports whether a seed may run again. That is so once.
+// mayRetry reports whether a seed may run again, which is allowed once.
 func (b *simBatch) mayRetry(seed uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -209,7 +209,7 @@ func head(text string, lines int) string {
 	return strings.Join(all[:min(lines, len(all))], "\n")
 }
 
-// progressLine is a line on the terminal that is overwritten again and again.
+// progressLine is a terminal line that is overwritten on each update.
 type progressLine struct {
 	out  io.Writer
 	last time.Time

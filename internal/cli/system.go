@@ -55,7 +55,7 @@ func ping(ctx context.Context, e *env, count int) error {
 	return e.print(r, t)
 }
 
-// add adds one answer. Until all have come, MeanMillis is their sum.
+// add records one round trip. Until all are recorded, MeanMillis is their sum.
 func (r *pingReport) add(took time.Duration) {
 	ms := float64(took.Microseconds()) / 1000
 	if len(r.Millis) == 0 {
@@ -66,13 +66,14 @@ func (r *pingReport) add(took time.Duration) {
 	r.MeanMillis += ms
 }
 
-// pingDiagnoseAfter is the time without an answer after which ping looks for the reason.
+// pingDiagnoseAfter is how long ping waits for a response before it checks for a TLS mismatch.
 const pingDiagnoseAfter = 500 * time.Millisecond
 
 func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
-	// Without a sign-in, connecting succeeds at a port for TLS, too, and the client would try until the timeout.
+	// Without a login, a plaintext connect to a TLS port succeeds, and the client would retry until
+	// the timeout.
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	defer time.AfterFunc(min(pingDiagnoseAfter, e.globals.timeout/2), func() {
@@ -88,7 +89,7 @@ func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, err
 // connection is a connection to the server as it is printed.
 type connection struct {
 	ID        uint32       `json:"client_id"`
-	UserID    *uint32      `json:"user_id"` // null before the sign-in
+	UserID    *uint32      `json:"user_id"` // null before the login
 	Address   string       `json:"address"`
 	Transport string       `json:"transport"`
 	Groups    uint32       `json:"consumer_groups"`

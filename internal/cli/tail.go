@@ -15,7 +15,7 @@ import (
 
 const (
 	tailLastMax      = 100_000 // messages of --lines, which are held in memory
-	tailPollCount    = 1000    // messages of one partition that are read ahead
+	tailPollCount    = 1000    // messages read ahead per partition
 	tailPauseMin     = 5 * time.Millisecond
 	tailPauseMax     = 250 * time.Millisecond
 	tailRefreshAfter = 5 * time.Second // the topic may have new partitions
@@ -82,12 +82,12 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 		}
 	}
 	if ctx.Err() != nil {
-		err = nil // it ends only by an interrupt
+		err = nil // an interrupt is the normal way to stop
 	}
 	return errors.Join(err, out.out.Flush())
 }
 
-// tailPrinter prints a message a line.
+// tailPrinter prints one message per line.
 type tailPrinter struct {
 	json bool
 	grep []byte
@@ -145,9 +145,9 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 	}
 }
 
-// openLast begins behind what is there now, and prints the last messages before that.
+// openLast positions each partition at its current end, and prints the last messages before that.
 func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) error {
-	left := uint64(0) // messages to read until there are only new ones
+	left := uint64(0) // existing messages that are still to be read
 	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {
 		end, err := p.find(ctx, galgo.FromLast())
 		if err != nil || last == 0 {

@@ -12,7 +12,7 @@ func isTerminal(v any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// promptSecret reads a secret from the terminal. What is typed is not shown.
+// promptSecret reads a secret from the terminal, without echo.
 func (e *env) promptSecret(prompt string) (string, error) {
 	f, ok := e.program.Stdin.(*os.File)
 	if !ok || !isTerminal(f) {

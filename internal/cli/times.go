@@ -6,7 +6,7 @@ import (
 	"galgo/internal/when"
 )
 
-// parseWhen is when.Parse, whose refusal is a mistake of usage.
+// parseWhen calls when.Parse, and turns its error into a usage error.
 func parseWhen(what, s string, now time.Time) (uint64, error) {
 	µs, err := when.Parse(what, s, now)
 	if err != nil {

@@ -27,16 +27,16 @@ func tokenCommand() *command {
 	}
 }
 
-// parseTTL reads how long a token is valid; 0 is for ever.
+// parseTTL parses the lifetime of a token; 0 means no expiry.
 func parseTTL(words []string) (time.Duration, error) {
 	if len(words) == 0 {
 		return 0, nil
 	}
 	text := strings.Join(words, " ")
-	if strings.EqualFold(text, "never") { // as the list says it
+	if strings.EqualFold(text, "never") { // as galgo pat list prints it
 		return 0, nil
 	}
-	if end, ok := when.ParseZoned(text); ok { // as the list says it, too
+	if end, ok := when.ParseZoned(text); ok { // an expiry time, as galgo pat list prints it
 		if ttl := time.Until(end).Truncate(time.Microsecond); ttl > 0 {
 			return ttl, nil
 		}

@@ -160,7 +160,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		if len(topics) == 0 { // a stream that is missing has none either
+		if len(topics) == 0 { // the list is also empty for a missing stream
 			if _, err := c.Stream(ctx, id); isMissing(err) {
 				return err
 			}
@@ -196,7 +196,8 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 			t.add(o.Key, optionCell(o, effectRemark(&v.TopicRetention, o)))
 		}
 		for _, o := range d.DefaultOptions {
-			// Servers answer false for an enforce_fsync that is not set. Given back, that would switch syncs off.
+			// Servers report false for an enforce_fsync that is not set. A user who copied that
+			// value would disable syncs.
 			if o.Key.String() != galgo.OptionEnforceFsync {
 				t.add(o.Key, optionCell(o, " (default)"))
 			}

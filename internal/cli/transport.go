@@ -39,7 +39,7 @@ func (c *transportFlags) flags(fs *flagSet) {
 	fs.StringVar(&c.serverName, "tcp-tls-domain", c.serverName, "")
 	fs.StringVar(&c.serverName, "quic-server-name", c.serverName, "")
 	for _, name := range []string{"quic-server-address", "websocket-server-address", "tcp-tls-enabled", "tcp-tls-domain", "quic-server-name"} {
-		_ = fs.MarkHidden(name) // it is there
+		_ = fs.MarkHidden(name) // cannot fail: the flag exists
 	}
 }
 
@@ -69,8 +69,8 @@ func (e *env) flagAddress() string {
 	return orElse(own, e.globals.address)
 }
 
-// addressOf is the address of the server for a transport. It comes from the flags, the context in use,
-// the environment or the defaults; the first that has one counts.
+// addressOf returns the server address for a transport, from the flags, the current context, the
+// environment or the defaults, in that order of precedence.
 func (e *env) addressOf(t client.Transport) string {
 	if sources := e.addressSources(t); len(sources) > 0 {
 		return sources[0].address

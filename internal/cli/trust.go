@@ -37,7 +37,7 @@ diverged replicas replace their state with this node's. A majority still overrul
 }
 
 func trust(dir string, group vsr.GroupID) error {
-	if _, err := os.Stat(filepath.Join(dir, layout.Identity)); err != nil { // OpenOS would make the directory
+	if _, err := os.Stat(filepath.Join(dir, layout.Identity)); err != nil { // OpenOS would create the directory
 		return fmt.Errorf("it is not a data directory: %w", err)
 	}
 	d, err := disk.OpenOS(dir)

@@ -73,7 +73,7 @@ func parseStatus(s string) (galgo.UserStatus, error) {
 	return 0, usagef("status %q: want active or inactive", s)
 }
 
-// passwordArg returns the password in args, or asks for it if it is not there.
+// passwordArg returns the password in args, or prompts for it.
 func (e *env) passwordArg(args []string, at int, prompt string) (string, error) {
 	if at < len(args) {
 		return args[at], nil

@@ -76,7 +76,7 @@ func verifyDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 func repairDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*verify.Report, error) {
 	var sources []verify.Source
 	for _, dir := range dirs {
-		if _, err := os.Stat(filepath.Join(dir, layout.Metadata)); err != nil { // OpenOS would make it
+		if _, err := os.Stat(filepath.Join(dir, layout.Metadata)); err != nil { // OpenOS would create it
 			return nil, fmt.Errorf("%s is not a data directory: %w", dir, err)
 		}
 		d, err := disk.OpenOS(dir)
@@ -89,7 +89,7 @@ func repairDirectories(ctx context.Context, dirs []string, keys *cipher.Ring) (*
 	return verify.Repair(ctx, sources)
 }
 
-// lock locks the directory against servers. If it has no file LOCK, there is nothing to lock.
+// lock locks the directory against servers. If it has no LOCK file, there is nothing to lock.
 func (d *readOnly) lock() (release func(), err error) {
 	f, err := d.root.Open(disk.LockName)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -109,7 +109,7 @@ func (d *readOnly) lock() (release func(), err error) {
 	return nil, fmt.Errorf("lock %s in %s: %w", disk.LockName, d.dir, err)
 }
 
-// holderOf returns the process that has the lock, as the file LOCK says.
+// holderOf returns the process that holds the lock, as recorded in the LOCK file.
 func holderOf(f *os.File) string {
 	var buf [32]byte
 	n, _ := f.ReadAt(buf[:], 0)

@@ -10,10 +10,10 @@ import (
 	"galgo"
 )
 
-// Amounts as tables and messages print them. Commands take each of these forms. Ids and offsets are no amounts,
-// and stay plain digits.
+// This file formats quantities for people. Commands accept each of these forms as input. Ids and
+// offsets are not quantities, and stay plain digits.
 
-// withCommas is a number such as "10,000".
+// withCommas formats a number with thousands separators, such as "10,000".
 func withCommas(n uint64) string {
 	digits := strconv.FormatUint(n, 10)
 	for i := len(digits) - 3; i > 0; i -= 3 {
@@ -32,7 +32,7 @@ func withoutCommas(s string) string {
 	return s
 }
 
-// count is a number of things, as "1 topic" or "10,000 messages".
+// count formats a number with a noun, such as "1 topic" or "10,000 messages".
 func count(n uint64, thing string) string {
 	if n != 1 {
 		thing += "s"
@@ -40,7 +40,7 @@ func count(n uint64, thing string) string {
 	return withCommas(n) + " " + thing
 }
 
-// sizeOf is a measured number of bytes, rounded, such as "1.2 MB".
+// sizeOf formats a measured size, rounded, such as "1.2 MB".
 func sizeOf(bytes uint64) string {
 	if bytes < 1000 {
 		return strconv.FormatUint(bytes, 10) + " B"
@@ -52,7 +52,8 @@ func sizeOf(bytes uint64) string {
 	return fmt.Sprintf("%.1f %cB", size, "kMGTPE"[unit])
 }
 
-// humanLimit is a size that somebody has set, such as "10 GiB". It is exact, so that it can be set again.
+// humanLimit formats a configured size, such as "10 GiB". It is exact, so that it can be used as
+// input.
 func humanLimit(bytes uint64) string {
 	if bytes == galgo.Never {
 		return "unlimited"
@@ -76,7 +77,7 @@ var durationUnits = []struct {
 
 // humanDuration is an exact duration, such as "1 day 12 hours".
 func humanDuration(µs uint64) string {
-	if µs > galgo.DurationTextMax*1e6 { // never, or longer than servers read in words
+	if µs > galgo.DurationTextMax*1e6 { // never, or too long for servers to parse with units
 		return durationOf(µs)
 	}
 	var parts []string
@@ -106,5 +107,6 @@ func humanAge(seconds uint64) string {
 
 const dateLayout = "2006-01-02 15:04:05 UTC"
 
-// dateOf is a time, given in µs since the epoch, to the second. The root user is made at 1 µs, which is no date.
+// dateOf formats a time, given in µs since the epoch, to the second. The root user's creation time
+// of 1 µs is shown as not set.
 func dateOf(µs uint64) string { return formatTime(µs-µs%1e6, dateLayout) }

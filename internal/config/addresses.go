@@ -7,25 +7,25 @@ import (
 	"strconv"
 )
 
-// Bound has the addresses of the listeners. If it is given to [Config.Roster] or [CurrentTOML], an
-// empty address stands for the configured one.
+// Bound has the addresses of the listeners. In [Config.Roster] and [CurrentTOML], an empty address
+// means the configured one.
 type Bound struct {
 	TCP, HTTP, QUIC, WebSocket, Kafka string
 }
 
-// Names of a node that runs alone. Apache Iggy's clients expect them.
+// Names of a single node. Apache Iggy's clients expect them.
 const (
 	AloneClusterName = "single-node"
 	AloneNodeName    = "iggy-node"
 )
 
-// loopback is the host that clients are told if the server binds all interfaces and has no
-// advertised address. It is right for clients on the same machine. Apache Iggy's clients do not
-// connect elsewhere if there is only one node.
+// loopback is the advertised host of a server that binds all interfaces and has no advertised
+// address. It is right for clients on the same machine, and Apache Iggy's clients do not reconnect
+// to the advertised address if there is only one node.
 const loopback = "127.0.0.1"
 
-// Listen returns the addresses to bind for clients; empty for transports that are disabled. In a
-// cluster the ports are those of this node's entry in the roster.
+// Listen returns the addresses to bind for clients; empty for disabled transports. In a cluster the
+// ports are those of this node's entry in cluster.nodes.
 func (c Config) Listen() Bound {
 	self, clustered := c.Cluster.Self()
 	at := func(t Transport, port int) string {
@@ -50,13 +50,13 @@ type Listener struct {
 	Setting  string // where it is configured
 	Network  string // tcp or udp
 	Address  string
-	Optional bool // the server starts without it if the address is taken
+	Optional bool // the server starts without it if the address is in use
 }
 
 const adminSetting = "admin.address"
 
-// Listeners returns everything that a server binds: for clients, other nodes and operators. Kafka's port is
-// left out: it gives way to all of these, see [Config.KafkaOptional].
+// Listeners returns all addresses that a server binds for clients, peers and operators. It omits
+// the Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
 func (c Config) Listeners() []Listener {
 	at, peers := c.Listen(), ""
 	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {
@@ -68,11 +68,11 @@ func (c Config) Listeners() []Listener {
 		{Setting: "websocket.address", Network: "tcp", Address: at.WebSocket},
 		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
 		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
-		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, as validation compares it with those before
+		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, because validation compares it with the earlier ones
 	}, func(l Listener) bool { return l.Address == "" })
 }
 
-// ClusterName returns the name of the cluster that clients are told.
+// ClusterName returns the cluster name that is reported to clients.
 func (c Config) ClusterName() string {
 	if c.Cluster.Enabled {
 		return c.Cluster.Name
@@ -88,11 +88,11 @@ type Member struct {
 	Ports     Ports  // 0 for a transport that is disabled, and for TCPReplica
 }
 
-// Roster returns the nodes and addresses that a client with the address client is told. bound has
+// Roster returns the nodes and addresses to advertise to a client at the address client. bound has
 // the addresses that this node has bound.
 //
-//   - In a cluster they are those of the roster's entries.
-//   - Alone, it is tcp.advertised_address, or else the address that is bound.
+//   - In a cluster they come from the entries of cluster.nodes.
+//   - A single node advertises tcp.advertised_address, or else its bound address.
 func (c Config) Roster(bound Bound, client netip.Addr) []Member {
 	if !c.Cluster.Enabled {
 		return []Member{c.singleMember(bound)}
@@ -127,8 +127,8 @@ func (c *Config) singleMember(bound Bound) Member {
 	})}
 }
 
-// advertisedSource is the address whose host clients are told: that of TCP, or of another transport if
-// TCP is disabled.
+// advertisedSource returns the address whose host is advertised: that of TCP, or of another
+// transport if TCP is disabled.
 func (c *Config) advertisedSource(tcp string) string {
 	switch {
 	case c.TCP.Enabled:

@@ -24,7 +24,7 @@ var aliases = func() map[string]*key {
 	return m
 }()
 
-// previousKeysAlias is a list, while its key is a text with commas.
+// previousKeysAlias is a list, while the key that it maps to is a comma-separated string.
 const previousKeysAlias = "encryption.previous_keys"
 
 // aliasByEnv finds an alias by the part of a variable after its prefix.
@@ -67,7 +67,7 @@ func (l *loader) setNamed(name, shown string, source Source, assign func(p any) 
 	}
 }
 
-// joinedList reads a list, and stores it as a text with commas.
+// joinedList reads a list, and stores it as a comma-separated string.
 func joinedList(assign func(p any) error) func(p any) error {
 	return func(p any) error {
 		var list []string
@@ -78,8 +78,9 @@ func joinedList(assign func(p any) error) func(p any) error {
 	}
 }
 
-// checkAliases refuses a key that has different values under two of its names. A stronger layer wins as usual,
-// unless that could lose data or its protection; then only a default gives way.
+// checkAliases refuses a key that has different values under two of its names. A layer with higher
+// precedence wins as usual, unless the key is critical (see isCritical); then it may only override
+// the default value.
 func (l *loader) checkAliases() {
 	for name, first := range l.assigned {
 		for otherName, second := range l.assigned {

@@ -2,7 +2,8 @@ package config
 
 import "fmt"
 
-// memoryPerPartition is twice what an idle partition with its topic takes, so that the rest of the node has room.
+// memoryPerPartition is twice the memory of an idle partition and its topic, which leaves half for
+// the rest of the node.
 const memoryPerPartition = 24 << 10
 
 // FitPartitions derives metadata.partitions_max from the memory of the process, unless it was set. A node with more
@@ -14,9 +15,9 @@ func (c *Config) FitPartitions(s *Sources, memory ByteSize) {
 	}
 }
 
-// FitBudget has system.memory_budget fit into the memory of the process. Unless it was set, it is at most
-// share, but no less than other settings need. More than room is a warning: requests alone could then take
-// all memory that is left.
+// FitBudget fits system.memory_budget into the memory of the process. Unless it was set, it is at
+// most defaultMax, but no less than other settings require. A budget above available causes a
+// warning, because requests alone could then exhaust the memory.
 func (c *Config) FitBudget(s *Sources, defaultMax, available, memory ByteSize) {
 	const name = "system.memory_budget"
 	k, budget := byName[name], &c.System.MemoryBudget

@@ -9,9 +9,9 @@ import (
 // you have changed with [Config.Validate].
 type Config struct {
 	DisplayConfig   bool          // show the configuration at start
-	ShutdownTimeout time.Duration // how long a graceful stop may take before it is cut short
+	ShutdownTimeout time.Duration // how long a graceful shutdown may take before it is aborted
 	Fresh           bool          // remove the data directory before the start; only a flag sets it
-	Replace         bool          // the disk of this replica is lost: start with an empty one; only a flag sets it
+	Replace         bool          // start with an empty directory to replace a lost disk; only a flag sets it
 	Root            Root
 	Admin           Admin
 	TCP             TCP
@@ -39,7 +39,7 @@ type Root struct {
 	Password string // 3 to 100 bytes, secret
 }
 
-// Admin is where load balancers and the like ask for the health and the metrics of a node.
+// Admin is the listener for the health checks and the metrics of a node.
 type Admin struct {
 	Address   string // host:port that is bound for HTTP; empty: none
 	ShowNames bool   // of streams, topics and consumer groups, in the metrics
@@ -48,14 +48,14 @@ type Admin struct {
 // TCP is the binary protocol for clients.
 type TCP struct {
 	Transport
-	AdvertisedAddress string // host or host:port that clients are told; empty: the address bound
+	AdvertisedAddress string // host or host:port advertised to clients; empty: the bound address
 	TLS               TLS
 }
 
 // Transport is a listener for clients.
 type Transport struct {
 	Enabled bool
-	Address string // host:port that is bound; port 0 takes a free one
+	Address string // host:port to bind; port 0 picks a free port
 }
 
 // TLS is for listeners whose transport is not always encrypted.
@@ -67,23 +67,23 @@ type TLS struct {
 // Certificate is where a listener's certificate comes from.
 type Certificate struct {
 	SelfSigned bool
-	CertFile   string // PEM, read again when it changes
+	CertFile   string // PEM, reloaded when it changes
 	KeyFile    string
 }
 
 // QUIC is the binary protocol over QUIC.
 type QUIC struct {
 	Transport
-	Streams             int           // requests of one connection under way
-	InitialMTU          ByteSize      // of packets, until the path is known
-	ReceiveWindow       ByteSize      // what a connection may have under way to the server
-	StreamReceiveWindow ByteSize      // the same of one request
+	Streams             int           // requests in flight per connection
+	InitialMTU          ByteSize      // packet size until the path MTU is discovered
+	ReceiveWindow       ByteSize      // bytes in flight to the server per connection
+	StreamReceiveWindow ByteSize      // bytes in flight to the server per request
 	KeepAliveInterval   time.Duration // 0: none
 	MaxIdleTimeout      time.Duration // 0: none
 	Certificate         Certificate
 }
 
-// WebSocket is the binary protocol in messages of WebSocket.
+// WebSocket is the binary protocol over WebSocket.
 type WebSocket struct {
 	Transport
 	MaxMessageSize ByteSize // of a message to the server; MessageBus.MaxMessageSize bounds it, too
@@ -93,9 +93,9 @@ type WebSocket struct {
 // System has the settings of the whole process.
 type System struct {
 	Path         string   // the data directory
-	MemoryBudget ByteSize // requests and polled messages held for all connections
+	MemoryBudget ByteSize // for requests and polled messages of all connections
 	CachedBehind ByteSize // bytes at the end of a segment that stay in the page cache; 0: the system decides
-	Shards       int      // loops that share the partitions
+	Shards       int      // event loops that the partitions are spread over
 	Encryption   Encryption
 	Runtime      Runtime
 	Logging      Logging
@@ -150,55 +150,56 @@ func (l Logging) SlogLevel() slog.Level {
 	}
 }
 
-// WAL shapes every write-ahead log of the node.
+// WAL has the settings of every write-ahead log of the node.
 type WAL struct {
 	FileSize ByteSize // size of one preallocated file
-	Limit    ByteSize // live bytes of one log that make a checkpoint due
+	Limit    ByteSize // live bytes in one log that trigger a checkpoint
 }
 
-// Metadata is about the group that orders changes of streams, topics, users and sessions.
+// Metadata has the settings of the consensus group that replicates streams, topics, users and
+// sessions.
 type Metadata struct {
 	PrepareQueueDepth int      // operations in flight
 	JournalSlots      int      // operations the log holds before it must be checkpointed
 	CheckpointMargin  int      // a checkpoint is due this many operations before the slots run out
 	CheckpointBytes   ByteSize // a checkpoint is due after this many bytes of operations, too
-	ClientsTableMax   int      // sessions remembered
+	ClientsTableMax   int      // capacity of the client table, in sessions
 	PartitionsMax     int      // of all topics together; 0: no limit
 }
 
 // Partition has the settings of each partition.
 type Partition struct {
 	PrepareQueueDepth int      // operations in flight in one partition
-	Durability        string   // DurabilityFsync or DurabilityMemory, for topics that do not say
+	Durability        string   // DurabilityFsync or DurabilityMemory, for topics that do not set it
 	TailBytes         ByteSize // newest batches of a partition kept in memory for readers
-	WriteOnce         bool     // large batches go to their segments alone, and not through the log
-	WriteOnceFrom     ByteSize // the least size of such a batch
+	WriteOnce         bool     // write large batches directly to their segments, bypassing the log
+	WriteOnceFrom     ByteSize // minimum size of a direct write
 }
 
 // The values of Partition.Durability.
 const (
-	// DurabilityFsync acknowledges what a quorum has synced.
+	// DurabilityFsync acknowledges a write when a quorum has synced it.
 	DurabilityFsync = "fsync"
-	// DurabilityMemory acknowledges what the operating system of a single node has. A power loss
-	// may lose it. Several nodes sync all the same.
+	// DurabilityMemory acknowledges a write on a single node when it is in the page cache. A power
+	// loss may lose it. A cluster of several nodes still syncs.
 	DurabilityMemory = "memory"
 )
 
-// ConsumerGroup is about the members of consumer groups.
+// ConsumerGroup has the settings of consumer groups.
 type ConsumerGroup struct {
-	RebalancingTimeout time.Duration // how long a member may keep a partition that is to move to another one
+	RebalancingTimeout time.Duration // how long a member may keep a partition that is being reassigned
 }
 
-// Heartbeat ends the sessions of silent members of consumer groups.
+// Heartbeat expires the sessions of inactive consumer group members.
 type Heartbeat struct {
 	Enabled  bool
-	Interval time.Duration // a member is silent after 1.2 times this long without a request
+	Interval time.Duration // a session expires after 1.2 times this long without a request
 }
 
-// DataMaintenance is about jobs that work on stored messages in the background.
+// DataMaintenance has the settings of the background jobs on stored messages.
 type DataMaintenance struct {
 	Messages Messages
-	Scrub    Cleaner // reads all files again within the interval
+	Scrub    Cleaner // verifies all files once per interval
 }
 
 // Messages is the job that applies message_expiry and max_topic_size.
@@ -220,15 +221,15 @@ type Limits struct {
 	RequestsPerConnection int      // sends and offset writes of one connection in flight; at the limit its socket is not read
 	BytesPerConnection    ByteSize // bytes of these requests
 	LoginConcurrency      int      // password hashes computed at a time
-	LoginSlowdown         bool     // slow down addresses whose passwords keep being refused
+	LoginSlowdown         bool     // throttle addresses with repeated failed logins
 }
 
-// Cluster is the roster and this node's place in it.
+// Cluster is the membership of the cluster, and this node's identity in it.
 type Cluster struct {
 	Enabled   bool
-	Name      string // is written into the data directory and cannot change
-	ReplicaID int    // the roster entry this process is
-	LevelMax  int    // the level of the cluster is not raised above this; 0: no bound. It binds a single node too
+	Name      string // stored in the data directory; cannot change
+	ReplicaID int    // this node's entry in Nodes
+	LevelMax  int    // highest feature level; 0: no limit. It applies to a single node too
 	Nodes     []Node
 	Timing    ClusterTiming
 	Rebalance ClusterRebalance
@@ -236,31 +237,31 @@ type Cluster struct {
 	TLS       ClusterTLS
 }
 
-// ClusterTiming is how long nodes wait for each other.
+// ClusterTiming has the timeouts of the replication protocol.
 type ClusterTiming struct {
-	HeartbeatTimeout     time.Duration // how long a primary may be silent before an election starts
+	HeartbeatTimeout     time.Duration // silence of the primary after which a view change starts
 	CommitBroadcast      time.Duration // between heartbeats of an idle primary
 	PrepareRetransmit    time.Duration
 	ViewChangeRetransmit time.Duration
-	ViewChangeStatus     time.Duration // how long one election may take
-	Probe                time.Duration // between questions of a restarted node
-	ProbeAttempts        int           // unanswered questions before it takes part in an election
-	Repair               time.Duration // before another node is asked for missing operations
+	ViewChangeStatus     time.Duration // how long one view change may take
+	Probe                time.Duration // between a restarted node's probes for the current view
+	ProbeAttempts        int           // unanswered probes before it takes part in a view change
+	Repair               time.Duration // before missing operations are requested from another node
 	Compare              time.Duration // between comparisons of the replicas' states, at most; 0: none
 }
 
-// ClusterRebalance moves primaries back to the nodes that they were spread over, after failures.
+// ClusterRebalance moves primaries back to their preferred nodes after failovers.
 type ClusterRebalance struct {
 	Enabled        bool
 	MovesPerMinute int           // of one node
-	Settled        time.Duration // a primary stays at least this long where it is
+	Settled        time.Duration // minimum time before a primary is moved again
 }
 
-// ClusterAuth is how nodes prove that they belong to the cluster.
+// ClusterAuth is the mutual authentication of nodes.
 type ClusterAuth struct {
 	Enabled              bool
 	SharedSecret         string // at least 32 bytes
-	PreviousSharedSecret string // accepted as well, while the secret is replaced
+	PreviousSharedSecret string // also accepted, during a rotation
 }
 
 // ClusterTLS secures the links between nodes.
@@ -270,8 +271,8 @@ type ClusterTLS struct {
 	CertFile, KeyFile, CAFile string
 }
 
-// TakeFreePorts has every listener take a free port of the loopback interface, so that a test
-// can run several servers.
+// TakeFreePorts makes every listener bind a free loopback port, so that a test can run several
+// servers.
 func (c *Config) TakeFreePorts() {
 	const free = "127.0.0.1:0"
 	c.TCP.Address, c.QUIC.Address, c.WebSocket.Address, c.HTTP.Address, c.Kafka.Address = free, free, free, free, free

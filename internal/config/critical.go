@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// A variable that is no setting may belong to another program, and is passed over. That is not safe if it was meant to
-// ask for encryption, TLS, authentication or a data directory: such critical variables stop the start.
+// An unknown variable may belong to another program, so it is normally ignored. That is unsafe if
+// it was meant to configure encryption, TLS, authentication or the data directory: such critical
+// variables stop the server from starting.
 
-// criticalWords make a variable critical wherever they stand in its name.
+// criticalWords make a variable critical if they appear anywhere in its name.
 var criticalWords = []string{"ENCRYPT", "ENCRYPTED", "ENCRYPTION", "TLS", "SSL", "CERT", "CERTIFICATE", "AUTH", "AUTHENTICATION", "JWT", "ROOT", "SECRET"}
 
 // pathWords make a variable critical if its name has no other words, as in DATA_DIR.
 var pathWords = []string{"SYSTEM", "LOCAL", "STORAGE", "DATA", "PATH", "DIR", "DATADIR", "DIRECTORY", "CONFIG", "ENV", "FILE"}
 
-// isCritical judges a variable by the part after its prefix.
+// isCritical reports whether a variable, given without its prefix, is critical.
 func isCritical(suffix string) bool {
 	words := strings.FieldsFunc(strings.ToUpper(suffix), func(r rune) bool { return r == '_' || r == '.' || r == '-' })
 	onlyPathWords := len(words) > 0
@@ -28,8 +29,8 @@ func isCritical(suffix string) bool {
 	return onlyPathWords || slices.Contains([]string{"PATH", "SYSTEMPATH"}, strings.Join(words, ""))
 }
 
-// isMisspelling reports whether word is known, has two neighbouring letters of it swapped, or differs by a typing
-// error. Words of three letters get no typing errors, as too many other words are that near to them.
+// isMisspelling reports whether word equals known, swaps two adjacent letters of it, or is within a
+// small edit distance. Three-letter words allow no edits, because too many other words would match.
 func isMisspelling(word, known string) bool {
 	for i := 1; i < len(word); i++ {
 		if word[:i-1]+word[i:i+1]+word[i-1:i]+word[i+1:] == known {

@@ -15,8 +15,8 @@ func (c Config) CurrentPath() string {
 	return filepath.Join(c.System.Path, c.System.Runtime.Path, CurrentName)
 }
 
-// WriteCurrent writes the text of [CurrentTOML] to path. Other programs wait for the file, so
-// it appears with its whole content. It is not synced, as it is of no use after a crash.
+// WriteCurrent writes the text of [CurrentTOML] to path. Other programs wait for the file, so it
+// appears atomically. It is not synced, because it is useless after a crash.
 func WriteCurrent(path, text string) error {
 	const readableByOwner, directory = 0o600, 0o755
 	if err := os.MkdirAll(filepath.Dir(path), directory); err != nil {

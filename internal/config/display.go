@@ -22,7 +22,7 @@ func Display(c Config, sources Sources) string {
 	for _, row := range Rows(c, sources) {
 		fmt.Fprintf(w, "  %s\t%s\t%s\n", row.Key, printable(row.Value), printable(row.Source))
 	}
-	w.Flush() // a builder takes everything
+	w.Flush() // cannot fail with a strings.Builder
 	return b.String()
 }
 

@@ -106,7 +106,7 @@ func FormatDuration(d time.Duration) string {
 	return strings.Join(parts, " ")
 }
 
-// The two values of an expiry that are not durations, as in the protocol.
+// The two special values of an expiry in the protocol.
 const (
 	ExpiryServerDefault uint64 = 0
 	ExpiryNever         uint64 = math.MaxUint64
@@ -115,9 +115,9 @@ const (
 // expiryMax is the longest expiry: 2^32-1 seconds, some 136 years.
 const expiryMax = math.MaxUint32 * time.Second
 
-// ParseExpiry reads an expiry in µs, as the protocol has it. "none", "unlimited" and
-// "never_expire" are ExpiryNever; "0", "default" and "server_default" are ExpiryServerDefault;
-// anything else is a duration of 1 µs to 2^32-1 seconds.
+// ParseExpiry parses an expiry into µs, as in the protocol. "none", "unlimited" and "never_expire"
+// are ExpiryNever; "0", "default" and "server_default" are ExpiryServerDefault; anything else is a
+// duration of 1 µs to 2^32-1 seconds.
 func ParseExpiry(text string) (uint64, error) {
 	s := strings.TrimSpace(text)
 	switch {

@@ -23,8 +23,8 @@ const (
 	envEnvPath    = "ENV_PATH"
 )
 
-// foreignVariables have one of the prefixes but belong to other programs, so they are ignored.
-// A name that ends in _ stands for all names that begin with it.
+// foreignVariables have one of the prefixes but belong to other programs, so they are ignored. A
+// name that ends in _ matches all names that begin with it.
 var foreignVariables = map[string][]string{
 	ownPrefix: {"USERNAME", "PASSWORD", "HOME", "CLIENT_", "CLIENTS_", "BENCH_", "CHAOS_", "SIM_", "TEST_", "VIRTUAL_"},
 	referencePrefix: {"USERNAME", "PASSWORD", "HOME", "CONNECTORS_", "MCP_", "BENCH_", "TEST_", "CI_BUILD",
@@ -35,7 +35,7 @@ var foreignVariables = map[string][]string{
 // wins over it.
 const levelVariable = "RUST_LOG"
 
-// variable is an assignment, by the process or by the file that ENV_PATH names.
+// variable is an assignment in the process environment, or in the file that ENV_PATH names.
 type variable struct {
 	name, text string
 	where      string // file:line, empty for the process
@@ -78,8 +78,8 @@ func processVariables(environ []string) []variable {
 	return variables
 }
 
-// VariableText returns what is meant by the text of a variable. Secrets that were read from a file
-// end with its last line end, and docker run --env-file hands over the quotes round a value.
+// VariableText strips trailing newlines and enclosing quotes from the value of a variable. Secrets
+// that were read from a file end with a newline, and docker run --env-file passes quotes through.
 func VariableText(text string) string {
 	return unquote(strings.TrimRight(text, "\r\n"))
 }
@@ -138,8 +138,8 @@ func readBounded(path string, limit int64) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// applyEnvironment stores the variables, the weakest first: those with Apache Iggy's prefix,
-// then levelVariable, then those with galgo's prefix.
+// applyEnvironment applies the variables in rising order of precedence: those with Apache Iggy's
+// prefix, then levelVariable, then those with galgo's prefix.
 func (l *loader) applyEnvironment(env map[string]string) {
 	names := slices.Sorted(maps.Keys(env))
 	l.applyPrefixed(env, names, referencePrefix)
@@ -189,8 +189,9 @@ func (l *loader) applyVariable(name, suffix, text string) {
 	l.unknownVariable(name, text)
 }
 
-// unknownVariable reports a variable that is no key. With galgo's prefix it is misspelt, and an
-// error. With Apache Iggy's prefix it may belong to another program, and is a warning unless it is critical.
+// unknownVariable reports a variable that matches no key. With galgo's prefix it is misspelt, and
+// an error. With Apache Iggy's prefix it may belong to another program, and is a warning unless it
+// is critical.
 func (l *loader) unknownVariable(name, text string) {
 	prefix, suffix, _ := splitPrefix(name)
 	want := hint(name, knownVariables(prefix))

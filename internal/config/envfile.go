@@ -8,7 +8,7 @@ import (
 // envFileMax is the largest file of variables in bytes.
 const envFileMax = 1 << 20
 
-// byteOrderMark is what editors of Windows put before a text.
+// byteOrderMark is the prefix that Windows editors write at the start of a text file.
 const byteOrderMark = "\ufeff"
 
 // readEnvFile returns the assignments of a file with lines NAME=value. The file may have empty
@@ -45,7 +45,7 @@ func (l *loader) readEnvFile(path string, others []string) []variable {
 	return variables
 }
 
-// unquote removes a pair of quotes round the text.
+// unquote removes a pair of enclosing quotes.
 func unquote(text string) string {
 	if n := len(text); n >= 2 && (text[0] == '"' || text[0] == '\'') && text[n-1] == text[0] {
 		return text[1 : n-1]

@@ -141,7 +141,7 @@ func (f *file) setValue(name string, value any) {
 	f.setNamed(name, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
 }
 
-// nodes stores the entries of the roster from the file.
+// nodes stores the entries of cluster.nodes from the file.
 func (f *file) nodes(value any) {
 	if list, ok := value.([]any); ok && len(list) == 0 {
 		return // nodes = []
@@ -156,7 +156,7 @@ func (f *file) nodes(value any) {
 	}
 }
 
-// nodeFields stores the fields of an entry of the roster, or of a table in it.
+// nodeFields stores the fields of an entry of cluster.nodes, or of a table in it.
 func (f *file) nodeFields(path string, table map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		at := joinKey(path, name)

@@ -87,7 +87,7 @@ func (l *loader) setSwitch(p *bool, name, text string) {
 	}
 }
 
-// setByName stores a text under a dotted key.
+// setByName parses text and stores it under a dotted key.
 func (l *loader) setByName(name, text string, source Source) {
 	if lookup(name) != nil {
 		l.setNamedText(name, text, source)

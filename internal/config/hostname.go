@@ -22,8 +22,8 @@ func sameMachine(a, b string) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// replicaByHostname sets replica_id, unless it was given, if exactly one entry of the roster has the
-// name of this machine. So all pods of a StatefulSet can have the same configuration.
+// replicaByHostname sets replica_id, unless it was given, if exactly one entry of cluster.nodes has
+// this machine's host name. So all pods of a StatefulSet can have the same configuration.
 func (l *loader) replicaByHostname(hostname string) {
 	const key = "replica_id"
 	c := &l.cfg.Cluster

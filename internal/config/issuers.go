@@ -14,8 +14,8 @@ const issuersKey = "http.jwt.trusted_issuers"
 
 const issuersMax = 16
 
-// TrustedIssuer is an identity provider. Whoever has one of its tokens for Audience acts as the user
-// with Username, or else as the one with UserID.
+// TrustedIssuer is an identity provider. The bearer of one of its tokens for Audience acts as the
+// user Username, or else as the user UserID.
 type TrustedIssuer struct {
 	Issuer, Audience string
 	JWKSURL          string // of its public keys
@@ -108,7 +108,8 @@ func (v *validation) issuers(j *JWT) {
 	}
 }
 
-// isProtectedURL reports whether nobody on the network can change what the address returns.
+// isProtectedURL reports whether the URL is safe from tampering on the network: HTTPS, or HTTP to
+// loopback.
 func isProtectedURL(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil {
@@ -127,7 +128,7 @@ func issuerRows(all []TrustedIssuer, sources Sources) (rows []Row) {
 	return rows
 }
 
-// writeIssuers ends the section that has the issuers.
+// writeIssuers writes the trusted issuers, which must come last in their section.
 func writeIssuers(b *strings.Builder, all []TrustedIssuer) {
 	if len(all) == 0 {
 		b.WriteString(leaf(issuersKey) + " = []\n")

@@ -26,10 +26,10 @@ type key struct {
 	max   string
 	oneOf []string // the only values of a string key
 	check func(text string) error
-	// simplify returns the part of a text that galgo understands, and the rest.
+	// simplify splits a value into the part that galgo supports, and the rest.
 	simplify func(text string) (simple, dropped string)
 	class    class
-	part     string // of keys without effect: what they belong to
+	part     string // for a key without effect: the feature that it belongs to
 	secret   bool   // shown as ****** and left out of files
 	env      bool   // environment only: neither file nor flag may hold it
 }
@@ -197,7 +197,7 @@ func orList(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
-// Places for the values of keys without effect, which have no field.
+// Scratch values for the keys without effect, which have no field in Config.
 func noBool(*Config) any     { return new(bool) }
 func noInt(*Config) any      { return new(int) }
 func noString(*Config) any   { return new(string) }

@@ -96,7 +96,7 @@ var transportKeys = []key{
 		help: "timeout of the TLS handshake, the WebSocket upgrade and the QUIC handshake"},
 }
 
-// The help for the files of all certificates.
+// The descriptions of all certificate and key files.
 const (
 	certHelp = "PEM file of the certificate and its chain; reloaded when it changes"
 	keyHelp  = "PEM file of the certificate's private key"
@@ -265,8 +265,8 @@ func checkBelow(text string) error {
 	return nil
 }
 
-// stateNames are the files and directories of the server in the data directory. Logs must not be
-// there: a new server refuses to start if one of these exists.
+// stateNames are the server's own files and directories in the data directory. The log directory
+// must not be one of them, because a new server refuses to start if one exists.
 var stateNames = layout.Names()
 
 func checkLogs(text string) error {
@@ -290,7 +290,7 @@ func checkPages(text string) error {
 	return nil
 }
 
-// optional accepts the empty text, too.
+// optional extends a check to accept the empty string.
 func optional(check func(string) error) func(string) error {
 	return func(text string) error {
 		if text == "" {

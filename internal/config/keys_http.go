@@ -21,7 +21,7 @@ type HTTP struct {
 	TLS            TLS // never self-signed
 }
 
-// CORS says what pages of other origins may do.
+// CORS has the settings for cross-origin requests.
 type CORS struct {
 	Enabled                            bool
 	Methods, Origins, Headers, Exposed []string
@@ -127,7 +127,7 @@ func (j *JWT) Keys() (keys [][]byte) {
 	return keys
 }
 
-// key decodes a secret. RFC 7518, section 3.2, wants a key as long as the hash.
+// key decodes a secret. RFC 7518, section 3.2, requires a key at least as long as the hash.
 func (j *JWT) key(secret string) (key []byte, err error) {
 	key = []byte(secret)
 	if j.Base64Secret {

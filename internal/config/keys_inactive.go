@@ -1,9 +1,9 @@
 package config
 
-// Keys without effect, with the defaults of Apache Iggy's server. When galgo gets the part that a
-// key belongs to, the row gets a field in Config, bounds and a help, and loses its class and part.
+// Keys without effect, with the defaults of Apache Iggy's server. When galgo gains the feature of a
+// key, its row gets a field in Config, bounds and a help text, and loses its class and part.
 
-// Parts, as errors and tables name them.
+// Descriptions of the missing features, for errors and tables.
 const (
 	partTelemetry  = "a telemetry exporter that galgo does not use; OTEL_* variables enable tracing"
 	partOwnLayout  = "a layout of the data directory that galgo does not use"
@@ -63,7 +63,7 @@ var inactiveKeys = []key{
 	{name: "message_bus.close_peer_timeout", def: "2s", at: noDuration, class: ignored, part: partOwnRepair},
 	{name: "message_bus.close_grace", def: "2s", at: noDuration, class: ignored, part: partOwnRepair},
 
-	// Keys that Apache Iggy has added in its releases 0.9 and 0.10.
+	// Keys that Apache Iggy added in its releases 0.9 and 0.10.
 	{name: "encryption.retired_kek_fingerprints", def: "[]", at: noList, class: defaultOnly, part: "keys for single streams; galgo encrypts all data under one key"},
 	{name: "external_auth.enabled", def: "false", at: noBool, class: defaultOnly, part: partCallout},
 	{name: "external_auth.url", def: "", at: noString, class: ignored, part: partCallout, secret: true},

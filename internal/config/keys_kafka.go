@@ -8,10 +8,10 @@ import (
 // Kafka is the listener for clients of Apache Kafka's protocol.
 type Kafka struct {
 	Transport
-	AdvertisedAddress string // host or host:port that the clients of a single node are told
-	AnonymousUser     string // whom clients without SASL act as; empty: they are refused
+	AdvertisedAddress string // host or host:port that a single node advertises
+	AnonymousUser     string // the user of clients without SASL; empty: they are refused
 	AutoCreateTopics  bool
-	Partitions        int // of a topic whose creator names no number
+	Partitions        int // default partition count of a new topic
 	TLS               TLS
 }
 
@@ -38,14 +38,16 @@ var kafkaKeys = []key{
 		help: keyHelp},
 }
 
-// KafkaOptional reports whether the server starts without Kafka's protocol if the address is taken. Servers that were set up
-// beside a Kafka have to keep starting; who has chosen a port wants to hear at once that it is taken.
+// KafkaOptional reports whether the server starts without the Kafka listener if its address is in
+// use. That holds for a single node on the default port, so that a server that was set up next to a
+// Kafka broker keeps starting. An operator who has chosen a port gets an error instead.
 func (c *Config) KafkaOptional() bool {
 	return !c.Cluster.Enabled && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
 }
 
-// KafkaEndpoint is where a Kafka client finds the node with an index in [Config.Roster], which has the host told. The client's
-// connection has arrived at the address local. Port 0 says that the node does not serve such clients.
+// KafkaEndpoint returns the address to advertise to a Kafka client for the node at index in
+// [Config.Roster], whose host there is advertisedHost. local is the local address of the client's
+// connection. Port 0 means that the node has no Kafka listener.
 func (c *Config) KafkaEndpoint(index int, advertisedHost, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress
 	switch _, _, err := net.SplitHostPort(advertised); {

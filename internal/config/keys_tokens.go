@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// Tokens is about personal access tokens.
+// Tokens has the settings of personal access tokens.
 type Tokens struct {
 	MaxPerUser int // expired ones count until they are removed
 	Cleaner    Cleaner

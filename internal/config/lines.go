@@ -21,7 +21,7 @@ type lineScanner struct {
 	counts map[string]int // elements seen of each array of tables
 	table  string         // the table that keys belong to
 	depth  int            // open brackets of a value that spans lines
-	quote  string         // the delimiter of a text that is open: ", ', """ or '''
+	quote  string         // the delimiter of the open string: ", ', """ or '''
 }
 
 func (s *lineScanner) line(number int, line string) {
@@ -129,12 +129,12 @@ func (s *lineScanner) value(text string) {
 		text = text[1:]
 	}
 	if len(s.quote) == 1 {
-		s.quote = "" // a text in single delimiters ends with its line
+		s.quote = "" // a single-line string ends with its line
 	}
 }
 
-// insideQuote returns what follows the end of the open text, or "" if it does not end on this
-// line.
+// insideQuote returns the text after the end of the open string, or "" if the string does not end
+// on this line.
 func (s *lineScanner) insideQuote(text string) string {
 	for i := 0; i < len(text); i++ {
 		if text[i] == '\\' && s.quote[0] == '"' {

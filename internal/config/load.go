@@ -36,13 +36,13 @@ const (
 	LayerFlag
 )
 
-// Source tells where the value of a key came from.
+// Source is the origin of a key's value.
 type Source struct {
 	Layer Layer
 	Where string // file:line, variable or flag; "default" in LayerDefault
 }
 
-// Sources tells where everything in a Config came from.
+// Sources has the origin of every value in a Config.
 type Sources struct {
 	// File is the file that was read, empty if there was none.
 	File string
@@ -72,7 +72,7 @@ func Load(in LoadInput) (Config, Sources, error) {
 	return l.cfg, l.sources, nil
 }
 
-// applyLayers reads all layers, the strongest last. It does not validate the result.
+// applyLayers applies all layers in rising order of precedence. It does not validate the result.
 func applyLayers(in LoadInput) *loader {
 	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env}
 	l.sources.of = map[string]Source{}
@@ -123,7 +123,7 @@ func (l *loader) warn(parts ...string) {
 	l.sources.Warnings = append(l.sources.Warnings, strings.Join(parts, ""))
 }
 
-// setKeyText stores a text from the environment or a flag.
+// setKeyText parses and stores a value from the environment or a flag.
 func (l *loader) setKeyText(k *key, text string, source Source) {
 	if k.simplify != nil {
 		text = l.simplified(k, text, source)
@@ -208,8 +208,8 @@ func (l *loader) checkGiven() {
 	}
 }
 
-// checkReplica checks the flags of clusters. Validate cannot do it, as it does not know whether a
-// value was set.
+// checkReplica checks the cluster flags. Validate cannot, because it does not know whether a value
+// was set.
 func (l *loader) checkReplica() {
 	const name = "replica_id"
 	switch source := l.sources.Of(name); {
@@ -220,8 +220,8 @@ func (l *loader) checkReplica() {
 	}
 }
 
-// checkReach warns if clients on other machines cannot dial the address that they are told, and if
-// the links between nodes are open to everybody.
+// checkReach warns if remote clients cannot connect to the advertised address, and if peer
+// connections are unauthenticated.
 func (l *loader) checkReach() {
 	c := &l.cfg
 	if !c.Cluster.Enabled && c.TCP.Enabled && c.TCP.AdvertisedAddress == "" && unspecified(c.TCP.Address) {

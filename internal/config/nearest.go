@@ -8,7 +8,7 @@ import (
 // nearestMax is how many names a hint lists.
 const nearestMax = 3
 
-// hint asks whether a similar known word was meant. It is empty if none is similar.
+// hint returns a "did you mean" suggestion, or "" if no known word is similar.
 func hint(word string, known []string) string {
 	near := nearest(word, known)
 	if len(near) == 0 {
@@ -23,7 +23,7 @@ func nearest(word string, known []string) []string {
 		word     string
 		distance int
 	}
-	// If more than a third of the letters differ, it is another word and no typing error.
+	// If more than a third of the letters differ, it is a different word and not a typo.
 	limit := max(2, len(word)/3)
 	var found []candidate
 	for _, k := range known {
@@ -49,7 +49,7 @@ func nearest(word string, known []string) []string {
 	return words
 }
 
-// distance is the number of letters to insert, remove or change to make b of a.
+// distance returns the Levenshtein distance between a and b.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

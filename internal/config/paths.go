@@ -20,8 +20,8 @@ var (
 	windowsVariable = regexp.MustCompile(`^%\w+%`)
 )
 
-// ResolvePath returns the place that a path means which no shell has expanded: it takes blanks off both ends, and
-// replaces ~, ~user, $NAME and ${NAME}. A file or directory that has the name exactly as it was typed is preferred.
+// ResolvePath expands a path that no shell has expanded: it trims spaces, and replaces ~, ~user,
+// $NAME and ${NAME}. If a file or directory exists under the literal name, that name wins.
 func ResolvePath(typed string, getenv func(string) string) (string, error) {
 	if typed == "" || exists(typed) {
 		return typed, nil
@@ -102,7 +102,7 @@ func (l *loader) resolveNamed(what, typed string) string {
 	return path
 }
 
-// resolvePaths replaces the paths in the configuration by the places that they mean.
+// resolvePaths expands all paths in the configuration.
 func (l *loader) resolvePaths() {
 	for i := range keys {
 		k := &keys[i]
@@ -125,8 +125,8 @@ func (l *loader) resolvePaths() {
 	}
 }
 
-// resolveDataPath never leads a server away from its data. Earlier releases took the path letter by letter, and passed
-// IGGY_PATH over.
+// resolveDataPath expands the path of the data directory, but never moves a server away from its
+// existing data. Earlier releases used the path literally, and ignored IGGY_PATH.
 func (l *loader) resolveDataPath(typed string, getenv func(string) string) (string, error) {
 	if typed == "" {
 		return "", nil
@@ -157,6 +157,6 @@ func (l *loader) resolveDataPath(typed string, getenv func(string) string) (stri
 // holdsOtherFiles reports whether dir is the home directory, or has files and no data.
 func holdsOtherFiles(dir string, getenv func(string) string) bool {
 	home, _ := homeOf("", getenv)
-	entries, _ := os.ReadDir(dir) // what cannot be read cannot be emptied
+	entries, _ := os.ReadDir(dir) // an unreadable directory cannot be emptied either
 	return filepath.Clean(dir) == filepath.Clean(home) || len(entries) > 0 && !holdsData(dir)
 }

@@ -11,7 +11,7 @@ var (
 	ErrUnknown = errors.New("unknown")
 	// ErrInvalid: the value is malformed, out of bounds or in conflict with another.
 	ErrInvalid = errors.New("invalid")
-	// ErrUnavailable: the key belongs to a part that galgo does not have yet.
+	// ErrUnavailable: the key belongs to a feature that galgo does not have yet.
 	ErrUnavailable = errors.New("not available yet")
 	// ErrMoved: the key was removed. Problem.Want says what to use instead.
 	ErrMoved = errors.New("no longer a key")
@@ -26,7 +26,7 @@ type Problem struct {
 	Want  string // what the value should be
 }
 
-// Error has the key, the value, where it was set, and what it should be.
+// Error returns the key, the value, where it was set, and what it should be.
 func (p *Problem) Error() string {
 	var b strings.Builder
 	b.WriteString("config: ")

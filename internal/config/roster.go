@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Bounds of the roster.
+// Limits of cluster.nodes.
 const (
 	// NodesMax is how many nodes a cluster may have.
 	NodesMax = 32
@@ -20,18 +20,18 @@ const (
 	clusterNameMax = 255 // bytes, of names of cluster and nodes
 )
 
-// Node is an entry of the roster.
+// Node is an entry of cluster.nodes.
 type Node struct {
 	Name                string
 	IP                  string              // IP address or host name at which other replicas reach it
-	AdvertisedAddress   string              // host that clients are told; empty: IP
+	AdvertisedAddress   string              // host advertised to clients; empty: IP
 	AdvertisedAddresses []AdvertisedAddress // for clients of some networks
 	ReplicaID           int                 // unique, less than the number of nodes
 	Ports               Ports
 }
 
-// AdvertisedAddress is the host that clients of one network are told. If a client is in several
-// networks, the one with the longest prefix counts.
+// AdvertisedAddress is the host that is advertised to the clients of one network. If a client is in
+// several networks, the longest prefix wins.
 type AdvertisedAddress struct {
 	ClientCIDR string
 	Address    string
@@ -47,7 +47,7 @@ type Ports struct {
 	Kafka      int
 }
 
-// nodeField is a field of an entry of the roster.
+// nodeField is a field of an entry of cluster.nodes.
 type nodeField struct {
 	name string
 	at   func(*Node) any
@@ -79,7 +79,7 @@ var advertisedFields = []struct {
 // advertisedName is the name of the array of tables in an entry.
 const advertisedName = "advertised_addresses"
 
-// setNode stores a value of the roster. path is what follows cluster.nodes, such as 0.ports.tcp.
+// setNode stores a value of cluster.nodes. path is the rest of the key, such as 0.ports.tcp.
 func (l *loader) setNode(path, shown string, source Source, assign func(p any) error) {
 	name := nodesKey + "." + path
 	if _, field, _ := strings.Cut(path, "."); field == "rack" {
@@ -98,7 +98,8 @@ func (l *loader) setNode(path, shown string, source Source, assign func(p any) e
 	l.sources.of[name], l.sources.of[nodesKey] = source, source
 }
 
-// field returns a pointer to a value of the roster. It adds the entry if there is none.
+// field returns a pointer to the value at path in cluster.nodes. It adds the entry if there is
+// none.
 func (c *Cluster) field(path string) (any, error) {
 	index, field, _ := strings.Cut(path, ".")
 	i, err := parseIndex(index, NodesMax)
@@ -181,8 +182,8 @@ func nodePath(suffix string) (path string, ok bool) {
 	return index + "." + strings.ToLower(field), true
 }
 
-// Self returns this node's entry of the roster. It returns false if the node runs alone or has no
-// entry.
+// Self returns this node's entry of cluster.nodes. It returns false for a single node, or if there
+// is no entry.
 func (c Cluster) Self() (Node, bool) {
 	if !c.Enabled {
 		return Node{}, false
@@ -216,7 +217,7 @@ func (n Node) peerHost() string {
 	return n.IP
 }
 
-// HostFor returns the host that a client with the address client is told.
+// HostFor returns the host to advertise to a client at the address client.
 func (n Node) HostFor(client netip.Addr) string {
 	best, host := -1, n.IP
 	if n.AdvertisedAddress != "" {

@@ -10,8 +10,9 @@ import (
 var serviceVariable = regexp.MustCompile(
 	`^([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$`)
 
-// isOfService reports whether a variable, given without its prefix, describes a Service. The name of
-// the one that ends with PORT could be a misspelt key, but its value, tcp://10.96.0.7:8090, could not.
+// isOfService reports whether Kubernetes has set a variable, given without its prefix, for a
+// Service. A name that ends in PORT could also be a misspelt key, so there the value decides, such
+// as tcp://10.96.0.7:8090.
 func isOfService(suffix, text string) bool {
 	if suffix == "PORT" || strings.HasSuffix(suffix, "_PORT") {
 		scheme, _, ok := strings.Cut(text, "://")

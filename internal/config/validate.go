@@ -45,7 +45,7 @@ func (v *validation) add(name, value, want string) {
 	v.problems = append(v.problems, &Problem{Kind: ErrInvalid, Key: name, Value: value, Want: want})
 }
 
-// encryption checks that there is one key. No problem shows the key.
+// encryption checks that exactly one current key is set. Its errors never show a key.
 func (v *validation) encryption(e *Encryption) {
 	const want = "want the base64 of 32 bytes, such as openssl rand -base64 32 prints"
 	if !e.Enabled {
@@ -141,11 +141,11 @@ func (v *validation) listeners(c *Config) {
 	all := c.Listeners()
 	for i, l := range all {
 		if c.Cluster.Enabled && l.Setting != adminSetting {
-			continue // its port is in the roster, and is checked there
+			continue // its port is in cluster.nodes, and is checked there
 		}
 		for _, other := range all[:i] {
 			if c.Cluster.Enabled && other.Optional {
-				continue // the node starts all the same, and says what it lacks
+				continue // the node starts without that listener, and logs it
 			}
 			if l.Network == other.Network && samePort(l.Address, other.Address) {
 				v.add(l.Setting, l.Address, "want another port than "+other.Setting+" has, "+other.Address)
@@ -157,8 +157,8 @@ func (v *validation) listeners(c *Config) {
 	}
 }
 
-// certificates checks that a certificate has both files, unless the server makes one itself. It does
-// not look at the files; the server does at its start.
+// certificates checks that each certificate has both files, unless the server generates it. It does
+// not read the files; the server does at startup.
 func (v *validation) certificates(c *Config) {
 	for _, l := range []struct {
 		section string
@@ -222,7 +222,7 @@ func checkName(text string) error {
 	return nil
 }
 
-// nodes checks the entries by themselves and against each other.
+// nodes checks the entries of cluster.nodes, each alone and against each other.
 func (v *validation) nodes(c *Config) {
 	nodes := c.Cluster.Nodes
 	if len(nodes) == 0 || len(nodes) > NodesMax {
@@ -243,7 +243,7 @@ func (v *validation) nodes(c *Config) {
 	v.peerSecurity(&c.Cluster)
 }
 
-// timing checks that a message is repeated a few times before its timeout.
+// timing checks that each timeout allows for several retransmissions.
 func (v *validation) timing(t *ClusterTiming) {
 	const least = 4
 	if t.HeartbeatTimeout < least*t.CommitBroadcast {
@@ -254,7 +254,7 @@ func (v *validation) timing(t *ClusterTiming) {
 	}
 }
 
-// secretMin is the least length of a shared secret in bytes.
+// secretMin is the minimum length of a shared secret in bytes.
 const secretMin = 32
 
 // peerSecurity checks the settings that protect the connections between nodes.
@@ -283,7 +283,7 @@ func mask(secret string) string {
 	return hidden
 }
 
-// IsLoopbackHost reports whether a host, without a port, is this machine wherever it is looked up.
+// IsLoopbackHost reports whether a host, without a port, is localhost or a loopback address.
 func IsLoopbackHost(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return canonicalHost(host) == "localhost" || err == nil && ip.IsLoopback()
@@ -292,7 +292,7 @@ func IsLoopbackHost(host string) bool {
 type nodeCheck struct {
 	*validation
 	at    string            // the entry that is checked
-	taken map[string]string // what must be unique, and who has it
+	taken map[string]string // each value that must be unique, and the entry that has it
 }
 
 // unique reports a value that an earlier entry has.

@@ -19,11 +19,11 @@ const (
 	intWant  = "want a whole number"
 )
 
-// setText parses text and stores it in the value that p points to. Variables, flags and the defaults
-// of the table are such text. After an error the value is as before.
+// setText parses text, such as a variable, a flag or a default from the table, and stores it in the
+// value that p points to. After an error the value is unchanged.
 func setText(p any, text string) error {
 	switch p.(type) {
-	case *ByteSize, *time.Duration, *Expiry: // text that is copied from a page may have a no-break space before the unit
+	case *ByteSize, *time.Duration, *Expiry: // text copied from a web page may have a no-break space before the unit
 		text = strings.Join(strings.Fields(text), " ")
 	}
 	switch p := p.(type) {
@@ -81,7 +81,7 @@ func setTOMLInt(p any, v int64) error {
 	switch p := p.(type) {
 	case *int, *ByteSize, *time.Duration, *Expiry:
 		return setText(p, strconv.FormatInt(v, 10))
-	case *string: // system.sharding.cpu_allocation is a count or a text
+	case *string: // system.sharding.cpu_allocation is a number or a string
 		if v >= 0 {
 			*p = strconv.FormatInt(v, 10)
 			return nil

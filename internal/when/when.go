@@ -1,4 +1,4 @@
-// Package when reads times as people type them.
+// Package when parses the times that users type, and formats times for them.
 package when
 
 import (
@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// Forms says which times Parse reads, for help and errors.
+// Forms lists the formats that Parse accepts, for help texts and errors.
 const Forms = `2026-01-31, "2026-01-31 12:00:00" or 2026-01-31T12:00 (local time), RFC 3339, "1h ago", 2d, today, yesterday, or a number of s, ms, µs or ns since 1970`
 
-// Layouts without a zone. Go reads a fraction of the seconds without being asked.
+// localLayouts have no time zone. Go accepts fractional seconds with any layout.
 var localLayouts = []string{
 	"2006-01-02", "2006-01-02 15:04", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05",
 }
 
 var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05 UTC", "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00"}
 
-// Parse reads a time that a person has typed, as µs since the epoch. The location of now is the time zone of
-// times without one.
+// Parse parses a time that a user has typed, and returns µs since the epoch. A time without a zone
+// is in the location of now.
 func Parse(what, s string, now time.Time) (uint64, error) {
 	s = strings.TrimSpace(s)
 	if s != "" && strings.Trim(s, "0123456789") == "" {
@@ -36,7 +36,7 @@ func Parse(what, s string, now time.Time) (uint64, error) {
 	return uint64(t.UnixMicro()), nil
 }
 
-// ParseZoned reads a time that has its zone.
+// ParseZoned parses a time that includes its zone.
 func ParseZoned(s string) (time.Time, bool) {
 	for _, layout := range zonedLayouts {
 		if t, err := time.Parse(layout, s); err == nil {
@@ -68,8 +68,8 @@ func parseMoment(s string, now time.Time) (time.Time, bool) {
 	return now.Add(-age), ok
 }
 
-// parseEpoch reads a number of s, ms, µs or ns since the epoch. Its size tells which: from 1973 to 5138 no two
-// of them meet. 0 is 1970 in each.
+// parseEpoch parses a number of s, ms, µs or ns since the epoch. The magnitude determines the
+// unit: for the years 1973 to 5138 their ranges do not overlap. 0 is 1970 in any unit.
 func parseEpoch(what, s string) (uint64, error) {
 	n, err := strconv.ParseUint(s, 10, 63)
 	switch {
