@@ -38,7 +38,7 @@ type key struct {
 const hidden = "******"
 
 // nodesKey is the array of tables with the nodes of the cluster. It has no row in the table;
-// its fields are in roster.go.
+// its fields are in nodes.go.
 const nodesKey = "cluster.nodes"
 
 // keys is the table, in the order of the sample file. As TOML needs it, keys without a section
