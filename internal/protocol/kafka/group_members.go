@@ -57,7 +57,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	case kind == ofTransaction: // the only code that all clients show at once
 		return n, kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions: remove transactional.id; idempotent producers work"
 	case kind != ofGroup:
-		return n, kerr.InvalidRequest, "galgo has no partitions groups: use a consumer group"
+		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
 	case c.primary < 0:
 		return n, kerr.CoordinatorNotAvailable, "no node leads the metadata at the moment: try again"
 	case why == "" && serves:
@@ -122,14 +122,14 @@ func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, w
 	for _, name := range topics {
 		switch t := r.polled(h.View(), name, [16]byte{}); {
 		case t != nil && groups.IsForbidden(h.View(), r.session.Actor, t, h.Name()):
-			err, why = kerr.GroupAuthorizationFailed, "was made by another user or through another protocol: give the user read_topic"
+			err, why = kerr.GroupAuthorizationFailed, "was created by another user or through another protocol: give the user read_topic"
 		case t != nil && groups.HasNativeMembers(h.View(), t, h.Name()):
-			err, why = kerr.InconsistentGroupProtocol, "has members that are no Kafka clients: stop them first"
+			err, why = kerr.InconsistentGroupProtocol, "has members that are not Kafka clients: stop them first"
 		default:
 			continue
 		}
 		why = fmt.Sprintf("group %q of topic %s %s, or choose another group.id", h.Name(), name, why)
-		r.conn.Warn("Kafka client refused as a member", slog.String("reason", why))
+		r.conn.Warn("a Kafka client cannot join its consumer group", slog.String("reason", why))
 		return err, why
 	}
 	return nil, ""

@@ -52,7 +52,7 @@ func (s *groupReader) check(name string, may groupRule) *kerr.Error {
 
 func (s *groupReader) spend(bytes int) bool {
 	if s.spent += bytes; s.spent > groupResponseMax {
-		s.conn.Warn("respond about Kafka groups is too long: ask for less at a time", slog.Int("limit", groupResponseMax))
+		s.conn.Warn("the response about Kafka groups is too long: request fewer groups at a time", slog.Int("limit", groupResponseMax))
 	}
 	return s.spent <= groupResponseMax
 }
