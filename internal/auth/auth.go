@@ -1,8 +1,8 @@
-// Package auth hashes passwords and checks them: argon2id in the PHC string
-// form, computed in bounded number because each computation takes memory. It
-// makes access tokens and hashes them too.
+// Package auth hashes and verifies passwords with argon2id, in the PHC string format, and generates
+// and hashes access tokens. It limits concurrent password hashes, because each one takes much
+// memory.
 //
-// Plain passwords are never kept, logged or put into an error, nor are tokens.
+// Plain passwords and tokens are never stored, logged or put into an error.
 package auth
 
 import (
@@ -16,14 +16,14 @@ import (
 	"golang.org/x/crypto/argon2"
 )
 
-// Lengths of what a hash is made of, in bytes.
+// Lengths of the salt and the key, in bytes.
 const (
 	SaltLen = 16
 	keyLen  = 32
 )
 
-// Bounds on the parameters of a stored hash. It comes from the replicated state, and a
-// damaged one must not use up the memory or the processors of the machine.
+// Bounds on the parameters of a stored hash. A corrupt hash in the replicated state must not
+// exhaust the memory or the CPU.
 const (
 	maxMemoryKiB = 1 << 20 // 1 GiB
 	maxPasses    = 64
@@ -34,7 +34,7 @@ const (
 	minKeyLen    = 16
 )
 
-// ErrFormat says that a stored hash is not an argon2id PHC string within bounds.
+// ErrFormat means that a stored hash is not an argon2id PHC string with acceptable parameters.
 var ErrFormat = errors.New("auth: not an argon2id hash")
 
 // Params are the cost of a hash.
@@ -48,7 +48,7 @@ type Params struct {
 // smallest setting that OWASP's password storage advice names for argon2id.
 func DefaultParams() Params { return Params{MemoryKiB: 19 * 1024, Passes: 2, Lanes: 1} }
 
-// Validate says which parameter is out of range.
+// Validate returns an error that names the parameter that is out of range.
 func (p Params) Validate() error {
 	switch {
 	case p.Lanes < 1 || p.Lanes > maxLanes:
@@ -76,9 +76,8 @@ func Hash(password []byte, salt [SaltLen]byte, params Params) string {
 	return encoded{params: params, salt: salt[:], key: derive(password, salt[:], params, keyLen)}.String()
 }
 
-// Verify says whether password is the one that hash was made of, in a time
-// that does not depend on where they differ. It costs what the hash's own
-// parameters ask for. The error is ErrFormat when hash is not well formed.
+// Verify reports whether password matches hash, comparing in constant time. The parameters in hash
+// determine the cost. The error is ErrFormat if hash is malformed.
 func Verify(hash string, password []byte) (bool, error) {
 	want, err := parse(hash)
 	if err != nil {
@@ -92,7 +91,7 @@ func derive(password, salt []byte, p Params, length uint32) []byte {
 	return argon2.IDKey(password, salt, p.Passes, p.MemoryKiB, p.Lanes, length)
 }
 
-// encoded is a PHC string taken apart.
+// encoded is a parsed PHC string.
 type encoded struct {
 	params Params
 	salt   []byte

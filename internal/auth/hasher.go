@@ -15,8 +15,8 @@ const (
 	DefaultQueue       = 256
 )
 
-// ErrBusy says that as many computations wait as may: nothing was computed, the
-// caller may try again later.
+// ErrBusy means that the queue of the hasher is full. Nothing was computed, and the caller may
+// retry.
 var ErrBusy = errors.New("auth: too many password checks are waiting, try again")
 
 // HasherOptions bound the work of a Hasher. The zero value is usable.
@@ -27,22 +27,22 @@ type HasherOptions struct {
 	Random      io.Reader // source of salts; nil: crypto/rand
 }
 
-// Observer is told when a caller has to wait for its turn, and when one is refused with ErrBusy.
+// Observer is notified when a caller has to wait, and when one is refused with ErrBusy.
 type Observer interface {
 	Waiting() (done func())
 	Refused()
 }
 
-// Hasher computes and checks hashes in bounded number. The computation runs on
-// the goroutine of its caller; a Hasher starts none.
+// Hasher limits the number of concurrent hash computations. Each runs on the goroutine of its
+// caller.
 type Hasher struct {
 	params   Params
 	random   io.Reader
-	admitted chan struct{} // holds a token for each caller inside, waiting or computing
+	admitted chan struct{} // holds a token for each caller that is waiting or computing
 	turns    chan struct{} // holds a token for each computation
-	decoy    string        // a hash of nothing anybody knows, at the cost of new hashes
+	decoy    string        // a hash that matches no known password, with the cost of new hashes
 	verified *verifiedCache
-	verify   func(hash string, password []byte) (bool, error) // Verify, but in tests
+	verify   func(hash string, password []byte) (bool, error) // Verify, except in tests
 
 	observer atomic.Pointer[Observer]
 }
@@ -50,8 +50,7 @@ type Hasher struct {
 // Observe sets the observer.
 func (h *Hasher) Observe(o Observer) { h.observer.Store(&o) }
 
-// NewHasher returns a Hasher. The error says which option is out of range or
-// that the random source gave nothing.
+// NewHasher returns a Hasher. It fails if an option is out of range or the random source fails.
 func NewHasher(o HasherOptions) (*Hasher, error) {
 	if o.Concurrency == 0 {
 		o.Concurrency = DefaultConcurrency
@@ -107,9 +106,9 @@ func (h *Hasher) Hash(ctx context.Context, password []byte) (string, error) {
 	return Hash(password, salt, h.params), nil
 }
 
-// Verify says whether password belongs to hash. Errors: ErrBusy, the context's,
-// or ErrFormat. A password that has fitted lately waits for its turn as any other, and is not computed: so each wrong
-// guess still costs a turn and a computation.
+// Verify reports whether password matches hash. It fails with ErrBusy, ErrFormat or the error of
+// the context. A recently verified password is not hashed again, but still waits in the queue, so
+// the cache does not let an attacker test guesses faster.
 func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err
@@ -125,8 +124,8 @@ func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool
 	return right, err
 }
 
-// VerifyUncached is Verify that always computes, and remembers nothing. It is for a user who is refused in any case: the
-// time of the refusal must not tell that the password was right.
+// VerifyUncached is Verify without the cache. It is for a user who is refused in any case, where a
+// fast refusal would reveal that the password was right.
 func (h *Hasher) VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err
@@ -135,15 +134,15 @@ func (h *Hasher) VerifyUncached(ctx context.Context, hash string, password []byt
 	return h.verify(hash, password)
 }
 
-// VerifyNothing costs as much as Verify of a new hash with a wrong password. It returns nil, ErrBusy or the error of the
-// context. It stands in for users who do not exist, so that the time of an answer does not reveal
-// who does.
+// VerifyNothing costs as much as Verify with a wrong password. It is called for users who do not
+// exist, so that the response time does not reveal which users do. It returns nil, ErrBusy or the
+// error of the context.
 func (h *Hasher) VerifyNothing(ctx context.Context, password []byte) error {
 	_, err := h.VerifyUncached(ctx, h.decoy, password)
 	return err
 }
 
-// enter waits for a turn; leave gives it back.
+// enter waits until a computation may start; leave ends it.
 func (h *Hasher) enter(ctx context.Context) error {
 	observer := h.observer.Load()
 	select {

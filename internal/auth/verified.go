@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// verifiedTTL is how long a password that has fitted its hash is recognised without another computation. Using it does
-// not prolong that.
+// verifiedTTL is how long a verified password is accepted without another computation. Using it
+// does not extend that time.
 const verifiedTTL = time.Minute
 
-// verifiedCache remembers which passwords have fitted their hashes lately. After a failover all clients sign in at once, mostly
-// as the same few users, and each computation takes some 40 ms.
+// verifiedCache remembers recently verified passwords. After a failover all clients log in at once,
+// mostly as the same few users, and each computation takes about 40 ms.
 //
-// It keeps a MAC under a key that never leaves the process. A changed password has another hash, so nothing has to be
-// withdrawn. There is one entry for a hash, and no more than were computed within verifiedTTL.
+// It stores a MAC under a key that never leaves the process. A changed password has another hash,
+// so nothing needs to be invalidated. There is one entry for each hash that was verified within
+// verifiedTTL.
 type verifiedCache struct {
 	key [32]byte
 

@@ -108,29 +108,30 @@ func (b *Broker) ActorOf(user uint32) (metadata.Actor, bool) {
 // BeforeUserDeletion sets the function that is called before a client of this node deletes a user.
 func (b *Broker) BeforeUserDeletion(f func()) { b.beforeUserDeletion.Store(&f) }
 
-// Version is what clients are told of the server.
+// Version returns the server version that is reported to clients.
 func (b *Broker) Version() string { return b.options.Version }
 
-// ReplyTimeout is how long a request may wait for the node before the client is told that its outcome is open.
+// ReplyTimeout returns how long a request waits for the backend before its outcome is reported as
+// unknown.
 func (b *Broker) ReplyTimeout() time.Duration { return b.options.ReplyTimeout }
 
-// Counters are what happened since the start.
+// Counters returns the request counters.
 func (b *Broker) Counters() *Counters { return &b.counters }
 
-// CommitOp is how far the log of the metadata is committed, as clients of some protocols are told.
+// CommitOp returns the commit point of the metadata log, which some protocols report to clients.
 func (b *Broker) CommitOp() uint64 { return b.backend.CommitOp() }
 
-// AppliedOp is the op of the metadata that this node shows.
+// AppliedOp returns the last op of the metadata that this node has applied.
 func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
-// Open is how many connections are open.
+// Open returns the number of open connections.
 func (b *Broker) Open() int { return b.registry.size() }
 
-// Connections is how many may be open at a time.
+// Connections returns the limit on open connections.
 func (b *Broker) Connections() int { return b.options.Connections }
 
-// maintenance is what runs while anybody serves clients: it reports lost sessions to the node, and looks for members
-// of consumer groups that have fallen silent.
+// maintenance runs while any protocol serves clients. It detaches the sessions of closed
+// connections, and expires the sessions of silent group members.
 type maintenance struct {
 	mu      sync.Mutex
 	servers int
@@ -138,13 +139,15 @@ type maintenance struct {
 	running await.Tasks
 }
 
-// Serve has the broker look after sessions until done is called, by each of several servers. The last call waits
-// until the node knows of the sessions whose connections are closed, for at most StopGrace.
+// Serve starts the maintenance of sessions. Each protocol server calls it, and calls done when it
+// stops. The last call of done waits, for at most StopGrace, until the sessions of closed
+// connections are detached.
 func (b *Broker) Serve() (done func()) {
 	c := &b.maintenance
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.servers++; c.servers == 1 {
+	c.servers++
+	if c.servers == 1 {
 		ctx, cancel := context.WithCancel(context.Background())
 		c.stop = cancel
 		b.detacher.reset()
@@ -158,7 +161,8 @@ func (b *Broker) served() {
 	c := &b.maintenance
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.servers--; c.servers == 0 {
+	c.servers--
+	if c.servers == 0 {
 		c.stop()
 		b.detacher.stop(b.options.StopGrace)
 		c.running.Wait(b.clock)

@@ -11,17 +11,18 @@ import (
 	"galgo/internal/partition"
 )
 
-// Path names a stream, a topic or a consumer group. The names below the thing are empty.
+// Path names a stream, a topic or a consumer group. The fields below that level are empty.
 type Path struct{ Stream, Topic, Group string }
 
-// Entry is a stream, a topic or a consumer group, with what it is in. What is below it is nil.
+// Entry is a stream, a topic or a consumer group, with its parents. The fields below its level are
+// nil.
 type Entry struct {
 	Stream *metadata.Stream
 	Topic  *metadata.Topic
 	Group  *metadata.ConsumerGroup
 }
 
-// Path names the entry.
+// Path returns the names of the entry.
 func (e Entry) Path() Path {
 	p := Path{Stream: e.Stream.Name}
 	if e.Topic != nil {
@@ -33,7 +34,7 @@ func (e Entry) Path() Path {
 	return p
 }
 
-// Level is a kind of entries.
+// Level is the kind of an entry.
 type Level uint8
 
 // The levels.
@@ -65,11 +66,11 @@ func lookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
 	return e, galgo.CodeOK
 }
 
-// Find finds what a path names, if the session may see it.
+// Find looks up a path, and checks that the session may see it.
 func (q *Query) Find(p Path) (Entry, galgo.Code) {
 	e, code := lookUp(q.view, p)
 	switch {
-	case (code == galgo.CodeOK || e.Topic != nil) && !q.sees(e): // which groups exist is part of the topic
+	case (code == galgo.CodeOK || e.Topic != nil) && !q.sees(e): // Which groups exist is visible only with the topic.
 		return Entry{}, galgo.CodeUnauthorized
 	case code == galgo.CodeOK && e.Topic != nil && !q.reserve(int(e.Topic.Partitions)*groupSize):
 		return Entry{}, galgo.CodeTransientNotAccepted
@@ -77,7 +78,7 @@ func (q *Query) Find(p Path) (Entry, galgo.Code) {
 	return e, code
 }
 
-// May reports whether the session passes a rule on an entry; on the server, if the entry is zero.
+// May reports whether the session passes a rule on an entry, or on the server if the entry is zero.
 func (q *Query) May(rule metadata.Rule, e Entry) bool {
 	switch {
 	case e.Topic != nil:
@@ -102,12 +103,12 @@ func (q *Query) sees(e Entry) bool {
 type Listing struct {
 	Of       Level
 	In       Path   // a stream or a topic; zero for all
-	After    Path   // the last entry of the page before
-	Contains string // in one of the names of the path, in any case
-	Page     int    // for how many entries the answer needs room
+	After    Path   // the last entry of the previous page
+	Contains string // a substring of any name in the path, ignoring case
+	Page     int    // the number of entries for which memory is reserved
 }
 
-// List yields the entries that the session may see, in the order of their paths. It reads no further than the caller does.
+// List yields the entries that the session may see, in the order of their paths. It is lazy.
 func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
 	if _, code := lookUp(q.view, l.In); code != galgo.CodeOK {
 		return nil, code
@@ -125,7 +126,7 @@ func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
 	}, galgo.CodeOK
 }
 
-// walk begins with l.After itself.
+// walk starts at l.After, inclusive.
 func (l *Listing) walk(view *metadata.View, yield func(Entry) bool) {
 	for s := range view.StreamsFrom(max(l.In.Stream, l.After.Stream)) {
 		if l.In.Stream != "" && s.Name != l.In.Stream || !l.walkStream(view, s, yield) {
@@ -165,7 +166,7 @@ func (l *Listing) walkTopic(view *metadata.View, e Entry, from string, yield fun
 	return true
 }
 
-// Size is what a stream or a topic holds.
+// Size returns the bytes and messages that a stream or a topic holds.
 func (q *Query) Size(e Entry) (bytes, messages uint64) {
 	if e.Topic != nil {
 		return q.sumOfTopic(e.Topic)
@@ -174,12 +175,13 @@ func (q *Query) Size(e Entry) (bytes, messages uint64) {
 	return info.Size, info.MessagesCount
 }
 
-// PartitionStats yields those of each partition of a topic, by id.
+// PartitionStats yields the statistics of each partition of a topic, by id.
 func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
 	return each(q.view.Partitions(e.Topic), q.partitionStats)
 }
 
-// LocateMember tells to which replica a member is connected, and from where if that is this node. It takes the right to see clients.
+// LocateMember returns the replica that a member is connected to, and its address if that is this
+// node. It requires the permission to see clients.
 func (q *Query) LocateMember(m *metadata.Member) (replica uint8, address string, ok bool) {
 	client, ok := q.view.Client(m.Client)
 	if !ok || !q.allows(metadata.RuleServerInfo, 0, 0) {
@@ -194,7 +196,8 @@ func (q *Query) LocateMember(m *metadata.Member) (replica uint8, address string,
 	return client.Home.Replica, address, true
 }
 
-// Activity is a number that changes when the messages or the stored offsets of any partition do.
+// Activity returns a number that changes whenever the messages or the stored offsets of a partition
+// change.
 func (b *Broker) Activity() uint64 { return b.activity(b.backend.View().AllPartitions()) }
 
 // Activity is Broker.Activity for the topics in a path that the session may see.

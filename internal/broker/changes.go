@@ -9,34 +9,37 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Change is a change of streams, topics, partitions, groups, users or tokens that a client asks for. Those with a
-// password or a token, and those of permissions, have functions of their own: see CreateUser.
+// Change is a client's request to change streams, topics, partitions, groups, users or tokens.
+// Changes that carry a password, a token or permissions have methods of their own, such as
+// Conn.CreateUser.
 type Change struct {
 	Operation schema.Operation
-	Body      []byte // as schema has it; belongs to the node from now on
+	Body      []byte // encoded by package schema; the backend takes ownership
 
-	fields schema.Body // of Body, if they are known
+	fields schema.Body // the decoded Body; may be nil
 }
 
-// ChangeOf makes a change from its fields.
+// ChangeOf encodes a change.
 func ChangeOf(op schema.Operation, fields schema.Body) Change {
 	return Change{op, fields.Append(nil), fields}
 }
 
-// RequestID tells a request that comes again from a new one. Each request of a session has a higher number than the
-// one before; one with a number that was used gets the answer of then. The sum is of the request's bytes, and 0
-// if nobody has it: a number that was used for other bytes gets no answer.
+// RequestID distinguishes a retry from a new request. The numbers of a session increase, and a
+// request that repeats a number gets the stored response. Sum is a hash of the request's bytes, or
+// zero if the protocol has none. A request that repeats a number with another Sum is dropped.
 type RequestID struct {
 	Number uint64
 	Sum    [16]byte
 
-	// Entry is set by Once: the op that made the guest's entry in the client table. Under another one no repeat is recognised.
+	// Entry is set by ChangeOnce to the op that created the entry in the client table. If it
+	// differs between two attempts, the table has forgotten the first one and cannot recognise the
+	// retry.
 	Entry uint64
 
-	sessionless bool // the change is that of a guest, see Once
+	sessionless bool // the change runs in ChangeOnce
 }
 
-// Change runs a change for a session, at most once, and waits for it.
+// Change runs a change at most once, and waits for its response.
 func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Change) metadata.Response {
 	if notify := c.broker.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
 		(*notify)()
@@ -64,14 +67,13 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 		}
 		reply.Body = completeNewTopics(&reply)
 	case metadata.OutcomeEvict:
-		// The session is gone at the node too: there is nothing to detach.
+		// The metadata has already ended the session, so there is nothing to detach.
 		c.broker.registry.unbind(c, s)
 	}
 	return reply
 }
 
-// refused is the answer to a change that does not reach the node: one that may be accepted later, or one that was
-// wrong.
+// refused returns the response to a change that the broker refuses without proposing it.
 func refused(op schema.Operation, code galgo.Code) metadata.Response {
 	outcome := metadata.OutcomeStatus
 	if code.Retriable() {
@@ -80,8 +82,8 @@ func refused(op schema.Operation, code galgo.Code) metadata.Response {
 	return metadata.Response{Outcome: outcome, Operation: op, Code: code}
 }
 
-// completeNewTopics is the body of an answer, with all that clients are told of the topics that it made: the state keeps
-// a shorter answer.
+// completeNewTopics returns the body of a response with the durability options of the topics that
+// it has created. The client table stores a shorter form.
 func completeNewTopics(reply *metadata.Response) []byte {
 	switch reply.Operation {
 	case schema.OperationBundle:

@@ -19,7 +19,7 @@ import (
 // Transport is how a client is connected.
 type Transport uint8
 
-// The transports. TLS is told as the transport beneath it.
+// The transports. TLS is reported as the transport beneath it.
 const (
 	TransportTCP       Transport = 1
 	TransportQUIC      Transport = 2
@@ -27,46 +27,48 @@ const (
 	TransportWebSocket Transport = 4
 )
 
-// Link is the end of a connection that speaks its protocol. Any goroutine may call it, but for Flush.
+// Link is the protocol's side of a connection. Any goroutine may call its methods, except Flush.
 type Link interface {
-	// Flush lets the answers leave that are queued. The broker calls it before it waits, on the goroutine that
-	// serves the request.
+	// Flush sends the buffered responses. The broker calls it before it waits, on the goroutine
+	// that serves the request.
 	Flush()
-	// Writing reports whether the peer is being written to, which other deadlines bound.
+	// Writing reports whether a write to the client is in progress. The write timeout applies then,
+	// not the session timeout.
 	Writing() bool
-	// SessionEnded tells the client that its session has ended although it did not ask for that.
+	// SessionEnded notifies the client that the server has ended its session.
 	SessionEnded(why schema.SessionEnd)
 	// Close ends the connection.
 	Close()
 }
 
-// Conn is a connection of a client. One goroutine serves its requests, one after the other; what only that one
-// may call says so by taking a context.
+// Conn is a client connection. One goroutine serves its requests in order, and only that goroutine
+// may call the methods that take a context.
 type Conn struct {
-	ID        uint32 // a number from 1, which lists of clients show
+	ID        uint32 // counts from 1; lists of clients show it
 	Transport Transport
-	Address   string // of the peer; empty: it has none
+	Address   string // of the client; empty for a connection inside the process
 	Protocol  string // see Fork
 
 	broker        *Broker
 	link          Link
 	bound         atomic.Pointer[Session]
 	sessionless   atomic.Pointer[Session] // see BindSessionless
-	requested     atomic.Bool             // a request has come
-	liveness      liveness                // when the peer gave its last sign
-	noIdleTimeout bool                    // silence says nothing of the peer
-	logsOut       bool                    // nobody comes back to its sessions
+	requested     atomic.Bool             // the client has sent a request
+	liveness      liveness
+	noIdleTimeout bool // see DisableIdleTimeout
+	logsOut       bool // see LogOutOnDisconnect
 
-	// Of the goroutine that serves requests alone.
+	// Only the goroutine that serves requests uses these.
 	waiter   *await.Waiter
 	fetcher  fetch.Fetcher
 	consumer groups.Consumer
 }
 
-// NewID gives a connection its number. Connections are numbered as they arrive, before their transport is open.
+// NewID returns the id for a new connection. Ids are assigned on accept, before the handshake of
+// the transport.
 func (b *Broker) NewID() uint32 { return b.registry.nextID() }
 
-// Connect makes a connection known, until Disconnect.
+// Connect registers a connection until Disconnect.
 func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Link) *Conn {
 	var address string
 	if peer != nil {
@@ -97,14 +99,16 @@ func (c *Conn) Fetcher() *fetch.Fetcher { return &c.fetcher }
 // Consumer returns the part of the connection that polls and stores offsets.
 func (c *Conn) Consumer() *groups.Consumer { return &c.consumer }
 
-// DisableIdleTimeout says that the peer does not ping on its own: its open connection is sign of life enough.
+// DisableIdleTimeout is for clients that send no heartbeats. Their sessions do not expire while the
+// connection is open.
 func (c *Conn) DisableIdleTimeout() { c.noIdleTimeout = true }
 
-// LogOutOnDisconnect says that the peer signs in under another client id each time. A session of it whose connection is
-// lost is logged out: the log would keep it for nobody, in the place of one that somebody comes back to.
+// LogOutOnDisconnect is for clients that use a new client id for each login. Their sessions are
+// logged out instead of detached, because nobody can resume them, and they would push resumable
+// sessions out of the client table.
 func (c *Conn) LogOutOnDisconnect() { c.logsOut = true }
 
-// Disconnect forgets the connection. A session that it still has is reported to the node as lost.
+// Disconnect unregisters the connection, and detaches its session if it has one.
 func (c *Conn) Disconnect() {
 	c.fetcher.DropReadAhead()
 	if lost := c.broker.registry.remove(c); lost != nil {
@@ -112,12 +116,11 @@ func (c *Conn) Disconnect() {
 	}
 }
 
-// detach reports a session that has no connection any more.
 func (c *Conn) detach(s *Session) {
 	c.broker.detacher.add(s.end(c.endOperation()))
 }
 
-// endOperation is what becomes of a session whose connection is lost.
+// endOperation returns the operation that ends a session whose connection is lost.
 func (c *Conn) endOperation() schema.Operation {
 	if c.logsOut {
 		return schema.OperationLogout
@@ -125,33 +128,34 @@ func (c *Conn) endOperation() schema.Operation {
 	return schema.OperationDetach
 }
 
-// Session is what the connection is bound to; nil before the login and after the end of the session.
+// Session returns the session of the connection. It is nil before the login and after the session
+// has ended.
 func (c *Conn) Session() *Session { return c.bound.Load() }
 
-// Begin notes that a request is being served. The broker waits for the node until ReplyTimeout from now.
+// Begin marks the start of a request, and starts its ReplyTimeout.
 func (c *Conn) Begin() {
 	c.waiter.Begin()
 	c.requested.Store(true)
 	c.liveness.serving.Store(true)
 }
 
-// Done notes that a request was served, or was handed to the node.
+// Done marks a request as served, or as passed on to the backend.
 func (c *Conn) Done() { c.liveness.served() }
 
-// Begun is when the request came that is being served.
+// Begun returns the time at which the current request began.
 func (c *Conn) Begun() time.Time { return c.waiter.Begun() }
 
-// NoteRequest notes a request that is not served by the broker.
+// NoteRequest records a request that the protocol serves without the broker.
 func (c *Conn) NoteRequest() { c.requested.Store(true) }
 
-// NoteProgress notes that the peer has taken answers.
-func (c *Conn) NoteProgress() { c.liveness.sign() }
+// NoteProgress records that the client has read responses, which counts as activity.
+func (c *Conn) NoteProgress() { c.liveness.touch() }
 
-// Reader takes what comes from the peer for signs of life.
+// Reader wraps the input of the connection, so that every byte that is read counts as activity.
 func (c *Conn) Reader(r io.Reader) io.Reader { return livenessReader{r, &c.liveness} }
 
-// Acquire takes n bytes of the budget for an answer, at most all of it. The connection holds nothing else of the
-// budget then, or two connections could wait for each other.
+// Acquire takes n bytes of the memory budget for a response, or the whole budget if n is larger.
+// The connection must hold no other part of the budget, or two connections could deadlock.
 func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 	n = min(n, c.broker.options.ByteBudget)
 	if c.broker.budget.TryAcquire(n) {
@@ -165,7 +169,7 @@ func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 	return n, true
 }
 
-// Release gives bytes of the budget back.
+// Release returns bytes to the memory budget.
 func (c *Conn) Release(charge int64) { c.broker.budget.Release(charge) }
 
 // NewResponseTransfer returns a transfer in the pool that the responses of the connection are charged to.
@@ -176,46 +180,47 @@ func (c *Conn) NewResponseTransfer(abort func()) *limits.Transfer {
 // ClaimSlot records the user of the connection. See limits.Slots.SignIn.
 func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address, who.Actor) }
 
-// EndSession unbinds a session that the client is about to be told is gone, and reports it to the node.
+// EndSession unbinds and detaches a session. The caller notifies the client.
 func (c *Conn) EndSession(s *Session) {
 	if s != nil && c.broker.registry.unbind(c, s) {
 		c.detach(s)
 	}
 }
 
-// liveness records the last sign of life of a peer: that it has sent a byte, or taken an answer. A peer that waits for
-// this node, or is being written to, is never silent: other deadlines bound these times. Time is monotone, so that
-// setting the clock makes nobody silent.
+// liveness records the last activity of a client: a byte that it has sent, or a response that it
+// has read. A client that is waiting for this node or is being written to never counts as silent,
+// because other timeouts apply then. It uses the monotonic clock, so setting the time expires no
+// session.
 type liveness struct {
 	clock   clock.Clock
 	began   time.Time
-	last    atomic.Int64 // ns since began, of the last sign
-	serving atomic.Bool  // a request of it is being served
+	last    atomic.Int64 // the last activity, in ns since began
+	serving atomic.Bool  // a request is being served
 }
 
-func (l *liveness) sign() { l.last.Store(int64(l.clock.Now().Sub(l.began))) }
+func (l *liveness) touch() { l.last.Store(int64(l.clock.Now().Sub(l.began))) }
 
-// served notes that a request was served, until when its peer has waited for this node. The sign comes first:
-// otherwise the peer would count as silent for the whole wait between the two steps.
+// served records the end of a request. It updates the time first; otherwise a check between the two
+// steps would count the whole request as silence.
 func (l *liveness) served() {
-	l.sign()
+	l.touch()
 	l.serving.Store(false)
 }
 
-// silent is for how long there was no sign.
+// silent returns the time since the last activity.
 func (l *liveness) silent() time.Duration {
 	return l.clock.Now().Sub(l.began) - time.Duration(l.last.Load())
 }
 
 type livenessReader struct {
 	io.Reader
-	life *liveness
+	liveness *liveness
 }
 
 func (s livenessReader) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	if n > 0 {
-		s.life.sign()
+		s.liveness.touch()
 	}
 	return n, err
 }

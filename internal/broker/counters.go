@@ -11,7 +11,7 @@ import (
 	"galgo/internal/batch"
 )
 
-// Kind is what a request is about, whatever a protocol calls it.
+// Kind classifies requests across protocols.
 type Kind uint8
 
 // The kinds of requests.
@@ -22,20 +22,19 @@ const (
 	KindPoll
 	KindOffset // reads and writes of consumer offsets
 	KindChange // of streams, topics, partitions, groups, users and tokens
-	KindRead   // of the metadata, and of this node
-	Kinds      // how many there are
+	KindRead   // of the metadata or of the node's status
+	Kinds      // the number of kinds
 )
 
-// String is the kind in a word.
+// String returns the label of the kind in metrics.
 func (k Kind) String() string {
 	return [...]string{"login", "logout", "send", "poll", "offset", "change", "read"}[k]
 }
 
-// latencies is how many buckets a histogram has: bucket i counts what took less than 2^i µs, and not less than the
-// one before. The last one has all that took longer.
+// latencies is the number of histogram buckets. See RequestTotals.Latency.
 const latencies = 27
 
-// Counters are what happened since the start. Any goroutine may count and read.
+// Counters counts requests and messages since the start. It is safe for concurrent use.
 type Counters struct {
 	kinds       [Kinds]kindCounters
 	messagesIn  atomic.Uint64
@@ -48,11 +47,11 @@ type kindCounters struct {
 	latency [latencies]atomic.Uint64
 	total   atomic.Uint64 // µs
 	mu      sync.Mutex
-	codes   map[galgo.Code]uint64 // of refusals; only known ones, which bounds it
-	_       [64]byte              // kinds that are counted at the same time do not share a cache line
+	codes   map[galgo.Code]uint64 // of refusals; unknown codes count as CodeError, which bounds the map
+	_       [64]byte              // keeps the counters of different kinds on different cache lines
 }
 
-// Count counts a request that began at a time and is answered with a code. Protocols call it through Conn.Served.
+// Count records a finished request. Protocols call it through Conn.Served.
 func (c *Counters) Count(k Kind, begun time.Time, code galgo.Code) {
 	µs := uint64(time.Since(begun).Microseconds())
 	n := &c.kinds[k]
@@ -95,20 +94,20 @@ func (c *Counters) Served(messages, bytes int) {
 // Totals are a copy of the counters.
 type Totals struct {
 	Requests              []RequestTotals       // by kind
-	Refused               map[galgo.Code]uint64 // answers by code, without CodeOK; codes that are not known are CodeError
-	MessagesIn, BytesIn   uint64                // that clients have sent, and that were handed to the node
-	MessagesOut, BytesOut uint64                // that clients have polled
+	Refused               map[galgo.Code]uint64 // responses by code, without CodeOK; unknown codes count as CodeError
+	MessagesIn, BytesIn   uint64                // sent by clients and passed to the backend
+	MessagesOut, BytesOut uint64                // delivered to clients
 }
 
-// RequestTotals are the requests of a kind.
+// RequestTotals are the counters of one kind of request.
 type RequestTotals struct {
 	Kind    Kind
 	Count   uint64
 	Refused uint64
-	Codes   map[galgo.Code]uint64 // of the refused ones
-	Total   time.Duration         // of all together
-	// Latency counts requests by how long they took: element i those of less than 2^i µs that the one before does not
-	// have; the last one all others.
+	Codes   map[galgo.Code]uint64 // of the refused requests
+	Total   time.Duration         // the sum of the latencies
+	// Latency is a histogram. Element i counts the requests that took from 2^(i-1) µs to less than
+	// 2^i µs; the last element also counts all slower ones.
 	Latency []uint64
 }
 

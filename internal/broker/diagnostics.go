@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Section is a part of a snapshot of diagnostics.
+// Section is a part of a diagnostics snapshot.
 type Section uint8
 
 // The sections.
@@ -24,7 +24,8 @@ const (
 	SectionConfig     Section = 6
 )
 
-// Diagnostics collects the sections of a snapshot: what somebody who looks for a fault wants to see, and no secret.
+// Diagnostics collects the sections of a snapshot, for troubleshooting. They must not contain
+// secrets.
 type Diagnostics interface {
 	// Collect writes a section. It stops when a write fails.
 	Collect(section Section, w io.Writer) error
@@ -33,7 +34,7 @@ type Diagnostics interface {
 const (
 	// snapshotSectionMax bounds a section in bytes, before it is compressed.
 	snapshotSectionMax = 16 << 20
-	// snapshotMax is about what an archive of all sections takes at most.
+	// snapshotMax is the memory that is reserved for an archive.
 	snapshotMax = 2 * snapshotSectionMax
 )
 
@@ -50,7 +51,7 @@ var snapshotEntries = []struct {
 	{SectionConfig, "server_config.txt"},
 }
 
-// Sections are all there are, in the order of a snapshot.
+// Sections returns all sections, in the order of the archive.
 func Sections() (all []Section) {
 	for _, e := range snapshotEntries {
 		all = append(all, e.section)
@@ -58,7 +59,7 @@ func Sections() (all []Section) {
 	return all
 }
 
-// CanSnapshot checks the right to a snapshot, and whether there are any.
+// CanSnapshot checks that the session may take a snapshot, and that the node offers snapshots.
 func (q *Query) CanSnapshot() galgo.Code {
 	switch {
 	case !q.allows(metadata.RuleServerInfo, 0, 0):
@@ -69,7 +70,7 @@ func (q *Query) CanSnapshot() galgo.Code {
 	return galgo.CodeOK
 }
 
-// Snapshot packs sections of diagnostics into a ZIP archive, one at a time.
+// Snapshot packs sections into a ZIP archive. It fails while another snapshot is being packed.
 func (q *Query) Snapshot(sections []Section, compress bool) ([]byte, galgo.Code) {
 	b := q.conn.broker
 	if code := q.CanSnapshot(); code != galgo.CodeOK {
@@ -118,11 +119,10 @@ func pack(d Diagnostics, sections []Section, method uint16) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// errSectionFull ends a section that is longer than a snapshot may hold; what was
-// written of it stays.
-var errSectionFull = errors.New("broker: section of the snapshot is cut")
+// errSectionFull truncates a section at snapshotSectionMax.
+var errSectionFull = errors.New("broker: section of the diagnostics snapshot is truncated")
 
-// bounded takes what fits.
+// bounded is a writer that fails with errSectionFull after a number of bytes.
 type bounded struct {
 	to   *bytes.Buffer
 	left int

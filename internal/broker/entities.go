@@ -9,8 +9,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// About how long an entity is in an answer, in bytes, with a name of full length: what is reserved of the byte budget
-// before an answer is built.
+// Estimated sizes of entities in a response, in bytes, with names of the maximum length. They are
+// reserved in the memory budget before the response is built.
 const (
 	userSize       = 320
 	tokenSize      = 264
@@ -23,8 +23,8 @@ const (
 	clientSize     = 64
 )
 
-// User tells of a user. Everybody may ask for himself. What does not exist is CodeResourceNotFound, to those who may
-// read of all users.
+// User describes a user. Every user may describe themselves. Only a user who may read all users
+// learns that one does not exist.
 func (q *Query) User(id galgo.Identifier) (schema.UserDetails, galgo.Code) {
 	u, ok := q.view.User(id)
 	switch {
@@ -55,7 +55,7 @@ type Token struct {
 	ExpiresAt uint64 // µs since the epoch, 0 is never
 }
 
-// Tokens lists those of the caller; there is no way to see another's.
+// Tokens lists the caller's access tokens. No user can list those of another.
 func (q *Query) Tokens() (iter.Seq[Token], galgo.Code) {
 	u, ok := q.view.User(galgo.NumericID(q.by.Actor.User))
 	switch {
@@ -67,7 +67,7 @@ func (q *Query) Tokens() (iter.Seq[Token], galgo.Code) {
 	return each(q.view.Tokens(u), func(t *metadata.Token) Token { return Token{t.Name, t.ExpiresAt} }), galgo.CodeOK
 }
 
-// Stream tells of a stream and its topics.
+// Stream describes a stream and its topics.
 func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 	s, ok := q.view.Stream(id)
 	switch {
@@ -118,7 +118,7 @@ func (q *Query) sumOfTopic(t *metadata.Topic) (size, messages uint64) {
 	return size, messages
 }
 
-// Topic tells of a topic and its partitions.
+// Topic describes a topic and its partitions.
 func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galgo.Code) {
 	t, code := fetch.FindTopic(q.view, stream, topic)
 	switch {
@@ -140,7 +140,7 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 	return details, galgo.CodeOK
 }
 
-// Topics lists the topics of a stream by id, and says how many there are.
+// Topics lists the topics of a stream by id.
 func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.TopicInfo], _ galgo.Code) {
 	s, ok := q.view.Stream(stream)
 	switch {
@@ -161,7 +161,7 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	return info
 }
 
-// Group tells of a consumer group and its members.
+// Group describes a consumer group and its members.
 func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGroupDetails, galgo.Code) {
 	t, code := fetch.FindTopic(q.view, stream, topic)
 	if code != galgo.CodeOK {
@@ -191,7 +191,7 @@ func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInf
 	return each(q.view.ConsumerGroups(t), func(g *metadata.ConsumerGroup) schema.GroupInfo { return metadata.GroupInfo(t, g) }), galgo.CodeOK
 }
 
-// visibleTopic finds a topic that the session may read of.
+// visibleTopic finds a topic that the session may describe.
 func (q *Query) visibleTopic(stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
 	t, code := fetch.FindTopic(q.view, stream, topic)
 	if code != galgo.CodeOK {
@@ -203,7 +203,8 @@ func (q *Query) visibleTopic(stream, topic galgo.Identifier) (*metadata.Topic, g
 	return t, galgo.CodeOK
 }
 
-// Assignment tells a member its partitions. Whoever is none is told CodeConsumerGroupMemberNotFound, whatever is missing.
+// Assignment returns the partitions of a member. If the topic, the group or the member does not
+// exist, the code is CodeConsumerGroupMemberNotFound.
 func (q *Query) Assignment(member galgo.ClientID, stream, topic, group galgo.Identifier) (schema.GroupAssignment, galgo.Code) {
 	const none = galgo.CodeConsumerGroupMemberNotFound
 	t, err := q.view.Topic(stream, topic)
@@ -218,14 +219,14 @@ func (q *Query) Assignment(member galgo.ClientID, stream, topic, group galgo.Ide
 	if !ok {
 		return schema.GroupAssignment{}, none
 	}
-	// The byte budget bounds the memory of answers. No test covers this call: no answer shows it.
+	// No test covers this reservation, because it does not show in any response.
 	if !q.reserve(assignmentSize + len(m.Partitions)*4) {
 		return schema.GroupAssignment{}, galgo.CodeTransientNotAccepted
 	}
 	return g.Assignment(m), galgo.CodeOK
 }
 
-// each turns what the state has into what is told of it, one after the other.
+// each maps a sequence lazily.
 func each[T, U any](all iter.Seq[T], convert func(T) U) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		for v := range all {

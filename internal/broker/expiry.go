@@ -8,12 +8,12 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// SessionTimeout is how long a member of a consumer group, or a node, may be silent if it is checked once per
-// interval: 36 s with the default of 30 s.
+// SessionTimeout returns how long a group member or a node may be silent, given the heartbeat
+// interval: 36 s for the default of 30 s.
 func SessionTimeout(interval time.Duration) time.Duration { return interval + interval/5 }
 
-// watchSessions ends the sessions of members of consumer groups that have fallen silent, until the context ends: other
-// members could have their partitions. Clients in no group may be silent for ever.
+// watchSessions expires the sessions of silent group members until ctx ends, so that other members
+// get their partitions. Clients that are in no group may be silent forever.
 func (b *Broker) watchSessions(ctx context.Context) {
 	interval := b.options.HeartbeatInterval
 	if interval <= 0 {
@@ -24,9 +24,12 @@ func (b *Broker) watchSessions(ctx context.Context) {
 	}
 }
 
-// closeOldestIdle ends the sessions of members that gave no sign for longer than patience, and sessions that the log
-// has detached although their connections are open: this node was away for so long that others took it for gone.
-// The clients can sign in and join their groups again. It also ends sessions whose access token was deleted.
+// expireSessions ends the sessions of group members that have been silent for longer than the
+// timeout, and sessions whose access token was deleted.
+//
+// It also ends sessions that the metadata has detached although their connections are open. That
+// happens when this node was unreachable for so long that the others considered it down. The
+// clients can log in and join their groups again.
 func (b *Broker) expireSessions(timeout time.Duration) {
 	view := b.backend.View()
 	for _, c := range b.registry.active() {
@@ -37,7 +40,7 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 			if b.registry.unbind(c, s) {
 				c.link.SessionEnded(schema.EndSilent)
 			}
-		case s.token.isRevoked(view, b.clock): // once the token's time is over, a deletion looks like its expiry
+		case s.token.isRevoked(view, b.clock): // Check now: once the token has expired, a deletion looks like the expiry.
 			c.EndSession(s)
 		case c.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
 			c.detach(s)
@@ -50,8 +53,8 @@ func (c *Conn) isSilent(timeout time.Duration) bool {
 	return !c.noIdleTimeout && !c.liveness.serving.Load() && !c.link.Writing() && c.liveness.silent() > timeout
 }
 
-// EndDetached ends the session if the log has detached it. The client is to be told if this call has ended it;
-// otherwise another goroutine tells it.
+// EndDetached unbinds the session if the metadata has detached it. If ended is true the caller must
+// notify the client; otherwise another goroutine has ended the session and does so.
 func (c *Conn) EndDetached(s *Session) (detached, ended bool) {
 	if !c.broker.backend.View().IsDetached(s.Client, s.Epoch) {
 		return false, false

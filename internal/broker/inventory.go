@@ -2,13 +2,14 @@ package broker
 
 import "galgo/internal/metadata"
 
-// TopicSize is what this node holds of a topic: sums of partition.Snapshot.
+// TopicSize is the sum of this node's statistics for the partitions of a topic.
 type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64
 }
 
-// Inventory returns what this node holds, with the topics by path. It checks no right, and asks no shard and no other node.
+// Inventory returns the counts of the metadata and the size of each topic, by path. It checks no
+// permission, and does not wait for shards or other nodes.
 func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 	view, l := b.backend.View(), Listing{Of: LevelTopic}
 	all := make([]TopicSize, 0, view.Counts().Topics)

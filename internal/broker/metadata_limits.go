@@ -29,7 +29,7 @@ func (b *Broker) metadataLimits() (all []limits.Limit) {
 	return all
 }
 
-// reportLimits counts and logs the changes in an answer that a limit has refused.
+// reportLimits counts and logs the operations in a response that a limit has refused.
 func (c *Conn) reportLimits(response *metadata.Response) {
 	payload, code := backend.Result(*response, galgo.CodeError, galgo.CodeError)
 	results := schema.Bundle{{Operation: response.Operation, Code: code}}
@@ -43,7 +43,7 @@ func (c *Conn) reportLimits(response *metadata.Response) {
 	}
 }
 
-// limitOf names the limit that has refused a change with a code; "" if the code has another cause.
+// limitOf returns the name of the limit behind a refusal, or "" if the code has another cause.
 func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 	if code == galgo.CodeOK {
 		return ""
@@ -65,7 +65,7 @@ func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 	default:
 		return ""
 	}
-	if view.IsFull() { // a state without room refuses with the same codes
+	if view.IsFull() { // A full metadata state refuses with the same codes.
 		return metadata.LimitStateBytes
 	}
 	return name

@@ -23,49 +23,50 @@ const (
 	DefaultStopGrace    = 2 * time.Second
 )
 
-// Options bound and describe a broker. Hasher is required, all else has a default.
+// Options configures a broker. Only Hasher is required.
 type Options struct {
 	// Hasher hashes and checks passwords.
 	Hasher authn.Passwords
-	// Logger gets the events of clients; nil: slog.Default.
+	// Logger gets the records about clients, including the audit log; nil: slog.Default.
 	Logger *slog.Logger
-	// Diagnostics answers requests for a snapshot; nil: they are refused.
+	// Diagnostics serves requests for a snapshot; nil: they are refused.
 	Diagnostics Diagnostics
-	// Tracer is told of requests; nil: nobody is.
+	// Tracer is called for each request; may be nil.
 	Tracer Tracer
 	// Clock is the only source of time, waiting and concurrency; nil: clock.System.
 	Clock clock.Clock
-	// Random is the source of the client ids that the broker generates; nil: crypto/rand.
+	// Random is the source of the client ids that the broker generates. It must not fail; nil:
+	// crypto/rand.
 	Random io.Reader
-	// Version is what clients are told of the server, 1..255 bytes; empty: "galgo".
+	// Version is the server version that is reported to clients, 1..255 bytes; empty: "galgo".
 	Version string
 
-	// Connections that may be open at a time, over all protocols. 0: 4096.
+	// Connections limits the open connections of all protocols together. 0: 4096.
 	Connections int
 	// PartitionsMax is the limit on all partitions together, which the node enforces. 0: none.
 	PartitionsMax int
-	// ByteBudget bounds the bytes of requests, polled messages and long answers that are held over all
-	// connections. At least ResponseMax. 0: 512 MiB.
+	// ByteBudget limits the memory that the requests, polled messages and long responses of all
+	// connections hold. It must be at least ResponseMax. 0: 512 MiB.
 	ByteBudget int64
-	// ResponseMax is about how long an answer can be in bytes: no more is taken of the budget for one. 0: 64 MiB.
+	// ResponseMax is the most that one response reserves of the budget, in bytes. 0: 64 MiB.
 	ResponseMax int64
 
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
 
-	// LoginsUnthrottled lets sources whose passwords keep being refused go on at full speed.
+	// LoginsUnthrottled disables the delays after wrong passwords.
 	LoginsUnthrottled bool
 
-	// ReplyTimeout is how long a request may wait for the node before the client is told that its outcome is
-	// open. Below the 30 s that clients wait. 0: 25 s.
+	// ReplyTimeout is how long a request waits for the backend before its outcome is reported as
+	// unknown. Keep it below the 30 s after which clients give up. 0: 25 s.
 	ReplyTimeout time.Duration
-	// Home is what the log knows of where sessions are whose connections are here.
+	// Home identifies this node in the metadata, as the node that its sessions are connected to.
 	Home metadata.Home
-	// HeartbeatInterval is how often it is looked whether members of consumer groups have fallen silent, which
-	// is for 1.2 times as long. 0: never.
+	// HeartbeatInterval is how often group members are checked for silence. See SessionTimeout. 0:
+	// never.
 	HeartbeatInterval time.Duration
-	// StopGrace is how long a stopping broker waits until the node knows of the sessions whose connections
-	// were closed. 0: 2 s.
+	// StopGrace is how long a stopping broker waits for the sessions of closed connections to be
+	// detached. 0: 2 s.
 	StopGrace time.Duration
 }
 
@@ -88,7 +89,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Validate returns all that is wrong with the options, each with its field.
+// Validate returns an error for each invalid field.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	var errs []error
@@ -100,8 +101,8 @@ func (o Options) Validate() error {
 	check(o.Hasher != nil, "Hasher is missing")
 	check(len(o.Version) <= 255, "Version has %d bytes, want at most 255", len(o.Version))
 	check(o.Connections > 0, "Connections is %d, want above 0", o.Connections)
-	check(o.ResponseMax > 0, "AnswerMax is %d, want above 0", o.ResponseMax)
-	check(o.ByteBudget >= o.ResponseMax, "ByteBudget is %d, want at least AnswerMax %d", o.ByteBudget, o.ResponseMax)
+	check(o.ResponseMax > 0, "ResponseMax is %d, want above 0", o.ResponseMax)
+	check(o.ByteBudget >= o.ResponseMax, "ByteBudget is %d, want at least ResponseMax %d", o.ByteBudget, o.ResponseMax)
 	check(o.ReplyTimeout > 0, "ReplyTimeout is %v, want above 0", o.ReplyTimeout)
 	check(o.HeartbeatInterval >= 0, "HeartbeatInterval is %v, want 0 or above", o.HeartbeatInterval)
 	check(o.StopGrace > 0, "StopGrace is %v, want above 0", o.StopGrace)

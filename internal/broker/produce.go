@@ -14,7 +14,7 @@ import (
 	"galgo/internal/partition"
 )
 
-// PartitionRef is a partition, by its numbers.
+// PartitionRef identifies a partition.
 type PartitionRef struct {
 	Stream, Topic, Partition uint32
 	group                    uint64
@@ -30,9 +30,8 @@ type Destination struct {
 	topic  *metadata.Topic
 }
 
-// Destination finds the topic of a send, and checks the right to send to it. The code is CodeStreamIDNotFound,
-// CodeTopicIDNotFound or CodePartitionNotFound for what does not exist. If the view of this node may be outdated,
-// so may the rights in it: the send is refused then.
+// Destination finds the topic of a send and checks the permission. If the metadata of this node may
+// be out of date, so may the permissions, and the send is refused with a retriable code.
 func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.Partitioning) (Destination, galgo.Code) {
 	b := c.broker
 	if !b.backend.Current() {
@@ -51,10 +50,10 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 	return Destination{b, view, t}, galgo.CodeOK
 }
 
-// Partitions is how many the topic has.
+// Partitions returns the number of partitions of the topic.
 func (d *Destination) Partitions() uint32 { return d.topic.Partitions }
 
-// Choose picks the partition for a batch. Balanced ones take turns.
+// Choose picks the partition for a batch. Balanced batches are distributed round-robin.
 func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 	var id uint32
 	switch p.Kind {
@@ -75,16 +74,17 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 // Batch is a batch to be stored.
 type Batch struct {
 	To PartitionRef
-	// Records is the batch as producers make it: it was checked by batch.Batch.ValidateProduced, and belongs to
-	// the node from now on.
+	// Records must have passed batch.Batch.ValidateProduced. The backend takes ownership of it.
 	Records batch.Batch
-	// Number of the request. If Idempotent is set, a batch that comes again under the same number is not stored again.
+	// Number is the request number. If Idempotent is set, a retry with the same number is not
+	// stored again.
 	Number     uint64
 	Idempotent bool
 	Follows    bool // see partition.SendRequest
 }
 
-// Send hands a batch to the node. done is called once, on a goroutine of the node, and must not block.
+// Send passes a batch to the backend without waiting, for protocols that pipeline. done is called
+// once, on a goroutine of the node, and must not block.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	c.broker.counters.received(b.Records)
 	c.broker.backend.Send(partition.SendRequest{

@@ -9,22 +9,23 @@ import (
 	"galgo/internal/partition"
 )
 
-// longResponse is the length in bytes from which an answer counts against the byte budget.
+// longResponse is the size in bytes from which a response is charged to the memory budget.
 const longResponse = 16 << 10
 
-// Query reads what this node knows, on behalf of a session. It holds its share of the byte budget until Done, which
-// bounds the memory of long answers. Lists are read as they are iterated over: a protocol that has no room for more
-// stops.
+// Query reads the metadata and the status of this node on behalf of a session. It holds memory of
+// the budget until Done, which bounds the memory of long responses. Lists are lazy, so a protocol
+// can stop when its response is full.
 type Query struct {
 	ctx    context.Context
 	conn   *Conn
 	view   *metadata.View
 	by     *Session
 	charge int64
-	late   bool // one partition did not show in time what clients were told of
+	late   bool // waiting for the statistics of a partition has timed out
 }
 
-// Query begins to read the metadata. CodeTransientNotAccepted says that this node may know too little.
+// Query starts a read of the metadata. It returns CodeTransientNotAccepted if the metadata of this
+// node may be out of date.
 func (c *Conn) Query(ctx context.Context, s *Session) (*Query, galgo.Code) {
 	if !c.broker.backend.Current() {
 		return nil, galgo.CodeTransientNotAccepted
@@ -32,23 +33,24 @@ func (c *Conn) Query(ctx context.Context, s *Session) (*Query, galgo.Code) {
 	return c.QueryNode(ctx, s), galgo.CodeOK
 }
 
-// QueryNode begins to read what may be of any time: what tells of this node, or helps to find another one.
+// QueryNode starts a read that may be out of date. It is for the status of this node, and for what
+// a client needs to find another node.
 func (c *Conn) QueryNode(ctx context.Context, s *Session) *Query {
 	return &Query{ctx: ctx, conn: c, view: c.broker.backend.View(), by: s}
 }
 
-// Reserve is a Query that reads nothing, but holds room for an answer of n bytes. It reports false if the connection ended
-// meanwhile.
+// Reserve returns a Query that only holds memory for a response of n bytes. It returns false if ctx
+// ends first.
 func (c *Conn) Reserve(ctx context.Context, s *Session, n int) (q *Query, ok bool) {
 	q = c.QueryNode(ctx, s)
 	return q, q.reserve(n)
 }
 
-// Done gives back what the answer held of the byte budget. It is called when the answer was written.
+// Done releases the memory of the response. Call it after the response is written.
 func (q *Query) Done() { q.conn.broker.budget.Release(q.charge) }
 
-// reserve takes room in the byte budget for another n bytes or so of the answer before they are built. It reports
-// false if the connection ended meanwhile. It holds nothing while it waits, or two queries could wait for each other.
+// reserve takes about n more bytes of the memory budget. It returns false if ctx ends first. It
+// releases what it holds before it waits, or two queries could deadlock.
 func (q *Query) reserve(n int) (ok bool) {
 	if n < longResponse {
 		return true
@@ -63,8 +65,8 @@ func (q *Query) allows(rule metadata.Rule, stream, topic uint32) bool {
 	return q.view.Allows(q.by.Actor, rule, stream, topic)
 }
 
-// partitionStats are the node's numbers of a partition, which has what this node has told its clients of; those of an empty
-// one while the node does not have its group yet.
+// partitionStats returns statistics that include every write that this node has acknowledged. A
+// partition that the node does not have yet is reported as empty.
 func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 	f, ok := q.conn.broker.backend.Stats(p.Group)
 	if f.Behind && q.awaitVisible(p.Group) {
@@ -77,8 +79,8 @@ func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 	return f
 }
 
-// awaitVisible waits until the node's numbers of a partition have what clients were told of. One partition that is late does
-// not make the client wait for others.
+// awaitVisible waits until the statistics of a partition include the acknowledged writes. After one
+// timeout the query does not wait for other partitions.
 func (q *Query) awaitVisible(group uint64) bool {
 	if !q.late {
 		q.late = !await.True(q.ctx, q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.Shown(group, done) })

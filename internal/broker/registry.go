@@ -10,8 +10,8 @@ import (
 	"galgo/internal/broker/groups"
 )
 
-// registry knows the open connections, and the one that the session of each client id is bound to. A client
-// id has at most one.
+// registry tracks the open connections, and the connection that each client id is bound to. A
+// client id has at most one.
 type registry struct {
 	mu     sync.Mutex
 	last   uint32
@@ -23,8 +23,8 @@ func newRegistry() *registry {
 	return &registry{conns: make(map[uint32]*Conn), owners: make(map[galgo.ClientID]*Conn)}
 }
 
-// nextID gives a connection its transport id: a sequence from 1. It skips ids in
-// use, should the sequence ever come round.
+// nextID returns the next connection id, counting from 1. After an overflow it skips the ids that
+// are in use.
 func (r *registry) nextID() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,9 +50,8 @@ func (r *registry) remove(c *Conn) *Session {
 	return r.release(c)
 }
 
-// bind binds a session to a connection and takes its client id from any other. It
-// reports false if the id has a newer session elsewhere: two logins raced, and
-// this one came first in the log.
+// bind binds a session to a connection, and unbinds its client id from any other. It returns false
+// if the id has a newer session: two logins have raced, and this one is earlier in the log.
 func (r *registry) bind(c *Conn, b *Session) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,7 +67,7 @@ func (r *registry) bind(c *Conn, b *Session) bool {
 	return true
 }
 
-// unbind takes a session from a connection, and reports whether it had it still.
+// unbind unbinds a session from a connection, and reports whether it was still bound.
 func (r *registry) unbind(c *Conn, b *Session) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,7 +115,7 @@ func (r *registry) find(id uint32) (*Conn, bool) {
 	return c, ok && c.requested.Load()
 }
 
-// count is how many connections have sent a request.
+// count returns the number of connections that have sent a request.
 func (r *registry) count() uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -129,8 +128,8 @@ func (r *registry) count() uint32 {
 	return n
 }
 
-// closeOldestIdle ends the oldest connection that has not sent a request for as long as it is
-// open, if it has been open for so long.
+// closeOldestIdle closes the oldest connection that has never sent a request, if it has been open
+// for that long.
 func (r *registry) closeOldestIdle(now time.Time, open time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,8 +144,9 @@ func (r *registry) closeOldestIdle(now time.Time, open time.Duration) {
 	}
 }
 
-// fencesOf returns the tenures of a session whose own connection is at this node. For a session at another
-// node it returns new ones, since only that node knows what the session has claimed.
+// fencesOf returns the fences of a session whose connection is at this node. For a session at
+// another node it returns empty ones, because only that node knows which partitions the session has
+// fenced.
 func (r *registry) fencesOf(client galgo.ClientID, session uint64) *groups.Fences {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -30,16 +30,16 @@ type Consumer struct {
 	Name string `json:"name"`
 }
 
-// Holder is a consumer that keeps messages of a topic beyond its retention.
+// Holder is a consumer whose unread messages keep retention from deleting them.
 type Holder struct {
 	Consumer
 	Bytes uint64 `json:"held_bytes"`
 }
 
-// Holds is what consumers keep of a topic beyond its retention.
+// Holds describes the messages of a topic that are past retention but unread by consumers.
 type Holds struct {
 	Bytes   uint64   `json:"held_bytes,omitempty"`
-	Holders []Holder `json:"held_by,omitempty"` // those that hold most, in that order
+	Holders []Holder `json:"held_by,omitempty"` // the largest first
 }
 
 // TopicConfig is a config that a Kafka client has set for a topic.
@@ -49,11 +49,11 @@ type TopicConfig struct {
 	HasEffect bool   `json:"has_effect"`
 }
 
-// TopicRetention explains what a topic keeps.
+// TopicRetention explains why a topic retains its messages.
 type TopicRetention struct {
 	Holds
 	Configs []TopicConfig `json:"kafka_configs,omitempty"`
-	// WithoutEffect has the options that are set to something that the server does not do.
+	// WithoutEffect lists the options that are set but that the server does not implement.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
 }
 
@@ -73,7 +73,7 @@ type StoredOffsets struct {
 	Omitted int            `json:"omitted"` // beyond offsetsListedMax
 }
 
-// Retention explains what a topic keeps that the query has found.
+// Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t)}
 	configs := t.Options.Configs
@@ -95,8 +95,9 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 	return q.Retention(t), galgo.CodeOK
 }
 
-// Holds tells who keeps messages of a topic that the query has found. It asks only the partitions that were held
-// when retention last looked, and leaves out those that cannot be read now.
+// Holds returns the consumers that hold back the retention of a topic that the query has found. It
+// reads only the partitions that were held at the last retention check, and skips those that cannot
+// be read now.
 func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
 	for p := range q.view.Partitions(t) {
@@ -122,13 +123,13 @@ func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	return h
 }
 
-// HeldTopic is a topic that consumers keep above its retention.
+// HeldTopic is a topic whose retention consumers hold back.
 type HeldTopic struct {
 	Entry
 	Holds
 }
 
-// HeldTopics lists such topics, those with the most bytes first. It checks no right.
+// HeldTopics lists those topics, the largest first. It checks no permission.
 func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
 	q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
 	l.walk(q.view, func(e Entry) bool {

@@ -6,18 +6,18 @@ import (
 	"galgo/internal/metadata"
 )
 
-// roundRobinMax bounds the topics whose turn is remembered. Beyond it all start anew,
-// which costs nothing but evenness.
+// roundRobinMax bounds the topics that have a counter. Beyond it all counters are reset, which only
+// makes the distribution less even.
 const roundRobinMax = 1 << 16
 
-// roundRobin spreads balanced batches over the partitions of a topic: one after the
-// other, by a counter of this node.
+// roundRobin distributes balanced batches over the partitions of a topic, with a counter that is
+// local to this node.
 type roundRobin struct {
 	mu   sync.Mutex
 	next map[topicKey]uint32
 }
 
-// topicKey tells a topic from another one that had its ids before.
+// topicKey includes the creation time, because the ids of deleted topics are reused.
 type topicKey struct {
 	stream, topic uint32
 	createdAt     uint64
@@ -25,7 +25,7 @@ type topicKey struct {
 
 func newRoundRobin() *roundRobin { return &roundRobin{next: make(map[topicKey]uint32)} }
 
-// take returns the partition whose turn it is in a topic that has at least one.
+// take returns the next partition of a topic that has at least one.
 func (t *roundRobin) take(topic *metadata.Topic) uint32 {
 	key := topicKey{topic.Stream, topic.ID, topic.CreatedAt}
 	t.mu.Lock()

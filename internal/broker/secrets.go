@@ -10,16 +10,18 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Some changes carry a password, and one is answered with a token. The broker checks and hashes these secrets, so
-// that only their hashes reach the node and its log. The sum of such a request stays here too: it may be a fast
-// hash of the password, from which somebody who reads the log could guess it.
+// Some changes carry a password, and one returns an access token. The broker checks and hashes
+// these secrets, so only their hashes reach the metadata log. It also drops the checksum of such a
+// request: that may be a fast hash over the password, from which a reader of the log could guess
+// it.
 //
-// Permissions are no secret, but they can be long: those of a change that is refused stay out of the log.
+// Permissions are not secret, but they can be long, so those of a refused change are not written to
+// the log.
 //
-// The broker refuses by the state that this node knows. If the state differs when the change is applied, the client
-// is asked to send it again.
+// The broker decides on a refusal by the metadata of this node. If the state differs when the
+// change is applied, the client is asked to retry.
 
-// NewUser is a user to be made.
+// NewUser describes a user to create.
 type NewUser struct {
 	Name        string
 	Password    string
@@ -27,7 +29,7 @@ type NewUser struct {
 	Permissions *galgo.Permissions
 }
 
-// CreateUser makes a user. The answer to a success has schema.UserDetails.
+// CreateUser creates a user. A successful response holds schema.UserDetails.
 func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
 	user := metadata.NewUser{Username: u.Name, Active: u.Active}
@@ -46,8 +48,9 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	return c.changeWithSecret(ctx, s, r, op, []byte(u.Name), user)
 }
 
-// changeWithSecret runs a change that had a secret. about is the user or the token that it is about. A guest's request needs a
-// sum, since its number is that of any other request with the same key.
+// changeWithSecret runs a change without its original checksum. about names the user or the token.
+// A sessionless request still needs a checksum, because all requests with the same key have the
+// same number.
 func (c *Conn) changeWithSecret(ctx context.Context, s *Session, r RequestID, op schema.Operation, about []byte, fields schema.Body) metadata.Response {
 	public := RequestID{Number: r.Number}
 	if r.sessionless {
@@ -56,16 +59,15 @@ func (c *Conn) changeWithSecret(ctx context.Context, s *Session, r RequestID, op
 	return c.Change(ctx, s, public, ChangeOf(op, fields))
 }
 
-// isRetry reports whether the request is a repetition, which the client table answers without looking at the
-// body. Preparing it again would cost hashes, and after a change of the password the current password in it would
-// count as a wrong guess.
+// isRetry reports whether the client table will respond to the request without reading its body.
+// Preparing a retry again would cost password hashes, and after a password change its "current"
+// password would count as a wrong guess.
 func isRetry(view *metadata.View, s *Session, r RequestID) bool {
 	v := view.CheckRequest(s.Client, s.Epoch, r.Number, [16]byte{}).Kind
 	return v == metadata.VerdictDuplicate || v == metadata.VerdictAlreadyApplied
 }
 
-// SetPermissions replaces what a user may do; nil takes every right away. Only the permissions of those who may
-// change them go on to the node.
+// SetPermissions replaces the permissions of a user; nil removes them all.
 func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
 	view := c.broker.backend.View()
 	change := metadata.NewPermissions{User: user}
@@ -80,8 +82,9 @@ func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user
 	return c.Change(ctx, s, r, ChangeOf(schema.OperationUpdatePermissions, change))
 }
 
-// ChangePassword replaces a password. It compares the current one, which replicas cannot do. A refusal goes into
-// the log with the change, so that it is answered and remembered like any other.
+// ChangePassword replaces a password. It verifies the current one here, because replicas never see
+// it. A refusal is written to the log with the change, so that it is stored and deduplicated like
+// any other response.
 func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, current, next string) metadata.Response {
 	const op = schema.OperationChangePassword
 	view := c.broker.backend.View()
@@ -104,9 +107,9 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 	return c.changeWithSecret(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), password)
 }
 
-// CreateToken makes an access token of the caller. It expires so many µs from now; 0 and galgo.Never mean that it
-// does not. The token is returned if it was made, this once: neither a refusal has one, nor the answer to an
-// earlier request that had the same number.
+// CreateToken creates an access token for the caller, which expires after expiry µs; 0 and
+// galgo.Never mean never. Only the request that has created the token returns it. A refusal or a
+// retry returns "".
 func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, name string, expiry uint64) (a metadata.Response, token string) {
 	token = auth.NewToken()
 	a = c.changeWithSecret(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})

@@ -6,7 +6,7 @@ import (
 	"galgo"
 )
 
-// Served is a request that has just been answered.
+// Served describes a finished request.
 type Served struct {
 	Kind  Kind
 	Begun time.Time
@@ -14,7 +14,7 @@ type Served struct {
 	HTTP  *ServedHTTP // nil for other protocols, and unless Broker.Traces
 }
 
-// ServedHTTP is what only HTTP tells of a request.
+// ServedHTTP holds the attributes of an HTTP request.
 type ServedHTTP struct {
 	Method, Route string
 	Status        int // 0 if it is not known
@@ -22,13 +22,15 @@ type ServedHTTP struct {
 	Header        map[string][]string
 }
 
-// Tracer is told of each request that is counted. It runs on any goroutine, also on the loop of a shard, and must not block.
+// Tracer is called for each request that is counted. It may run on any goroutine, including the
+// loop of a shard, and must not block.
 type Tracer func(*Conn, Served)
 
 // Traces reports whether there is a Tracer.
 func (b *Broker) Traces() bool { return b.options.Tracer != nil }
 
-// Served counts and traces a request of the connection. Every protocol calls it once for each. Any goroutine may.
+// Served counts and traces a request. Every protocol calls it once for each request, from any
+// goroutine.
 func (c *Conn) Served(r Served) {
 	if r.Kind == KindPoll {
 		c.consumer.NotePoll()

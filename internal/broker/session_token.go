@@ -9,8 +9,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// sessionToken is the access token that opened a session. The session ends when somebody else deletes the token. It
-// outlives the token's expiry, and a deletion of its own: Iggy's programs sign in once, and replace their tokens.
+// sessionToken is the access token that opened a session. The session ends when another session
+// deletes the token. It survives the token's expiry, and a deletion by the session itself, because
+// programs for Apache Iggy log in once and then rotate their tokens.
 type sessionToken struct {
 	*metadata.Token
 	deletedBySession atomic.Bool
@@ -31,7 +32,8 @@ func (t *sessionToken) isRevoked(view *metadata.View, c clock.Clock) bool {
 	return t != nil && view.WasDeleted(t.Token) && !t.deletedBySession.Load() && !authn.HasExpired(t.Token, c)
 }
 
-// noteChange is called before a change is proposed, so that no request behind it finds the token revoked.
+// noteChange is called before a change is proposed, so that no later request finds the token
+// revoked.
 func (t *sessionToken) noteChange(change *Change) {
 	if t == nil || change.Operation != schema.OperationDeleteToken {
 		return

@@ -18,14 +18,14 @@ const commandLineSoftware = "galgo-cli"
 // SignedIn is a login that was accepted.
 type SignedIn struct {
 	Session *Session
-	// Born is the op that made the client's entry in the client table: a client that signs in again sees from it
-	// whether its former requests are still known.
+	// Born is the op that created the client's entry in the client table. A client that logs in
+	// again learns from it whether its earlier requests can still be deduplicated.
 	Born uint64
 }
 
-// SignIn opens a session of a client id and binds the connection to it. Any other session of the connection is
-// logged out first, and one of the client id elsewhere ends. The software that the client is made with is for the
-// log.
+// SignIn opens a session for a client id and binds the connection to it. Another session of this
+// connection is logged out first, and a session of the client id on another connection ends.
+// software and version name the client's SDK.
 func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, software, version string) (SignedIn, authn.Refusal) {
 	if partition.ProducerOf(client).Kind != partition.SessionProducer {
 		return SignedIn{}, authn.Refusal{End: schema.EndOtherUser}
@@ -48,9 +48,9 @@ func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Ide
 	return in, authn.Refusal{}
 }
 
-// leaveFormerSession logs out the session that the connection still has, unless the sign-in renews it. With a
-// code the sign-in does not go on. Without the logout the former session would stay in the client table as one
-// that is in use.
+// leaveFormerSession logs out the current session of the connection, unless the login renews it.
+// Otherwise that session would stay in the client table as if it were in use. A code other than
+// CodeOK aborts the login.
 func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, actor metadata.Actor) galgo.Code {
 	former := c.Session()
 	if former == nil || former.Client == client && former.Actor == actor {
@@ -67,12 +67,12 @@ func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, ac
 	return galgo.CodeOK
 }
 
-// openSession has the metadata group make the session. If it is made too late, as its client was told that the outcome
-// is open, or has gone, end releases it.
+// openSession registers a session in the metadata. If that commits only after the request has timed
+// out or the client has gone, the session is ended by the operation end.
 func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *authn.Identity, end schema.Operation) (SignedIn, authn.Refusal) {
 	by := who.Credential()
 	by.Home = c.broker.options.Home
-	token := tokenOf(c.broker.backend.View(), who) // if it is gone already, the login is refused
+	token := tokenOf(c.broker.backend.View(), who) // If the token is already deleted, the metadata refuses the login.
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
 		if late.Outcome == metadata.OutcomeReply {
@@ -90,8 +90,8 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	return SignedIn{}, authn.Refusal{Code: reply.Code}
 }
 
-// SignOut ends a session of the connection, which stays open. The op is that of the logout. A session that is
-// gone already, by eviction or by a login elsewhere, is logged out too.
+// SignOut logs a session out, leaves the connection open, and returns the op of the logout. It also
+// succeeds for a session that was evicted or replaced.
 func (c *Conn) SignOut(ctx context.Context, s *Session, r RequestID) (op uint64, code galgo.Code) {
 	reply, ok := c.propose(ctx, logoutRequest(s, r), nil)
 	switch {

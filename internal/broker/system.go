@@ -12,7 +12,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Stats are the numbers of this node.
+// Stats returns the statistics of this node.
 func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Stats{}, galgo.CodeUnauthorized
@@ -33,26 +33,27 @@ func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	return s, galgo.CodeOK
 }
 
-// Cluster is the roster as this client is told of it.
+// Cluster returns the members of the cluster, with the addresses that are advertised to this
+// client.
 func (c *Conn) Cluster() backend.Roster {
-	client, _ := netip.ParseAddrPort(c.Address) // the zero address is in no network
+	client, _ := netip.ParseAddrPort(c.Address) // The zero address matches no network.
 	return c.broker.backend.Cluster(client.Addr())
 }
 
-// Client is a connection, as others may see it.
+// Client describes a connection.
 type Client struct {
 	ID        uint32
 	Transport Transport
 	Address   string
 	User      uint32
-	SignedIn  bool // else there is no user
+	SignedIn  bool // if false, User is not set
 	Groups    []groups.ID
 }
 
-// Me is the connection that asks.
+// Me describes the connection of the query.
 func (q *Query) Me() Client { return q.conn.client(q.view) }
 
-// Client finds a connection to this node by its number. CodeClientNotFound: there is none.
+// Client describes a connection to this node, or returns CodeClientNotFound.
 func (q *Query) Client(id uint32) (Client, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return Client{}, galgo.CodeUnauthorized
@@ -64,7 +65,7 @@ func (q *Query) Client(id uint32) (Client, galgo.Code) {
 	return c.client(q.view), galgo.CodeOK
 }
 
-// Clients lists the connections to this node, by number.
+// Clients lists the connections to this node, by id.
 func (q *Query) Clients() ([]Client, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return nil, galgo.CodeUnauthorized
@@ -91,8 +92,8 @@ func (c *Conn) client(view *metadata.View) Client {
 	return info
 }
 
-// ConsensusGroups tells how this node stands in its consensus groups. That is no matter of the committed state, so it is told
-// also by a node that hears nobody.
+// ConsensusGroups returns the status of this node's replicas. It works on a node that reaches no
+// other.
 func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
@@ -110,7 +111,7 @@ func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, 
 	return reply.replica, reply.groups, galgo.CodeOK
 }
 
-// StepDown has this node give up what it leads.
+// StepDown makes this node give up being the primary of consensus groups.
 func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code galgo.Code) {
 	defer func() {
 		q.conn.Audit(q.by.Actor, "step down", code, slog.Bool("all", which.All), slog.Uint64("consensus_group", which.Group))
@@ -136,18 +137,19 @@ type LevelStatus struct {
 	ClusterID string       `json:"cluster_id,omitempty"`
 }
 
-// LevelStatus is reported also by a node that reaches no other.
+// LevelStatus works on a node that reaches no other.
 func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return LevelStatus{}, galgo.CodeUnauthorized
 	}
-	roster := q.conn.Cluster()
+	cluster := q.conn.Cluster()
 	return LevelStatus{
-		Level: roster.Levels.Current(), Known: schema.LevelMax, Allowed: roster.Nodes[roster.Self].Level, ClusterID: q.view.ClusterID().String(),
+		Level: cluster.Levels.Current(), Known: schema.LevelMax, Allowed: cluster.Nodes[cluster.Self].Level, ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 
-// Damage is told also by a node that hears nobody.
+// Damage returns the corruption that this node has found and repaired. It works on a node that
+// reaches no other.
 func (q *Query) Damage() (backend.Damage, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Damage{}, galgo.CodeUnauthorized

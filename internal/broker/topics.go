@@ -11,14 +11,17 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Some clients have to be told of a topic, and of who leads its partitions, before they can send or poll.
+// Kafka's clients must look up a topic and the leaders of its partitions before they can produce or
+// fetch.
 
-// mayAccess reports whether a session has any right on a topic. Each right to see or to manage it includes one of these.
+// mayAccess reports whether a session has any permission on a topic. Every permission to see or
+// manage a topic includes polling or sending.
 func mayAccess(view *metadata.View, s *Session, t *metadata.Topic) bool {
 	return view.Allows(s.Actor, metadata.RulePoll, t.Stream, t.ID) || view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID)
 }
 
-// FindTopic finds a topic on which the session has any right. CodeTopicIDNotFound is the code for a missing stream too.
+// FindTopic finds a topic on which the session has any permission. It returns CodeTopicIDNotFound
+// for a missing stream too.
 func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) (Entry, galgo.Code) {
 	t, err := view.Topic(stream, topic)
 	switch {
@@ -31,7 +34,8 @@ func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) 
 	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
 }
 
-// WouldAccess reports whether the session would have any right on a topic that is created at a path.
+// WouldAccess reports whether the session would have any permission on a topic that is created at a
+// path.
 func WouldAccess(view *metadata.View, s *Session, p Path) bool {
 	return WouldAllow(view, s, metadata.RulePoll, p) || WouldAllow(view, s, metadata.RuleSend, p)
 }
@@ -56,11 +60,12 @@ func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	return topics
 }
 
-// leaderLookupsMax is up to how many partitions Leaders asks for each. The status of all groups costs the
-// loops time in proportion to the partitions of the node, which a client of a few topics must not cause.
+// leaderLookupsMax is the number of partitions up to which Leaders looks up each one. Beyond it,
+// Leaders reads the status of all groups, which costs the shards time in proportion to all
+// partitions of the node.
 const leaderLookupsMax = 1000
 
-// Leaders tells which replica leads each partition of each topic; -1 where this node knows of none.
+// Leaders returns the primary of each partition of each topic, or -1 where this node knows of none.
 func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
 	partitions := 0
 	of := make(map[[2]uint32][]int32, len(topics))
@@ -97,19 +102,19 @@ func (c *Conn) lookUpLeaders(topics []Entry, done func([]backend.GroupStatus)) {
 		done(nil)
 		return
 	}
-	var answered atomic.Int64
+	var completed atomic.Int64
 	for i := range groups {
 		c.broker.backend.Leader(groups[i].Group, func(replica uint8, known bool) {
 			groups[i].Leader, groups[i].Led = replica, known
-			if answered.Add(1) == int64(len(groups)) {
+			if completed.Add(1) == int64(len(groups)) {
 				done(groups)
 			}
 		})
 	}
 }
 
-// CanCreate tells how the creation of a topic would end, with that of its stream if there is none. It spares the log the
-// refusals of clients that ask again and again.
+// CanCreate predicts the result of creating a topic, and its stream if that is missing. It keeps
+// the refusals of clients that retry forever out of the metadata log.
 func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
 	view := c.broker.backend.View()
 	e, _ := lookUp(view, p)

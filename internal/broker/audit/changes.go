@@ -117,10 +117,11 @@ func orNil[T schema.Body](fields T, err error) schema.Body {
 	return fields
 }
 
-// names finds the names of things that a request may give by number. A number that names nothing is written as #7.
+// names resolves the ids in a request to names. An id that matches nothing is written as #7.
 type names struct{ view *metadata.View }
 
-// of says what a change is about. It picks fields one by one, so that no hash of a secret is among them.
+// of returns the attributes that describe a change. It picks fields one by one, so that no hash of
+// a secret is logged.
 func (n names) of(fields schema.Body) []slog.Attr {
 	switch f := fields.(type) {
 	case schema.CreateStreamRequest:
@@ -216,9 +217,10 @@ func (n names) user(id galgo.Identifier) slog.Attr {
 	return slog.String("target_user", asGiven(id))
 }
 
-// topicOptions lists options, with the values of those that delete messages. Others could be secrets, as a key for encryption.
+// topicOptions lists the keys of options, with values only for those that delete messages. Other
+// values could be secrets, such as an encryption key.
 func topicOptions(options codec.Options) (list []string) {
-	entries, _ := options.Entries() // the node refuses what is malformed
+	entries, _ := options.Entries() // The metadata refuses malformed options.
 	for _, o := range entries {
 		key := o.Key.String()
 		if key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {

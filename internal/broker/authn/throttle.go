@@ -13,20 +13,22 @@ import (
 	"galgo/internal/clock"
 )
 
-// Bounds of the throttle. The first refusals have no consequence, since people mistype. After that attempts are spaced
-// by a gap that doubles with each refusal. One refusal is forgiven for every throttleForgive without a new one.
+// The first failures cause no delay, since people mistype. After that, attempts are spaced by a gap
+// that doubles with each failure. One failure is forgotten for every throttleForgive without a new
+// one.
 const (
-	throttleFree     = 5 // also how many attempts of a scope are under way at a time
+	throttleFree     = 5 // also the number of concurrent attempts in a scope
 	throttleGapMin   = 50 * time.Millisecond
 	throttleGapMax   = 2 * time.Second
 	throttleForgive  = 10 * time.Second
-	throttleWaitMax  = 10 * time.Second // who would wait longer is asked to come again
-	throttleRefusals = throttleFree + 8 // the most that is remembered of a scope
+	throttleWaitMax  = 10 * time.Second // an attempt that would wait longer gets a retriable error
+	throttleRefusals = throttleFree + 8 // the most failures that a scope counts
 	throttleScopes   = 1 << 14
 	throttleSample   = 8
 	// throttleMemory is how long a refused login counts against its address and its user name.
 	throttleMemory = throttleRefusals * throttleForgive
-	// untrustedMax bounds the attempts of untrusted logins that are at the hasher, so that trusted ones find its queue short.
+	// untrustedMax bounds the untrusted logins at the hasher, which keeps its queue short for
+	// trusted ones.
 	untrustedMax = 16
 	trustedMax   = 1 << 14
 
@@ -43,7 +45,7 @@ type throttle struct {
 	off       bool
 	clock     clock.Clock
 	limits    *limits.Registry
-	untrusted chan struct{} // holds a token for each attempt of an untrusted login that is being checked
+	untrusted chan struct{} // a semaphore of untrustedMax; see newTokens
 
 	mu      sync.Mutex
 	scopes  map[scope]*attempts
@@ -55,21 +57,22 @@ type login struct {
 	name   string
 }
 
-// scope is a set of attempts that share a queue: those of one login, or with a part left zero those of an address or of
-// a name. There the logins that have been refused queue apart, so that a guesser's retries do not delay a newcomer.
+// scope is a set of attempts that use one queue: those of one login, or, with one field left zero,
+// those of an address or of a name. In the latter two, logins that have failed before queue
+// separately, so that an attacker's retries do not delay a first attempt.
 type scope struct {
 	login
 	retries bool
 }
 
-// attempts is what is remembered of a scope.
+// attempts is the state of a scope.
 type attempts struct {
-	refused int                 // of one login, and not forgiven
+	refused int                 // failures of one login that still count
 	failed  map[login]time.Time // of an address or a name: when each login was last refused
 	since   time.Time           // when a refusal was last counted
-	next    time.Time           // the next attempt begins then, at the earliest
-	tokens  chan struct{}       // holds a token for each attempt that is under way
-	present int                 // attempts that are under way or wait for that
+	next    time.Time           // the earliest start of the next attempt
+	tokens  chan struct{}       // a semaphore for the attempts in progress
+	present int                 // attempts in progress or waiting
 }
 
 func newThrottle(off bool, c clock.Clock, limits *limits.Registry) *throttle {
@@ -89,15 +92,15 @@ func (l login) commonScopes(retries bool) []scope {
 	return []scope{{login{source: l.source}, retries}, {login{name: l.name}, retries}}
 }
 
-// turn is an attempt's place in the queue of one scope.
+// turn is the reservation of one attempt in one scope.
 type turn struct {
 	scope    scope
 	attempts *attempts
 	at, next time.Time // when it began, and what it set attempts.next to
 }
 
-// enter blocks until it is the turn of an attempt; leave has to be called with how it ended. It reports false if that
-// takes too long, or the connection ends first.
+// enter waits until an attempt may start. The caller must call leave with its result. enter returns
+// false if the wait would be too long, or if ctx ends first.
 func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool), ok bool) {
 	if t.off || !l.source.IsValid() {
 		return func(bool) {}, true
@@ -138,7 +141,8 @@ func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool)
 	}, true
 }
 
-// classify reports whether the shared scopes apply to a login that has its own turn, and whether it has refusals.
+// classify reports whether the scopes of its address and name apply to a login, and whether it has
+// failed before.
 func (t *throttle) classify(l login) (isUntrusted, retries bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -197,7 +201,8 @@ func (t *throttle) pause(ctx context.Context, d time.Duration) bool {
 	return clock.Sleep(ctx, t.clock, d)
 }
 
-// end gives the places back. Only a refusal makes the next attempt wait, unless that has its turn already.
+// end releases the reservations. After a success the next attempt need not wait, unless it has
+// already reserved its time.
 func (t *throttle) end(turns []turn, refused bool) {
 	for _, mine := range turns {
 		t.mu.Lock()
@@ -231,7 +236,7 @@ func (t *throttle) attemptsOf(s scope, now time.Time) *attempts {
 	return a
 }
 
-// depart forgets a scope of which there is nothing to remember.
+// depart drops a scope that has no attempts and no failures left.
 func (t *throttle) depart(s scope, a *attempts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -241,7 +246,7 @@ func (t *throttle) depart(s scope, a *attempts) {
 	}
 }
 
-// reserve sets the time of a turn, and reports false if that would be behind the deadline.
+// reserve sets the start time of an attempt. It returns false if that would be after the deadline.
 func (t *throttle) reserve(mine *turn, now, deadline time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -271,8 +276,8 @@ func (t *throttle) refuse(l login, now time.Time) {
 	}
 }
 
-// forgetOne makes room: of a few scopes, which no one can choose, that which was quiet
-// for the longest time. One with an attempt under way stays. Called with the lock held.
+// forgetOne evicts the least recently failed scope from a random sample, which an attacker cannot
+// influence. A scope with an attempt in progress stays. It is called with the lock held.
 func (t *throttle) forgetOne() {
 	var quiet scope
 	var since time.Time
@@ -281,7 +286,8 @@ func (t *throttle) forgetOne() {
 		if a.present == 0 && (since.IsZero() || a.since.Before(since)) {
 			quiet, since = s, a.since
 		}
-		if left--; left <= 0 && !since.IsZero() {
+		left--
+		if left <= 0 && !since.IsZero() {
 			break
 		}
 	}
@@ -290,7 +296,7 @@ func (t *throttle) forgetOne() {
 
 func (a *attempts) refusals() int { return a.refused + len(a.failed) }
 
-// noteFailure keeps the logins that were refused last.
+// noteFailure records a failed login, and keeps only the most recent ones.
 func (a *attempts) noteFailure(l login, now time.Time) {
 	if a.failed == nil {
 		a.failed = map[login]time.Time{}
@@ -318,7 +324,7 @@ func (a *attempts) forgive(now time.Time) {
 	a.since = a.since.Add(time.Duration(n) * throttleForgive)
 }
 
-// gapAfter is the time between two attempts after so many refusals.
+// gapAfter returns the time between two attempts after a number of failures.
 func gapAfter(refusals int) time.Duration {
 	if refusals < throttleFree {
 		return 0

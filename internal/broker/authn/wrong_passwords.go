@@ -19,10 +19,11 @@ const (
 	wrongPasswordTTL = 10 * time.Minute
 )
 
-// wrongPasswords recognises a password that was refused before. Clients with an old password repeat it for ever. That
-// is no guess, since it tells them nothing new, so it needs no hash and must not slow down the right password.
+// wrongPasswords recognises a password that was refused before. A client with an outdated password
+// retries it forever. That is not guessing, since it learns nothing new, so it needs no hash and
+// must not delay a login with the right password.
 //
-// It keeps MACs under a key that never leaves the process.
+// It stores MACs under a key that never leaves the process.
 type wrongPasswords struct {
 	clock clock.Clock
 	key   [32]byte
@@ -45,7 +46,7 @@ func newWrongPasswords(c clock.Clock) *wrongPasswords {
 	return w
 }
 
-// mac covers all that decides about the refusal, so a change of the user needs no invalidation.
+// mac covers everything that the refusal depends on, so a change of the user needs no invalidation.
 func (w *wrongPasswords) mac(view *metadata.View, given *Password) passwordMAC {
 	var hash string
 	var active bool
@@ -70,7 +71,7 @@ func (w *wrongPasswords) recognize(mac passwordMAC) (_ Refusal, delay time.Durat
 	return p.refusal, gapAfter(p.count - 1)
 }
 
-// add reports whether the password was not known to be wrong.
+// add records a wrong password, and reports whether it is new.
 func (w *wrongPasswords) add(mac passwordMAC, refusal Refusal) (isNew bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

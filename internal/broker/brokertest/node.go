@@ -1,4 +1,5 @@
-// Package brokertest has a node without log, disk and network, for tests of what stands above the broker.
+// Package brokertest provides a backend without log or network, for tests of the broker and the
+// protocols.
 package brokertest
 
 import (
@@ -22,12 +23,12 @@ var CheapParams = auth.Params{MemoryKiB: 8, Passes: 1, Lanes: 1}
 
 var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, CheapParams)
 
-// Node is a Backend of real machines without log or disk: what is Proposed is
-// committed at once, on one goroutine. Tests put themselves in Between by the
-// on… functions, which run there too and report whether they took the request.
+// Node is a backend.Backend with real state machines and no log: each proposal commits at once, on
+// one goroutine. Tests intercept requests with the On… functions, which run on that goroutine and
+// report whether they have handled the request.
 type Node struct {
 	Stale      atomic.Bool
-	Others     []backend.Node // of the roster
+	Others     []backend.Node // the other members of the cluster
 	mu         sync.Mutex
 	meta       *metadata.Machine
 	op         uint64
@@ -40,7 +41,7 @@ type Node struct {
 	OnStore    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnClaim    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnPoll     func(backend.PollRequest, func(backend.PollReply)) bool
-	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // gets the answer, and may change it
+	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // wraps the callback, and may change the reply
 	OnOffset   func(func(partition.OffsetReply)) bool
 	OnStats    func(group uint64) (f partition.Snapshot, ok, taken bool)
 
@@ -61,7 +62,7 @@ type fakePartition struct {
 	op uint64
 }
 
-// jobsMax is more than the tests ever have waiting.
+// jobsMax exceeds the number of jobs that any test queues.
 const jobsMax = 1 << 14
 
 func NewNode(t testing.TB) *Node {
@@ -107,7 +108,7 @@ func (n *Node) Post(job func()) {
 	}
 }
 
-// Between runs a change of the node Between two of its jobs.
+// Between runs a change of the node between two of its jobs.
 func (n *Node) Between(change func()) {
 	done := make(chan struct{})
 	n.Post(func() {
@@ -263,7 +264,7 @@ type watch struct {
 	wake           func()
 }
 
-// wake wakes the polls for which enough has arrived, or whose partition is gone.
+// wake wakes the polls whose partition has received enough bytes or was deleted.
 func (n *Node) wake() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -277,7 +278,7 @@ func (n *Node) wake() {
 	})
 }
 
-// Watching is how many polls wait for messages.
+// Watching returns the number of polls that wait for messages.
 func (n *Node) Watching() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -436,7 +437,7 @@ func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
 
 func (n *Node) Leader(_ uint64, done func(uint8, bool)) { done(0, true) }
 
-// isMember is the fence of consumer groups.
+// isMember checks that a member owns the partition.
 func (n *Node) isMember(group uint64, kind galgo.ConsumerKind, key uint32, client galgo.ClientID, has func(*metadata.ConsumerGroup, galgo.ClientID, uint32) bool) bool {
 	if kind != galgo.ConsumerGroup {
 		return true
@@ -483,7 +484,7 @@ func (n *Node) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	})
 }
 
-// Read plans a poll of somebody who may poll.
+// Read plans a poll without checking its member.
 func (n *Node) Read(req backend.PollRequest) backend.PollReply {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -514,7 +515,7 @@ func (n *Node) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done fu
 	})
 }
 
-// AddUser makes a user, as root would.
+// AddUser creates a user, as root would.
 func (n *Node) AddUser(t testing.TB, name, password string, active bool, permissions *galgo.Permissions) {
 	t.Helper()
 	n.AsRoot(t, schema.OperationCreateUser, metadata.NewUser{
@@ -522,7 +523,7 @@ func (n *Node) AddUser(t testing.TB, name, password string, active bool, permiss
 	})
 }
 
-// AsRoot runs an operation in a session that nobody sees.
+// AsRoot runs an operation in a hidden session of root.
 func (n *Node) AsRoot(t testing.TB, op schema.Operation, body schema.Body) {
 	t.Helper()
 	root, _ := n.View().User(galgo.NumericID(0))
@@ -535,7 +536,7 @@ func (n *Node) AsRoot(t testing.TB, op schema.Operation, body schema.Body) {
 	n.Apply(metadata.Input{Operation: schema.OperationLogout, Client: client, Session: session, Request: 2})
 }
 
-// Operations lists what the node was asked for of the metadata.
+// Operations lists the metadata operations that were proposed.
 func (n *Node) Operations() []schema.Operation {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -546,7 +547,7 @@ func (n *Node) Operations() []schema.Operation {
 	return all
 }
 
-// LastProposed is the last of them.
+// LastProposed returns the last metadata request.
 func (n *Node) LastProposed() metadata.Request {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -560,7 +561,7 @@ func (n *Node) Now() uint64 {
 	return n.time
 }
 
-// Advance moves the node's time on.
+// Advance advances the node's clock.
 func (n *Node) Advance(µs uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -12,41 +12,44 @@ import (
 	"galgo/internal/metadata"
 )
 
-// ReaderPartitionsMax is how many partitions a Reader merges.
+// ReaderPartitionsMax is the most partitions that a Reader merges.
 const ReaderPartitionsMax = 1024
 
-// Mark is a place between two messages of a partition. It means the same on every node.
+// Mark is a position between two messages of a partition. It is valid on every node.
 type Mark struct {
 	Partition  uint32
-	Group      uint64 // tells the partition from one that was made anew
+	Group      uint64 // distinguishes the partition from a later one with the same id
 	Generation uint64 // of the last purge
-	Offset     uint64 // of the message behind the mark
+	Offset     uint64 // of the message after the mark
 }
 
-// Gap tells of messages that are gone, and that the reader may not have had.
+// Gap reports messages that were deleted before the reader could read them.
 type Gap struct {
 	Partition uint32
 	Reason    string // retention, purged, recreated or deleted
-	Count     uint64 // known for retention
+	Count     uint64 // known only for retention
 }
 
-// Reading says what a Reader reads.
+// Reading configures a Reader.
 type Reading struct {
 	Stream, Topic string
 	Partition     codec.OptionalPartition // absent: all
-	// From is where to begin; PollLast is the end. Marks, if not nil, count instead; they ascend by partition.
+	// From is where to start; PollLast is the end. Marks, sorted by partition, override it unless
+	// they are nil.
 	From  galgo.PollingStrategy
 	Marks []Mark
-	// Created is Reader.Created of the marks. Other clusters, and one that has started over, have the same numbers in theirs.
+	// Created is what Reader.Created returned with the marks. It detects marks from another
+	// cluster, or from before a reset, whose other numbers may match.
 	Created  uint64
 	Backward bool
-	// Search says that the client gets few of the messages. Its speed then does not bound the work, so the reader is paced.
+	// Search means that a filter drops most messages. The client's speed then does not limit the
+	// work, so the reader is paced.
 	Search bool
-	Bytes  int // about how many are read in a round
+	Bytes  int // the approximate size of a round
 }
 
-// Reader reads the partitions of a topic in the order of time, for no consumer. Between rounds it holds no messages. One
-// goroutine uses it at a time.
+// Reader merges the partitions of a topic by time, without a consumer. It reads in rounds, and
+// holds no messages between them. It is not safe for concurrent use.
 type Reader struct {
 	reading Reading
 	all     *Readers
@@ -54,15 +57,15 @@ type Reader struct {
 	actor   metadata.Actor
 
 	cursors []*cursor
-	op      uint64 // of the metadata that the lanes follow
+	op      uint64 // of the metadata that the cursors reflect
 	created uint64
 	gaps    []Gap
-	longest int // a message that the last round had no room for
+	longest int // the size of a message that did not fit into the last round
 	charge  int64
 	waited  bool
 }
 
-// cursor is a partition of a Reader.
+// cursor is the state of a Reader in one partition.
 type cursor struct {
 	Mark
 	partition  *metadata.Partition
@@ -76,10 +79,10 @@ type cursor struct {
 	unwatch func()
 }
 
-// Open returns a Reader, which must be closed. CodeTooManyPartitions: more than ReaderPartitionsMax. CodeInvalidOffset: the marks
-// are not of this topic.
+// Open returns a Reader, which the caller must close. It returns CodeTooManyPartitions beyond
+// ReaderPartitionsMax, and CodeInvalidOffset if the marks belong to another topic.
 func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, reading Reading) (*Reader, galgo.Code) {
-	if !await.True(ctx, f.waiter, f.backend.Fresh) { // the client may know more than this node does
+	if !await.True(ctx, f.waiter, f.backend.Fresh) { // The marks may come from a node that is ahead of this one.
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	f.responses = rs.pool
@@ -102,10 +105,11 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 	return r, r.follow(ctx, view, reading.From)
 }
 
-// resumedCursor polls nothing. Until the first round, the figures of the partition say what remains.
+// resumedCursor reads nothing. Until the first round, the statistics of the partition give the
+// remaining messages.
 func (r *Reader) resumedCursor(t *metadata.Topic, m Mark) *cursor {
 	if r.reading.Created != t.CreatedAt {
-		return &cursor{Mark: Mark{Partition: m.Partition}} // of no group, so follow replaces it and tells of the gap
+		return &cursor{Mark: Mark{Partition: m.Partition}} // It has no group, so follow replaces it and reports the gap.
 	}
 	f, _ := r.fetcher.backend.Stats(m.Group)
 	return &cursor{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
@@ -129,7 +133,8 @@ func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
 	return t, code
 }
 
-// follow checks the right, and gives the reader a lane for each partition that the topic has now. New ones begin at from.
+// follow checks the permission, and gives the reader a cursor for each partition that the topic has
+// now. New cursors start at from.
 func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.PollingStrategy) galgo.Code {
 	if view.Op() == r.op {
 		return galgo.CodeOK
@@ -173,17 +178,18 @@ func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *cursor) boo
 
 func (r *Reader) newCursor(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy) (*cursor, galgo.Code) {
 	if r.reading.Backward && from.Value < math.MaxUint64 {
-		from.Value++ // what is at the offset or the time is read too
+		from.Value++ // The message at the offset or time is included.
 	}
 	f, _ := r.fetcher.backend.Stats(p.Group)
 	spot, e, code := r.fetcher.Peek(ctx, p, from, false)
 	if from.Kind == galgo.PollFromOffset && !r.reading.Backward {
-		spot.Offset = from.Value // one that is gone makes a gap, one that is to come is waited for
+		spot.Offset = from.Value // A deleted offset yields a gap, and a future offset is waited for.
 	}
 	return &cursor{Mark: Mark{p.ID, p.Group, e.Generation, spot.Offset}, partition: p, first: e.First, end: e.End, arrived: f.Arrived}, code
 }
 
-// Marks yields where the reader stands, by partition. During a visit that is beyond the visited message.
+// Marks yields the position of the reader in each partition. During a visit, the position is past
+// the visited message.
 func (r *Reader) Marks(yield func(Mark) bool) {
 	for _, l := range r.cursors {
 		if !yield(l.Mark) {
@@ -192,10 +198,10 @@ func (r *Reader) Marks(yield func(Mark) bool) {
 	}
 }
 
-// Created is when the topic of the marks was made.
+// Created returns the creation time of the topic.
 func (r *Reader) Created() uint64 { return r.created }
 
-// Partitions is how many are read.
+// Partitions returns the number of partitions that are read.
 func (r *Reader) Partitions() int { return len(r.cursors) }
 
 // TakeGaps returns the gaps that the marks have passed since the last call.
@@ -204,7 +210,7 @@ func (r *Reader) TakeGaps() (gaps []Gap) {
 	return gaps
 }
 
-// Remaining is how many messages were left to read when the partitions were last looked at.
+// Remaining returns the number of unread messages, as of the last round.
 func (r *Reader) Remaining() (n uint64) {
 	for _, l := range r.cursors {
 		n += r.left(l)
@@ -219,8 +225,8 @@ func (r *Reader) left(l *cursor) uint64 {
 	return l.end - min(l.end, l.Offset)
 }
 
-// Watch has wake called when messages have arrived since the last round, once for each partition. wake runs on a goroutine of
-// the node and must not block. Each call must give the same function.
+// Watch calls wake, once for each partition, when messages have arrived since the last round. wake
+// runs on a goroutine of the node and must not block. Every call must pass the same function.
 func (r *Reader) Watch(wake func()) {
 	r.waited = true
 	for _, l := range r.cursors {
@@ -236,7 +242,7 @@ func (l *cursor) stopWatch() {
 	}
 }
 
-// Keep gives back what the last round took of the byte budget, but for the n bytes that its answer holds.
+// Keep releases the memory of the last round, except for the n bytes that its response holds.
 func (r *Reader) Keep(n int) {
 	if excess := r.charge - int64(n); excess > 0 {
 		r.all.release(excess)

@@ -12,25 +12,28 @@ import (
 )
 
 const (
-	// roundCopies is what a byte of a round takes of the budget: windows that are read ahead, and the answer, which may be text.
+	// roundCopies is the memory that is charged for each byte of a round. It covers the windows and
+	// the response, which may be text.
 	roundCopies     = 8
 	windowMin       = 2 << 10
 	pooledWindowMax = 4 << 20
 )
 
-// window is the next messages of a lane, in the order of reading. They are a copy: a poll would pin whole batches, of each partition.
+// window holds the next messages of a cursor, in reading order. They are copied, because a poll
+// would pin whole batches of every partition.
 type window struct {
 	records  []byte
 	messages []galgo.Message
 	next     int
-	// tooLong is the size of a message that the round has no room for. The window has its offset and time only.
+	// tooLong is the size of a message that does not fit into the round. The window then holds only
+	// its offset and time.
 	tooLong int
 }
 
 var windows = sync.Pool{New: func() any { return new(window) }}
 
 func (w *window) fill(m *Messages, capacity int) {
-	if size := m.Bytes - batch.HeaderSize; size > capacity { // a poll exceeds its bytes only with its first message
+	if size := m.Bytes - batch.HeaderSize; size > capacity { // Only the first message of a poll can exceed its byte limit.
 		w.tooLong, w.messages = size, append(w.messages, galgo.Message{Offset: m.First, ServerTimestamp: batch.Batch(m.Chunks[0]).BaseTimestamp()})
 		return
 	}
@@ -44,7 +47,7 @@ func (w *window) fill(m *Messages, capacity int) {
 	}
 }
 
-// Visit is given a message, which it must not keep, and reports whether the round is to go on.
+// Visit is called with a message, which it must not keep. It returns false to end the round.
 type Visit func(partition uint32, m *galgo.Message) bool
 
 // round is one call of Read.
@@ -54,14 +57,15 @@ type round struct {
 	count    uint32 // messages that are still wanted
 	capacity int    // bytes that may be visited
 	used     int
-	held     int // by windows
+	held     int // bytes in windows
 }
 
-// Read runs a round: it visits up to count messages, and about Reading.Bytes. The round holds a part of the byte budget until Keep
-// or the next Read. After a code the marks are beyond what was visited, and Read may be called again.
+// Read runs a round: it visits up to count messages, and about Reading.Bytes. The round holds
+// memory until Keep or the next Read. After an error the marks are past the visited messages, and
+// Read may be called again.
 func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code {
 	r.Keep(0)
-	if !r.fetcher.backend.Current() { // a node that is cut off must not look like a quiet topic
+	if !r.fetcher.backend.Current() { // A node that is cut off must not look like an idle topic.
 		return galgo.CodeTransientNotAccepted
 	}
 	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.cursors, r.mayHaveMessages) {
@@ -78,7 +82,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 			code = o.run(visit)
 		}
 	}
-	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // a reader that has waited at the end reads only what has just come
+	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // A reader that has caught up reads only new messages, and is not paced.
 		r.all.paced(ctx, run)
 	} else {
 		run()
@@ -86,7 +90,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	return code
 }
 
-// mayHaveMessages reports whether a poll of the lane could find anything.
+// mayHaveMessages reports whether a poll of the cursor could find anything.
 func (r *Reader) mayHaveMessages(l *cursor) bool {
 	if r.left(l) > 0 || r.reading.Backward {
 		return r.left(l) > 0
@@ -104,11 +108,12 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	quota := max(o.capacity/len(o.cursors), windowMin)
 	for _, l := range o.cursors {
 		if l.nextTime == 0 && o.mayHaveMessages(l) {
-			if code = o.load(l, quota); code != galgo.CodeOK {
+			code = o.load(l, quota)
+			if code != galgo.CodeOK {
 				return code
 			}
 			if o.held > o.capacity {
-				o.drop(l) // the time of its next message is enough until its turn
+				o.drop(l) // The time of its next message is enough for the merge.
 			}
 		}
 	}
@@ -119,8 +124,9 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 		case !o.visitNext(l, visit):
 			return galgo.CodeOK
 		case w.next == len(w.messages) && o.left(l) > 0:
-			// Windows grow, or a partition with long batches would read each from the disk many times.
-			if code = o.load(l, min(max(quota, 2*len(w.records)), o.capacity)); o.held > 2*o.capacity {
+			// Windows grow; otherwise each long batch would be read from disk many times.
+			code = o.load(l, min(max(quota, 2*len(w.records)), o.capacity))
+			if o.held > 2*o.capacity {
 				o.drop(l)
 			}
 		}
@@ -128,7 +134,7 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	return code
 }
 
-// earliest is the lane whose message comes next, or nil.
+// earliest returns the cursor whose message is next in reading order, or nil.
 func (o *round) earliest() (next *cursor) {
 	for _, l := range o.cursors {
 		if l.nextTime > 0 && (next == nil || l.nextTime < next.nextTime != o.reading.Backward) {
@@ -138,31 +144,35 @@ func (o *round) earliest() (next *cursor) {
 	return next
 }
 
-// visitNext reports whether the round goes on.
+// visitNext visits the next message of a cursor, and reports whether the round continues.
 func (o *round) visitNext(l *cursor, visit Visit) bool {
 	w := l.window
 	m := &w.messages[w.next]
 	size := max(w.tooLong, batch.FrameHeaderSize+len(m.Payload)+len(m.UserHeaders))
-	if o.used += size; o.used > o.capacity {
+	o.used += size
+	if o.used > o.capacity {
 		o.longest = size
 		return false
 	}
-	if l.Offset = m.Offset; !o.reading.Backward {
+	l.Offset = m.Offset
+	if !o.reading.Backward {
 		l.Offset++
 	}
 	l.nextTime = 0
-	if w.next++; w.next < len(w.messages) {
+	w.next++
+	if w.next < len(w.messages) {
 		l.nextTime = w.messages[w.next].ServerTimestamp
 	}
 	o.count--
 	return visit(l.Partition, m) && o.count > 0
 }
 
-// load gives a lane a window of about so many bytes, if it has messages left.
+// load fills the window of a cursor with about that many bytes, if it has messages left.
 func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)
-	// Polls go forwards only. To go back, guess how many messages fit, and halve that until the poll reaches the mark.
+	// Polls only read forwards. To read backwards, estimate how many messages fit, and halve that
+	// until the poll reaches the mark.
 	back := min(uint64(o.count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
 	for ; ; back /= 2 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
@@ -178,10 +188,11 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 			return code
 		}
 		if e.Generation < l.Generation || o.reading.Backward && e.Generation == l.Generation && e.End < l.Offset {
-			return galgo.CodeTransientNotAccepted // the mark is from a node that is ahead of this one
+			return galgo.CodeTransientNotAccepted // The mark comes from a node that is ahead of this one.
 		}
 		l.arrived = f.Arrived
-		if o.passGap(l, e); o.left(l) == 0 || o.begins(l) {
+		o.passGap(l, e)
+		if o.left(l) == 0 || o.begins(l) {
 			return galgo.CodeOK
 		}
 		if o.ctx.Err() != nil {
@@ -190,7 +201,7 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	}
 }
 
-// passGap moves the mark beyond messages that are gone.
+// passGap moves the mark past deleted messages.
 func (r *Reader) passGap(l *cursor, e Span) {
 	l.first, l.end = e.First, e.End
 	if e.Generation > l.Generation {
@@ -203,7 +214,7 @@ func (r *Reader) passGap(l *cursor, e Span) {
 	}
 }
 
-// begins puts a new window into the order of reading, and reports whether it begins at the mark.
+// begins puts a new window into reading order, and reports whether it starts at the mark.
 func (r *Reader) begins(l *cursor) bool {
 	messages, want := l.window.messages, l.Offset
 	if r.reading.Backward {

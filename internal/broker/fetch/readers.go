@@ -11,31 +11,32 @@ import (
 )
 
 const (
-	// readersFraction is the part of the byte budget that all Readers together may hold, so that those whose clients do not read
-	// leave room for producers.
+	// All Readers together may hold 1/readersFraction of the memory budget, so that clients which
+	// do not read their responses leave memory for producers.
 	readersFraction = 4
-	// searchRest is how many times as long as it has worked a search rests: all together take a quarter of one core.
+	// After each round, searches pause for searchRest times its duration. Together they use at most
+	// a quarter of one CPU.
 	searchRest    = 3
 	searchRestMax = time.Second
 )
 
-// Readers bounds what the Readers of a node take together.
+// Readers limits the memory and CPU of all Readers of a node.
 type Readers struct {
 	cfg  *Config
 	pool *limits.MemoryPool
 
-	turn   *semaphore.Weighted // one search works at a time
-	rested time.Time           // when the next one may; belongs to the holder of the turn
+	turn   *semaphore.Weighted // one search runs at a time
+	rested time.Time           // when the next search may run; guarded by turn
 }
 
-// NewReaders is called once for a node.
+// NewReaders must be called only once for a node.
 func (s *Service) NewReaders() *Readers {
 	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
 	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1)}
 }
 
-// acquire takes the memory for a round that visits wanted bytes. When memory is short the round has less room, but no
-// less than least.
+// acquire takes the memory for a round of wanted bytes. When memory is short the capacity is
+// smaller, but at least least.
 func (rs *Readers) acquire(ctx context.Context, least, wanted int) (capacity int, charge int64, ok bool) {
 	least = min(max(least, limits.ResponseMin/roundCopies), wanted)
 	most := min(int64(wanted)*roundCopies, rs.pool.Size())
@@ -54,7 +55,7 @@ func (rs *Readers) release(charge int64) {
 	rs.pool.Release(charge)
 }
 
-// paced runs a round of a search in its turn, unless ctx ends first.
+// paced runs a round of a search when it is its turn, unless ctx ends first.
 func (rs *Readers) paced(ctx context.Context, round func()) {
 	if !rs.turn.TryAcquire(1) {
 		done := rs.cfg.Limits.Wait("http_search")

@@ -28,11 +28,11 @@ const (
 // Connections is the name of the limit that limits.connections sets.
 const Connections = "connections"
 
-// Limit is the usage of something that clients share and that has a maximum.
+// Limit is the usage of a shared resource that has a maximum.
 type Limit struct {
 	// Name is a constant in snake case. It is a label of metrics, and docs/limits.md lists it.
 	Name string
-	// Used is the usage of the fullest one if the limit applies to each of many things, such as streams.
+	// Used is the highest usage if the limit applies to each of many things, such as streams.
 	Used, Max uint64
 	// Refusals is how often the limit has refused something since the start. Registry.Read sets it.
 	Refusals uint64
@@ -110,7 +110,7 @@ func (l *Registry) Wait(resource string) (done func()) {
 	}
 }
 
-// Waits returns the totals of each resource that anybody has waited for.
+// Waits returns the totals of each resource for which there has been a wait.
 func (l *Registry) Waits() []WaitTotals {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,14 +8,15 @@ import (
 )
 
 const (
-	// headroomFraction bounds the part of a pool that a reservation must leave free.
+	// A reservation must leave up to 1/headroomFraction of the pool free.
 	headroomFraction = 8
 	// ResponseMin is the size to which a response may be cut when memory is short.
 	ResponseMin = 256 << 10
 	// pressureInterval is how often a pool that has waiters looks for stalled transfers.
 	pressureInterval = 50 * time.Millisecond
-	// A waiter that does not fit keeps those behind it waiting, so that it is not starved. If no memory has come free
-	// for drainTimeout, that does not help it, and the others may pass it for bypassTime.
+	// A waiter that does not fit blocks those behind it, so that it is not starved. If no memory
+	// has been released for drainTimeout, blocking does not help, and the others may pass it for
+	// bypassTime.
 	drainTimeout = 250 * time.Millisecond
 	bypassTime   = time.Second
 )
@@ -36,7 +37,7 @@ type MemoryPool struct {
 	used      int64
 	waits     uint64
 	waiters   []*memoryWaiter // by finish
-	served    int64           // the virtual time of fair queueing: bytes that each waiter was due so far
+	served    int64           // the virtual time of fair queueing: the bytes that each waiter has been entitled to so far
 	transfers map[*Transfer]struct{}
 
 	// These fields have a meaning only while there are waiters.
@@ -48,7 +49,7 @@ type MemoryPool struct {
 
 type memoryWaiter struct {
 	least, most int64
-	finish      int64 // the virtual time at which it is due
+	finish      int64 // the virtual finish time
 	granted     int64
 	ready       chan struct{} // closed when granted is set
 }
@@ -89,7 +90,7 @@ func (p *MemoryPool) Acquire(ctx context.Context, n int64) error {
 	return err
 }
 
-// AcquireRange waits for least bytes, and takes up to most if the pool has plenty.
+// AcquireRange waits for least bytes, and takes up to most if the pool has memory to spare.
 func (p *MemoryPool) AcquireRange(ctx context.Context, least, most int64) (granted int64, err error) {
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
@@ -161,8 +162,9 @@ func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroom
 
 func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
 
-// spare is how much one response may take beyond its minimum: half of what is free of five eighths of the pool. Any
-// number of unread responses therefore leave the rest to requests and to responses of the minimum size.
+// spare returns how much one response may take beyond its minimum: half of what is free below five
+// eighths of the pool. So any number of unread responses leave the rest to requests and to
+// responses of the minimum size.
 func (p *MemoryPool) spare() int64 { return (p.size/8*5 - p.used) / 2 }
 
 func (p *MemoryPool) take(least, most int64) int64 {
@@ -171,7 +173,7 @@ func (p *MemoryPool) take(least, most int64) int64 {
 	return n
 }
 
-// dispatch grants what waiters can have now. It is called with the lock held.
+// dispatch grants memory to the waiters that fit. It is called with the lock held.
 func (p *MemoryPool) dispatch() {
 	if len(p.waiters) == 0 {
 		return
@@ -193,7 +195,8 @@ func (p *MemoryPool) dispatch() {
 	}
 }
 
-// relieve runs periodically while there are waiters.
+// relieve runs periodically while there are waiters. It lets them bypass a blocked waiter, and
+// aborts stalled transfers.
 func (p *MemoryPool) relieve() {
 	p.mu.Lock()
 	if len(p.waiters) == 0 {

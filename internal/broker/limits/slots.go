@@ -11,38 +11,40 @@ import (
 )
 
 const (
-	// spareSlotsFraction is the part of the connection limit by which it may be exceeded while newcomers sign in.
+	// The limit may be exceeded by 1/spareSlotsFraction while new connections log in.
 	spareSlotsFraction = 16
 	// signInTime is how long a connection that has not signed in keeps its slot against newcomers.
 	signInTime = time.Second
 )
 
-// Slots bounds the connections of all protocols. When all slots are taken, no client keeps the others out:
+// Slots limits the connections of all protocols. When all slots are taken, two rules keep one
+// client from locking the others out:
 //
-//   - If many connections have not signed in, the oldest of them makes room.
-//   - If one client has a quarter of all, newcomers may sign in on a few spare slots. One whose client has less than half
-//     as many stays, and the other client loses its newest connection. Any other newcomer is closed.
+//   - If many connections have not logged in, the oldest of them is closed.
+//   - If one client holds a quarter of the slots, new connections may log in on a few spare slots. If
+//     the new connection's client holds less than half as many, the large client loses its newest
+//     connection. Otherwise the new connection is closed.
 //
-// A client is a user, and also a user at one address, since many programs share a user.
+// A client is a user, and also a user at one address, since many programs run as the same user.
 type Slots struct {
 	max    int
 	limits *Registry
 
 	mu        sync.Mutex
-	open      int                // with those that are being closed
+	open      int                // including those that are being closed
 	all       []*Slot            // oldest first, without those that are being closed
-	signedIn  int                // how many of all
+	signedIn  int                // the slots in all that have logged in
 	anonymous map[string][]*Slot // the others, by address
 	held      map[slotHolder]int
 }
 
-// slotHolder is a user at an address, or with the zero source at all addresses.
+// slotHolder is a user at one source address, or at all addresses if source is zero.
 type slotHolder struct {
 	user   metadata.Actor
 	source netip.Addr
 }
 
-// Slot is the right of one connection to be open.
+// Slot permits one connection to be open.
 type Slot struct {
 	slots   *Slots
 	address string
@@ -61,7 +63,7 @@ func (l *Registry) NewSlots(max int) *Slots {
 func (s *Slots) Admit(address string, close func()) *Slot {
 	slot := &Slot{slots: s, address: address, since: s.limits.clock.Now(), close: close}
 	victim, ok := s.add(slot)
-	s.evict(victim, "it had not signed in, and made room for another")
+	s.evict(victim, "it had not signed in, and a new connection needed its slot")
 	if ok {
 		return slot
 	}
@@ -109,7 +111,8 @@ func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
 	case spare == 0:
 		return nil, false
 	case len(s.all) >= s.max+spare:
-		// Refusing would let a flood of connections keep the spare slots. So each keeps its slot until many more have come.
+		// Refusing would let a flood of connections occupy the spare slots. Instead each keeps its
+		// slot until many more have arrived.
 		victim = s.oldestAnonymous(spare, 0)
 	default:
 		victim = s.oldestAnonymous(spare, signInTime)
@@ -127,7 +130,8 @@ func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
 	return victim, true
 }
 
-// oldestAnonymous returns the oldest slot that has not signed in, if it has this age and there are at least so many.
+// oldestAnonymous returns the oldest slot that has not logged in, if it has reached the age and
+// there are at least least such slots.
 func (s *Slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
 	count := 0
 	for _, slot := range slices.Backward(s.all) {
@@ -150,7 +154,7 @@ func (s *Slots) isDominated() bool {
 	return false
 }
 
-// assign returns the slot that has to be closed, if any.
+// assign records the user of a slot, and returns the slot that has to be closed, if any.
 func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,7 +182,7 @@ func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
 // displacedBy returns the newest slot of a client that has far more than the newcomer's, or else the newcomer.
 func (s *Slots) displacedBy(newcomer *Slot) *Slot {
 	user := s.held[newcomer.holders[0]]
-	for level, mine := range slices.Backward(newcomer.holders) { // The address that has the most gives way before its user's others.
+	for level, mine := range slices.Backward(newcomer.holders) { // The user's address with the most connections loses one first.
 		least := max(s.max/4, 2*s.held[mine]+1)
 		for _, slot := range slices.Backward(s.all) {
 			if slot.holders != nil && s.held[slot.holders[level]] >= least && s.held[slot.holders[0]] >= user {

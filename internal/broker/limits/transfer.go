@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A transfer is stalled when it has fallen stallGrace behind transferRateMin, in bytes per second. Being faster earns
-	// no credit beyond stallGrace.
+	// A transfer is stalled when it is stallGrace behind the rate transferRateMin, in bytes per
+	// second. A faster transfer earns at most stallGrace of credit.
 	stallGrace      = 500 * time.Millisecond
 	transferRateMin = 256 << 10
 	// transferPiece is how much is read at a time, so that progress shows well within stallGrace.
@@ -50,8 +50,9 @@ func (t *Transfer) Add(bytes int64) {
 	t.bytes += bytes
 }
 
-// Begin starts the wait for the client, on which so many more bytes depend until End. The client may be behind by
-// another slack bytes before it counts as stalled, because buffers hide its progress.
+// Begin starts waiting for the client. The given bytes depend on the transfer until End. The client
+// may be another slack bytes behind before it counts as stalled, because socket buffers hide its
+// progress.
 func (t *Transfer) Begin(bytes int64, slack int) {
 	t.mu.Lock()
 	t.bytes += bytes
@@ -102,7 +103,7 @@ func (t *Transfer) read(r io.Reader, b []byte) (int, error) {
 	return n, err
 }
 
-// ReadFull is a whole transfer that fills b, while the request holds so many bytes of the pool.
+// ReadFull fills b in one transfer, during which the request holds the given bytes of the pool.
 func (t *Transfer) ReadFull(r io.Reader, b []byte, held int64) error {
 	t.Begin(held, 0)
 	defer t.End(held)
@@ -120,7 +121,7 @@ func transferTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / transferRateMin
 }
 
-// stalledBytes is what the transfer holds if it is stalled, and otherwise 0.
+// stalledBytes returns the memory of a stalled transfer, and 0 for any other.
 func (t *Transfer) stalledBytes(now time.Time) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -148,8 +149,8 @@ func (t *Transfer) abortIfStalled(now time.Time) {
 	}
 }
 
-// chooseVictims returns the largest stalled transfers, so many that the rest and the largest waiter fit into half of
-// the pool. It is called with the lock held.
+// chooseVictims returns the largest stalled transfers, as many as must be aborted for the others
+// and the largest waiter to fit into half of the pool. It is called with the lock held.
 func (p *MemoryPool) chooseVictims(now time.Time) (victims []*Transfer) {
 	type candidate struct {
 		transfer *Transfer

@@ -14,7 +14,8 @@ import (
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
-// listGroups lists none but at the coordinator: clients ask every node, and put the answers together.
+// listGroups lists groups only on the coordinator, because clients query every node and concatenate
+// the responses.
 func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.ListGroupsResponse)
 	if !r.refresh() {
@@ -42,7 +43,7 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 	return a
 }
 
-// wordFilter passes the words in any case; all if there is none.
+// wordFilter matches the words, ignoring case. Without words it matches everything.
 func wordFilter(words []string) func(string) bool {
 	set := map[string]bool{}
 	for _, w := range words {
@@ -79,13 +80,13 @@ func describeClassic(g *coordinator.Group, result *kmsg.DescribeGroupsResponseGr
 	}
 }
 
-// clientHost has the form that Java gives an address.
+// clientHost formats an address as Java does.
 func clientHost(m *coordinator.Member) string {
 	host, _, _ := net.SplitHostPort(m.Address)
 	return "/" + host
 }
 
-// groupOperations says that who may see a group may do everything with it.
+// groupOperations reports that a user who may see a group may do everything with it.
 func groupOperations(requested bool, err *kerr.Error) int32 {
 	if !requested || err != nil && err != kerr.GroupIDNotFound {
 		return math.MinInt32
@@ -133,7 +134,7 @@ func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
 		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor)] })
-		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // they partitions nothing but a name, and are deleted one by one
+		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // Native groups have only their name in common, and are deleted topic by topic.
 			err = kerr.GroupAuthorizationFailed
 		}
 		r.auditGroup(name, coordinator.Code(err))

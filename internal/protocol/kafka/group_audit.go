@@ -44,7 +44,7 @@ func (r *request) auditGroup(group string, code int16, about ...slog.Attr) {
 // offsets describes them as the client requested.
 func (r *request) auditOffsets(group string, list []commit, err *kerr.Error, offsets []string) {
 	code := coordinator.Code(err)
-	for i := 0; i < len(list) && code == 0; i++ { // after an error the host may still be setting the codes
+	for i := 0; i < len(list) && code == 0; i++ { // After an error the host may still be writing the codes.
 		code = list[i].code
 	}
 	offsets = offsets[:min(len(offsets), auditedOffsetsMax)]
@@ -65,8 +65,9 @@ func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
 	return offsets
 }
 
-// isSeek reports whether a commit from outside a group is recorded. Tools reset offsets that way, but consumers that
-// assign partitions themselves also commit so, every few seconds. Their commits move forward, in one group, as its owner.
+// isSeek reports whether a commit by a non-member is audited. Tools reset offsets with such
+// commits, but consumers that assign partitions manually also send them every few seconds. Theirs
+// move forward, stay in one group, and come from its owner.
 func (r *request) isSeek(view *metadata.View, group string, list []commit) bool {
 	first := r.link.committedIn != group
 	r.link.committedIn = group

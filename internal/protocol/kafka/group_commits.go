@@ -13,7 +13,7 @@ import (
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
-// commit is what a request does in one partition. It is not run if it has a code already.
+// commit is the part of a request for one partition. It is skipped if its code is already set.
 type commit struct {
 	metadata.Commit
 	topic *metadata.Topic
@@ -39,7 +39,7 @@ func (r *request) offsetTopic(view *metadata.View, name string, id [16]byte) (*m
 	return e.Topic, r.code(code)
 }
 
-// commitIn makes the commit in a partition of what offsetTopic has returned.
+// commitIn builds the commit for one partition, given the results of offsetTopic.
 func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetCommitRequestTopicPartition) commit {
 	if code != 0 {
 		return commit{code: code}
@@ -55,7 +55,8 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 	}
 }
 
-// commit runs commits, unless the group refuses. It sets their codes; with an error they must not be read any more.
+// commit stores commits unless check refuses, and sets their codes. After an error the codes must
+// not be read, because the host may still write them.
 func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
 	forbidden := false
 	err := r.runOnGroup(group, func(h *groupHost) *kerr.Error {

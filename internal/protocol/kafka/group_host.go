@@ -53,12 +53,12 @@ var groupErrors = map[groups.Refusal]*kerr.Error{
 	groups.NotFound:       kerr.GroupIDNotFound,
 }
 
-// groupRule is a rule of rights for a Kafka group.
+// groupRule is a permission check for a group.
 type groupRule func(view *metadata.View, who metadata.Actor, name string) bool
 
 const groupOfAnotherUser = "the group has members or offsets of another user: choose another group.id, or give the user read_topic on the group's topics"
 
-// checkGroup checks the name of a group, and the user's right to it.
+// checkGroup validates the name of a group, and checks the user's permission.
 func (r *request) checkGroup(view *metadata.View, name string, may groupRule) *kerr.Error {
 	if galgo.ValidateName(name) != nil {
 		r.outcome = galgo.CodeInvalidIdentifier
@@ -71,7 +71,8 @@ func (r *request) checkGroup(view *metadata.View, name string, may groupRule) *k
 	return nil
 }
 
-// refuseGroup logs the reason, for which most responses about groups have no text.
+// refuseGroup logs why a user may not use a group, because most responses about groups carry no
+// text.
 func (r *request) refuseGroup(name string) {
 	r.outcome = galgo.CodeUnauthorized
 	reason := groupOfAnotherUser
@@ -81,8 +82,7 @@ func (r *request) refuseGroup(name string) {
 	r.conn.Warn("Kafka client may not use a group", slog.String("group", name), slog.String("reason", reason))
 }
 
-// callGroup runs a request on the host of a group, and waits for its answer. That leaves when all is in the log that the
-// group has decided until then.
+// callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.
 func callGroup[T any](r *request, name string, run func(h *groupHost, respond func(T))) (none T, _ *kerr.Error) {
 	view, here := r.server.broker.Groups().Coordinating()
 	if !here {
@@ -102,7 +102,7 @@ func callGroup[T any](r *request, name string, run func(h *groupHost, respond fu
 	return response, groupErrors[refusal]
 }
 
-// runOnGroup is callGroup for a request whose respond is an error or none.
+// runOnGroup is callGroup for a request whose only result is an error.
 func (r *request) runOnGroup(name string, run func(*groupHost) *kerr.Error) *kerr.Error {
 	refusal, err := callGroup(r, name, func(h *groupHost, respond func(*kerr.Error)) { respond(run(h)) })
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
-// regexMax bounds the expression of a subscription, in bytes: each heartbeat applies it.
+// regexMax bounds the regular expression of a subscription, in bytes, because every heartbeat
+// evaluates it.
 const regexMax = 8 << 10
 
 func groupAPIs() []api {
@@ -53,8 +54,9 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	const ofGroup, ofTransaction = 0, 1
 	c := r.cluster()
 	n, serves := c.node(c.primary)
-	switch why = r.server.broker.Groups().UpgradeNeeded(); {
-	case kind == ofTransaction: // the only code that all clients show at once
+	why = r.server.broker.Groups().UpgradeNeeded()
+	switch {
+	case kind == ofTransaction: // This is the only error that all clients report without retrying.
 		return n, kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions: remove transactional.id; idempotent producers work"
 	case kind != ofGroup:
 		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
@@ -117,7 +119,7 @@ func (r *request) admit(h *groupHost) *kerr.Error {
 	return nil
 }
 
-// checkTopics says, also in the log, why a member cannot read these topics in the group.
+// checkTopics returns, and logs, why a member cannot read these topics in the group.
 func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, why string) {
 	for _, name := range topics {
 		switch t := r.polled(h.View(), name, [16]byte{}); {
@@ -184,7 +186,8 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 	return a
 }
 
-// refusalTexts explains the errors of a host, for the one response about groups that has a text.
+// refusalTexts explains errors in ConsumerGroupHeartbeat, the only response about groups that
+// carries a text.
 var refusalTexts = map[*kerr.Error]string{
 	kerr.PolicyViolation:          groups.QuotaAdvice,
 	kerr.GroupAuthorizationFailed: groupOfAnotherUser,

@@ -40,7 +40,7 @@ func (s *groupReader) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 		g.Topics = append(g.Topics, requestedOffsets{Topic: t.Topic, Partitions: t.Partitions})
 	}
 	topics, err := s.offsets(g)
-	if err != nil && q.Version < 2 { // only partitions have a code
+	if err != nil && q.Version < 2 { // These versions have error codes only on partitions.
 		for _, t := range g.Topics {
 			topics = append(topics, uncommitted(t, err.Code))
 		}
@@ -56,7 +56,8 @@ func (s *groupReader) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	return a
 }
 
-// mayReadOffsets leaves the decision to each topic: in every protocol, who may poll it may read the offsets stored in it.
+// mayReadOffsets leaves the decision to each topic. In every protocol, a user who may poll a topic
+// may read its stored offsets.
 func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
 	return view.AllowsSomewhere(who, metadata.RulePoll)
 }

@@ -17,21 +17,22 @@ import (
 )
 
 const (
-	// groupResponseMax bounds an respond about groups, in bytes: a short request may name a large group many times.
+	// groupResponseMax bounds a response about groups, in bytes, because a short request may name a
+	// large group many times.
 	groupResponseMax = 64 << 20
-	groupEntrySize   = 64 // about what an offset or a member takes
+	groupEntrySize   = 64 // the approximate size of an offset or a member
 	// nativeProtocol is shown as the assignor of consumer groups that Kafka clients have not used.
 	nativeProtocol = "galgo"
 )
 
-// groupReader reads groups from the metadata, which any node can. Where no Kafka group has a name, galgo's own consumer
-// groups of that name show as one.
+// groupReader reads groups from the metadata, which works on any node. If no Kafka group has a
+// name, the native groups of that name in all topics are shown as one group.
 type groupReader struct {
 	*request
 	view  *metadata.View
 	here  bool // this node coordinates
 	spent int
-	named map[string][]*metadata.ConsumerGroup // see own
+	named map[string][]*metadata.ConsumerGroup // see native
 }
 
 func (r *request) readGroups() *groupReader {
@@ -51,13 +52,14 @@ func (s *groupReader) check(name string, may groupRule) *kerr.Error {
 }
 
 func (s *groupReader) spend(bytes int) bool {
-	if s.spent += bytes; s.spent > groupResponseMax {
+	s.spent += bytes
+	if s.spent > groupResponseMax {
 		s.conn.Warn("the response about Kafka groups is too long: request fewer groups at a time", slog.Int("limit", groupResponseMax))
 	}
 	return s.spent <= groupResponseMax
 }
 
-// own returns by name galgo's own consumer groups that the user may see.
+// native returns the native groups that the user may see, by name.
 func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
@@ -70,7 +72,7 @@ func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	return s.named
 }
 
-// parts are the consumer groups that show under a name.
+// parts returns the per-topic consumer groups that are shown under a name.
 func (s *groupReader) parts(name string) []*metadata.ConsumerGroup {
 	if _, ok := s.view.CoordinatedGroup(name); ok {
 		return slices.DeleteFunc(s.view.Subscriptions(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
@@ -83,7 +85,7 @@ func (s *groupReader) entryOf(g *metadata.ConsumerGroup) broker.Entry {
 	return broker.Entry{Stream: stream, Topic: s.view.TopicOfGroup(g)}
 }
 
-// summary has no state if there is no such group.
+// summary returns a Summary without a state if there is no such group.
 func (s *groupReader) summary(name string) coordinator.Summary {
 	k, parts := groups.Stored(s.view, name), s.parts(name)
 	switch {
@@ -97,7 +99,8 @@ func (s *groupReader) summary(name string) coordinator.Summary {
 	return coordinator.Summary{}
 }
 
-// group returns a group to look at, if it has the protocol "consumer" or the classic one, as requested.
+// group returns a read-only copy of a group, if its protocol is "consumer" (assigns) or classic, as
+// requested.
 func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
 	if err := s.check(name, groups.MaySee); err != nil {
 		return nil, err
@@ -108,7 +111,8 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 	}
 	s.spend(len(k.CoordinatorState))
 	g := coordinator.Restore(coordinator.Env{Now: time.Now}, int32(k.Generation), k.CoordinatorState)
-	if g.Summary = summary; k.Members == 0 {
+	g.Summary = summary
+	if k.Members == 0 {
 		for _, part := range s.parts(name) {
 			if s.view.MayUseCoordinatedGroup(s.session.Actor, part) {
 				g.Members = append(g.Members, s.nativeMembers(part)...)
@@ -118,7 +122,7 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 	return g, nil
 }
 
-// nativeMembers shows members of other protocols as Kafka's consumers.
+// nativeMembers presents the members of a native group as Kafka consumers.
 func (s *groupReader) nativeMembers(g *metadata.ConsumerGroup) (list []*coordinator.Member) {
 	topic := topicName(s.entryOf(g))
 	subscription := (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)

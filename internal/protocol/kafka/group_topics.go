@@ -12,9 +12,9 @@ import (
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
-// Which topics the members of a group read. Only those count that a member's own user may poll.
+// A member reads only those of its subscribed topics that its own user may poll.
 
-// as looks topics up for a member.
+// as returns a request that looks up topics with the permissions of a member.
 func (g *hostedGroup) as(m *coordinator.Member) *request {
 	return &request{server: g.server, conn: g.conn, session: &broker.Session{Actor: m.Actor()}}
 }
@@ -23,7 +23,7 @@ func (r *request) mayPoll(view *metadata.View, t *metadata.Topic) bool {
 	return view.Allows(r.session.Actor, metadata.RulePoll, t.Stream, t.ID)
 }
 
-// polled finds a topic as lookUp does; nil if there is none that the user may poll.
+// polled is lookUp for a topic that the user may poll. It returns nil if there is none.
 func (r *request) polled(view *metadata.View, name string, id [16]byte) *metadata.Topic {
 	if e, code := r.lookUp(name, id); code == galgo.CodeOK && r.mayPoll(view, e.Topic) {
 		return e.Topic
@@ -57,7 +57,7 @@ func (r *request) matching(expression string) (names []string) {
 	return names
 }
 
-// eachRead calls do with each topic that a member has subscribed to, and the partitions that it has of it.
+// eachRead calls do with each topic that a member subscribes to, and the member's partitions of it.
 func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, []int32)) {
 	r, assigned := g.as(m), coordinator.PartitionsIn(m.Assignment)
 	for _, name := range g.Subscribed(m) {
@@ -72,7 +72,7 @@ func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, [
 	}
 }
 
-// Subscribers lists the members as galgo's own tools show them.
+// Subscribers implements groups.Membership.
 func (g *hostedGroup) Subscribers() (list []metadata.TopicSubscribers) {
 	index := map[uint64]int{}
 	for _, m := range g.Members {
@@ -101,7 +101,8 @@ func shownMember(m *coordinator.Member, t *metadata.Topic, partitions []int32) m
 	return shown
 }
 
-// partitionIn finds a partition of a topic that may be of another view, in which its numbers may be those of another topic.
+// partitionIn finds a partition of a topic that may come from another view. It returns false if the
+// topic's ids now belong to another topic.
 func partitionIn(view *metadata.View, t *metadata.Topic, id int32) (*metadata.Partition, bool) {
 	p, ok := view.Partition(t, uint32(id))
 	if !ok {
@@ -111,7 +112,7 @@ func partitionIn(view *metadata.View, t *metadata.Topic, id int32) (*metadata.Pa
 	return p, topicID(own) == topicID(t)
 }
 
-// groupClient is the sender of the request, in texts that the log can hold.
+// groupClient returns the sender of the request, with strings that the metadata can store.
 func (r *request) groupClient() coordinator.Client {
 	fit := func(s string) string { return strings.ToValidUTF8(s[:min(len(s), metadata.NameMax)], "") }
 	return coordinator.Client{Name: fit(r.clientID), Address: fit(r.conn.Address), User: r.session.Actor.User, Born: r.session.Actor.Born}

@@ -18,7 +18,7 @@ const (
 // TopicID is Kafka's id of a topic.
 type TopicID [16]byte
 
-// MarshalText makes it a key of JSON.
+// MarshalText lets a TopicID be a key of a JSON object.
 func (id TopicID) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, id[:]), nil }
 
 // UnmarshalText reads what MarshalText wrote.
@@ -33,7 +33,7 @@ func SortedIDs[V any](m map[TopicID]V) []TopicID {
 	return slices.SortedFunc(maps.Keys(m), func(a, b TopicID) int { return bytes.Compare(a[:], b[:]) })
 }
 
-// Assignment is a set of partitions. Its lists are ascending and not empty. It never changes once it is made.
+// Assignment is an immutable set of partitions. Its lists are sorted and not empty.
 type Assignment map[TopicID][]int32
 
 func assignmentOf(topics []kmsg.ConsumerGroupHeartbeatRequestTopic) Assignment {
@@ -73,7 +73,8 @@ type topicPlan struct {
 	owners  []*Member // by partition
 }
 
-// retarget begins the next epoch, with the assignor that most members ask for.
+// retarget starts the next group epoch and computes its target assignment, with the assignor that
+// most members request.
 func (g *Group) retarget() {
 	g.Generation++
 	g.State, g.changed = Reconciling, true
@@ -111,7 +112,8 @@ func (g *Group) plans() (plans []topicPlan) {
 	return plans
 }
 
-// assignRanges gives a member the same partitions of all topics that have equally many, and the same readers.
+// assignRanges is the range assignor. Topics with the same partition count and subscribers are
+// co-partitioned.
 func assignRanges(plans []topicPlan) {
 	for _, d := range plans {
 		slices.SortFunc(d.readers, func(a, b *Member) int {
@@ -136,7 +138,8 @@ func (l loads) give(d topicPlan, p int, m *Member) {
 	d.owners[p] = m
 }
 
-// assignUniformly leaves partitions where they are, unless another reader has at least two less.
+// assignUniformly is the sticky uniform assignor. A partition moves only if another subscriber has
+// at least two fewer.
 func assignUniformly(plans []topicPlan) {
 	l := loads{nil: 0}
 	for _, d := range plans {
@@ -159,8 +162,8 @@ func assignUniformly(plans []topicPlan) {
 	}
 }
 
-// evenOut has the busiest give first, so that nobody gives a partition away and gets another one for
-// it. Among large shares it takes longer steps, which bounds its time.
+// evenOut takes partitions from the busiest members first, so that no member loses one partition
+// and gains another. With large assignments it takes longer steps, which bounds its time.
 func (l loads) evenOut(plans []topicPlan) (moved bool) {
 	for level := slices.Max(slices.Collect(maps.Values(l))); level > 1; level -= 1 + level/64 {
 		for _, d := range plans {

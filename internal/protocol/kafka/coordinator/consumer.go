@@ -10,13 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// In the protocol "consumer" the group computes a target for each member whenever members or topics
-// change. A member first gives up what is not in its target, then gets the group's epoch, and then
-// each partition of its target as soon as nobody else has it.
+// This is the protocol "consumer" (KIP-848). The group computes a target assignment whenever
+// members or topics change. A member first revokes the partitions that are not in its target, then
+// gets the group epoch, and then gets each partition of its target as soon as no other member has
+// it.
 
 const (
 	consumerSession = 45 * time.Second
-	// Members hear of a change with their next heartbeat, so they are asked back sooner while one goes on.
+	// Members learn of a change with their next heartbeat, so the interval is shorter during a
+	// rebalance.
 	stableIntervalMillis      = 2000
 	reconcilingIntervalMillis = 250
 
@@ -33,7 +35,7 @@ type Subscription struct {
 	Rack     *string  `json:"rack,omitempty"`
 }
 
-// RefusedHeartbeat is the answer to a ConsumerGroupHeartbeat that fails.
+// RefusedHeartbeat returns the response to a ConsumerGroupHeartbeat that fails.
 func RefusedHeartbeat(err *kerr.Error, why string) *kmsg.ConsumerGroupHeartbeatResponse {
 	return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: err.Code, ErrorMessage: new(cmp.Or(why, err.Description))}
 }
@@ -61,7 +63,7 @@ func (g *Group) ConsumerHeartbeat(from Client, q *kmsg.ConsumerGroupHeartbeatReq
 	if g.State != Stable {
 		a.HeartbeatIntervalMillis = reconcilingIntervalMillis
 	}
-	// A client that has missed an answer says everything again.
+	// A client that has missed a response sends all fields again, and gets its assignment again.
 	if !had.equal(m.Assigned) || owned != nil && (q.RebalanceTimeoutMillis >= 0 || !owned.equal(m.Assigned)) {
 		a.Assignment = new(kmsg.ConsumerGroupHeartbeatResponseAssignment)
 		for _, id := range SortedIDs(m.Assigned) {
@@ -86,7 +88,8 @@ func (g *Group) checkHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Cons
 	return nil
 }
 
-// heartbeatSender finds who sends a heartbeat, or whose place it takes; nil for a new member.
+// heartbeatSender returns the member that sends a heartbeat, or the member that it replaces. It
+// returns nil for a new member.
 func (g *Group) heartbeatSender(q *kmsg.ConsumerGroupHeartbeatRequest, owned Assignment) (*Member, *kerr.Error) {
 	if q.MemberEpoch == epochJoin {
 		m, holder := g.member(q.MemberID), g.static(q.InstanceID)
@@ -99,13 +102,13 @@ func (g *Group) heartbeatSender(q *kmsg.ConsumerGroupHeartbeatRequest, owned Ass
 	if err != nil || q.MemberEpoch < 0 || q.MemberEpoch == m.Epoch {
 		return m, err
 	}
-	if q.MemberEpoch == m.Previous && owned != nil && len(owned.without(m.Assigned)) == 0 { // the answer with its epoch was lost
+	if q.MemberEpoch == m.Previous && owned != nil && len(owned.without(m.Assigned)) == 0 { // The response with its new epoch was lost.
 		return m, nil
 	}
 	return nil, kerr.FencedMemberEpoch
 }
 
-// HasEpoch returns nil if that is the epoch of a member of the protocol "consumer".
+// HasEpoch returns nil if epoch is the current epoch of a member of the protocol "consumer".
 func (g *Group) HasEpoch(id string, epoch int32) *kerr.Error {
 	switch m := g.member(id); {
 	case m == nil:
@@ -124,11 +127,12 @@ func (g *Group) depart(gone *Member, epoch int32) {
 	gone.Epoch, gone.Previous, gone.Revoked, gone.lastHeartbeat, g.changed = epochStaticLeave, 0, nil, g.env.Now(), true
 }
 
-// update puts a member with what a heartbeat says in the place of old, which may be nil.
+// update replaces old, which may be nil, by a member with the fields of the heartbeat.
 func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatRequest) (*Member, *kerr.Error) {
 	was := cmp.Or(old, &Member{Session: consumerSession})
 	m := was.updatedBy(from, q)
-	if m.lastHeartbeat = g.env.Now(); m.ID == "" {
+	m.lastHeartbeat = g.env.Now()
+	if m.ID == "" {
 		m.ID = g.env.NewID()
 	}
 	resubscribes := q.MemberEpoch == epochJoin || !slices.Equal(m.Topics, was.Topics) || m.Regex != was.Regex || m.Assignor != was.Assignor || text(m.Rack) != text(was.Rack)
@@ -141,10 +145,11 @@ func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatR
 		g.Members[slices.Index(g.Members, old)] = m
 	}
 	g.changed = g.changed || resubscribes
-	if m.Reads = g.env.Topics(m); old != nil && m.Assignor == was.Assignor && maps.Equal(m.Reads, was.Reads) {
+	m.Reads = g.env.Topics(m)
+	if old != nil && m.Assignor == was.Assignor && maps.Equal(m.Reads, was.Reads) {
 		return m, nil
 	}
-	if !resubscribes { // topics have changed, for the others too
+	if !resubscribes { // The topics have changed, which affects the other members too.
 		for _, other := range g.Members {
 			other.Reads = g.env.Topics(other)
 		}
@@ -155,7 +160,7 @@ func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatR
 
 // updatedBy returns a copy of the member with the fields that a heartbeat has.
 func (m Member) updatedBy(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
-	if q.MemberEpoch == epochJoin { // it has given up all that it had
+	if q.MemberEpoch == epochJoin { // A joining member has revoked all its partitions.
 		m.ID, m.Instance, m.Client, m.Subscription = q.MemberID, q.InstanceID, from, Subscription{}
 		m.Epoch, m.Assigned, m.Revoked = epochJoin, nil, nil
 	}
@@ -169,7 +174,8 @@ func (m Member) updatedBy(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *M
 	return &m
 }
 
-// reconcile moves a member one step towards its target. owned is nil if it has not said what it has.
+// reconcile moves a member one step towards its target. owned is nil if the heartbeat does not list
+// its partitions.
 func (g *Group) reconcile(m *Member, owned Assignment) {
 	if len(m.Revoked) > 0 {
 		if owned == nil || !m.Revoked.without(owned).equal(m.Revoked) {
@@ -193,7 +199,7 @@ func (g *Group) reconcile(m *Member, owned Assignment) {
 	}
 }
 
-// freeFor is the target of a member without what others still have.
+// freeFor returns the target of a member without the partitions that other members still own.
 func (g *Group) freeFor(m *Member) Assignment {
 	free := m.Target
 	for _, other := range g.Members {

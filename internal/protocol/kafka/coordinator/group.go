@@ -1,15 +1,10 @@
-// Package coordinator decides who is in a group of Kafka clients, and in which generation. It does
-// no I/O and has no goroutine; its host gives it the time and the ids of members.
+// Package coordinator is the membership state machine of a Kafka group, for the classic protocol
+// and for the protocol "consumer". It does no I/O and starts no goroutine; its host supplies the
+// time and new member ids.
 //
-// The host lets no answer leave while [Group.Changed] is true: it first stores [Group.Memo], from
-// which a successor goes on with [Restore]. So no member ever knows more than the log.
-//
-//	group.go     members and their sessions; who may commit
-//	join.go      the classic protocol, in which a member assigns: the first half of a round
-//	sync.go      its second half, heartbeats and leaving
-//	consumer.go  the protocol "consumer", in which the server assigns
-//	assign.go    its assignors
-//	memo.go      what a successor gets
+// The host must hold back all responses while [Group.Changed] is true. It first stores
+// [Group.Encode], from which the next coordinator continues with [Restore]. So no member ever knows
+// more than the log.
 package coordinator
 
 import (
@@ -23,7 +18,7 @@ import (
 	"galgo/internal/metadata"
 )
 
-// State is that of a group, in Kafka's word.
+// State is the state of a group, as Kafka names it.
 type State string
 
 // The states.
@@ -31,22 +26,24 @@ const (
 	Empty       State = "Empty"
 	Preparing   State = "PreparingRebalance"  // classic: waits for joins
 	Completing  State = "CompletingRebalance" // classic: waits for the leader's assignment
-	Reconciling State = "Reconciling"         // consumer: partitions are on their way
+	Reconciling State = "Reconciling"         // consumer: partitions are being reassigned
 	Stable      State = "Stable"
 )
 
 // ConsumerType is the protocol type of groups that read topics.
 const ConsumerType = "consumer"
 
-// bytesMax bounds what the members of a group bring and are given, so that it fits into a memo.
+// bytesMax bounds the metadata and assignments of the members, so that the state of the group can
+// be stored.
 const bytesMax = metadata.CoordinatorStateMax / 2
 
 // Env is what a group needs from outside.
 type Env struct {
 	Now func() time.Time
-	// NewID returns a text that it has never returned, at any node.
+	// NewID returns a string that is unique across all nodes.
 	NewID func() string
-	// Topics finds the topics that a member of the protocol "consumer" is to read, and counts their partitions.
+	// Topics returns the topics that a member of the protocol "consumer" reads, with their
+	// partition counts.
 	Topics func(*Member) map[TopicID]int32
 }
 
@@ -54,24 +51,24 @@ type Env struct {
 type Summary struct {
 	State    State  `json:"state"`
 	Type     string `json:"type,omitempty"`
-	Protocol string `json:"protocol,omitempty"` // the chosen one, or the assignor
+	Protocol string `json:"protocol,omitempty"` // the selected protocol, or the server-side assignor
 	Assigns  bool   `json:"assigns,omitempty"`  // the protocol is "consumer"
 }
 
-// Group is a group. Callers only read its fields.
+// Group is the membership of one group. Callers must not write its fields.
 type Group struct {
 	Summary
 	Generation int32
-	Members    []*Member // oldest first, which is the leader
+	Members    []*Member // oldest first; the first is the leader
 
 	env              Env
 	changed          bool
-	pendingIDs       map[string]time.Time // ids that were given out, and until when they can be joined with
+	pendingIDs       map[string]time.Time // member ids that were handed out, and when they expire
 	deadline         time.Time            // of Preparing or Completing
-	initialDelayEnds time.Time            // the first round waits until then for more members
+	initialDelayEnds time.Time            // the first rebalance waits until then for more members
 }
 
-// Client is who sends a request.
+// Client identifies the sender of a request.
 type Client struct {
 	Name    string `json:"client"`
 	Address string `json:"address"`
@@ -99,7 +96,7 @@ type Member struct {
 	Reads    map[TopicID]int32 `json:"reads,omitempty"`
 	Target   Assignment        `json:"target,omitempty"`
 	Assigned Assignment        `json:"assigned,omitempty"`
-	Revoked  Assignment        `json:"revoked,omitempty"` // it was told to give these up, and has not said that it did
+	Revoked  Assignment        `json:"revoked,omitempty"` // partitions whose revocation it has not confirmed yet
 
 	lastHeartbeat time.Time
 	revokedAt     time.Time
@@ -107,7 +104,7 @@ type Member struct {
 	syncing       func(*kmsg.SyncGroupResponse)
 }
 
-// Changed reports whether anything has happened since the last Memo that a successor must know.
+// Changed reports whether the state must be stored again since the last Encode.
 func (g *Group) Changed() bool { return g.changed }
 
 // Idle reports whether the group needs no Tick.
@@ -116,10 +113,10 @@ func (g *Group) Idle() bool { return len(g.Members)+len(g.pendingIDs) == 0 }
 // ForgetNewIDs stops waiting for the clients that were given a member id and have not joined with it.
 func (g *Group) ForgetNewIDs() { clear(g.pendingIDs) }
 
-// RemoveAll ends all members.
+// RemoveAll removes all members.
 func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
 
-// Tick ends what has had its time.
+// Tick expires sessions, rebalances and unused member ids.
 func (g *Group) Tick() {
 	now := g.env.Now()
 	maps.DeleteFunc(g.pendingIDs, func(_ string, until time.Time) bool { return now.After(until) })
@@ -130,7 +127,7 @@ func (g *Group) Tick() {
 			return false
 		case len(m.Revoked) > 0 && now.Sub(m.revokedAt) > m.Rebalance:
 			return true
-		case late && (m.Instance == nil || g.State == Completing): // a static member may miss a round
+		case late && (m.Instance == nil || g.State == Completing): // A static member may miss a rebalance.
 			return true
 		}
 		return now.Sub(m.lastHeartbeat) > m.Session
@@ -138,7 +135,7 @@ func (g *Group) Tick() {
 	g.completeJoin()
 }
 
-// remove takes members out, and has the others share their partitions.
+// remove removes members, and starts a rebalance among the others.
 func (g *Group) remove(gone func(*Member) bool) {
 	n := len(g.Members)
 	g.Members = slices.DeleteFunc(g.Members, func(m *Member) bool {
@@ -151,7 +148,8 @@ func (g *Group) remove(gone func(*Member) bool) {
 	if len(g.Members) == n {
 		return
 	}
-	switch g.changed = true; {
+	g.changed = true
+	switch {
 	case len(g.Members) == 0:
 		g.Generation++
 		g.State, g.Protocol = Empty, ""
@@ -179,7 +177,7 @@ func (g *Group) static(instance *string) *Member {
 	return g.find(func(m *Member) bool { return m.Instance != nil && *m.Instance == *instance })
 }
 
-// identify finds who sends a request.
+// identify returns the member that sends a request.
 func (g *Group) identify(id string, instance *string) (*Member, *kerr.Error) {
 	switch m, holder := g.member(id), g.static(instance); {
 	case holder != nil && holder != m:
@@ -191,7 +189,7 @@ func (g *Group) identify(id string, instance *string) (*Member, *kerr.Error) {
 	}
 }
 
-// MayCommit returns nil if a commit is to be stored.
+// MayCommit returns nil if the sender of an OffsetCommit may commit.
 func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
 	if q.Generation < 0 && len(g.Members) == 0 {
 		return nil
@@ -210,7 +208,7 @@ func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
 	return err
 }
 
-// fits reports whether there is room for a member in the place of another, which may be nil.
+// fits reports whether the group stays within its limits if m replaces instead, which may be nil.
 func (g *Group) fits(m, instead *Member) bool {
 	members, bytes := 1, m.size()
 	for _, other := range g.Members {
@@ -242,7 +240,7 @@ func text(s *string) string {
 
 func millis(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// Code is the number of an error; 0 for nil.
+// Code returns the code of an error, or 0 for nil.
 func Code(err *kerr.Error) int16 {
 	if err == nil {
 		return 0

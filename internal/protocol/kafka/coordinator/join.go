@@ -16,21 +16,21 @@ import (
 const (
 	sessionMin = time.Second
 	sessionMax = 30 * time.Minute
-	// initialRebalanceDelay is how long the first round waits for one more member. Programs that start together
-	// then need one round, and not a second one that waits for a heartbeat.
+	// initialRebalanceDelay is how long the first rebalance waits for another member. Consumers
+	// that start together then need one rebalance, and not a second one that waits for a heartbeat.
 	initialRebalanceDelay = 200 * time.Millisecond
-	// pendingIDTimeout is how long a client has to come back with its new id, which it does at once.
+	// pendingIDTimeout is how long a client has to join with its new member id.
 	pendingIDTimeout = 30 * time.Second
 	protocolsMax     = 32
 )
 
-// Protocol is a way to assign that a member knows, and what it tells the leader for it.
+// Protocol is an assignment strategy that a member supports, with its metadata for the leader.
 type Protocol struct {
 	Name     string `json:"name"`
 	Metadata []byte `json:"metadata"`
 }
 
-// Metadata is what the member has brought for a protocol.
+// Metadata returns the member's metadata for a protocol.
 func (m *Member) Metadata(protocol string) (_ []byte, knows bool) {
 	for _, p := range m.Protocols {
 		if p.Name == protocol {
@@ -40,12 +40,13 @@ func (m *Member) Metadata(protocol string) (_ []byte, knows bool) {
 	return nil, false
 }
 
-// RefusedJoin is the answer to a join that fails.
+// RefusedJoin returns the response to a JoinGroup that fails.
 func RefusedJoin(member string, code int16) *kmsg.JoinGroupResponse {
 	return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: member}
 }
 
-// Join serves JoinGroup. It calls answer once, at the latest when the round has all its members.
+// Join serves JoinGroup. It calls respond once, at the latest when all members have joined the
+// rebalance.
 func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.JoinGroupResponse)) {
 	m := g.newMember(from, q)
 	old, err := g.admit(m, q)
@@ -55,7 +56,7 @@ func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.J
 	}
 	now := g.env.Now()
 	if q.MemberID == "" && q.InstanceID == nil && q.Version >= 4 {
-		// A client that gives up waiting and comes again is then one member, not two.
+		// A client that times out and joins again is then one member, not two (KIP-394).
 		g.pendingIDs[m.ID] = now.Add(pendingIDTimeout)
 		respond(RefusedJoin(m.ID, kerr.MemberIDRequired.Code))
 		return
@@ -78,7 +79,7 @@ func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.J
 func (g *Group) newMember(from Client, q *kmsg.JoinGroupRequest) *Member {
 	m := &Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: millis(q.SessionTimeoutMillis), lastHeartbeat: g.env.Now()}
 	m.Rebalance = cmp.Or(max(0, millis(q.RebalanceTimeoutMillis)), m.Session)
-	if m.ID == "" { // franz-go knows a static leader by this form
+	if m.ID == "" { // franz-go recognises a static leader by this form of id.
 		m.ID = fmt.Sprintf("%.255s-%s", cmp.Or(text(q.InstanceID), from.Name), g.env.NewID())
 	}
 	for _, p := range q.Protocols {
@@ -87,7 +88,7 @@ func (g *Group) newMember(from Client, q *kmsg.JoinGroupRequest) *Member {
 	return m
 }
 
-// admit checks a join, and finds the member whose place it takes.
+// admit validates a join, and returns the member that it replaces, if any.
 func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *kerr.Error) {
 	if _, pendingIDs := g.pendingIDs[m.ID]; q.MemberID == "" || pendingIDs {
 		old = g.static(q.InstanceID)
@@ -111,14 +112,15 @@ func (g *Group) allKnow(protocol string, except *Member) bool {
 	return g.find(func(m *Member) bool { _, knows := m.Metadata(protocol); return !knows && m != except }) == nil
 }
 
-// rejoin puts a member in the place of its former self. It returns an answer if no round is needed.
+// rejoin replaces the old entry of a member. It returns a response if no rebalance is needed.
 func (g *Group) rejoin(old, m *Member, version int16) *kmsg.JoinGroupResponse {
 	at := slices.Index(g.Members, old)
 	g.Members[at], m.Assignment, m.Epoch, m.Instance = m, old.Assignment, old.Epoch, old.Instance
 	if m.ID == old.ID {
 		old.refuseWaiting(kerr.RebalanceInProgress)
 		same := slices.EqualFunc(old.Protocols, m.Protocols, func(a, b Protocol) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
-		// A leader joins a stable group when it has seen that topics have changed.
+		// A leader rejoins a stable group when it has seen the topics change, so that starts a
+		// rebalance.
 		if same && (g.State == Completing || g.State == Stable && at > 0) {
 			return g.joined(m)
 		}
@@ -130,7 +132,8 @@ func (g *Group) rejoin(old, m *Member, version int16) *kmsg.JoinGroupResponse {
 		return nil
 	}
 	a := g.joined(m)
-	if a.SkipAssignment = at == 0; at == 0 && version < 9 { // it would assign, and nobody would hear of it
+	a.SkipAssignment = at == 0
+	if at == 0 && version < 9 { // An old leader would compute an assignment that no member fetches.
 		a.LeaderID, a.Members = old.ID, nil
 	}
 	return a
@@ -146,7 +149,7 @@ func (m *Member) refuseWaiting(err *kerr.Error) {
 	m.joining, m.syncing = nil, nil
 }
 
-// prepare begins a round, unless one is gathering joins.
+// prepare starts a rebalance, unless one is already collecting joins.
 func (g *Group) prepare() {
 	if g.State == Preparing {
 		return
@@ -169,7 +172,7 @@ func (g *Group) setDeadline() {
 	g.deadline = g.env.Now().Add(longest)
 }
 
-// completeJoin begins the next generation, if the round waits for nobody.
+// completeJoin starts the next generation if no more joins are awaited.
 func (g *Group) completeJoin() {
 	if g.State != Preparing {
 		return
@@ -186,14 +189,15 @@ func (g *Group) completeJoin() {
 	g.State, g.Protocol, g.changed = Completing, g.vote(), true
 	g.setDeadline()
 	for _, m := range g.Members {
-		if m.Assignment, m.Epoch = nil, g.Generation; m.joining != nil {
+		m.Assignment, m.Epoch = nil, g.Generation
+		if m.joining != nil {
 			m.joining(g.joined(m))
 			m.joining, m.lastHeartbeat = nil, now
 		}
 	}
 }
 
-// vote returns, of the protocols that all members know, the one that most of them prefer.
+// vote selects, among the protocols that all members support, the one that most members prefer.
 func (g *Group) vote() (chosen string) {
 	shared, votes, most := map[string]bool{}, map[string]int{}, 0
 	for _, p := range g.Members[0].Protocols {
@@ -202,7 +206,8 @@ func (g *Group) vote() (chosen string) {
 	for _, m := range g.Members {
 		if i := slices.IndexFunc(m.Protocols, func(p Protocol) bool { return shared[p.Name] }); i >= 0 {
 			name := m.Protocols[i].Name
-			if votes[name]++; votes[name] > most {
+			votes[name]++
+			if votes[name] > most {
 				chosen, most = name, votes[name]
 			}
 		}

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// Encode returns what a successor needs to go on without a new round: two values of JSON, the Summary
-// and the list of members. Fields may be added; none changes its meaning.
+// Encode returns the state from which another coordinator continues without a rebalance: two JSON
+// values, the Summary and the list of members. Fields may be added, but none may change its
+// meaning.
 func (g *Group) Encode() []byte {
 	g.changed = false
 	summary, _ := json.Marshal(g.Summary) // these types cannot fail
@@ -16,7 +17,7 @@ func (g *Group) Encode() []byte {
 	return append(summary, members...)
 }
 
-// SummaryOf reads only the beginning of a memo.
+// SummaryOf decodes only the Summary of an encoded state.
 func SummaryOf(state []byte) Summary {
 	var s Summary
 	if json.NewDecoder(bytes.NewReader(state)).Decode(&s) != nil {
@@ -25,8 +26,8 @@ func SummaryOf(state []byte) Summary {
 	return s
 }
 
-// Restore returns the group of a memo, in which all times begin anew. If the memo cannot be read
-// the group is empty: its members join again, and lose nothing that they have committed.
+// Restore returns the group of an encoded state, with all timeouts restarted. If the state cannot
+// be decoded the group is empty: its members join again, and lose no commits.
 func Restore(env Env, generation int32, state []byte) *Group {
 	g := &Group{Generation: generation, env: env, pendingIDs: map[string]time.Time{}}
 	d := json.NewDecoder(bytes.NewReader(state))

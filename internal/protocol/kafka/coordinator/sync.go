@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// current finds a classic member of this generation, and takes its request for a sign of life.
+// current returns a classic member of this generation, and counts its request as a heartbeat.
 func (g *Group) current(id string, instance *string, generation int32) (*Member, *kerr.Error) {
 	m, err := g.identify(id, instance)
 	switch {
@@ -23,7 +23,8 @@ func (g *Group) current(id string, instance *string, generation int32) (*Member,
 	return m, nil
 }
 
-// Sync serves SyncGroup. It calls answer once, at the latest when the leader has assigned.
+// Sync serves SyncGroup. It calls respond once, at the latest when the leader has sent the
+// assignment.
 func (g *Group) Sync(q *kmsg.SyncGroupRequest, respond func(*kmsg.SyncGroupResponse)) {
 	m, err := g.current(q.MemberID, q.InstanceID, q.Generation)
 	switch {
@@ -67,7 +68,7 @@ func (g *Group) assign(list []kmsg.SyncGroupRequestGroupAssignment) *kerr.Error 
 	return nil
 }
 
-// Heartbeat serves that of the classic protocol.
+// Heartbeat serves the Heartbeat of the classic protocol.
 func (g *Group) Heartbeat(q *kmsg.HeartbeatRequest) *kerr.Error {
 	_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
 	if err == nil && g.State == Preparing {
@@ -76,7 +77,8 @@ func (g *Group) Heartbeat(q *kmsg.HeartbeatRequest) *kerr.Error {
 	return err
 }
 
-// Leave removes a member of either protocol. Tools name a static member by its instance alone.
+// Leave removes a member of either protocol. Admin tools name a static member only by its instance
+// id.
 func (g *Group) Leave(id string, instance *string) *kerr.Error {
 	if _, pendingIDs := g.pendingIDs[id]; pendingIDs {
 		delete(g.pendingIDs, id)
@@ -90,7 +92,7 @@ func (g *Group) Leave(id string, instance *string) *kerr.Error {
 	return err
 }
 
-// Subscribed names the topics of a classic member, sorted.
+// Subscribed returns the topics of a classic member, sorted.
 func (g *Group) Subscribed(m *Member) []string {
 	if g.Type != ConsumerType || len(m.Protocols) == 0 {
 		return nil
