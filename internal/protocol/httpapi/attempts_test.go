@@ -15,7 +15,8 @@ import (
 
 const send, withKey = "POST /send/s/t", "Idempotency-Key: k"
 
-// answerSends has the node answer its next sends with a code. It stores those whose outcome it leaves open.
+// answerSends makes the node respond to its next sends with a code. It stores those whose outcome
+// it reports as unknown.
 func (r *rig) answerSends(code galgo.Code, times int) {
 	r.node.Between(func() {
 		r.node.OnSend = func(req partition.SendRequest, done func(partition.SendReply)) bool {
@@ -33,7 +34,7 @@ func (r *rig) answerSends(code galgo.Code, times int) {
 
 const always = 1 << 30
 
-// hangUp sends a request and closes the connection without reading the answer.
+// hangUp sends a request and closes the connection without reading the response.
 func (r *rig) hangUp(line string) {
 	c := r.pipes.dial()
 	c.Write([]byte(line + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + r.token + "\r\n\r\n"))
@@ -54,7 +55,7 @@ func TestEqualSendsThatAreAnsweredAreTwo(t *testing.T) {
 	})
 }
 
-func TestTheServerRepeatsAnOpenSendItself(t *testing.T) {
+func TestTheServerRetriesASendWithUnknownOutcome(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answerSends(galgo.CodeTransientNotCommitted, 5)
 		r.want(200, send, "a b c d")
@@ -62,7 +63,7 @@ func TestTheServerRepeatsAnOpenSendItself(t *testing.T) {
 	})
 }
 
-func TestASendThatComesAgainAfterAnOpenOutcome(t *testing.T) {
+func TestRetryAfterAnUnknownOutcome(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answerSends(galgo.CodeTransientNotAccepted, always)
 		r.want(503, send, "a")
@@ -109,7 +110,7 @@ func TestARefusalNamesThePartsThatAreStored(t *testing.T) {
 
 func TestASendWithAKey(t *testing.T) {
 	inRig(t, func(r *rig) {
-		r.want(200, send, "turn") // so that the turns of the two servers differ
+		r.want(200, send, "turn") // so that the round-robin positions of the two servers differ
 		r.answerSends(galgo.CodeTransientNotCommitted, 9)
 		var atOnce sync.WaitGroup
 		for range 8 {
@@ -122,7 +123,7 @@ func TestASendWithAKey(t *testing.T) {
 		r.want(422, send, "c", withKey)
 		r.want(400, send, "c", withKey+strings.Repeat("k", idempotencyKeyMax))
 		r.wantStored(3)
-		newRig(r.T, r.node).want(200, send, "c", withKey) // it cannot know better, and must not drop the message
+		newRig(r.T, r.node).want(200, send, "c", withKey) // it cannot recognise the retry, and must not drop the message
 		r.wantStored(4)
 		r.node.AddUser(t, "ann", "secret", true, new(galgo.AllPermissions()))
 		r.signIn("ann", "secret").want(200, send, "a b", withKey)
@@ -175,7 +176,7 @@ func TestStatusesThatClientsWouldMisread(t *testing.T) {
 	})
 }
 
-func TestAShelfIsBounded(t *testing.T) {
+func TestAttemptCacheIsBounded(t *testing.T) {
 	var s attemptCache
 	for i := range cacheWeightMax {
 		s.put(&attempt{name: digestOf("%d", i), send: sending{parts: make([]sentPart, 3)}}, time.Hour)

@@ -84,7 +84,7 @@ func TestWhatEndsALogin(t *testing.T) {
 	}
 }
 
-// No operation passes the log meanwhile, so its time stands still.
+// No operation is committed meanwhile, so the log's clock does not advance.
 func TestAnAccessTokenExpiresOnAQuietServer(t *testing.T) {
 	inRig(t, func(r *rig) {
 		time.Sleep(time.Until(time.UnixMicro(int64(r.node.Now()))))

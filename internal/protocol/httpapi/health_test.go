@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// stub is a node with fixed answers.
+// stub is a node with fixed responses.
 type stub struct{ live, ready Status }
 
 func (s *stub) Live(context.Context) Status  { return s.live }
@@ -54,7 +54,7 @@ func get(t *testing.T, address, path string) (code int, s Status) {
 	return r.StatusCode, s
 }
 
-// A healthy node answers 200. Otherwise the answer is 503 with what the node waits for. Other
+// A healthy node answers 200. Otherwise the response is 503 with what the node waits for. Other
 // paths do not exist.
 func TestHealth(t *testing.T) {
 	h := &stub{live: Status{OK: true, Phase: "serving"}, ready: Status{Phase: "starting", WaitsFor: []string{"the other nodes: b"}}}
@@ -85,7 +85,7 @@ func TestBounds(t *testing.T) {
 	for range connectionsMax {
 		open = append(open, dialed(t, address))
 	}
-	for _, c := range open { // an answer shows that the connection has a place
+	for _, c := range open { // a response shows that the connection has a slot
 		if line := ask(t, c, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"); !strings.Contains(line, "200") {
 			t.Fatalf("answered %q", line)
 		}
@@ -96,7 +96,7 @@ func TestBounds(t *testing.T) {
 	for _, c := range open {
 		c.Close()
 	}
-	for { // the server frees the places when it notices that the connections are closed
+	for { // the server frees the slots when it notices that the connections are closed
 		r, err := http.Get("http://" + address + "/livez")
 		if err == nil {
 			r.Body.Close()

@@ -20,7 +20,7 @@ import (
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
-func tokenOf(a apitest.Answer) string {
+func tokenOf(a apitest.Response) string {
 	var out struct {
 		AccessToken struct{ Token string } `json:"access_token"`
 	}
@@ -41,7 +41,7 @@ func TestEndOfLoginsOnEveryNode(t *testing.T) {
 			n.In(t).With(token).Do("GET /personal-access-tokens", "").Want(status)
 		}
 	}
-	renew := func(t *testing.T, token string) apitest.Answer {
+	renew := func(t *testing.T, token string) apitest.Response {
 		return nodes[1].In(t).Do("POST /users/refresh-token", fmt.Sprintf(`{"token": %q}`, token))
 	}
 	t.Run("a login ends with its access token", func(t *testing.T) {

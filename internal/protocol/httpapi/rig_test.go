@@ -146,7 +146,7 @@ func (r *rig) signIn(name, password string) *rig {
 	return r.with(r.want(200, "POST /login/"+name+"/"+password, ""))
 }
 
-// do sends a request on a connection of its own. The body of the answer comes without quotes around it.
+// do sends a request on a connection of its own. The body of the response comes without quotes around it.
 func (r *rig) do(ctx context.Context, line, body string, headers ...string) (*http.Response, string, error) {
 	method, path, _ := strings.Cut(line, " ")
 	request, _ := http.NewRequestWithContext(ctx, method, "http://localhost"+path, strings.NewReader(body))

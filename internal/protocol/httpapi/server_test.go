@@ -58,7 +58,7 @@ func TestANodeCatchesUpBeforeItSaysNotFound(t *testing.T) {
 	})
 }
 
-func TestAFailureInTheMiddleOfAnAnswerCutsIt(t *testing.T) {
+func TestAFailureWithinAResponseAbortsIt(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.Handle(Route{Pattern: "GET /half", Serve: func(r *Request) error {
 			r.Begin(200, "text/plain")

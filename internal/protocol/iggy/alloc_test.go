@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// exchange writes a frame and reads the answer without allocating.
+// exchange writes a frame and reads the response without allocating.
 func exchange(t *testing.T, p *peer, frame, answer []byte) {
 	if _, err := p.conn.Write(frame); err != nil {
 		t.Fatal(err)
@@ -40,9 +40,8 @@ func TestAllocationsDoNotGrowWithMessages(t *testing.T) {
 	}
 	one, many := sends(1), sends(1000)
 	t.Logf("allocations of a send: %v with 1 message, %v with 1000", one, many)
-	// Not quite the same: a body that the read buffer does not hold is read under a
-	// deadline, for which a pipe (not a socket) allocates, and the race detector
-	// makes pools forget.
+	// The counts differ slightly: a body that exceeds the read buffer is read under a deadline, for
+	// which a pipe (unlike a socket) allocates, and the race detector makes pools drop items.
 	if many > one+8 || one > 20 {
 		t.Errorf("a send allocates %v times with 1 message and %v times with 1000, want about the same and at most 20", one, many)
 	}

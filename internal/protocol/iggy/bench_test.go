@@ -14,7 +14,7 @@ import (
 )
 
 // overTCP serves the rig on a loopback socket and signs a client in.
-func overTCP(b *testing.B, r *edgeRig) *peer {
+func overTCP(b *testing.B, r *rig) *peer {
 	b.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -85,7 +85,7 @@ func BenchmarkSend(b *testing.B) {
 	}
 }
 
-// BenchmarkPing is the round trip of the edge alone.
+// BenchmarkPing measures a round trip through the protocol layer alone.
 func BenchmarkPing(b *testing.B) {
 	p := overTCP(b, newRig(b))
 	h := p.commandHeader(wire.CommandPing)

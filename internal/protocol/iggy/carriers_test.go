@@ -15,25 +15,25 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// carrier is a transport, as tests use both of its ends.
+// carrier is a transport, with both of its ends.
 type carrier struct {
 	name   string
 	kind   wire.Transport
 	listen func(t testing.TB, secure *tls.Config) transport.Listener
 	dial   func(ctx context.Context, addr string, secure *tls.Config) (net.Conn, error)
-	// raw connects and returns a function that sends bytes as they are, in a message
-	// or stream of their own where there are such, and says whether more follow.
+	// raw connects and returns a function that sends raw bytes, in their own message or stream if
+	// the transport has those. An argument says whether more bytes follow.
 	raw func(t testing.TB, addr string, secure *tls.Config) rawPeer
 	// survives says that a bad frame ends its stream, not its connection.
 	survives bool
 }
 
-// rawPeer sends what is no frame.
+// rawPeer sends malformed frames.
 type rawPeer interface {
-	// begin sends bytes with more to come; whole sends bytes and ends what holds them.
+	// begin sends bytes and keeps their message or stream open; whole sends bytes and ends it.
 	begin(t testing.TB, b []byte)
 	whole(t testing.TB, b []byte)
-	// ended waits until the server has given up on what was sent last.
+	// ended waits until the server has abandoned the last frame.
 	ended(t testing.TB)
 	// gone waits until the server has closed the connection.
 	gone(t testing.TB)
@@ -67,7 +67,7 @@ func listenQUIC(t testing.TB, secure *tls.Config) transport.Listener {
 	return l
 }
 
-// carriers are all of them, the plain one first.
+// carriers lists all transports, plain TCP first.
 var carriers = []carrier{
 	{
 		name: "tcp", kind: wire.TransportTCP,
@@ -118,7 +118,7 @@ var carriers = []carrier{
 
 // carried is a rig that is served over one transport.
 type carried struct {
-	*edgeRig
+	*rig
 	carrier
 	addr   string
 	client *tls.Config
@@ -140,7 +140,7 @@ func overCarrier(t testing.TB, c carrier, change ...func(*rigOptions)) *carried 
 	served := make(chan error, 1)
 	go func() { served <- r.server.Serve(ctx, l) }()
 	var stopped bool
-	all := &carried{edgeRig: r, carrier: c, addr: l.Addr().String(), client: &tls.Config{RootCAs: roots, ServerName: "localhost"}}
+	all := &carried{rig: r, carrier: c, addr: l.Addr().String(), client: &tls.Config{RootCAs: roots, ServerName: "localhost"}}
 	all.stop = func() {
 		if stopped {
 			return
@@ -173,7 +173,7 @@ func (c *carried) signedIn() *peer {
 	return p
 }
 
-// rawStream is a connection of bytes: the end of what holds them is its own.
+// rawStream is a byte stream, where ending a frame means closing the connection.
 type rawStream struct{ net.Conn }
 
 func dialRawStream(t testing.TB, addr string, secure *tls.Config) rawPeer {

@@ -16,7 +16,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Requests that come at once are answered in their order, each once.
+// Pipelined requests get one response each, in order.
 func TestClassicRequestsAtOnce(t *testing.T) {
 	p := newRig(t).classicSignedIn()
 	p.makeTopic(1)
@@ -52,8 +52,8 @@ func TestClassicRequestsInPieces(t *testing.T) {
 	}
 }
 
-// A request that is longer than any may be is refused, also to a client that goes on writing it, and ends the connection.
-// One that is no request ends it without a word.
+// An oversized request gets an error, even while the client is still writing it, and closes the
+// connection. Bytes that are not a request close it without a response.
 func TestClassicRequestsThatAreTooLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.FrameMax = 1 << 20; o.ByteBudget = 4 << 20 })
@@ -76,7 +76,8 @@ func TestClassicRequestsThatAreTooLong(t *testing.T) {
 	})
 }
 
-// What a connection holds of the budget is given back, however it ends. Its goroutines end too, or the bubble would complain.
+// A connection releases its memory however it ends. Its goroutines end too, or the synctest bubble
+// would fail.
 func TestClassicConnectionsGiveBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.FrameMax = 64 << 10; o.ByteBudget = 256 << 10 })
@@ -123,7 +124,8 @@ func TestClassicConnectionsGiveBack(t *testing.T) {
 	})
 }
 
-// Messages count as long as the node has them, also when their client was told that the outcome is open.
+// Messages count against the budget as long as the node holds them, even after their client got an
+// unknown outcome.
 func TestClassicSendsThatWaitForTheNodeCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.FrameMax = 64 << 10; o.ByteBudget = 256 << 10 })
@@ -148,8 +150,8 @@ func TestClassicSendsThatWaitForTheNodeCount(t *testing.T) {
 	})
 }
 
-// A client that does not take its answer, or keeps a request back, loses its connection. One that is silent does not, nor
-// does it lose its groups.
+// A client that does not read its response, or does not complete a request, is disconnected. An
+// idle client keeps its connection and its groups.
 func TestClassicPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.HeartbeatInterval = 30 * time.Second })
@@ -175,7 +177,7 @@ func TestClassicPatience(t *testing.T) {
 	})
 }
 
-// An answer has as many messages as fit, and says how many. Only those are committed.
+// A response has as many messages as fit, and says how many. Only those are committed.
 func TestClassicPollsEndAtTheFrame(t *testing.T) {
 	r := newRig(t, func(o *rigOptions) { o.FrameMax = 64 << 10 })
 	p := r.classicSignedIn()
@@ -186,7 +188,7 @@ func TestClassicPollsEndAtTheFrame(t *testing.T) {
 		want = append(want, batch...)
 		p.send(galgo.ToPartition(0), batch...)
 	}
-	huge := strings.Repeat("y", 60<<10) // alone it may pass what fits otherwise
+	huge := strings.Repeat("y", 60<<10) // a single message may exceed the limit
 	p.send(galgo.ToPartition(0), huge)
 	want = append(want, huge)
 	var got []string

@@ -11,8 +11,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// consumer signs in as clients of two generations do, which only read. old are those of G6.
-func (r *edgeRig) classicConsumer(address string, old bool) *classicPeer {
+// consumer signs in with the login that fits two generations, and only reads. old selects G6.
+func (r *rig) classicConsumer(address string, old bool) *classicPeer {
 	r.t.Helper()
 	p := &classicPeer{t: r.t, conn: r.connectFrom(address).conn, old: old}
 	p.must(classic.CommandLogin, classicLogin("iggy", "iggy", "0.8.0"))
@@ -25,9 +25,9 @@ func (p *classicPeer) reads() string {
 	return p.poll(consumer7, broker.Chosen{}, galgo.FromFirst(), 10, true).payloads()
 }
 
-// A client that comes back to a server that has started again never reads messages in another way than they are written,
-// also if it does not ping at once.
-func TestClassicConsumersInDoubt(t *testing.T) {
+// A client that reconnects to a restarted server never gets messages in the wrong layout, even if
+// it does not ping at once.
+func TestAmbiguousClassicConsumers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		writer := r.classicSignedIn()
@@ -49,7 +49,7 @@ func TestClassicConsumersInDoubt(t *testing.T) {
 			t.Errorf("with a late ping a client reads %q", got)
 		}
 
-		// Others of these hosts are what those were, at once.
+		// Later clients of these hosts are identified at once.
 		for _, again := range []*classicPeer{r.classicConsumer("198.51.100.1:2", true), r.classicConsumer("198.51.100.2:2", false)} {
 			if got := again.reads(); got != "message" {
 				t.Errorf("a client of a host that is known reads %q", got)
@@ -68,7 +68,7 @@ func TestClassicConsumersInDoubt(t *testing.T) {
 	})
 }
 
-// At a host that has clients of both generations, what others were says nothing.
+// On a host with clients of both generations, earlier clients are no evidence.
 func TestClassicConsumersOfAMixedHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

@@ -35,7 +35,7 @@ func (p *classicPeer) turn() string {
 	return fmt.Sprint(a.PartitionID, " ", a.payloads())
 }
 
-// turns are the answers to so many polls, sorted.
+// turns are the responses to so many polls, sorted.
 func (p *classicPeer) turns(n int) (all []string) {
 	p.t.Helper()
 	for range n {
@@ -45,7 +45,8 @@ func (p *classicPeer) turns(n int) (all []string) {
 	return all
 }
 
-// The partitions of a member take turns, also those that are empty. When a member goes, the other one has all.
+// A member's partitions are polled round-robin, including empty ones. When one member leaves, the
+// other gets all.
 func TestClassicMembersShareATopic(t *testing.T) {
 	r := newRig(t)
 	a, b := r.classicSignedIn(), r.classicSignedIn()
@@ -91,13 +92,13 @@ func TestClassicMembersShareATopic(t *testing.T) {
 	a.wantStatus(wire.CommandPollMessages, classicPoll(groupG, broker.Chosen{}, galgo.FromNext(), 1, false), galgo.CodeConsumerGroupMemberNotFound)
 }
 
-func groupOf(r *edgeRig) *metadata.ConsumerGroup {
+func groupOf(r *rig) *metadata.ConsumerGroup {
 	g, _ := r.node.View().ConsumerGroupAt(0, 0, 0)
 	return g
 }
 
-// handOver moves the partitions that are on their way to another member, as a node does when their owners are done.
-func handOver(r *edgeRig) {
+// handOver completes the pending partition moves, as a node does when their owners have committed.
+func handOver(r *rig) {
 	r.node.Between(func() {
 		g := groupOf(r)
 		c := metadata.Completion{Stream: g.Stream, Topic: g.Topic, Group: g.ID}
@@ -110,8 +111,8 @@ func handOver(r *edgeRig) {
 	})
 }
 
-// What another member has looks empty, and its offsets cannot be written. Offsets without a partition are those of the
-// partition that was polled last.
+// Another member's partition looks empty, and its offsets cannot be written. An offset request
+// without a partition means the one polled last.
 func TestClassicMembersAndOffsets(t *testing.T) {
 	r := newRig(t)
 	a, b := r.classicSignedIn(), r.classicSignedIn()
@@ -144,7 +145,7 @@ func TestClassicMembersAndOffsets(t *testing.T) {
 	}
 }
 
-// A second login on a connection takes the place of the first one, and of its groups.
+// A second login on a connection replaces the first one, and keeps its groups.
 func TestClassicSecondLogin(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true, ReadTopics: true}})
@@ -171,8 +172,8 @@ func TestClassicSecondLogin(t *testing.T) {
 	p.alive()
 }
 
-// A member whose session has ended in the log is told that by its next poll, and not that it is no member: clients sign
-// in and join again then.
+// A member whose session has ended learns that from its next poll, rather than "not a member",
+// because clients then sign in and join again.
 func TestClassicMembersWhoseSessionHasEnded(t *testing.T) {
 	for _, end := range []schema.Operation{schema.OperationDetach, schema.OperationLogout} {
 		r := newRig(t)
@@ -189,7 +190,7 @@ func TestClassicMembersWhoseSessionHasEnded(t *testing.T) {
 	}
 }
 
-// After a login that did not succeed the groups of the next one are those of then.
+// After a failed login, the next successful one rejoins the earlier groups.
 func TestClassicLoginAfterOneThatWasNotAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

@@ -21,13 +21,13 @@ type classicPeer struct {
 }
 
 // classic opens a connection that is not signed in.
-func (r *edgeRig) classic() *classicPeer {
+func (r *rig) classic() *classicPeer {
 	r.t.Helper()
 	return &classicPeer{t: r.t, conn: r.connect().conn}
 }
 
 // classicSignedIn opens a connection and signs in as root.
-func (r *edgeRig) classicSignedIn() *classicPeer {
+func (r *rig) classicSignedIn() *classicPeer {
 	r.t.Helper()
 	p := r.classic()
 	p.must(classic.CommandLogin, classicLogin("iggy", "iggy", "0.10.0"))
@@ -51,7 +51,7 @@ func (p *classicPeer) write(b []byte) {
 	}
 }
 
-// receive reads an answer.
+// receive reads a response.
 func (p *classicPeer) receive() (classic.Status, []byte) {
 	p.t.Helper()
 	status, body, err := p.tryReceive()
@@ -71,7 +71,7 @@ func (p *classicPeer) tryReceive() (classic.Status, []byte, error) {
 	return classic.Status(le.Uint32(head[:])), body, err
 }
 
-// ask sends a request and reads its answer.
+// ask sends a request and reads its response.
 func (p *classicPeer) ask(command wire.Command, body []byte) (classic.Status, []byte) {
 	p.t.Helper()
 	p.write(classicFrame(command, body))
@@ -167,7 +167,7 @@ func (p *classicPeer) send(to galgo.Partitioning, payloads ...string) {
 	p.must(wire.CommandSendMessages, p.sendBody(to, textMessages(payloads...)...))
 }
 
-// classicPolled is the answer to a poll.
+// classicPolled is the response to a poll.
 type classicPolled struct {
 	wire.PollPrefix
 	messages []classicReceived

@@ -40,7 +40,7 @@ func TestClassicGuests(t *testing.T) {
 	}
 }
 
-// Why a login fails is told by a code.
+// A failed login has a code for its cause.
 func TestClassicLogins(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, nil)
@@ -74,7 +74,7 @@ func TestClassicLogins(t *testing.T) {
 	}
 }
 
-// Whoever loses his session because of his user has to sign in anew.
+// A client that loses its session through a change of its user must sign in again.
 func TestClassicSessionsEndWithTheirUser(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, nil)
@@ -86,8 +86,8 @@ func TestClassicSessionsEndWithTheirUser(t *testing.T) {
 	p.alive()
 }
 
-// A client whose session has ended in the log hears of it with its next request, which was not run, and then its
-// connection ends: clients connect anew then, and send the request again.
+// A client whose session has ended learns that from its next request, which is not run. Its
+// connection then closes, so that it reconnects and retries.
 func TestClassicSessionsThatEndInTheLog(t *testing.T) {
 	const interval = time.Minute
 	create := codec.AppendBytes8(nil, "a")
@@ -141,10 +141,11 @@ type classicError struct {
 	name    string
 	command wire.Command
 	body    []byte
-	want    galgo.Code // CodeOK: an answer without a body
+	want    galgo.Code // CodeOK: a response without a body
 }
 
-// What is missing, taken or wrong has a code, or is answered without a body where clients expect that.
+// A missing, duplicate or invalid resource gives a code, or an empty body where clients expect
+// that.
 func TestClassicErrors(t *testing.T) {
 	r := newRig(t)
 	p := r.classicSignedIn()

@@ -119,7 +119,7 @@ func TestEachTransportCarriesBothDialects(t *testing.T) {
 	})
 }
 
-// Frames of megabytes come whole. Over QUIC an answer ends where clients stop reading.
+// Frames of megabytes come whole. Over QUIC a response ends where clients stop reading.
 func TestEachTransportCarriesLongClassicFrames(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		r := overCarrier(t, c)
@@ -145,7 +145,7 @@ func TestEachTransportCarriesLongClassicFrames(t *testing.T) {
 	})
 }
 
-// A client for which nothing may come back twice does not lose anything if it goes within a request.
+// A client that disconnects in the middle of a request loses nothing.
 func TestEachTransportEndsWithinClassicRequests(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		if c.raw == nil {

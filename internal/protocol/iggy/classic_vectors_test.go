@@ -12,7 +12,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// classicVector is a request that a released client sent, and the answer that it took from another server.
+// classicVector is a request that a released client sent, and the response that it took from another server.
 type classicVector struct {
 	Name       string         `json:"name"`
 	SDK        string         `json:"sdk"`
@@ -35,7 +35,7 @@ func classicVectors(t testing.TB) (all []classicVector) {
 	return all
 }
 
-// told reads an answer into words. What each server has for its own is told by its kind alone.
+// told renders a response as text. Values that differ between servers are reduced to their kind.
 type told struct {
 	codec.Reader
 	words []string
@@ -132,7 +132,7 @@ func (w *told) message(header int) {
 	w.add("headers %x", w.Bytes("user headers", uint64(headers)))
 }
 
-// wordsOf tells an answer of a command.
+// wordsOf tells a response of a command.
 func wordsOf(v *classicVector, body []byte) ([]string, error) {
 	w := told{Reader: codec.NewReader(v.Name, body)}
 	all := func(one func()) {
@@ -194,7 +194,7 @@ func wordsOf(v *classicVector, body []byte) ([]string, error) {
 	return w.words, w.End()
 }
 
-// The other server was a stand-in with shortcuts. These answers are what it should have said, by the name of the request:
+// The other server was a stand-in with shortcuts. These responses are what it should have said, by the name of the request:
 //   - it put a message with the key "vec-order-key-1" into partition 0, where partition 2 belongs to that key;
 //   - its messages had other times than they have here;
 //   - it did not rename a user who was to have another name, and found him later.
@@ -217,8 +217,8 @@ var javaAnswers = map[string]string{
 // javaHeaders are the user headers that these clients have sent: the older one could not.
 var javaHeaders = map[string]string{"java-0.8.0": "02010000006b0b0400000007000000"}
 
-// Recorded sessions of released clients get the answers that these clients have taken before, but for what each server
-// has for its own.
+// Recorded sessions of released clients get the responses that these clients accepted before,
+// except for values that differ between servers.
 func TestClassicSessions(t *testing.T) {
 	sessions := map[string][]classicVector{}
 	for _, v := range classicVectors(t) {

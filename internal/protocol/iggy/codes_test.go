@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Stable releases are told by a code what the builds before them are not told, or by another.
+// Stable releases get error codes where earlier builds get none, or a different one.
 func TestCodesOfReleases(t *testing.T) {
 	r := newRig(t)
 	stable, earlier := r.connect(), r.connect()

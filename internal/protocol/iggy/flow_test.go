@@ -54,7 +54,7 @@ func TestOrderOnOneConnection(t *testing.T) {
 	}
 }
 
-// A pipelining client's sends reach the node in order, and each gets its answer.
+// A pipelining client's sends reach the node in order, and each gets its response.
 func TestPipelinedSends(t *testing.T) {
 	r := newRig(t)
 	p := r.signedIn()
@@ -173,8 +173,8 @@ func TestInflightBytes(t *testing.T) {
 	})
 }
 
-// The byte budget of the server: when it is spent, connections are not read from;
-// small commands go on.
+// When the memory budget is exhausted, the server stops reading bodies; small commands are still
+// served.
 func TestByteBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.FrameMax = 64 << 10; o.ByteBudget = 64 << 10 })
@@ -262,7 +262,7 @@ func TestFrameThatDoesNotArrive(t *testing.T) {
 	})
 }
 
-// A quiet connection may be quiet for ever.
+// A quiet connection may be quiet forever.
 func TestQuietConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRig(t).signedIn()
@@ -272,8 +272,8 @@ func TestQuietConnection(t *testing.T) {
 	})
 }
 
-// A client that ends its side still gets what it asked for.
-func TestAnswersAfterTheClientHasFinished(t *testing.T) {
+// A client that half-closes still gets its responses.
+func TestResponsesAfterHalfClose(t *testing.T) {
 	r := newRig(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -355,9 +355,9 @@ func TestConnectionLimit(t *testing.T) {
 	})
 }
 
-// Connections that send nothing cannot keep others out: when all places are taken, the one that has been
-// open for longest without a request is closed. Connections that have sent a request stay.
-func TestSilentConnectionsMakeRoom(t *testing.T) {
+// Connections that send nothing cannot lock out others: when all slots are taken, the oldest
+// connection without a request is closed. Connections that have sent a request stay.
+func TestSilentConnectionsLoseTheirSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.Connections = 3 })
 		speaks := r.connect()
@@ -489,7 +489,8 @@ func TestChargeOfPollIsCorrected(t *testing.T) {
 	})
 }
 
-// What waits to be taken is bounded even when it is not the reader that writes.
+// The reply queue is bounded even when the writer goroutine, not the reader, is the one that
+// blocks.
 func TestReplyQueueIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 8 << 10
@@ -526,8 +527,8 @@ func TestReplyQueueIsBounded(t *testing.T) {
 	})
 }
 
-// Answers that were taken do not count any more, or the reading would stop for
-// good, and the bubble say so.
+// Written responses no longer count, or reading would stop forever and the synctest bubble would
+// deadlock.
 func TestReplyQueueIsGivenBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRig(t, func(o *rigOptions) { o.ReplyQueueBytes = 1 << 10 }).signedIn()

@@ -27,7 +27,7 @@ func FuzzClassicConnection(f *testing.F) {
 			return // others could not sign in any more
 		}
 		r.nextID.Add(1)
-		here := &edgeRig{t: t, listener: r.listener, nextID: r.nextID} // with the testing.T of this run
+		here := &rig{t: t, listener: r.listener, nextID: r.nextID} // with the testing.T of this run
 		p := here.classicSignedIn()
 		drained := make(chan int)
 		go func() {
@@ -58,7 +58,7 @@ func FuzzConnection(f *testing.F) {
 	admin.makeTopic(2)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r.nextID.Add(1)
-		here := &edgeRig{t: t, listener: r.listener, nextID: r.nextID} // with the testing.T of this run
+		here := &rig{t: t, listener: r.listener, nextID: r.nextID} // with the testing.T of this run
 		p := here.signedIn()
 		// Make what looks like a frame one of this session, or nothing gets far.
 		if len(data) >= 256 {

@@ -180,8 +180,8 @@ func TestClientsShowMemberships(t *testing.T) {
 	}
 }
 
-// A poll that the member lost its partition over is not answered with messages: another
-// may have them by now.
+// A poll during which the member lost its partition returns no messages, because another member may
+// have them by now.
 func TestPollThatIsOvertakenByARebalance(t *testing.T) {
 	r := newRig(t)
 	a := r.signedIn()
@@ -227,7 +227,7 @@ func TestPollsOfMembersAreEnded(t *testing.T) {
 }
 
 // A member of a consumer group that falls silent loses its session, since other members could have its
-// partitions. Clients without a membership may be silent for ever. The member may sign in and join again on
+// partitions. Clients without a membership may be silent forever. The member may sign in and join again on
 // the same connection.
 func TestSilentMembersLoseTheirSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -307,9 +307,9 @@ func TestMembershipEndsWithTheConnection(t *testing.T) {
 	}
 }
 
-// A member claims a partition before its first poll of it, once for as long as it has the partition, and
-// stores offsets under that claim. A member that leaves and joins again claims anew.
-func TestMembersClaimWhatTheyPoll(t *testing.T) {
+// A member fences a partition before its first poll of it, once per assignment, and stores offsets
+// under that fence. A member that leaves and rejoins fences again.
+func TestMembersFenceWhatTheyPoll(t *testing.T) {
 	r := newRig(t)
 	a, b := r.signedIn(), r.signedIn()
 	a.makeGroup(1)
@@ -364,7 +364,7 @@ func TestMembersClaimWhatTheyPoll(t *testing.T) {
 	b.must(wire.OperationLeaveConsumerGroup, groupBody())
 	a.join()
 	_, store, remove := offsetBodies(groupG, s0, t0, codec.Partition(0), 1)
-	a.must(wire.OperationStoreConsumerOffset, store) // it joined anew: what it had before is forgotten
+	a.must(wire.OperationStoreConsumerOffset, store) // it rejoined, so its earlier fences are forgotten
 	a.must(wire.OperationDeleteConsumerOffset, remove)
 	mu.Lock()
 	defer mu.Unlock()
@@ -375,8 +375,8 @@ func TestMembersClaimWhatTheyPoll(t *testing.T) {
 	}
 }
 
-// A member is served nothing of a partition that it does not have by the view of the edge. The node may know
-// already that it has got the partition, but the member has not claimed it.
+// A member gets nothing from a partition that the broker's view does not assign to it. The node may
+// already know of the assignment, but the member has not fenced the partition.
 func TestNothingIsServedUnclaimed(t *testing.T) {
 	r := newRig(t)
 	a, b := r.signedIn(), r.signedIn()
@@ -395,7 +395,7 @@ func TestNothingIsServedUnclaimed(t *testing.T) {
 }
 
 // handOver hands over the revoked partitions of g.
-func (r *edgeRig) handOver() {
+func (r *rig) handOver() {
 	r.t.Helper()
 	g, _ := r.node.View().ConsumerGroupAt(0, 0, 0)
 	var c metadata.Completion
@@ -434,24 +434,24 @@ func TestMemberThatMissedItsLoss(t *testing.T) {
 		t.Errorf("stored %+v, %v", o, err)
 	}
 	a.poll(groupPoll(1, false))
-	a.must(wire.OperationStoreConsumerOffset, store) // now it knows what it does
+	a.must(wire.OperationStoreConsumerOffset, store) // now it knows its current assignment
 }
 
 // A poll with auto commit gives no messages out if their offset is refused because another member has the
 // partition by now, or if the connection has lost its session.
 func TestAutoCommitThatIsOvertaken(t *testing.T) {
 	for name, tt := range map[string]struct {
-		overtake func(*edgeRig)
+		overtake func(*rig)
 		refusal  galgo.Code
 		given    int
 	}{
-		"the partition is another's": {func(*edgeRig) {}, galgo.CodeResourceNotFound, 0},
-		"the client is elsewhere": {func(r *edgeRig) {
+		"the partition is another's": {func(*rig) {}, galgo.CodeResourceNotFound, 0},
+		"the client is elsewhere": {func(r *rig) {
 			for _, c := range r.opened() {
 				c.EndSession(c.Session())
 			}
 		}, galgo.CodeOK, 0},
-		"nothing is stored now": {func(*edgeRig) {}, galgo.CodeTransientNotAccepted, 1},
+		"nothing is stored now": {func(*rig) {}, galgo.CodeTransientNotAccepted, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
@@ -474,7 +474,7 @@ func TestAutoCommitThatIsOvertaken(t *testing.T) {
 
 // elsewhere signs the client in at another node and makes it a member there. This node does not close the
 // client's connection.
-func (r *edgeRig) elsewhere(p *peer) {
+func (r *rig) elsewhere(p *peer) {
 	r.t.Helper()
 	u, _ := r.node.View().User(galgo.NamedID("iggy"))
 	r.node.Between(func() {

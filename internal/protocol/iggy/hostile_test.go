@@ -13,9 +13,9 @@ import (
 	"galgo"
 )
 
-// A hundred thousand guesses, from many sources and many of each at once, under names and
-// with passwords as long as they may be: few are computed at a time, nothing of them stays,
-// and who knows the password signs in all the same.
+// 100,000 password guesses with the longest names and passwords, from many sources at once: few
+// hashes run at a time, no memory stays allocated, and a client with the right password still signs
+// in.
 func TestGuessesAreBounded(t *testing.T) {
 	const guesses, sources, atOnce = 100_000, 250, 500
 	synctest.Test(t, func(t *testing.T) {

@@ -38,8 +38,8 @@ func TestRegisterReply(t *testing.T) {
 	}
 }
 
-// A client of another protocol may stamp its sign-in in its own way. It has to hear
-// which versions are taken, not that its frame is damaged.
+// A client of another protocol version may compute its login checksum differently. It must learn
+// which versions are accepted, not that its frame is corrupt.
 func TestVersionIsJudgedBeforeTheChecksum(t *testing.T) {
 	for name, tc := range map[string]struct {
 		version wire.Version
@@ -164,7 +164,7 @@ func TestBeforeLogin(t *testing.T) {
 	p.login("iggy", "iggy")
 }
 
-func (r *edgeRig) transportID(n uint32) (id galgo.ClientID) {
+func (r *rig) transportID(n uint32) (id galgo.ClientID) {
 	le.PutUint32(id[:], n)
 	return id
 }
@@ -350,7 +350,7 @@ func TestStopDetachesAndGivesUpInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
-			return req.Operation == schema.OperationDetach // no answer at all
+			return req.Operation == schema.OperationDetach // no response at all
 		}
 		for range 20 {
 			r.signedIn()
@@ -359,8 +359,8 @@ func TestStopDetachesAndGivesUpInTime(t *testing.T) {
 	})
 }
 
-// A Register that commits after its client was told that the outcome is open, or
-// after its connection has gone, leaves no session that counts as in use.
+// A Register that commits after its client got an unknown outcome, or has disconnected, leaves no
+// session that counts as in use.
 func TestLateRegisterIsDetached(t *testing.T) {
 	for name, leave := range map[string]func(*peer){
 		"timeout":    func(p *peer) { p.wantResult(p.receive(), galgo.CodeTransientNotCommitted) },
@@ -460,8 +460,8 @@ func TestLoginOfANodeThatCannotFindOut(t *testing.T) {
 	p.login("iggy", "iggy")
 }
 
-// Whatever is wrong with a login, it costs one hash: the time does not tell. What no
-// account can be called costs none, whoever asks.
+// Every wrong login costs exactly one hash, so timing reveals nothing. A name that no account can
+// have costs none.
 func TestEveryLoginCostsOneHash(t *testing.T) {
 	hasher := &countingHasher{}
 	r := newRig(t, func(o *rigOptions) { hasher.Passwords = o.Hasher; o.Hasher = hasher })
@@ -485,14 +485,14 @@ func TestEveryLoginCostsOneHash(t *testing.T) {
 	}
 }
 
-func TestLoginWithoutRoomIsRetriable(t *testing.T) {
+func TestLoginWithoutCapacityIsRetriable(t *testing.T) {
 	hasher := &countingHasher{err: auth.ErrBusy}
 	r := newRig(t, func(o *rigOptions) { hasher.Passwords = o.Hasher; o.Hasher = hasher })
 	p := r.connect()
 	for _, user := range []string{"iggy", "nobody"} {
 		p.wantResult(p.ask(registerHeader(p.client), loginBody(user, "iggy")), galgo.CodeTransientNotAccepted)
 	}
-	hasher.err = auth.ErrFormat // the stored hash is damaged: no retry helps
+	hasher.err = auth.ErrFormat // the stored hash is corrupt, so no retry helps
 	p.wantEviction(p.ask(registerHeader(p.client), loginBody("iggy", "iggy")), wire.EvictionInvalidCredentials)
 	hasher.err = nil
 	p.login("iggy", "iggy")

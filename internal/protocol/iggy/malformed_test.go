@@ -37,7 +37,7 @@ func TestFramingErrorsEndTheConnection(t *testing.T) {
 		"command byte 255":           func(f []byte) { f[60] = 255 },
 		"undefined with a huge size": func(f []byte) { f[60] = 77; le.PutUint32(f[48:], 1<<31) },
 	} {
-		for state, connect := range map[string]func(*edgeRig) *peer{"signed in": (*edgeRig).signedIn, "not signed in": (*edgeRig).connect} {
+		for state, connect := range map[string]func(*rig) *peer{"signed in": (*rig).signedIn, "not signed in": (*rig).connect} {
 			t.Run(name+"/"+state, func(t *testing.T) {
 				r := newRig(t)
 				p := connect(r)
@@ -50,7 +50,7 @@ func TestFramingErrorsEndTheConnection(t *testing.T) {
 }
 
 // Frames that no client sends are ignored: they get no reply, and the connection stays open.
-func TestFramesWithoutAnswer(t *testing.T) {
+func TestFramesWithoutResponse(t *testing.T) {
 	metadataOp := func(p *peer) wire.RequestHeader { return p.header(wire.OperationDeleteStream) }
 	for name, frame := range map[string]func(*peer) []byte{
 		"command 0": func(p *peer) []byte {
@@ -98,11 +98,11 @@ func TestFramesWithoutAnswer(t *testing.T) {
 			return edited(metadataOp(p), nil, func(f []byte) { f[176] = 64; clear(f[184:192]) })
 		},
 	} {
-		for state, connect := range map[string]func(*edgeRig) *peer{"signed in": (*edgeRig).signedIn, "not signed in": (*edgeRig).connect} {
+		for state, connect := range map[string]func(*rig) *peer{"signed in": (*rig).signedIn, "not signed in": (*rig).connect} {
 			t.Run(name+"/"+state, func(t *testing.T) {
 				p := connect(newRig(t))
 				p.write(frame(p))
-				p.alive() // the next frame is the answer to the ping
+				p.alive() // the next frame is the response to the ping
 			})
 		}
 	}
@@ -218,7 +218,7 @@ func (p *peer) as(frame []byte) []byte {
 	return f
 }
 
-// Every frame that an SDK was seen to send gets one answer, which echoes its
+// Every frame that an SDK was seen to send gets one response, which echoes its
 // number and operation or is an eviction.
 func TestEveryRecordedFrameIsAnswered(t *testing.T) {
 	r := newRig(t)
@@ -280,7 +280,7 @@ func validBodies(t testing.TB) map[wire.Command][]byte {
 	}
 }
 
-// checkTruncated checks the answer to a command whose body was cut short and may not decode. Most commands
+// checkTruncated checks the response to a command whose body was cut short and may not decode. Most commands
 // are refused with a code; some answer as if nothing were found.
 func checkTruncated(p *peer, c wire.Command, f []byte) (problem string) {
 	if wire.FrameCommandOf(f) == wire.FrameEviction {

@@ -100,7 +100,7 @@ func TestPartitioning(t *testing.T) {
 }
 
 // A topic that got the ids of a deleted one starts at partition 0.
-func TestBalancedStartsAnewWithTheTopic(t *testing.T) {
+func TestBalancedRestartsWithTheTopic(t *testing.T) {
 	p := newRig(t).signedIn()
 	p.makeTopic(3)
 	body := sendBody(t, s0, t0, galgo.Balanced(), "m")
@@ -113,7 +113,7 @@ func TestBalancedStartsAnewWithTheTopic(t *testing.T) {
 	}
 }
 
-func TestNumberedSends(t *testing.T) {
+func TestIdempotentSends(t *testing.T) {
 	r := newRig(t)
 	p := r.signedIn()
 	p.makeTopic(1)
@@ -131,7 +131,8 @@ func TestNumberedSends(t *testing.T) {
 	h.RequestChecksum[3] ^= 1
 	h.Client[5] ^= 1
 	p.wantStatus(p.ask(h, body), galgo.CodeInvalidCommand)
-	// Without a checksum the client in the header does not matter, and twice is twice.
+	// Without a checksum, the client id in the header does not matter, and a second send is stored
+	// again.
 	h.RequestChecksum = [16]byte{}
 	p.ask(h, body)
 	p.ask(h, body)
@@ -140,9 +141,9 @@ func TestNumberedSends(t *testing.T) {
 	}
 }
 
-// After the client was told that the outcome of a send is open, the same bytes on the same connection are the
-// same send, and are stored once.
-func TestSendWithOpenOutcome(t *testing.T) {
+// After a send's outcome was reported as unknown, the same bytes on the same connection are a
+// retry, and are stored once.
+func TestSendWithUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.signedIn()
@@ -162,14 +163,14 @@ func TestSendWithOpenOutcome(t *testing.T) {
 		if waited := time.Since(start); waited != broker.DefaultReplyTimeout {
 			t.Errorf("answered after %v, want %v", waited, broker.DefaultReplyTimeout)
 		}
-		// The same bytes while it is still open wait for it.
+		// A retry while the outcome is still unknown waits for it.
 		p.send(h, body)
 		synctest.Wait()
 		r.node.Post(held)
 		if _, code := p.parsed(p.receive()); code != galgo.CodeOK {
 			t.Fatalf("replayed send: %v", code)
 		}
-		// Now the outcome is told, so the same bytes are a new send.
+		// The outcome has been reported now, so the same bytes are a new send.
 		p.must(wire.OperationSendMessages, body)
 		if got := p.poll(pollBody(0, galgo.FromFirst(), 10, false)); got.Count != 2 {
 			t.Errorf("%d messages, want 2", got.Count)
@@ -177,7 +178,7 @@ func TestSendWithOpenOutcome(t *testing.T) {
 	})
 }
 
-func TestOpenOutcomeKnownBeforeTheReplay(t *testing.T) {
+func TestUnknownOutcomeResolvedBeforeTheRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.signedIn()
@@ -213,7 +214,7 @@ func TestOpenOutcomeKnownBeforeTheReplay(t *testing.T) {
 
 func (p *peer) connect2() *peer { return p.rig.signedIn() }
 
-func TestOpenOutcomeOfTheNodeStaysOpen(t *testing.T) {
+func TestUnknownOutcomeOfTheNodeStaysUnknown(t *testing.T) {
 	r := newRig(t)
 	p := r.signedIn()
 	p.makeTopic(1)
@@ -252,8 +253,8 @@ func TestSendTooEarly(t *testing.T) {
 	p.wantStatus(p.ask(p.header(wire.OperationSendMessages), sendBody(t, s0, t0, galgo.ToPartition(0), "a")), galgo.CodeTransientNotAccepted)
 }
 
-// The answers to polls of what does not exist or may not be read.
-func TestPollAnswers(t *testing.T) {
+// The responses to polls of what does not exist or may not be read.
+func TestPollResponses(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "nobody", "secret", true, nil)
 	p := r.signedIn()

@@ -97,7 +97,7 @@ func TestOutcomesOfMetadataRequests(t *testing.T) {
 	}
 	reply = metadata.Response{Outcome: metadata.OutcomeDrop}
 	p.send(p.header(wire.OperationCreateStream), createStream("s"))
-	p.alive() // nothing came before the ping's answer
+	p.alive() // nothing came before the ping's response
 }
 
 func TestEvictionByTheNode(t *testing.T) {
@@ -134,7 +134,7 @@ func TestSessionLostFromTheTable(t *testing.T) {
 	p.must(wire.OperationCreateStream, createStream("s"))
 }
 
-func TestRepeatedRequestGetsTheFirstAnswer(t *testing.T) {
+func TestRetryGetsTheFirstResponse(t *testing.T) {
 	p := newRig(t).signedIn()
 	h := p.header(wire.OperationCreateStream)
 	first := p.ask(h, createStream("s"))

@@ -16,8 +16,8 @@ func offsetBodies(c galgo.Consumer, stream, topic galgo.Identifier, p codec.Opti
 		wire.DeleteOffsetRequest{Consumer: c, Stream: stream, Topic: topic, Partition: p, Ack: galgo.AckQuorum}.Append(nil)
 }
 
-// The answers to reads, stores and deletions of consumer offsets of what does not exist or is not allowed.
-func TestOffsetAnswers(t *testing.T) {
+// The responses to reads, stores and deletions of consumer offsets of what does not exist or is not allowed.
+func TestOffsetResponses(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "nobody", "secret", true, nil)
 	p := r.signedIn()

@@ -56,8 +56,8 @@ type pipeAddr struct{}
 func (pipeAddr) Network() string { return "pipe" }
 func (pipeAddr) String() string  { return "pipe" }
 
-// How the broker slows down sources whose passwords are refused: so many have no consequence, and up to so many are
-// remembered; then attempts are this far apart.
+// The broker's login throttle: how many failures are free, how many are remembered, and the gap
+// between attempts after that.
 const (
 	throttleFree     = 5
 	throttleRefusals = throttleFree + 8
@@ -65,8 +65,8 @@ const (
 	throttleGapMax   = 2 * time.Second
 )
 
-// edgeRig is a server and its broker over a fake node.
-type edgeRig struct {
+// rig is a server and its broker over a fake node.
+type rig struct {
 	t        testing.TB
 	node     *brokertest.Node
 	broker   *broker.Broker
@@ -79,7 +79,7 @@ type edgeRig struct {
 	conns []*conn // the first ones, in the order in which they were opened
 }
 
-// rigOptions are those of both.
+// rigOptions combines the options of server and broker.
 type rigOptions struct {
 	brokerOptions
 	Options
@@ -87,7 +87,7 @@ type rigOptions struct {
 
 type brokerOptions = broker.Options
 
-func newRig(t testing.TB, change ...func(*rigOptions)) *edgeRig {
+func newRig(t testing.TB, change ...func(*rigOptions)) *rig {
 	t.Helper()
 	hasher, err := auth.NewHasher(auth.HasherOptions{Params: brokertest.CheapParams})
 	if err != nil {
@@ -100,7 +100,7 @@ func newRig(t testing.TB, change ...func(*rigOptions)) *edgeRig {
 	if o.FrameMax != 0 {
 		o.ResponseMax = int64(o.FrameMax)
 	}
-	r := &edgeRig{nextID: new(atomic.Uint32), t: t, node: brokertest.NewNode(t), listener: newPipeListener(), conns: make([]*conn, 0, 16)}
+	r := &rig{nextID: new(atomic.Uint32), t: t, node: brokertest.NewNode(t), listener: newPipeListener(), conns: make([]*conn, 0, 16)}
 	r.broker = broker.New(o.brokerOptions, r.node)
 	r.server = New(o.Options, r.broker)
 	r.server.opened = func(c *conn) {
@@ -127,14 +127,14 @@ func newRig(t testing.TB, change ...func(*rigOptions)) *edgeRig {
 }
 
 // opened are the first connections that were opened.
-func (r *edgeRig) opened() []*conn {
+func (r *rig) opened() []*conn {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.conns)
 }
 
 // take takes bytes of the budget, and reports whether they were free.
-func (r *edgeRig) take(n int64) bool {
+func (r *rig) take(n int64) bool {
 	budget := r.broker.Memory().Usage()
 	if budget.Used+n > budget.Limit {
 		return false
@@ -143,7 +143,7 @@ func (r *edgeRig) take(n int64) bool {
 	return true
 }
 
-func (r *edgeRig) give(n int64) {
+func (r *rig) give(n int64) {
 	r.broker.Connect(1<<31, broker.TransportTCP, nil, noLink{}).Release(n)
 }
 
@@ -157,7 +157,7 @@ func (noLink) Close()                         {}
 
 // peer is a client that speaks frames.
 type peer struct {
-	rig     *edgeRig
+	rig     *rig
 	t       testing.TB
 	conn    net.Conn
 	client  galgo.ClientID
@@ -166,7 +166,7 @@ type peer struct {
 }
 
 // connect opens a connection that is not signed in.
-func (r *edgeRig) connect() *peer {
+func (r *rig) connect() *peer {
 	r.t.Helper()
 	server, client := net.Pipe()
 	select {
@@ -178,7 +178,7 @@ func (r *edgeRig) connect() *peer {
 	return r.peerOver(client)
 }
 
-func (r *edgeRig) peerOver(conn net.Conn) *peer {
+func (r *rig) peerOver(conn net.Conn) *peer {
 	return &peer{rig: r, t: r.t, conn: conn, client: clientID(r.nextID.Add(1)), number: 1}
 }
 
@@ -189,7 +189,7 @@ func clientID(n uint32) (id galgo.ClientID) {
 }
 
 // signedIn opens a connection and signs in as root.
-func (r *edgeRig) signedIn() *peer {
+func (r *rig) signedIn() *peer {
 	r.t.Helper()
 	p := r.connect()
 	p.login("iggy", "iggy")

@@ -13,8 +13,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// A client that writes its requests in pieces, over a socket that holds short pieces back, is not slowed down by the time
-// that systems take to acknowledge.
+// A client that writes its requests in pieces, with Nagle's algorithm on, is not slowed down by
+// delayed acknowledgements.
 func TestRequestsInPiecesAreAnsweredAtOnce(t *testing.T) {
 	r := overCarrier(t, carriers[0])
 	dial := func() net.Conn {

@@ -15,9 +15,9 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Commands without an answer of their own, sent as commands that are not replicated: some do nothing, known
+// Commands without a response of their own, sent as commands that are not replicated: some do nothing, known
 // ones are refused as not available, others as invalid.
-func TestCodesWithoutAnAnswerOfTheirOwn(t *testing.T) {
+func TestCommandsWithoutAHandler(t *testing.T) {
 	p := newRig(t).signedIn()
 	for _, c := range []wire.Command{wire.CommandLogout, wire.CommandLoginRegister, wire.CommandLoginRegisterWithToken} {
 		if f := p.ask(p.commandHeader(c), []byte("x")); len(f) != wire.HeaderSize || le.Uint32(f[216:]) != 0 {
@@ -39,7 +39,7 @@ func TestCodesWithoutAnAnswerOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestClusterIsTheLiteralRoster(t *testing.T) {
+func TestClusterIsTheLiteralMembership(t *testing.T) {
 	p := newRig(t).signedIn()
 	got, err := wire.DecodeClusterMetadata(p.mustRead(wire.CommandGetClusterMetadata, nil))
 	want := wire.ClusterMetadata{Name: "single-node", Nodes: []wire.ClusterNode{{
@@ -349,9 +349,9 @@ func TestLongList(t *testing.T) {
 	}
 }
 
-// A short answer is copied, and holds nothing of the budget while the client does not take it, however long it was
-// feared to be.
-func TestShortAnswerHoldsNoBudget(t *testing.T) {
+// A short response is copied, and holds no memory of the budget while the client does not read it,
+// however much was reserved for it.
+func TestShortResponseHoldsNoBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		for i := range 60 {

@@ -78,8 +78,8 @@ func allFlags() map[string]func(p *galgo.Permissions, stream, topic uint32) {
 	return all
 }
 
-// tried is a command as a user tries it. Where it could, it asks for something that a
-// rule behind the right refuses, so that all goes on as it was; undo is for the others.
+// tried is a command as a user tries it. Where possible it is invalid in a way that is checked
+// after the permission, so that it changes nothing; undo reverts the others.
 type tried struct {
 	command wire.Command
 	rule    string // "": whoever is signed in may

@@ -105,7 +105,7 @@ func TestMemberOverASecondConnection(t *testing.T) {
 	}
 }
 
-// What cannot be polled or written is told where a client asks for the routing.
+// A poll or write that would fail already fails in the routing request.
 func TestRoutingOfWhatIsMissing(t *testing.T) {
 	r := newRig(t)
 	p := r.signedIn()
@@ -146,7 +146,7 @@ func TestRoutingOfWhatIsMissing(t *testing.T) {
 	}
 }
 
-// Only a session that is there, of the same user, is served; and only as long as it is.
+// Only an existing session of the same user can be attached, and only while it lasts.
 func TestSessionsThatCannotBeAttached(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, nil)
@@ -189,7 +189,7 @@ func TestSessionsThatCannotBeAttached(t *testing.T) {
 	}
 }
 
-// Polls over a second connection are no sign of life of the first.
+// Polls over a second connection do not count as activity of the first.
 func TestAttachedSessionFallsSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval = 30 * time.Second
@@ -215,9 +215,9 @@ func TestAttachedSessionFallsSilent(t *testing.T) {
 	})
 }
 
-// A partition that the member has lost and has again, without having noticed: what it was given
-// before cannot be committed over any of its connections, as the other member may have come
-// further. What it was given since can.
+// A member has lost a partition and regained it without noticing. Messages that it polled before
+// cannot be committed over any of its connections, because the other member may have advanced
+// further. Messages polled since can.
 func TestLossIsNoticedOverEachConnection(t *testing.T) {
 	r := newRig(t)
 	own, second, other := r.signedIn(), r.signedIn(), r.signedIn()

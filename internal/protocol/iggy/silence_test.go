@@ -16,7 +16,7 @@ import (
 )
 
 // patientRig is a server that lets frames take an hour, and looks for members that are silent.
-func patientRig(t *testing.T, interval time.Duration) *edgeRig {
+func patientRig(t *testing.T, interval time.Duration) *rig {
 	return newRig(t, func(o *rigOptions) {
 		o.HeartbeatInterval, o.WriteTimeout, o.FrameTimeout = interval, time.Hour, time.Hour
 		o.Home = metadata.Home{Replica: 1, Boot: 7}
@@ -31,7 +31,7 @@ func (p *peer) wantMember(when string) {
 	}
 }
 
-// falls waits until the peer is told that it was silent for too long.
+// falls waits until the peer is evicted for inactivity.
 func (p *peer) falls(when string, interval time.Duration) {
 	p.t.Helper()
 	began := time.Now()
@@ -41,7 +41,8 @@ func (p *peer) falls(when string, interval time.Duration) {
 	}
 }
 
-// A member that takes a long answer slowly is not silent while it does, and can fall silent after that.
+// A member that reads a long response slowly counts as active meanwhile, and can time out
+// afterwards.
 func TestSlowReaderIsNotSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval = 30 * time.Second
@@ -91,8 +92,8 @@ func TestSlowSenderIsNotSilent(t *testing.T) {
 	})
 }
 
-// A member that waits for this node is not silent. The time of silence begins when it was answered: the wait
-// does not count, or a member would lose its session right after a long poll.
+// A member that waits for this node counts as active. Its idle time starts at the response, or a
+// member would lose its session right after a long poll.
 func TestWhoIsServedIsNotSilent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const interval = time.Second

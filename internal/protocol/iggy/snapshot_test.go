@@ -109,7 +109,7 @@ func TestSnapshot(t *testing.T) {
 // sectionMax is the longest section in bytes.
 const sectionMax = 16 << 20
 
-// One snapshot at a time, and none that passes a frame; a long section is cut.
+// Only one snapshot runs at a time, none exceeds a frame, and a long section is truncated.
 func TestSnapshotIsBounded(t *testing.T) {
 	inside, leave := make(chan struct{}), make(chan struct{})
 	long := string(bytes.Repeat([]byte("0123456789abcdef"), (sectionMax>>4)+1))

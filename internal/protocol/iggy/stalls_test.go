@@ -14,20 +14,20 @@ import (
 // Each bad client takes as much of the budget as it can, and then neither sends nor reads.
 func TestStalledClientsDelayNobody(t *testing.T) {
 	const large = 4 << 20
-	for name, stall := range map[string]func(*edgeRig){
-		"announced send": func(r *edgeRig) {
+	for name, stall := range map[string]func(*rig){
+		"announced send": func(r *rig) {
 			p := r.signedIn()
 			h := p.header(wire.OperationSendMessages)
 			go p.conn.Write(h.AppendFrame(nil, make([]byte, large))[:wire.HeaderSize+1])
 		},
-		"announced classic send": func(r *edgeRig) {
+		"announced classic send": func(r *rig) {
 			go r.classicSignedIn().conn.Write(classicFrame(wire.CommandSendMessages, make([]byte, large))[:100])
 		},
-		"unread poll": func(r *edgeRig) {
+		"unread poll": func(r *rig) {
 			p := r.signedIn()
 			p.send(p.commandHeader(wire.CommandPollMessages), pollBody(0, galgo.FromFirst(), 1000, false))
 		},
-		"unread classic poll": func(r *edgeRig) {
+		"unread classic poll": func(r *rig) {
 			by := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
 			body := classicPoll(by, broker.Chosen{Present: true}, galgo.FromFirst(), 1000, false)
 			r.classicSignedIn().write(classicFrame(wire.CommandPollMessages, body))

@@ -69,7 +69,7 @@ func TestEachTransportCarriesLongFrames(t *testing.T) {
 		for len(got) < len(want) {
 			more := payloads(p.poll(pollBody(0, galgo.FromOffset(uint64(len(got))), 10, false)))
 			if c.kind == wire.TransportQUIC && len(more) != 1 || len(more) == 0 {
-				t.Fatalf("%d messages in one answer", len(more)) // clients read 10 MB of an answer over QUIC
+				t.Fatalf("%d messages in one answer", len(more)) // clients read 10 MB of a response over QUIC
 			}
 			got = append(got, more...)
 		}
@@ -79,7 +79,7 @@ func TestEachTransportCarriesLongFrames(t *testing.T) {
 	})
 }
 
-// A client that does not wait for answers gets them all, each once.
+// A client that does not wait for responses gets them all, each once.
 func TestEachTransportTakesRequestsAtOnce(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		p := overCarrier(t, c).signedIn()
@@ -104,8 +104,7 @@ func TestEachTransportTakesRequestsAtOnce(t *testing.T) {
 	})
 }
 
-// Each frame that SDKs were seen to send is answered over each transport by the bytes
-// that answer it over TCP.
+// Each recorded SDK frame gets the same response over every transport as over TCP.
 func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 	vectors := requestVectors(t)
 	names := slices.Sorted(maps.Keys(vectors))
@@ -127,7 +126,7 @@ func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 			h, _ := wire.DecodeRequestHeader(vectors[name])
 			switch h.EffectiveCommand() {
 			case wire.CommandGetMe, wire.CommandGetClient, wire.CommandGetClients, wire.CommandCreateToken:
-				// They tell of the transport and the port of the peer, or a secret.
+				// These responses contain the transport and port of the peer, or a secret.
 				got, want = got[wire.HeaderSize-60:wire.HeaderSize], want[wire.HeaderSize-60:wire.HeaderSize]
 			}
 			if !bytes.Equal(got, want) {
@@ -137,8 +136,8 @@ func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
 	})
 }
 
-// withoutOps is an answer without the numbers of operations: those count also what the
-// node does beside it, as to end sessions whose connections are lost.
+// withoutOps removes the op numbers from a response. They also count the node's background
+// operations, such as ending the sessions of lost connections.
 func withoutOps(answer []byte) []byte {
 	b := slices.Clone(answer)
 	clear(b[144:152])
@@ -149,8 +148,8 @@ func withoutOps(answer []byte) []byte {
 	return b
 }
 
-// hostileFrames are what no client sends, and that ends what it came in. They begin as clients do: see
-// TestStrangersAreNamed for who does not.
+// hostileFrames are malformed frames that end their connection or stream. They start like real
+// frames; TestOtherProtocolsAreNamed covers other protocols.
 func hostileFrames() map[string][]byte {
 	ping := wire.RequestHeader{Client: clientID(1), Operation: wire.OperationNonReplicated, Command: wire.CommandPing}
 	lying := func(size uint32) []byte {
@@ -169,7 +168,7 @@ func hostileFrames() map[string][]byte {
 	}
 }
 
-// What is no frame ends its connection, or over QUIC its stream, and nothing else.
+// A malformed frame ends its connection, or over QUIC its stream, and nothing else.
 func TestEachTransportRefusesWhatIsNoFrame(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		if c.raw == nil {
@@ -194,8 +193,8 @@ func TestEachTransportRefusesWhatIsNoFrame(t *testing.T) {
 	})
 }
 
-// A frame that ends before its length, or goes on behind it, is refused where the
-// transport tells where it ends.
+// A frame that is shorter or longer than its header says is refused, on transports that delimit
+// frames.
 func TestMessagesHoldOneFrameEach(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		if c.raw == nil || c.name == "tcp" || c.name == "tls" {
@@ -224,8 +223,8 @@ func TestMessagesHoldOneFrameEach(t *testing.T) {
 	})
 }
 
-// A frame that stops coming ends its connection, or its stream, in bounded time; and
-// a peer that goes away within one does no harm.
+// A stalled frame ends its connection or stream in bounded time, and a peer that disconnects within
+// a frame does no harm.
 func TestEachTransportBoundsHalfFrames(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		if c.raw == nil {
@@ -262,7 +261,7 @@ func TestHalfMessages(t *testing.T) {
 	if _, err := conn.Write(append(part, make([]byte, 10)...)); err != nil {
 		t.Fatal(err)
 	}
-	// Whatever comes, it comes to an end.
+	// The server may send anything, but must close the connection.
 	for b := make([]byte, 512); err == nil; _, err = conn.Read(b) {
 	}
 	r.signedIn().alive()
@@ -305,7 +304,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 }
 
 // An HTTP request that does not ask for WebSocket is answered over HTTP and gets no connection. One that is
-// too long gets no answer.
+// too long gets no response.
 func TestRequestsOfBrowsers(t *testing.T) {
 	r := overCarrier(t, carriers[2])
 	for request, want := range map[string]string{
@@ -365,7 +364,7 @@ func shortly(t *testing.T) context.Context {
 	return ctx
 }
 
-// Connections count over all transports together, and one that ends makes room.
+// The connection limit covers all transports together, and a closed connection frees its slot.
 func TestConnectionLimitHoldsOverTransports(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		r := overCarrier(t, c, func(o *rigOptions) { o.Connections = 1 })
@@ -420,9 +419,9 @@ func TestCertificatesAreChecked(t *testing.T) {
 	}
 }
 
-// A frame that gets no answer does not hold up what comes behind it: over QUIC its
-// stream is reset, elsewhere the client sees nothing.
-func TestFramesWithoutAnswerOverEachTransport(t *testing.T) {
+// A frame that gets no response does not block later frames: over QUIC its stream is reset,
+// elsewhere the client sees nothing.
+func TestFramesWithoutResponseOverEachTransport(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		r := overCarrier(t, c)
 		nobody := wire.RequestHeader{Operation: wire.OperationNonReplicated, Command: wire.CommandPing}

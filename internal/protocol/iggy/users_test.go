@@ -69,8 +69,8 @@ func (p *peer) loginBy(token string) {
 	p.session, p.number = reply.Session, 1
 }
 
-// A user signs in, acts by its rights, and changes its password. A session that was ended is refused at the
-// edge.
+// A user signs in, acts within its permissions, and changes its password. An ended session is
+// refused before its request reaches the node.
 func TestUserOfItsOwn(t *testing.T) {
 	r := newRig(t)
 	root := r.signedIn()
@@ -94,7 +94,7 @@ func TestUserOfItsOwn(t *testing.T) {
 	if _, code := ann.do(wire.OperationChangePassword, changePassword(galgo.NumericID(1), "secret", "worse")); code != galgo.CodeInvalidCredentials {
 		t.Errorf("with the former password: %v", code)
 	}
-	// Whoever changes another's needs that one's password too.
+	// Changing another user's password needs that user's current password too.
 	if _, code := root.do(wire.OperationChangePassword, changePassword(galgo.NumericID(1), "iggy", "worse")); code != galgo.CodeInvalidCredentials {
 		t.Errorf("root with another password: %v", code)
 	}
@@ -121,7 +121,7 @@ func TestUserOfItsOwn(t *testing.T) {
 
 // Neither a password nor a token reaches the node, nor does the checksum that an SDK has made of a request
 // with one.
-func TestSecretsStayAtTheEdge(t *testing.T) {
+func TestSecretsDoNotReachTheNode(t *testing.T) {
 	r := newRig(t)
 	root := r.signedIn()
 	stamped := func(o wire.Operation, body []byte) []byte {
@@ -240,7 +240,7 @@ func TestTokens(t *testing.T) {
 		t.Fatalf("%v, %v, token of %d characters", code, err, len(created.Token))
 	}
 	expires := r.node.Now() + 3_600_000_000
-	// Shown once: the same request again is told that there is one.
+	// The token is shown once: a retry is told that it exists.
 	if _, code := root.parsed(root.ask(h, ask)); code != galgo.CodePersonalAccessTokenAlreadyExists {
 		t.Errorf("repeated: %v", code)
 	}
@@ -270,7 +270,8 @@ func TestTokens(t *testing.T) {
 	late.wantEviction(late.ask(registerHeader(late.client), tokenBody(created.Token)), wire.EvictionInvalidToken)
 }
 
-// A session outlives the expiry of its token. One that says nothing until then must not escape a deletion that way.
+// A session outlives the expiry of its token. An idle session must not escape a later deletion of
+// the token that way.
 func TestDeletedTokenEndsASilentSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *rigOptions) { o.HeartbeatInterval = 30 * time.Second })
@@ -298,8 +299,8 @@ func TestTokensThatDoNotHold(t *testing.T) {
 	p := r.connect()
 	p.wantEviction(p.ask(registerHeader(p.client), tokenBody(strings.Repeat("A", 68))), wire.EvictionInvalidToken)
 	p.wantEviction(p.ask(registerHeader(p.client), tokenBody(token[:67])), wire.EvictionInvalidToken)
-	// Nobody has told this node the time since, so the log says it, and from then on the
-	// node knows.
+	// No operation has advanced the log's clock since, so the next committed one reveals the expiry
+	// to the node.
 	r.node.Advance(1_000_000)
 	for _, want := range []int{1, 0} {
 		before := len(r.node.Operations())
@@ -343,7 +344,7 @@ func (textAddr) Network() string  { return "tcp" }
 func (a textAddr) String() string { return string(a) }
 
 // connectFrom opens a connection from an address.
-func (r *edgeRig) connectFrom(address string) *peer {
+func (r *rig) connectFrom(address string) *peer {
 	r.t.Helper()
 	server, client := net.Pipe()
 	r.listener.conns <- addressed{server, address}
@@ -371,7 +372,7 @@ func TestRefusedSourcesAreSlowed(t *testing.T) {
 		if fmt.Sprint(took) != fmt.Sprint(want) {
 			t.Errorf("attempts took %v, want %v", took, want)
 		}
-		// The right password too, or the time would tell; somebody else's at once.
+		// The right password waits too, or timing would reveal it. Other sources do not wait.
 		if took := try(r.connectFrom("192.0.2.1:7"), "iggy"); took != 2000*ms {
 			t.Errorf("the right password took %v", took)
 		}
@@ -509,9 +510,9 @@ func (h *slowHasher) Verify(ctx context.Context, hash string, password []byte) (
 	return h.Passwords.Verify(ctx, hash, password)
 }
 
-// A repeated change of a password gets its first answer. It costs no hash, and does not count as a guess
-// although the current password in it is outdated.
-func TestRepeatedChangeOfAPassword(t *testing.T) {
+// A retried password change gets its first response. It costs no hash, and does not count as a
+// guess although its current password is outdated.
+func TestRetriedPasswordChange(t *testing.T) {
 	hasher := &countingHasher{}
 	r := newRig(t, func(o *rigOptions) { hasher.Passwords = o.Hasher; o.Hasher = hasher })
 	root := r.signedIn()
@@ -530,9 +531,9 @@ func TestRepeatedChangeOfAPassword(t *testing.T) {
 	}
 }
 
-// A token is told only in the answer to its own creation. If the request has the number of an earlier one, it
-// gets that one's answer without a token.
-func TestNoTokenForTheAnswerToAnotherRequest(t *testing.T) {
+// A token appears only in the response to its own creation. A request that reuses an earlier number
+// gets the earlier response without a token.
+func TestNoTokenInTheResponseToAnotherRequest(t *testing.T) {
 	r := newRig(t)
 	root := r.signedIn()
 	root.must(wire.OperationCreateStream, createStream("x"))
@@ -548,7 +549,7 @@ func TestNoTokenForTheAnswerToAnotherRequest(t *testing.T) {
 }
 
 // Permissions do not enter the log if the user may not change them, or if they are too long.
-func TestRefusedPermissionsStayAtTheEdge(t *testing.T) {
+func TestRefusedPermissionsDoNotReachTheNode(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, nil)
 	ann, root := r.connect(), r.signedIn()

@@ -37,9 +37,9 @@ func logTo(l *logged) func(*rigOptions) {
 	return func(o *rigOptions) { o.Logger = slog.New(slog.NewTextHandler(l, nil)) }
 }
 
-// Who is no client is cut off at once, over each transport, and one line in the log says what he spoke and what would work.
-// It never has his own words.
-func TestStrangersAreNamed(t *testing.T) {
+// A peer that uses another protocol is disconnected at once, over each transport. One log line
+// names its protocol and what would work, and never contains its raw bytes.
+func TestOtherProtocolsAreNamed(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		if c.raw == nil {
 			t.Skip("as the plain one: what is beneath differs, and nothing else")
@@ -68,7 +68,7 @@ func TestStrangersAreNamed(t *testing.T) {
 	})
 }
 
-// Clients of releases that are not served are named, with those that are.
+// The log names an unsupported client release, and the supported ones.
 func TestRefusedReleasesAreNamed(t *testing.T) {
 	log := new(logged)
 	r := newRig(t, logTo(log))

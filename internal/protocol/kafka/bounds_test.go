@@ -42,7 +42,7 @@ func TestConfigsThatDoNotFitATopicAreRefused(t *testing.T) {
 	}
 }
 
-// What skimProduce lets pass has no more entries than it has counted.
+// A request that skimProduce accepts has no more entries than it counted.
 func FuzzSkimProduce(f *testing.F) {
 	for version := range uint8(14) {
 		topic := kmsg.ProduceRequestTopic{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: []byte("batch")}, {}}}

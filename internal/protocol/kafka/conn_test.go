@@ -68,8 +68,9 @@ func TestNewerClientIsToldTheVersion(t *testing.T) {
 	}
 }
 
-// Together the requests are larger than what a connection and the node may hold, so each must give its room back.
-func TestAnswersKeepTheOrderOfRequests(t *testing.T) {
+// Together the requests exceed the memory limits of a connection and of the node, so each must
+// release its memory.
+func TestResponsesKeepTheOrderOfRequests(t *testing.T) {
 	c := kafkatest.Start(t, func(c *config.Config) {
 		c.MessageBus.MaxMessageSize, c.Limits.BytesPerConnection, c.System.MemoryBudget, c.Limits.RequestsPerConnection = 1<<20, 1<<20, 4<<20, 2
 	}).Dial()
@@ -108,7 +109,7 @@ func TestOtherProtocolsAreNamed(t *testing.T) {
 	}
 }
 
-// No request ends the node, or keeps its connection when the client has gone.
+// No request crashes the node, or keeps its connection after the client has disconnected.
 func FuzzRequests(f *testing.F) {
 	n := kafkatest.Start(quietly{f})
 	n.Topic("t", 1)

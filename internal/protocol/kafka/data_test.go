@@ -53,7 +53,7 @@ func producedIn(answer kmsg.Response) kmsg.ProduceResponseTopicPartition {
 	return answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 }
 
-// mustProduce repeats what a new partition has not accepted.
+// mustProduce retries while a new partition does not accept the batch.
 func mustProduce(t *testing.T, c *kafkatest.Conn, partition int32, batch []byte) int64 {
 	t.Helper()
 	for {

@@ -36,7 +36,7 @@ func plainLogin(c *kafkatest.Conn, token string) int16 {
 
 func isServed(c *kafkatest.Conn) bool { return c.Ask(&kmsg.MetadataRequest{Version: 12}) != nil }
 
-// Who fails to sign in does not go on as the anonymous user.
+// A client whose login fails does not continue as the anonymous user.
 func TestLogins(t *testing.T) {
 	n := kafkatest.Start(t)
 	var made struct{ Token string }
@@ -65,7 +65,7 @@ func TestLogins(t *testing.T) {
 	}
 }
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestUnauthenticatedClientsAreRefused(t *testing.T) {
 	n := kafkatest.Start(t, anonymousAs(config.Default().Kafka.AnonymousUser))
 	answers := func() (all []kmsg.Response) {
 		for _, q := range everyVersion(n) {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// A key may come through a named pipe, so that it is on no disk. A second read would wait for a writer for ever,
+// A key may come through a named pipe, so that it is on no disk. A second read would wait for a writer forever,
 // and all handshakes with it.
 func TestKeyFromAPipeIsReadOnce(t *testing.T) {
 	dir := t.TempDir()

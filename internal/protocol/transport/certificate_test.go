@@ -140,7 +140,8 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	}
 }
 
-// A certificate that ends soon, or has ended, is warned of when it is loaded, and then once a day.
+// A certificate that expires soon or has expired causes a warning when it is loaded, and then once
+// a day.
 func TestCertificateThatEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := CertificateSource{CertFile: filepath.Join(t.TempDir(), "cert.pem"), KeyFile: filepath.Join(t.TempDir(), "key.pem")}
@@ -168,8 +169,8 @@ func TestCertificateThatEnds(t *testing.T) {
 	})
 }
 
-// A file without an authority is refused at the start, and changes nothing later. An authority that has
-// ended is not warned of while its successor is in the file.
+// A file without a CA certificate is refused at the start, and ignored later. An expired CA causes
+// no warning while its successor is in the file.
 func TestAuthorities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file, key := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "key.pem")

@@ -35,12 +35,11 @@ func takeAll(message io.Reader, step int) (got []byte, err error) {
 	}
 }
 
-// A message holds exactly one frame: one that ends before its frame is refused, and so is one that
-// goes on behind it.
+// A message holds exactly one frame: a shorter or longer message is refused.
 func TestIntakeWantsTheFrameAndNoMore(t *testing.T) {
 	short := frameOf(0)
 	short[48] = 10
-	short[49] = 0 // a size of 10, for the edge to refuse
+	short[49] = 0 // a size of 10, which the protocol layer refuses
 	for _, c := range []struct {
 		name    string
 		message []byte
@@ -83,7 +82,7 @@ func TestFirstBytesTellTheDialect(t *testing.T) {
 		"half a body":         {short, short[:9], io.ErrUnexpectedEOF},
 		"half a header":       {short, short[:7], io.ErrUnexpectedEOF},
 		"one byte more":       {short, append(slices.Clone(short), 0), errLonger},
-		"a length of 0":       {short, zeros, nil}, // for the edge to refuse
+		"a length of 0":       {short, zeros, nil}, // the protocol layer refuses it
 		"short, then long":    {short, long, errLonger},
 		"long, then short":    {long, short, io.ErrUnexpectedEOF},
 	} {

@@ -77,7 +77,7 @@ func TestQUICHandshakesAreCounted(t *testing.T) {
 //
 // It fails without any of these:
 //   - the port stays bound until the connections are closed
-//   - an answer goes only to the request with its number
+//   - a response goes only to the request with its number
 func TestStopLeavesConnections(t *testing.T) {
 	l, config := listenForTest(t)
 	c, err := DialQUIC(t.Context(), l.Addr().String(), config)

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// What a peer sends that is no client is told in words, and its bytes only in hexadecimal.
+// Another protocol is described by name, and unknown bytes only in hexadecimal.
 func TestSpoken(t *testing.T) {
 	for first, want := range map[string]string{
 		"GET / HTTP/1.1":            "an HTTP request",
@@ -27,8 +27,9 @@ func TestSpoken(t *testing.T) {
 	}
 }
 
-// Who does not begin as the port wants it is refused with what would work. Who does, and then fails, is not.
-func TestForeignPeersAreToldApart(t *testing.T) {
+// A peer that starts with the wrong protocol gets a WrongProtocolError with a hint. A peer that
+// starts correctly and then fails does not.
+func TestWrongProtocolsAreRecognised(t *testing.T) {
 	pair, err := SelfSigned("localhost")
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +38,7 @@ func TestForeignPeersAreToldApart(t *testing.T) {
 	for name, c := range map[string]struct {
 		listener func(net.Listener) Listener
 		said     string
-		spoke    string // empty: the peer is not foreign
+		spoke    string // empty: the peer uses the right protocol
 	}{
 		"a request at a port for TLS":    {func(l net.Listener) Listener { return ListenTCP(l, config) }, "\x04\x00\x00\x00\x01\x00\x00\x00", "unknown data that begins with the bytes 04000000"},
 		"HTTP at a port for TLS":         {func(l net.Listener) Listener { return ListenTCP(l, config) }, "GET / HTTP/1.1\r\n\r\n", "an HTTP request"},

@@ -1,4 +1,4 @@
-// Package apitest runs real nodes in the process of a test, and asks them over HTTP.
+// Package apitest runs real nodes inside a test process, and sends them HTTP requests.
 package apitest
 
 import (
@@ -22,7 +22,7 @@ import (
 // Node is a running node, as one user sees it.
 type Node struct {
 	URL   string // as http://127.0.0.1:41000
-	Token string // that requests carry; root's at first
+	Token string // sent with each request; initially root's
 	Node  *node.Node
 	// Stop stops the node before the test ends.
 	Stop func()
@@ -60,7 +60,7 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 	return nodes
 }
 
-// launch starts a node, and returns what waits until it serves.
+// launch starts a node, and returns a function that waits until it serves.
 func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
 	c := config.Default()
 	c.System.Path = t.TempDir()
@@ -92,7 +92,7 @@ func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
 	}
 }
 
-// With is the node as the holder of another token sees it; "" is nobody.
+// With returns the node with another token; "" sends no credentials.
 func (n *Node) With(token string) *Node {
 	other := *n
 	other.Token = token
@@ -127,8 +127,8 @@ func (n *Node) Client() *client.Client {
 	return c
 }
 
-// Open sends a request such as "GET /ping", and leaves the body of the answer to the caller. Headers are written as
-// "Name: value". A body is JSON unless they say otherwise.
+// Open sends a request such as "GET /ping", and leaves the response body to the caller. Headers are
+// written as "Name: value". The request body is JSON unless a header says otherwise.
 func (n *Node) Open(line, body string, headers ...string) *http.Response {
 	n.t.Helper()
 	method, path, _ := strings.Cut(line, " ")
@@ -152,8 +152,8 @@ func (n *Node) Open(line, body string, headers ...string) *http.Response {
 	return response
 }
 
-// Answer is a whole answer.
-type Answer struct {
+// Response is a response with its whole body.
+type Response struct {
 	Status int
 	Header http.Header
 	Body   string
@@ -162,8 +162,8 @@ type Answer struct {
 	line string
 }
 
-// Do is Open, and reads the answer.
-func (n *Node) Do(line, body string, headers ...string) Answer {
+// Do is Open, and reads the response.
+func (n *Node) Do(line, body string, headers ...string) Response {
 	n.t.Helper()
 	response := n.Open(line, body, headers...)
 	defer response.Body.Close()
@@ -171,11 +171,11 @@ func (n *Node) Do(line, body string, headers ...string) Answer {
 	if err != nil {
 		n.t.Fatalf("%s: %v", line, err)
 	}
-	return Answer{response.StatusCode, response.Header, string(text), n.t, line}
+	return Response{response.StatusCode, response.Header, string(text), n.t, line}
 }
 
-// Want fails the test unless the answer has the status, and each of the texts in its body.
-func (a Answer) Want(status int, texts ...string) Answer {
+// Want fails the test unless the response has the status, and each of the texts in its body.
+func (a Response) Want(status int, texts ...string) Response {
 	a.t.Helper()
 	ok := a.Status == status
 	for _, text := range texts {
@@ -188,7 +188,7 @@ func (a Answer) Want(status int, texts ...string) Answer {
 }
 
 // Into decodes the JSON body.
-func (a Answer) Into(v any) {
+func (a Response) Into(v any) {
 	a.t.Helper()
 	if err := json.Unmarshal([]byte(a.Body), v); err != nil {
 		a.t.Fatalf("%s: %v in %.2000s", a.line, err, a.Body)

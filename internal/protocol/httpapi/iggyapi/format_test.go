@@ -22,7 +22,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// sink takes an answer.
+// sink collects a response.
 type sink struct {
 	bytes.Buffer
 	longest int
@@ -162,8 +162,8 @@ func FuzzID(f *testing.F) {
 	})
 }
 
-// What is taken is JSON to the standard library with the same payloads, makes a valid batch, and is the same again when its
-// poll is sent.
+// An accepted body is valid JSON for the standard library with the same payloads, makes a valid
+// batch, and survives a round trip through a poll and a send.
 func FuzzSend(f *testing.F) {
 	for _, message := range spellings {
 		f.Add(sendOf(message, 2))

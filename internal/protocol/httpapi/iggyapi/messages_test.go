@@ -135,7 +135,7 @@ func TestHeadersInTheFormOfEachClient(t *testing.T) {
 	}
 }
 
-func TestRepeatsWithAKeyRunOnce(t *testing.T) {
+func TestRetriesWithAKeyRunOnce(t *testing.T) {
 	nodes := apitest.StartCluster(t)
 	withTopic(nodes[0]).Do("POST "+messages, toFirst("a", "b"), "Idempotency-Key: send").Want(201)
 	nodes[0].Stop()
@@ -148,7 +148,7 @@ func TestRepeatsWithAKeyRunOnce(t *testing.T) {
 	wantPayloads(t, poll(n, next), "b")
 }
 
-func TestPollWhoseAnswerWasCutOffIsServedAgain(t *testing.T) {
+func TestPollWhoseResponseWasCutOffIsServedAgain(t *testing.T) {
 	n := withTopic(apitest.Start(t))
 	const count = 12 // MiB, which is more than sockets hold
 	for range count {

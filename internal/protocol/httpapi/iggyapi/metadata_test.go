@@ -78,7 +78,7 @@ func TestNamesInPaths(t *testing.T) {
 	n.Do("POST /streams", `{"name":"0"}`).Want(200, `"id":1`, `"name":"0"`)
 	n.Do("GET /streams/0", "").Want(200, `"name":"s"`)
 	n.Do("DELETE /streams/0", "").Want(204)
-	n.Do("DELETE /streams/0", "").Want(404) // a repeat must not find the stream of that name
+	n.Do("DELETE /streams/0", "").Want(404) // a retry must not find the stream of that name
 	n.Do("GET /streams/1", "").Want(200, `"name":"0"`)
 }
 

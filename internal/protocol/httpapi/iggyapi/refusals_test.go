@@ -15,7 +15,7 @@ var wildcards = strings.NewReplacer("{stream}", "s", "{topic}", "t", "{partition
 
 func TestEveryRouteRefusesInJSON(t *testing.T) {
 	n := withTopic(apitest.Start(t, func(c *config.Config) { c.HTTP.MaxRequestSize = 16 << 10 }))
-	refused := func(a apitest.Answer, status int) {
+	refused := func(a apitest.Response, status int) {
 		t.Helper()
 		a.Want(status, `"id":`, `"code":"`, `"reason":"`, `"field":"`, `"next":"`).Into(new(map[string]any))
 	}

@@ -150,7 +150,7 @@ func TestArgumentsStayArguments(t *testing.T) {
 	a.refused("read_messages", topic+`, "limit": 10000`, "limit")
 }
 
-func TestLongAnswers(t *testing.T) {
+func TestLongResponses(t *testing.T) {
 	const partitions, messages = 100, 50
 	n := furnish(apitest.Start(t), partitions)
 	a := connect(t, "", n)

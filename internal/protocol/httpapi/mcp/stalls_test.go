@@ -10,7 +10,7 @@ import (
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
-func TestStalledRequestsLoseTheirTurn(t *testing.T) {
+func TestStalledRequestsLoseTheirSlot(t *testing.T) {
 	n := apitest.Start(t)
 	for range 8 {
 		c, err := net.Dial("tcp", strings.TrimPrefix(n.URL, "http://"))
@@ -20,7 +20,7 @@ func TestStalledRequestsLoseTheirTurn(t *testing.T) {
 		defer c.Close()
 		fmt.Fprintf(c, "POST /mcp HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nContent-Type: application/json\r\n"+
 			"Content-Length: 100\r\nExpect: 100-continue\r\n\r\n", n.Token)
-		if line, err := bufio.NewReader(c).ReadString('\n'); !strings.Contains(line, "100 Continue") { // It has its turn.
+		if line, err := bufio.NewReader(c).ReadString('\n'); !strings.Contains(line, "100 Continue") { // It holds a slot.
 			t.Fatal(line, err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/observe/logging"
 )
 
-func TestDamageIsAProblem(t *testing.T) {
+func TestCorruptionIsAProblem(t *testing.T) {
 	var o overview
 	o.addWarning(&logging.Warning{Level: slog.LevelWarn, Message: "poll could not be read"})
 	if len(o.Problems) != 1 || !strings.Contains(o.Problems[0].Next, "galgo verify") {

@@ -41,7 +41,7 @@ type rig struct {
 	transport    *http.Transport
 	url, token   string
 	bodyType     string
-	polls, looks atomic.Int64 // of partitions; at their figures
+	polls, looks atomic.Int64 // reads of the statistics of partitions
 	pollTime     atomic.Int64
 }
 
@@ -141,7 +141,7 @@ func (r *rig) fill(count int) {
 	}
 }
 
-func TestReadersThatDoNotReadAreEndedAndLeaveRoom(t *testing.T) {
+func TestStalledReadersAreEndedAndFreeMemory(t *testing.T) {
 	inBothVersions(t, func(r *rig) {
 		var feeds []*events
 		for range 40 {

@@ -91,7 +91,7 @@ func TestLagAndSeek(t *testing.T) {
 	send(n, 0, "a", "b", "c")
 	send(n, 1, "d")
 	sent := read(n, "").Messages
-	seek := func(body string) apitest.Answer { return n.Do("POST "+group+"/seek", body) }
+	seek := func(body string) apitest.Response { return n.Do("POST "+group+"/seek", body) }
 	wantLag := func(lag, oldest int) {
 		t.Helper()
 		n.Do("GET /v1/groups", "").Want(200, fmt.Sprintf(`"member_count":0,"lag":%d,`, lag), sent[oldest].Time)

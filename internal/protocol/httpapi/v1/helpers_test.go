@@ -66,8 +66,8 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// eventually repeats a request until its answer has a text.
-func eventually(n *apitest.Node, line, text string) apitest.Answer {
+// eventually repeats a request until its response has a text.
+func eventually(n *apitest.Node, line, text string) apitest.Response {
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		if a := n.Do(line, ""); strings.Contains(a.Body, text) || time.Now().After(end) {
 			return a.Want(200, text)
@@ -141,7 +141,7 @@ func (e *events) next() (name, data string) {
 	}
 }
 
-// want passes over comments and positions, unless it wants one.
+// want skips comments and position events, unless it expects one.
 func (e *events) want(name, text string) *events {
 	e.t.Helper()
 	for {

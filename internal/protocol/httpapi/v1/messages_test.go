@@ -144,7 +144,7 @@ func TestWhereAReadBegins(t *testing.T) {
 	equal(t, "after the newest", readAll(n, "cursor="+newest.Start), "f")
 	equal(t, "one partition of a cursor", readAll(n, "partition=1&cursor="+newest.Cursor), "d")
 	createTopic(n, "other", 3)
-	n.Do("GET /v1/streams/s/topics/other/messages?cursor="+newest.Cursor, "").Want(400, "not of topic")
+	n.Do("GET /v1/streams/s/topics/other/messages?cursor="+newest.Cursor, "").Want(400, "does not belong to topic")
 	n.Do("GET "+topic+"/messages?cursor="+newest.Cursor[:12], "").Want(400, "cut short")
 	n.Do("GET "+topic+"/messages?offset=1&time=now", "").Want(400, "only one of")
 	n.Do("GET "+topic+"/messages?partition=3", "").Want(404, `partition \"3\"`)

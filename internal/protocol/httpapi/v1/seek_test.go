@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-func TestARepeatedSeekSkipsNothing(t *testing.T) {
+func TestARetriedSeekSkipsNothing(t *testing.T) {
 	n := start(t)
 	const seek, key = "POST " + group + "/seek", "Idempotency-Key: k"
 	send(n, 0, "a")

@@ -21,8 +21,8 @@ func sessions(t *testing.T) map[string][]vector {
 	return all
 }
 
-// TestDetectorOnSessions: from the login on, or from another command that is told, the recorded
-// clients are known.
+// TestDetectorOnSessions: each recorded client is identified at its login, or at the command that
+// the case names.
 func TestDetectorOnSessions(t *testing.T) {
 	for _, tt := range []struct {
 		name, sdk string
@@ -104,7 +104,7 @@ func TestDetectorOnLogins(t *testing.T) {
 	}
 }
 
-// TestDetectorOnPings: of the clients that call themselves 0.8, an early ping of its own tells the
+// TestDetectorOnPings: among the clients that report version 0.8, an early ping identifies the
 // older one.
 func TestDetectorOnPings(t *testing.T) {
 	const ping, roster, get = wire.CommandPing, wire.CommandGetClusterMetadata, wire.CommandGetStreams
@@ -141,9 +141,9 @@ func TestDetectorOnPings(t *testing.T) {
 	}
 }
 
-// TestDetectorInDoubt: a client whose login fits two generations is in doubt until it pings or sends, and is taken for one
-// of those that others of its kind were.
-func TestDetectorInDoubt(t *testing.T) {
+// TestDetectorWhenAmbiguous: a client whose login fits two generations is ambiguous until it pings or
+// sends, and is assumed to be of the generation Others meanwhile.
+func TestDetectorWhenAmbiguous(t *testing.T) {
 	late := uint64(5_000_000)
 	for _, tt := range []struct {
 		name     string
@@ -173,8 +173,7 @@ func TestDetectorInDoubt(t *testing.T) {
 	}
 }
 
-// TestDetectorIsCorrected: what requests show counts more than the login, and new requests more
-// than old ones.
+// TestDetectorIsCorrected: requests override the login, and newer requests override older ones.
 func TestDetectorIsCorrected(t *testing.T) {
 	const target = "01 0104 01000000 0104 01000000 0104 01000000 " // of a poll and of offsets
 	type step struct {

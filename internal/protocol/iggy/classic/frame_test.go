@@ -54,7 +54,7 @@ func TestRepliesFollowEachOther(t *testing.T) {
 		00000000 10000000 00000000 0000000000000000 00000000`))
 }
 
-// TestNoReplyOfOneByte: clients would leave the byte unread and lose the next answer.
+// TestNoReplyOfOneByte: clients would leave the byte unread and lose the next response.
 func TestNoReplyOfOneByte(t *testing.T) {
 	defer func() {
 		if recover() == nil {
@@ -95,8 +95,8 @@ func TestStatusOf(t *testing.T) {
 	}
 }
 
-// TestNothingIsSentAgain: clients repeat a request after these numbers. Only codes that say that
-// nothing was done may become one.
+// TestNothingIsSentAgain: clients retry after these statuses, so only codes that mean "no effect"
+// may map to them.
 func TestNothingIsSentAgain(t *testing.T) {
 	repeated := map[Status]bool{8: true, 9: true, 30: true, 31: true, 40: true, 61: true, 304: true}
 	harmless := map[galgo.Code]bool{galgo.CodeTransientNotAccepted: true, galgo.CodeStaleClient: true, galgo.CodeUnauthenticated: true}

@@ -28,7 +28,7 @@ func decoders() []requestCase {
 
 func generationOf(n uint8) Generation { return G5 + Generation(n%3) }
 
-// checkDecoder: an error is of the right kind, and bytes behind what was decoded do not matter.
+// checkDecoder: an error is of the right kind, and trailing bytes do not matter.
 func checkDecoder(t *testing.T, c *requestCase, g Generation, body []byte) {
 	got, err := c.decode(g, body)
 	if err != nil {
@@ -207,7 +207,7 @@ func TestRequestsRefused(t *testing.T) {
 	}
 }
 
-// TestLengthsDoNotAllocate: lengths that the bytes behind them cannot have cost no memory.
+// TestLengthsDoNotAllocate: a length that exceeds the remaining bytes allocates nothing.
 func TestLengthsDoNotAllocate(t *testing.T) {
 	send := encodeSend(t, G7, sampleMessages(t))
 	for at := 0; at+4 <= len(send); at++ {

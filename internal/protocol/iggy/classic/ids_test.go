@@ -10,8 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// TestIDsCountedFromOne: G5 has every id of the server's one higher, in both directions, and
-// those that are not the server's as they are.
+// TestIDsCountedFromOne: for G5, every id that the server assigns is one higher, in both
+// directions. Other ids are unchanged.
 func TestIDsCountedFromOne(t *testing.T) {
 	const topic = "0104 01000000 0104 02000000 "
 	inStream := galgo.NumericID(0)
@@ -56,7 +56,7 @@ func somePermissions() *galgo.Permissions {
 	}}
 }
 
-// TestRepliesCountFromOne: the same for what the server says. What it was given stays as it is.
+// TestRepliesCountFromOne: the same holds for replies, and encoding does not modify its input.
 func TestRepliesCountFromOne(t *testing.T) {
 	for _, tt := range []struct {
 		name  string

@@ -82,7 +82,7 @@ func sampleMessages(t testing.TB) []galgo.Message {
 	}
 }
 
-// decodePoll reads an answer with messages, as a client of the generation does.
+// decodePoll reads a response with messages, as a client of the generation does.
 func decodePoll(t testing.TB, g Generation, reply []byte) (wire.PollPrefix, []galgo.Message) {
 	t.Helper()
 	if len(reply) < ReplyHeaderSize || le.Uint32(reply) != 0 || int(le.Uint32(reply[4:])) != len(reply)-ReplyHeaderSize {
@@ -168,7 +168,7 @@ func sameMessage(a, b galgo.Message) bool {
 	return same && reflect.DeepEqual(a, b)
 }
 
-// TestHeadersForOlderClients: they do not get what they cannot read, and all else.
+// TestHeadersForOlderClients: they get exactly the headers that they can read.
 func TestHeadersForOlderClients(t *testing.T) {
 	text := userHeaders(t, galgo.Header{Key: galgo.StringValue("k"), Value: galgo.BoolValue(true)})
 	for _, tt := range []struct {
@@ -197,8 +197,8 @@ func TestHeadersForOlderClients(t *testing.T) {
 	}
 }
 
-// TestTimestampsOfSends: zeros and milliseconds are taken as they are, and what a batch cannot say
-// becomes the nearest that it can.
+// TestTimestampsOfSends: zeros and milliseconds are kept, and a timestamp that a batch cannot
+// represent is clamped.
 func TestTimestampsOfSends(t *testing.T) {
 	for _, tt := range []struct{ sent, want []uint64 }{
 		{[]uint64{0, 0}, []uint64{0, 0}},

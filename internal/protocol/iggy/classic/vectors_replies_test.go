@@ -122,7 +122,7 @@ func groupDetailsWords(w *words) Reply {
 	})}
 }
 
-// TestReplyVectors makes every recorded answer again from its fields, to the same bytes.
+// TestReplyVectors makes every recorded response again from its fields, to the same bytes.
 func TestReplyVectors(t *testing.T) {
 	reached := map[wire.Command]bool{}
 	for _, v := range codectest.Vectors[vector](t, "testdata/replies.jsonl", vectorsCount) {

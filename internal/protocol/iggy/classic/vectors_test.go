@@ -12,8 +12,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// vector is a line of testdata: a request that a released client sent, or the answer to it that
-// the client took, with what is in it. The lines of a client are one connection, in order.
+// vector is a line of testdata: a request that a released client sent, or a response that it
+// accepted, with its decoded fields. The lines of one client form one connection, in order.
 type vector struct {
 	Name       string         `json:"name"`
 	SDK        string         `json:"sdk"`
@@ -46,8 +46,8 @@ func (v *vector) bytes(t testing.TB) []byte {
 	return b
 }
 
-// words reads the fields of a vector, and knows which of them nobody asked for. They have ids as
-// the client counts them.
+// words reads the fields of a vector, and tracks which of them were never read. Ids are numbered as
+// the client numbers them.
 type words struct {
 	t    *testing.T
 	g    Generation

@@ -114,8 +114,7 @@ func TestLoginForms(t *testing.T) {
 	}
 }
 
-// TestReplyDecodersRefuse what a count promises and the bytes do not hold, and
-// bytes behind the end.
+// TestReplyDecodersRefuse checks counts that exceed the body, and trailing bytes.
 func TestReplyDecodersRefuse(t *testing.T) {
 	counts := map[string][]byte{
 		"memberships of a client": ClientInfo{GroupsCount: 1<<32 - 1}.append(nil),

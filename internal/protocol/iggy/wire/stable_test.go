@@ -45,7 +45,7 @@ func TestStableBodies(t *testing.T) {
 	}
 }
 
-// TestRoutingReply pins the answer that the Rust SDK 0.11.0 was seen to follow.
+// TestRoutingReply pins the response that the Rust SDK 0.11.0 was seen to follow.
 func TestRoutingReply(t *testing.T) {
 	r := Routing{SessionRef{galgo.ClientID{1}, 2, 5}, ClusterNode{Name: "n0", Address: "::1", TCP: 8090, WebSocket: 8092, Role: RoleFollower}}
 	body := unhex(t, `01000000000000000000000000000000 0200000000000000 0500000000000000

@@ -485,7 +485,7 @@ func checkPoll(t *testing.T, w *words, body []byte) []byte {
 	return again
 }
 
-// rebuild makes the record of b anew from its messages. If b is a slice, messages
+// rebuild makes the record of b again from its messages. If b is a slice, messages
 // that the reply does not show are put in front, so that it is cut out again.
 func rebuild(t *testing.T, b batch.Batch) []byte {
 	t.Helper()

@@ -14,10 +14,9 @@ import (
 	"galgo/internal/codec"
 )
 
-// vector is a line of testdata: a frame with what it means. The requests were
-// captured from stock clients, the replies were shown to them. Some bytes differ
-// from run to run there (client ids, sessions, numbers), but the header words tell
-// them, so all bytes are compared.
+// vector is a line of testdata: a frame with its decoded fields. The requests were captured from
+// Iggy's clients, and the replies were accepted by them. Client ids, sessions and numbers differ
+// between runs, but the vector lists them, so all bytes are compared.
 type vector struct {
 	Name      string         `json:"name"`
 	SDK       string         `json:"sdk"`
@@ -39,8 +38,7 @@ func (v *vector) bytes(t *testing.T) []byte {
 	return b
 }
 
-// words reads the fields of a vector, which describe values in words, and knows
-// which of them nobody asked for.
+// words reads the textual fields of a vector, and tracks which of them were never read.
 type words struct {
 	t    *testing.T
 	m    map[string]any

@@ -1,4 +1,4 @@
-// Package kafkatest runs real nodes in the process of a test, and asks them as Kafka's clients do.
+// Package kafkatest runs real nodes inside a test process, and sends them Kafka requests.
 package kafkatest
 
 import (
@@ -57,7 +57,7 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) (nodes []*Node) 
 	return nodes
 }
 
-// Kafka is a client that begins at this node.
+// Kafka returns a client that bootstraps from this node.
 func (n *Node) Kafka(options ...kgo.Opt) *kgo.Client {
 	n.t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(n.Addr), kgo.MetadataMinAge(50 * time.Millisecond)}, options...)...)
@@ -102,7 +102,8 @@ func (n *Node) Dial() *Conn {
 	return &Conn{Conn: c, t: n.t}
 }
 
-// Send sends a request, and returns what reads its answer. That is nil if the node has closed the connection.
+// Send sends a request, and returns a function that reads its response. The response is nil if the
+// node has closed the connection.
 func (c *Conn) Send(q kmsg.Request) (receive func() kmsg.Response) {
 	c.sent++
 	id, answer := c.sent, q.ResponseKind()
@@ -129,7 +130,7 @@ func (c *Conn) Send(q kmsg.Request) (receive func() kmsg.Response) {
 	}
 }
 
-// Ask sends a request and reads its answer.
+// Ask sends a request and reads its response.
 func (c *Conn) Ask(q kmsg.Request) kmsg.Response {
 	c.t.Helper()
 	return c.Send(q)()

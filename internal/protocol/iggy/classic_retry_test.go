@@ -13,15 +13,15 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// How a node treats a request that it does not decide.
+// Ways in which a node fails to give a definite outcome.
 const (
 	busy = iota // not accepted
-	lost        // done, and told to be open
-	open        // not done, and told to be open
+	lost        // applied, and reported as unknown
+	open        // not applied, and reported as unknown
 )
 
 // A request that the node refuses or loses for a moment succeeds, and was run once.
-func TestClassicRequestsAreRepeated(t *testing.T) {
+func TestClassicRequestsAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, how := range [][]int{{busy}, {lost}, {open}, {busy, open, lost, busy}} {
 			r := newRig(t)
@@ -48,12 +48,12 @@ func TestClassicRequestsAreRepeated(t *testing.T) {
 }
 
 // undisturbed has the node answer as it should.
-func undisturbed(r *edgeRig) {
+func undisturbed(r *rig) {
 	r.node.Between(func() { r.node.OnSend, r.node.OnMetadata, r.node.OnStore = nil, nil, nil })
 }
 
 // disturb has the node treat the next requests in this way, and those that follow as it should.
-func disturb(r *edgeRig, how []int) {
+func disturb(r *rig, how []int) {
 	next := func() (way int, any bool) {
 		if len(how) == 0 {
 			return 0, false
@@ -99,7 +99,8 @@ func disturb(r *edgeRig, how []int) {
 	})
 }
 
-// If a refusal lasts, a client is asked to come again only if nothing was done. The wait ends in bounded time.
+// If the failure persists, the client is told to retry only if nothing was done. The wait is
+// bounded.
 func TestClassicRefusalsThatLast(t *testing.T) {
 	for name, c := range map[string]struct {
 		how  []int
@@ -136,8 +137,8 @@ func TestClassicRefusalsThatLast(t *testing.T) {
 	}
 }
 
-// A node that does not answer at all leaves the outcome open.
-func TestClassicRequestsWithoutAnswer(t *testing.T) {
+// If the node never responds, the outcome is unknown.
+func TestClassicRequestsWithoutResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.classicSignedIn()
@@ -152,7 +153,7 @@ func TestClassicRequestsWithoutAnswer(t *testing.T) {
 	})
 }
 
-// A node that knows too little answers no read. The client is asked to come again if that lasts.
+// A node whose state may be stale serves no read. If that persists, the client is told to retry.
 func TestClassicReadsOfAStaleNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -170,12 +171,12 @@ func TestClassicReadsOfAStaleNode(t *testing.T) {
 		if got, _ := p.ask(classic.CommandLogin, classicLogin("iggy", "iggy", "")); got != classic.StatusDisconnected {
 			t.Errorf("a login: status %d", got)
 		}
-		p.must(wire.CommandGetMe, nil) // of this node, and true at any time
+		p.must(wire.CommandGetMe, nil) // describes this node, and needs no fresh state
 	})
 }
 
-// What was done before its answer was lost counts as done when it is repeated.
-func TestClassicRepeatedDeletions(t *testing.T) {
+// A request that was applied before its response was lost counts as successful when it is retried.
+func TestClassicRetriedDeletions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		p := r.classicSignedIn()
@@ -201,7 +202,8 @@ func TestClassicRepeatedDeletions(t *testing.T) {
 	})
 }
 
-// A token whose creation is open is not told: nobody knows whether it is the one that counts.
+// A token is not returned if its creation has an unknown outcome, because it may not be the one
+// that was stored.
 func TestClassicTokensAreMadeOnce(t *testing.T) {
 	r := newRig(t)
 	p := r.classicSignedIn()

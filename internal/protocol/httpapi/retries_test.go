@@ -16,7 +16,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// watched is a client that acts as soon as the server flushes its answer.
+// watched is a client that acts as soon as the server flushes its response.
 type watched struct {
 	*httptest.ResponseRecorder
 	flushed func() error
@@ -35,7 +35,7 @@ func (r *rig) direct(ctx context.Context, line, body string, flushed func() erro
 	return w.Code
 }
 
-// onGrowth has the node apply the next change of POST /grow, and then answer as it is told.
+// onGrowth makes the node apply the next change of POST /grow, and then respond as instructed.
 func (r *rig) onGrowth(answer func(done func(metadata.Response))) {
 	r.node.Between(func() {
 		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
@@ -68,7 +68,7 @@ func (r *rig) grantAnn(p *galgo.Permissions) {
 	r.node.AsRoot(r.T, schema.OperationUpdatePermissions, metadata.NewPermissions{User: galgo.NamedID("ann"), Permissions: p})
 }
 
-// crowdOut has new sessions take all places of the client table.
+// crowdOut fills the client table with new sessions.
 func (r *rig) crowdOut() {
 	r.node.Between(func() {
 		settings := r.node.View().Settings()
@@ -92,7 +92,7 @@ func (r *rig) lateSend() string {
 	return "POST /late/s/t"
 }
 
-func TestARepeatThatFollowsTheRefusalAtOnce(t *testing.T) {
+func TestARetryThatFollowsTheErrorAtOnce(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answerSends(galgo.CodeTransientNotCommitted, always)
 		repeated := false
@@ -109,7 +109,7 @@ func TestARepeatThatFollowsTheRefusalAtOnce(t *testing.T) {
 	})
 }
 
-func TestARepeatThatComesWhileTheFirstRequestRuns(t *testing.T) {
+func TestARetryWhileTheFirstRequestRuns(t *testing.T) {
 	inRig(t, func(r *rig) {
 		late := r.lateSend()
 		ctx, cancel := context.WithTimeout(r.Context(), time.Millisecond)
@@ -149,7 +149,7 @@ func TestEverySendThatIsAcknowledgedIsStored(t *testing.T) {
 	})
 }
 
-func TestARepeatNeedsTheRight(t *testing.T) {
+func TestARetryNeedsThePermission(t *testing.T) {
 	inRig(t, func(r *rig) {
 		ann := r.asAnn()
 		r.answerSends(galgo.CodeTopicFull, 1)
@@ -160,7 +160,7 @@ func TestARepeatNeedsTheRight(t *testing.T) {
 	})
 }
 
-func TestARepeatAfterTheTopicHasGone(t *testing.T) {
+func TestARetryAfterTheTopicIsDeleted(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answerSends(galgo.CodeTransientNotCommitted, always)
 		r.want(504, send, "a")
@@ -170,18 +170,18 @@ func TestARepeatAfterTheTopicHasGone(t *testing.T) {
 	})
 }
 
-func TestARefusalOfARepeatLeavesASendOpen(t *testing.T) {
+func TestARefusedRetryLeavesASendUnknown(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.answerSends(galgo.CodeTransientNotCommitted, always)
 		r.want(504, send, "a")
-		r.answerSends(galgo.CodeUnauthorized, 1) // as a leader answers before it looks for the number
+		r.answerSends(galgo.CodeUnauthorized, 1) // as a leader responds before it checks the request number
 		r.want(504, send, "a")
 		r.want(200, send, "a")
 		r.wantStored(1)
 	})
 }
 
-func TestARefusalOfARepeatLeavesAChangeOpen(t *testing.T) {
+func TestARefusedRetryLeavesAChangeUnknown(t *testing.T) {
 	inRig(t, func(r *rig) {
 		ann := r.asAnn()
 		r.onGrowth(never)
@@ -211,7 +211,7 @@ func TestAChangeThatTheClientTableHasForgotten(t *testing.T) {
 	})
 }
 
-func TestARepeatedPollCommitsNoFurtherMessages(t *testing.T) {
+func TestARetriedPollCommitsNoFurtherMessages(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.Handle(Route{Pattern: "GET /all", Serve: func(r *Request) error {
 			consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
@@ -230,7 +230,7 @@ func TestARepeatedPollCommitsNoFurtherMessages(t *testing.T) {
 	})
 }
 
-// The send holds a share of the budget, for which the poll with its key may be waiting.
+// The send holds part of the memory budget, for which the poll with the same key may be waiting.
 func TestAnotherRequestDoesNotWaitForAKey(t *testing.T) {
 	inRig(t, func(r *rig) {
 		other := r.Broker.NewRequestConn(0, "")
