@@ -80,7 +80,7 @@ func TestBadSendsNameTheirCauseAndStoreNothing(t *testing.T) {
 		`{"json":1,"headers":[{"kye":1}]}`:     "kye",
 		`{"json":1,"key":"a","key_base64":""}`: "only one of",
 		`{"json":1,"headers":[{"key":"a"}]}`:   "0 bytes",
-		`{"json":1,"headers":[{"key":"a","type":"int8","value":128}]}`:   "no int8",
+		`{"json":1,"headers":[{"key":"a","type":"int8","value":128}]}`:   "not a valid int8",
 		`{"json":1,"headers":[{"key":"a","type":"uint128","value":-1}]}`: "no uint128",
 	} {
 		n.Do("POST "+topic+"/messages", "{\"text\":\"good\"}\n\n"+line, lines).Want(400, "line 3: ", want)
