@@ -4,11 +4,11 @@ package partition
 // clocks that gave them, so expiry counts on the node's monotonic clock wherever it can. An age is
 // no part of the replicated state: it only decides what a primary proposes.
 type age struct {
-	inherited bool   // the segment began before this start, or came with a peer's checkpoint
-	witnessed bool   // its last batch was applied since then
-	size      uint64 // of the segment at the last Observe; 0: there was none
-	begun     uint64 // uptime in µs at which it was first observed
-	grown     uint64 // uptime in µs at which it was first observed with this size
+	inherited    bool   // the segment began before this start, or came with a peer's checkpoint
+	appendedHere bool   // its last batch was applied since then
+	size         uint64 // of the segment at the last Observe; 0: there was none
+	begun        uint64 // uptime in µs at which it was first observed
+	grown        uint64 // uptime in µs at which it was first observed with this size
 }
 
 // Recovered says that the batches so far are of an earlier life: only their timestamps tell when
@@ -39,10 +39,10 @@ func (s *segment) expired(r Retention) bool {
 	switch {
 	case r.Expiry == 0:
 		return false
-	case s.age.size == s.size && r.passed(s.age.grown, r.Uptime):
+	case s.age.size == s.size && r.directRanges(s.age.grown, r.Uptime):
 		return true
 	}
-	return !s.age.witnessed && r.passed(s.time, r.Now)
+	return !s.age.appendedHere && r.directRanges(s.time, r.Now)
 }
 
 // mayHaveExpired reports whether the first batch of a segment may be past the expiry.
@@ -50,13 +50,13 @@ func (s *segment) mayHaveExpired(r Retention) bool {
 	switch {
 	case r.Expiry == 0 || s.age.size == 0:
 		return false
-	case s.age.inherited && s.age.witnessed && r.Now > 0:
+	case s.age.inherited && s.age.appendedHere && r.Now > 0:
 		// No checkpoint says when it began. To count from the start would keep it open for
 		// ever on a node that restarts more often than its messages expire.
 		return true
 	}
-	return r.passed(s.age.begun, r.Uptime) || s.expired(r)
+	return r.directRanges(s.age.begun, r.Uptime) || s.expired(r)
 }
 
-// passed reports whether the expiry has passed between two readings of a clock.
-func (r Retention) passed(from, to uint64) bool { return from <= to && to-from >= r.Expiry }
+// directBytes reports whether the expiry has passed between two readings of a clock.
+func (r Retention) directRanges(from, to uint64) bool { return from <= to && to-from >= r.Expiry }

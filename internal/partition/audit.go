@@ -27,13 +27,13 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return fmt.Sprintf("purges: generation %d and %d", c.Generation, o.Generation)
 	case c.Low != o.Low || c.Next != o.Next:
 		return fmt.Sprintf("messages: offsets %d to %d and %d to %d", c.Low, c.Next, o.Low, o.Next)
-	case c.hidden != o.hidden:
-		return fmt.Sprintf("trimmed messages: %d and %d", c.hidden, o.hidden)
+	case c.deleted != o.deleted:
+		return fmt.Sprintf("trimmed messages: %d and %d", c.deleted, o.deleted)
 	case !slices.Equal(c.segments, o.segments):
 		return "the bounds of segments"
 	case !slices.Equal(c.consumers, o.consumers):
 		return "stored offsets"
-	case !slices.Equal(c.tenures, o.tenures):
+	case !slices.Equal(c.ownerEpochs, o.ownerEpochs):
 		return "claims of consumer groups' members"
 	case string(c.Append(nil)) != string(o.Append(nil)):
 		return "producers"
@@ -87,7 +87,7 @@ func (r *Reader) Next() ([]byte, Location, error) {
 			return nil, at, err
 		}
 		if b != nil {
-			if b, err = r.w.open(b); err != nil {
+			if b, err = r.w.decrypt(b); err != nil {
 				r.Close()
 				return nil, at, err
 			}
@@ -123,7 +123,7 @@ func (r *Reader) openSegment() (more bool, err error) {
 	r.entries = r.entries[:0]
 	r.w = &walker{
 		seg: s, file: r.file, partition: uint64(r.m.cfg.Partition), end: end, next: s.base,
-		sealer: r.m.cfg.sealer(s.generation), readSize: windowMax, buffer: r.buffer,
+		encryptor: r.m.cfg.encryptor(s.generation), readSize: windowMax, buffer: r.buffer,
 	}
 	return true, nil
 }

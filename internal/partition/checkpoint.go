@@ -23,12 +23,12 @@ type Checkpoint struct {
 	Time        uint64 // µs, of the last batch
 	Generation  uint64 // of the last purge
 
-	segments  []segmentState
-	consumers []storedOffset
-	producers []producerState
-	tenures   []tenure
-	hidden    uint64        // messages from Low on that are trimmed
-	retired   *retiredState // nil before OpRaise
+	segments    []segmentState
+	consumers   []storedOffset
+	producers   []producerState
+	ownerEpochs []ownerEpoch
+	deleted     uint64        // messages from Low on that are trimmed
+	retired     *retiredState // nil before OpRaise
 }
 
 // segmentState is a segment in a checkpoint.
@@ -74,17 +74,17 @@ type segmentState struct {
 //	             count u32, and each as a producer with its time of retirement, µs, u64
 //	end-8   8  checksum     XXH3-64 of all before
 const (
-	checkpointMagic   = 0x4b435047 // "GPCK"
-	checkpointVersion = 1
-	checkpointTrimmed = 2
-	checkpointRaised  = 3
-	checkpointHeader  = 88
-	checkpointTrailer = 8
-	segmentStateSize  = 48
-	consumerStateSize = 16
-	tenureStateSize   = 12
-	producerStateSize = 40
-	sentSize          = 16
+	checkpointMagic     = 0x4b435047 // "GPCK"
+	checkpointVersion   = 1
+	checkpointDeleted   = 2
+	checkpointRaised    = 3
+	checkpointHeader    = 88
+	checkpointTrailer   = 8
+	segmentStateSize    = 48
+	consumerStateSize   = 16
+	ownerEpochStateSize = 12
+	producerStateSize   = 40
+	sentSize            = 16
 )
 
 // state copies the state at the last applied operation.
@@ -92,12 +92,12 @@ func (m *Machine) state() *Checkpoint {
 	c := &Checkpoint{
 		Group: m.cfg.Group, Incarnation: m.cfg.Incarnation, Op: m.op,
 		Next: m.next, Low: m.low, Time: m.time, Generation: m.generation,
-		segments:  make([]segmentState, len(m.segments)),
-		consumers: slices.Clone(m.consumers.sorted),
-		producers: m.producers.export(),
-		tenures:   slices.Clone(m.tenures.sorted),
-		hidden:    m.first() - m.low,
-		retired:   m.producers.retired.export(),
+		segments:    make([]segmentState, len(m.segments)),
+		consumers:   slices.Clone(m.consumers.sorted),
+		producers:   m.producers.export(),
+		ownerEpochs: slices.Clone(m.ownerEpochs.sorted),
+		deleted:     m.first() - m.low,
+		retired:     m.producers.retired.export(),
 	}
 	for i, s := range m.segments {
 		c.segments[i] = segmentState{
@@ -111,13 +111,13 @@ func (m *Machine) state() *Checkpoint {
 // Size returns the encoded length in bytes.
 func (c *Checkpoint) Size() int {
 	n := checkpointHeader + checkpointTrailer
-	n += len(c.segments)*segmentStateSize + len(c.consumers)*consumerStateSize + len(c.tenures)*tenureStateSize
+	n += len(c.segments)*segmentStateSize + len(c.consumers)*consumerStateSize + len(c.ownerEpochs)*ownerEpochStateSize
 	for i := range c.producers {
 		n += producerStateSize + len(c.producers[i].ring)*sentSize
 	}
 	switch c.version() {
-	case checkpointTrimmed:
-		n += trimSize
+	case checkpointDeleted:
+		n += deleteRecordsSize
 	case checkpointRaised:
 		n += c.raisedSize()
 	}
@@ -135,7 +135,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	for _, v := range []uint64{c.Group, c.Incarnation, c.Op, c.Next, c.Low, c.Time, c.Generation} {
 		b = le.AppendUint64(b, v)
 	}
-	for _, n := range []int{len(c.segments), len(c.consumers), len(c.producers), len(c.tenures)} {
+	for _, n := range []int{len(c.segments), len(c.consumers), len(c.producers), len(c.ownerEpochs)} {
 		b = le.AppendUint32(b, uint32(n))
 	}
 	for i := range c.segments {
@@ -149,12 +149,12 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	for i := range c.producers {
 		b = c.producers[i].append(b)
 	}
-	for _, t := range c.tenures {
-		b = le.AppendUint64(le.AppendUint32(b, t.key), t.since)
+	for _, t := range c.ownerEpochs {
+		b = le.AppendUint64(le.AppendUint32(b, t.key), t.epoch)
 	}
 	switch c.version() {
-	case checkpointTrimmed:
-		b = le.AppendUint64(b, c.hidden)
+	case checkpointDeleted:
+		b = le.AppendUint64(b, c.deleted)
 	case checkpointRaised:
 		b = c.appendRaised(b)
 	}
@@ -201,18 +201,18 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		Group: le.Uint64(b[16:]), Incarnation: le.Uint64(b[24:]), Op: le.Uint64(b[32:]),
 		Next: le.Uint64(b[40:]), Low: le.Uint64(b[48:]), Time: le.Uint64(b[56:]), Generation: le.Uint64(b[64:]),
 	}
-	segments, consumers, producers, tenures := le.Uint32(b[72:]), le.Uint32(b[76:]), le.Uint32(b[80:]), le.Uint32(b[84:])
-	if segments > SegmentsMax || consumers > ConsumersMax || producers > ProducersMax || tenures > tenuresMax {
-		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d tenures are above the limits", ErrCheckpoint, segments, consumers, producers, tenures)
+	segments, consumers, producers, ownerEpochs := le.Uint32(b[72:]), le.Uint32(b[76:]), le.Uint32(b[80:]), le.Uint32(b[84:])
+	if segments > SegmentsMax || consumers > ConsumersMax || producers > ProducersMax || ownerEpochs > ownerEpochsMax {
+		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d tenures are above the limits", ErrCheckpoint, segments, consumers, producers, ownerEpochs)
 	}
 	d := decoder{rest: b[checkpointHeader : len(b)-checkpointTrailer]}
 	c.segments = d.segments(segments)
 	c.consumers = d.consumers(consumers)
 	c.producers = d.producers(producers)
-	c.tenures = d.tenures(tenures)
+	c.ownerEpochs = d.ownerEpochs(ownerEpochs)
 	switch le.Uint32(b[4:]) {
-	case checkpointTrimmed:
-		c.hidden = d.hidden()
+	case checkpointDeleted:
+		c.deleted = d.deleted()
 	case checkpointRaised:
 		d.raised(c)
 	}
@@ -309,14 +309,14 @@ func (d *decoder) consumers(n uint32) []storedOffset {
 	return out
 }
 
-func (d *decoder) tenures(n uint32) []tenure {
-	if !d.fits(n, tenureStateSize) {
+func (d *decoder) ownerEpochs(n uint32) []ownerEpoch {
+	if !d.fits(n, ownerEpochStateSize) {
 		return nil
 	}
-	out := make([]tenure, n)
+	out := make([]ownerEpoch, n)
 	for i := range out {
-		b := d.take(tenureStateSize)
-		out[i] = tenure{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint64(b[4:])}
+		b := d.take(ownerEpochStateSize)
+		out[i] = ownerEpoch{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint64(b[4:])}
 	}
 	return out
 }
@@ -374,8 +374,8 @@ func (c *Checkpoint) validate() error {
 	if next != c.Next {
 		return fmt.Errorf("next offset %d, segments end before %d", c.Next, next)
 	}
-	if c.hidden > c.Next-c.Low {
-		return fmt.Errorf("%d of %d messages are hidden", c.hidden, c.Next-c.Low)
+	if c.deleted > c.Next-c.Low {
+		return fmt.Errorf("%d of %d messages are hidden", c.deleted, c.Next-c.Low)
 	}
 	return c.validateTables()
 }
@@ -389,8 +389,8 @@ func (c *Checkpoint) validateTables() error {
 			return fmt.Errorf("consumer %v %d is at offset %d, the partition ends at %d", s.kind, s.key, s.offset, c.Next)
 		}
 	}
-	for i, t := range c.tenures {
-		if i > 0 && t.key <= c.tenures[i-1].key {
+	for i, t := range c.ownerEpochs {
+		if i > 0 && t.key <= c.ownerEpochs[i-1].key {
 			return fmt.Errorf("tenure %d is out of order", i)
 		}
 	}

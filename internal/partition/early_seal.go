@@ -21,7 +21,7 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	switch {
 	case !r.Seal || s == nil || s.sealed:
 		return 0, false
-	case s.last < m.trimmed:
+	case s.last < m.deletedBelow:
 		return s.base, true
 	case s.mayHaveExpired(Retention{Now: r.Now, Uptime: r.Uptime, Expiry: r.RollAge}) && len(m.segments) < rollSegmentsMax:
 		return s.base, true
@@ -45,28 +45,28 @@ func (m *Machine) applySeal(e *Entry) Result {
 	base := decoded(m, e, DecodeSeal)
 	if s := m.newest(); s != nil && !s.sealed && s.base == base {
 		// The write of the last batch cuts a full segment to its size. Here it may be long done.
-		s.sealed, s.cutting = true, true
-		m.uncut = append(slices.DeleteFunc(m.uncut, (*segment).needsNoCut), s)
+		s.sealed, s.truncateDue = true, true
+		m.sealedEarly = append(slices.DeleteFunc(m.sealedEarly, (*segment).noTruncationDue), s)
 	}
 	return Result{}
 }
 
-// needsNoCut reports whether a segment can leave Machine.uncut.
-func (s *segment) needsNoCut() bool { return !s.cutting || s.gone.Load() }
+// noTruncationDue reports whether a segment can leave Machine.uncut.
+func (s *segment) noTruncationDue() bool { return !s.truncateDue || s.gone.Load() }
 
-// sealDue reports whether a seal makes a write due: only to cut old records or replaced batches.
+// sealNeedsWrite reports whether a seal makes a write due: only to cut old records or replaced batches.
 // All else waits for the next write or checkpoint. Thousands of quiet partitions may be sealed in
 // one pass, and a write holds two files open until a checkpoint.
-func (m *Machine) sealDue() bool {
-	return slices.ContainsFunc(m.uncut, func(s *segment) bool { return !s.needsNoCut() && s.hasExcess() })
+func (m *Machine) sealNeedsWrite() bool {
+	return slices.ContainsFunc(m.sealedEarly, func(s *segment) bool { return !s.noTruncationDue() && s.hasExcess() })
 }
 
-// addCuts adds the cuts of sealed segments whose batches are written. A checkpoint must leave none
+// addTruncations adds the cuts of sealed segments whose batches are written. A checkpoint must leave none
 // to do: the host takes a write behind a checkpoint for one of an op above it.
-func (j *WriteJob) addCuts(m *Machine) {
-	for _, s := range m.uncut {
+func (j *WriteJob) addTruncations(m *Machine) {
+	for _, s := range m.sealedEarly {
 		taken := slices.ContainsFunc(j.chunks, func(c chunk) bool { return c.seg == s })
-		if !s.needsNoCut() && !taken && s.last < m.WrittenBelow() {
+		if !s.noTruncationDue() && !taken && s.last < m.WrittenBelow() {
 			j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
 		}
 	}

@@ -27,7 +27,7 @@ func (s Position) SameSegment(o Position) bool {
 	return s.Generation == o.Generation && s.Base == o.Base
 }
 
-func (s *segment) spot(pos, offset uint64) Position {
+func (s *segment) position(pos, offset uint64) Position {
 	return Position{s.generation, s.base, pos, offset}
 }
 
@@ -58,7 +58,7 @@ func (m *Machine) Scan(at Position) *Scanner {
 func (m *Machine) Seek(at Position) (Position, bool) {
 	s := m.segmentFrom(at)
 	if s != nil && (s.base != at.Base || at.Pos == 0) {
-		at = s.spot(0, s.base)
+		at = s.position(0, s.base)
 	}
 	return at, s != nil
 }
@@ -105,16 +105,16 @@ type ScanResult struct {
 
 // Check reads from the device the batches that begin at from or behind it, and before until.
 func (x *Scanner) Check(from Position, until uint64) (s ScanResult, err error) {
-	err = x.with(disk.Device(x.cfg.Disk), from, func(r *rover) error {
+	err = x.with(disk.Device(x.cfg.Disk), from, func(r *salvageReader) error {
 		h := xxh3.New()
 		s.Corrupt = x.each(r, until, func(b []byte) {
 			h.Write(b)
 			s.Sums = append(s.Sums, RangeSum{r.pos, h.Sum128().Bytes()})
 		})
 		if s.Corrupt != nil {
-			r.skipDamage()
+			r.skipCorrupt()
 		}
-		s.Next = r.spot()
+		s.Next = r.position()
 		return nil
 	})
 	return s, err
@@ -128,31 +128,31 @@ type Copy struct {
 }
 
 // Copy reads sound batches for another replica, up to the first damage. If that is at from, they begin behind it.
-func (x *Scanner) Copy(from Position) (c Copy, damaged *Position, err error) {
-	err = x.with(x.cfg.Disk, from, func(r *rover) error {
+func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
+	err = x.with(x.cfg.Disk, from, func(r *salvageReader) error {
 		take := func() *Position {
-			c.From = r.spot()
+			c.From = r.position()
 			return x.each(r, r.pos+CopyBytes, func(b []byte) {
 				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last can be so large
 					c.Batches = append(c.Batches, b...)
 				}
 			})
 		}
-		if damaged = take(); damaged != nil && len(c.Batches) == 0 {
-			r.skipDamage()
+		if corrupt = take(); corrupt != nil && len(c.Batches) == 0 {
+			r.skipCorrupt()
 			take()
 		}
 		return nil
 	})
-	return c, damaged, err
+	return c, corrupt, err
 }
 
 // each visits the batches that begin before until, in the file and then in memory, and returns where damage stops it.
-func (x *Scanner) each(r *rover, until uint64, visit func([]byte)) *Position {
+func (x *Scanner) each(r *salvageReader, until uint64, visit func([]byte)) *Position {
 	for r.pos < min(until, x.end) {
 		b, err := r.batch()
 		if err != nil {
-			return new(r.spot())
+			return new(r.position())
 		}
 		visit(b)
 	}
@@ -168,12 +168,12 @@ func (x *Scanner) each(r *rover, until uint64, visit func([]byte)) *Position {
 // BatchStart returns where to begin with a suspicion about a position: at the batch or the damage that has the byte
 // before it. That batch may be the wrong one, and have led the reader astray by its length.
 func (x *Scanner) BatchStart(pos uint64) (at Position, err error) {
-	err = x.with(x.cfg.Disk, Position{}, func(r *rover) error {
+	err = x.with(x.cfg.Disk, Position{}, func(r *salvageReader) error {
 		r.seek(target{byPosition: true, value: max(pos, 1) - 1})
-		for at = r.spot(); r.pos < min(pos, x.end); {
-			at = r.spot()
+		for at = r.position(); r.pos < min(pos, x.end); {
+			at = r.position()
 			if _, err := r.batch(); err != nil {
-				r.hop()
+				r.skipBatch()
 			}
 		}
 		return nil
@@ -193,7 +193,7 @@ func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 			return nil, nil
 		}
 	}
-	err = x.with(device, Position{}, func(r *rover) error {
+	err = x.with(device, Position{}, func(r *salvageReader) error {
 		entries, err := buildIndex(&x.span, r.file, x.cfg)
 		if err != nil {
 			return err
@@ -225,15 +225,15 @@ func (x *Scanner) storedEntries(d disk.Disk) (entries []indexEntry, header bool)
 	return entries, bytes.HasPrefix(b, id.appendHeader(nil))
 }
 
-// anchors returns the borders of batches that are known without the log.
-func (x *Scanner) anchors() []indexEntry {
+// boundaries returns the borders of batches that are known without the log.
+func (x *Scanner) boundaries() []indexEntry {
 	stored, _ := x.storedEntries(x.cfg.Disk)
-	return slices.DeleteFunc(append(stored, x.fresh...), func(e indexEntry) bool { return e.pos >= x.end })
+	return slices.DeleteFunc(append(stored, x.memIndex...), func(e indexEntry) bool { return e.pos >= x.end })
 }
 
 // with gives read a rover at a spot. It opens the file by its name, as one that is kept open may have lost that.
 // A missing file reads as an empty one.
-func (x *Scanner) with(d disk.Disk, at Position, read func(*rover) error) error {
+func (x *Scanner) with(d disk.Disk, at Position, read func(*salvageReader) error) error {
 	var file io.ReaderAt = bytes.NewReader(nil)
 	f, err := d.Open(x.seg.logName)
 	if err == nil {
@@ -241,7 +241,7 @@ func (x *Scanner) with(d disk.Disk, at Position, read func(*rover) error) error 
 		file = f
 	}
 	if err == nil || errors.Is(err, disk.ErrNotExist) {
-		err = read(x.rover(patched{file, x.patches}, at))
+		err = read(x.salvageReader(patched{file, x.patches}, at))
 	}
 	if x.seg.gone.Load() { // its file may be that of another segment by now
 		return ErrStale

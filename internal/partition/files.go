@@ -33,9 +33,9 @@ type openFile struct {
 	failure error // of a sync; guarded by syncing
 
 	// guarded by files.mu
-	users   int
-	dropped bool          // not in Files.open any more: the last user closes it
-	place   *list.Element // in Files.idle; nil while it has users
+	users       int
+	dropped     bool          // not in Files.open any more: the last user closes it
+	idleElement *list.Element // in Files.idle; nil while it has users
 }
 
 // Sync fails for good once it has failed. Checkpoints and placed batches sync the same file, and
@@ -95,9 +95,9 @@ func (f *FileCache) find(name string) *openFile {
 
 func (f *FileCache) use(o *openFile) {
 	o.users++
-	if o.place != nil {
-		f.idle.Remove(o.place)
-		o.place = nil
+	if o.idleElement != nil {
+		f.idle.Remove(o.idleElement)
+		o.idleElement = nil
 	}
 }
 
@@ -132,7 +132,7 @@ func (o *openFile) release() {
 		o.File.Close() // its bytes are synced, or the file is to be removed
 		return
 	}
-	o.place = f.idle.PushBack(o)
+	o.idleElement = f.idle.PushBack(o)
 	for f.idle.Len() > f.limit {
 		f.forget(f.idle.Front().Value.(*openFile))
 	}
@@ -140,8 +140,8 @@ func (o *openFile) release() {
 
 // forget closes an unused file.
 func (f *FileCache) forget(o *openFile) {
-	f.idle.Remove(o.place)
-	o.place = nil
+	f.idle.Remove(o.idleElement)
+	o.idleElement = nil
 	delete(f.open, o.Name())
 	o.File.Close()
 }

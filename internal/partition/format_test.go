@@ -26,7 +26,7 @@ func TestGoldenBytes(t *testing.T) {
 			{client: galgo.ClientID{1, 2}, lastOp: 250, ring: []sent{{9, 30}}},
 			{client: galgo.ClientID{3}, lastOp: 299, floor: 4, anyForgotten: true, ring: []sent{{6, 31}, {5, 33}}},
 		},
-		tenures: []tenure{{1, 17}, {258, 3}},
+		ownerEpochs: []ownerEpoch{{1, 17}, {258, 3}},
 	}
 	id := indexIdentity{interval: 32768, group: 7, generation: 2, base: 10}
 	golden := []struct {
@@ -109,7 +109,7 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 		"consumers out of order": func(c *Checkpoint) {
 			c.consumers = append(c.consumers, c.consumers[0])
 		},
-		"tenures out of order":     func(c *Checkpoint) { c.tenures = []tenure{{2, 1}, {2, 1}} },
+		"tenures out of order":     func(c *Checkpoint) { c.ownerEpochs = []ownerEpoch{{2, 1}, {2, 1}} },
 		"kind of consumer":         func(c *Checkpoint) { c.consumers[0].kind = 3 },
 		"producer of a later op":   func(c *Checkpoint) { c.producers[0].lastOp = c.Op + 1 },
 		"producer twice":           func(c *Checkpoint) { p := c.producers[0]; p.lastOp++; c.producers = append(c.producers, p) },
@@ -333,7 +333,7 @@ func TestCheckpointFrame(t *testing.T) {
 		"too many segments":     {resealed(func(b []byte) []byte { le.PutUint32(b[72:], SegmentsMax+1); return b }), "limits"},
 		"too many consumers":    {resealed(func(b []byte) []byte { le.PutUint32(b[76:], ConsumersMax+1); return b }), "limits"},
 		"too many producers":    {resealed(func(b []byte) []byte { le.PutUint32(b[80:], ProducersMax+1); return b }), "limits"},
-		"too many tenures":      {resealed(func(b []byte) []byte { le.PutUint32(b[84:], tenuresMax+1); return b }), "limits"},
+		"too many tenures":      {resealed(func(b []byte) []byte { le.PutUint32(b[84:], ownerEpochsMax+1); return b }), "limits"},
 		"a segment not there":   {resealed(func(b []byte) []byte { le.PutUint32(b[72:], le.Uint32(b[72:])+1000); return b }), "sections"},
 		"a consumer not there":  {resealed(func(b []byte) []byte { le.PutUint32(b[76:], le.Uint32(b[76:])+1000); return b }), "sections"},
 		"a producer not there":  {resealed(func(b []byte) []byte { le.PutUint32(b[80:], le.Uint32(b[80:])+1000); return b }), "sections"},

@@ -11,13 +11,13 @@ import (
 // changed by the operations that the primary has put into the log and that are
 // not committed yet.
 type frontier struct {
-	next       uint64                // offset of the next batch to be stamped
-	time       uint64                // µs, of the last batch stamped
-	generation uint64                // of the last purge in the log
-	inFlight   map[numbered]struct{} // numbered sends in the log and not applied
-	stores     []uint64              // consumers' offsets in the log and not applied, in order
-	open       openSegment           // the segment that takes the next batch
-	raised     bool                  // OpRaise is applied or in the log
+	next       uint64              // offset of the next batch to be stamped
+	time       uint64              // µs, of the last batch stamped
+	generation uint64              // of the last purge in the log
+	inFlight   map[sendID]struct{} // numbered sends in the log and not applied
+	stores     []uint64            // consumers' offsets in the log and not applied, in order
+	open       openSegment         // the segment that takes the next batch
+	raised     bool                // OpRaise is applied or in the log
 
 	sequences map[galgo.ClientID]Sequence // the last of inFlight, of each sequenced producer
 }
@@ -35,8 +35,8 @@ func (s *openSegment) add(base, size, segmentSize uint64) {
 	}
 }
 
-// numbered identifies a numbered send.
-type numbered struct {
+// sendID identifies a numbered send.
+type sendID struct {
 	client galgo.ClientID
 	number uint64
 }
@@ -48,7 +48,7 @@ func (f *frontier) reset(m *Machine) {
 	}
 	clear(f.inFlight)
 	if f.inFlight == nil {
-		f.inFlight = make(map[numbered]struct{})
+		f.inFlight = make(map[sendID]struct{})
 	}
 }
 

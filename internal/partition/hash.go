@@ -11,15 +11,15 @@ import (
 // that have applied the same operations, whatever each has written so far.
 func (m *Machine) Hash() [16]byte { return xxh3.Hash128(m.state().Append(nil)).Bytes() }
 
-// spoiledKey is that of a consumer group which no simulation makes.
-const spoiledKey = math.MaxUint32
+// corruptionKey is that of a consumer group which no simulation makes.
+const corruptionKey = math.MaxUint32
 
 // CorruptState changes the state as no operation has asked, for the simulator. The change outlasts
 // purges and checkpoints, and Spoiled finds it again.
-func (m *Machine) CorruptState(mark uint64) { m.tenures.take(spoiledKey, mark) }
+func (m *Machine) CorruptState(mark uint64) { m.ownerEpochs.set(corruptionKey, mark) }
 
 // CorruptionMark returns the mark of Spoil; 0 if there is none.
-func (m *Machine) CorruptionMark() uint64 { return m.tenures.since(spoiledKey) }
+func (m *Machine) CorruptionMark() uint64 { return m.ownerEpochs.epoch(corruptionKey) }
 
 // CorruptBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
 // numbers wrap around.

@@ -32,9 +32,9 @@ func splitNumber(client galgo.ClientID, number uint64) (key, part uint64) {
 	return number >> partBits, number & KeyedPartsMax
 }
 
-func sendOf(client galgo.ClientID, number uint64) numbered {
+func sendOf(client galgo.ClientID, number uint64) sendID {
 	_, part := splitNumber(client, number)
-	return numbered{client, part}
+	return sendID{client, part}
 }
 
 // indexKey lets isReused find an entry.
@@ -60,7 +60,7 @@ func (t *producers) isReused(client galgo.ClientID, number uint64) bool {
 	key, _ := splitNumber(client, number)
 	p := t.byKey[key]
 	if p == nil && t.retired != nil {
-		p = t.retired.guests.byKey[key]
+		p = t.retired.sessionless.byKey[key]
 	}
 	return p != nil && p.client != client
 }

@@ -37,7 +37,7 @@ func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
 			}
 		}
 	}
-	table.retired.expire(retiredGuestsKept)
+	table.retired.expire(retiredSessionlessKept)
 	if verdict, _ := table.check(guest(9), KeyedNumber(7)); verdict != Fresh {
 		t.Errorf("verdict %d for a key that is forgotten", verdict)
 	}

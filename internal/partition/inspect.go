@@ -89,7 +89,7 @@ func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]b
 	head, _ := peekRecord(log)
 	w := walker{
 		seg: &segment{group: group, base: n.Base, logName: name}, file: bytes.NewReader(log), partition: head.partition, end: uint64(len(log)), next: n.Base,
-		sealer: &sealer{vault: vault, group: group, generation: n.Generation}, readSize: windowMin, buffer: reusedBuffer(),
+		encryptor: &encryptor{vault: vault, group: group, generation: n.Generation}, readSize: windowMin, buffer: reusedBuffer(),
 	}
 	opened := make([]byte, len(log))
 	_, err := w.copyFrom(opened, 0)
@@ -107,7 +107,7 @@ func (r *SegmentReport) walk(file disk.File, vault *cipher.Vault, each func(Reco
 		return nil, err
 	}
 	if sealed {
-		w.sealer = &sealer{vault: vault, group: w.seg.group, generation: r.Generation}
+		w.encryptor = &encryptor{vault: vault, group: w.seg.group, generation: r.Generation}
 	}
 	w.partition = r.Partition
 	var entries []indexEntry
@@ -131,15 +131,15 @@ func (r *SegmentReport) walk(file disk.File, vault *cipher.Vault, each func(Reco
 
 // noteKey counts a record under its key, and with open tries to decrypt it.
 func (r *SegmentReport) noteKey(w *walker, b []byte, open bool) {
-	if w.sealer == nil {
+	if w.encryptor == nil {
 		r.Keys[cipher.ID{}]++
 		return
 	}
-	r.Keys[sealedKey(b)]++
+	r.Keys[encryptionKey(b)]++
 	if !open || r.Problem != nil {
 		return
 	}
-	_, r.Problem = w.open(b)
+	_, r.Problem = w.decrypt(b)
 }
 
 // learnPartition reads from the first record to which partition the log belongs and whether
@@ -154,7 +154,7 @@ func (r *SegmentReport) learnPartition(file disk.File) (sealed bool, err error) 
 	}
 	head, _ := peekRecord(buf[:])
 	r.Partition = head.partition
-	return isSealed(buf[:]), nil
+	return isEncrypted(buf[:]), nil
 }
 
 func (r *SegmentReport) count(h *recordHead, end uint64) {
@@ -169,7 +169,7 @@ func (r *SegmentReport) count(h *recordHead, end uint64) {
 // checkRest finds out whether only zeros follow the sound records. If so, the log has no
 // problem; otherwise err is the problem.
 func (r *SegmentReport) checkRest(file disk.File, err error) error {
-	if _, damaged := errors.AsType[*CorruptionError](err); !damaged {
+	if _, corrupt := errors.AsType[*CorruptionError](err); !corrupt {
 		return err
 	}
 	buf := make([]byte, 64<<10)

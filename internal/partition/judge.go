@@ -41,33 +41,33 @@ type vote struct {
 	batch   []byte
 }
 
-// court has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
-type court struct {
+// tally has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
+type tally struct {
 	VoteInput
 	VoteResult
-	device, cache *rover
-	others        []*rover // of Copies
+	device, cache *salvageReader
+	others        []*salvageReader // of Copies
 }
 
 // Vote decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
 func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
-	c := court{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
+	c := tally{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
 	for _, o := range h.Copies {
-		r := x.rover(patched{bytes.NewReader(nil), []Patch{{pos: o.From.Pos, bytes: o.Batches}}}, o.From)
-		r.sealer, r.end = nil, min(x.end, o.From.Pos+uint64(len(o.Batches)))
+		r := x.salvageReader(patched{bytes.NewReader(nil), []Patch{{pos: o.From.Pos, bytes: o.Batches}}}, o.From)
+		r.encryptor, r.end = nil, min(x.end, o.From.Pos+uint64(len(o.Batches)))
 		c.others = append(c.others, r)
 	}
-	err := x.with(disk.Device(x.cfg.Disk), h.From, func(device *rover) error {
-		return x.with(x.cfg.Disk, h.From, func(cache *rover) error {
+	err := x.with(disk.Device(x.cfg.Disk), h.From, func(device *salvageReader) error {
+		return x.with(x.cfg.Disk, h.From, func(cache *salvageReader) error {
 			c.device, c.cache = device, cache
-			c.sit()
+			c.run()
 			return nil
 		})
 	})
 	return c.VoteResult, err
 }
 
-func (c *court) sit() {
+func (c *tally) run() {
 	for voters := 0; c.Next.Pos < c.device.end; {
 		own, fault := c.own()
 		votes := c.votes()
@@ -77,7 +77,7 @@ func (c *court) sit() {
 		}
 		voters = len(votes)
 		if own == nil && voters == 0 {
-			c.lose(fault)
+			c.skipLost(fault)
 			return
 		}
 		right := c.elect(own, votes)
@@ -96,13 +96,13 @@ func (c *court) sit() {
 	}
 }
 
-func (c *court) describe(what string) string {
+func (c *tally) describe(what string) string {
 	return fmt.Sprintf("at byte %d, offset %d: %s", c.Next.Pos, c.Next.Offset, what)
 }
 
 // own returns this replica's batch if it has a sound one, and why the file has to be written if it has to.
-func (c *court) own() (sound []byte, fault string) {
-	for _, r := range []*rover{c.cache, c.device} {
+func (c *tally) own() (sound []byte, fault string) {
+	for _, r := range []*salvageReader{c.cache, c.device} {
 		r.moveTo(c.Next.Pos, c.Next.Offset)
 		r.time = 0 // the batch before may have been outvoted
 		b, err := r.batch()
@@ -115,9 +115,9 @@ func (c *court) own() (sound []byte, fault string) {
 	return sound, fault
 }
 
-func (c *court) votes() (votes []vote) {
+func (c *tally) votes() (votes []vote) {
 	for i, r := range c.others {
-		if r.spot() != c.Next || r.pos >= r.end {
+		if r.position() != c.Next || r.pos >= r.end {
 			continue
 		}
 		if b, err := r.batch(); err == nil {
@@ -128,7 +128,7 @@ func (c *court) votes() (votes []vote) {
 }
 
 // elect returns the right batch; nil if that is disputed.
-func (c *court) elect(own []byte, votes []vote) (right []byte) {
+func (c *tally) elect(own []byte, votes []vote) (right []byte) {
 	var all [][]byte
 	if own != nil {
 		all = append(all, own)
@@ -160,9 +160,9 @@ func countEqual(all [][]byte, b []byte) (n int) {
 }
 
 // patch adds the right batch in the form that the file has.
-func (c *court) patch(right []byte, fault string) {
+func (c *tally) patch(right []byte, fault string) {
 	stored := make([]byte, 0, len(right)+cipher.TagSize)
-	if s := c.cache.sealer; s != nil {
+	if s := c.cache.encryptor; s != nil {
 		stored = s.append(stored, right)
 	} else {
 		stored = append(stored, right...)
@@ -171,14 +171,14 @@ func (c *court) patch(right []byte, fault string) {
 	c.Fault = cmp.Or(c.Fault, fault)
 }
 
-// lose goes on to the first batch behind a lost one that anybody has.
-func (c *court) lose(fault string) {
+// skipLost goes on to the first batch behind a lost one that anybody has.
+func (c *tally) skipLost(fault string) {
 	c.Undecided, c.Fault = new(c.Next), fault
-	c.cache.skipDamage()
-	c.Next = c.cache.spot()
+	c.cache.skipCorrupt()
+	c.Next = c.cache.position()
 	for _, r := range c.others {
 		if r.pos > c.Undecided.Pos && r.next > c.Undecided.Offset && r.pos < min(r.end, c.Next.Pos) {
-			c.Next, c.More = r.spot(), true
+			c.Next, c.More = r.position(), true
 		}
 	}
 	if c.Next.Pos < c.cache.end {

@@ -12,42 +12,42 @@ import (
 type Machine struct {
 	cfg Config
 
-	op         uint64 // last applied
-	next       uint64 // offset of the next message
-	low        uint64 // first retained offset; next if nothing is retained
-	trimmed    uint64 // messages below it are not served, see first
-	time       uint64 // µs, of the last batch; only grows, also across purges
-	generation uint64 // of the last purge applied
-	bytes      uint64 // of all retained records
-	arrived    uint64 // bytes of all records that came, see Follow
-	messages   uint64 // retained
+	op           uint64 // last applied
+	next         uint64 // offset of the next message
+	low          uint64 // first retained offset; next if nothing is retained
+	deletedBelow uint64 // messages below it are not served, see first
+	time         uint64 // µs, of the last batch; only grows, also across purges
+	generation   uint64 // of the last purge applied
+	bytes        uint64 // of all retained records
+	arrived      uint64 // bytes of all records that came, see Follow
+	messages     uint64 // retained
 
 	// segments are oldest first, without a gap between their offsets. None is
 	// empty, and only the last one may take more batches.
-	segments  []*segment
-	tail      tail
-	consumers consumers
-	tenures   tenures
-	producers producers
-	reuse     reuse
-	frontier  frontier
+	segments    []*segment
+	tail        tail
+	consumers   consumers
+	ownerEpochs ownerEpochs
+	producers   producers
+	reuse       reuse
+	frontier    frontier
 
-	job      job           // the one write or sync in flight; nil if none
-	write    WriteJob      // reused
-	placing  int           // PlaceJobs in flight
-	passed   []passedRange // oldest first
-	uncut    []*segment    // sealed early, see addCuts
-	unsynced []*segment    // written since the last sync, oldest first
-	patched  []*segment    // with patches that are not durable yet
-	lacks    []Position    // see Lacks
-	dirMade  bool          // the directory exists, and its name is durable
-	dirTried bool          // the directory may exist, but its name may not be durable
-	newNames bool          // files were made since the directory was synced
-	trash    []*segment    // purged or truncated, oldest first; their files still exist
-	settled  uint64        // op of the last settled checkpoint
-	removing *RemoveJob    // in flight; nil if none
-	failure  error         // a sync that failed: nothing is written after it
-	closed   bool
+	job            job           // the one write or sync in flight; nil if none
+	write          WriteJob      // reused
+	directInFlight int           // PlaceJobs in flight
+	directRanges   []directRange // oldest first
+	sealedEarly    []*segment    // sealed early, see addTruncations
+	unsynced       []*segment    // written since the last sync, oldest first
+	patched        []*segment    // with patches that are not durable yet
+	missing        []Position    // see Lacks
+	dirMade        bool          // the directory exists, and its name is durable
+	dirTried       bool          // the directory may exist, but its name may not be durable
+	newNames       bool          // files were made since the directory was synced
+	obsolete       []*segment    // purged or truncated, oldest first; their files still exist
+	durableOp      uint64        // op of the last settled checkpoint
+	removing       *RemoveJob    // in flight; nil if none
+	failure        error         // a sync that failed: nothing is written after it
+	closed         bool
 
 	stats   Stats
 	suspect atomic.Bool // a batch of the tail did not verify: see CheckTail
@@ -125,13 +125,13 @@ func (m *Machine) dispatch(e *Entry) Result {
 	case OpDeleteOffset:
 		return m.applyDeleteOffset(e)
 	case OpFence:
-		return m.applyClaim(e)
+		return m.applyFence(e)
 	case OpPurge:
 		return m.applyPurge(e)
 	case OpSeal:
 		return m.applySeal(e)
 	case OpDeleteRecords:
-		return m.applyTrim(e)
+		return m.applyDeleteRecords(e)
 	case OpTruncate:
 		return m.applyTruncate(e)
 	case OpRaise:
@@ -149,13 +149,13 @@ func (m *Machine) applySend(e *Entry) Result {
 	seg := m.active(r.base)
 	pos := seg.append(r.length, r.base, r.count, r.time, m.cfg.IndexInterval)
 	seg.sealed = seg.size >= m.cfg.SegmentSize
-	seg.age.witnessed = true
+	seg.age.appendedHere = true
 	placed := e.Direct.Size > 0
 	if placed {
-		m.checkPlaced(e, seg, pos)
+		m.checkExtent(e, seg, pos)
 	}
-	m.tail.push(tailBatch{op: e.Op, sum: e.BodySum, body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, placed: placed})
-	m.passPlaced()
+	m.tail.push(tailBatch{op: e.Op, sum: e.BodySum, body: e.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: placed})
+	m.markDirectWritten()
 	m.next = r.base + uint64(r.count)
 	m.time = r.time
 	m.bytes += r.length
@@ -192,8 +192,8 @@ func (m *Machine) active(base uint64) *segment {
 		return s
 	}
 	seg := newSegment(&m.cfg, m.generation, base)
-	if seg.placedEnd = m.cfg.placedEnd(m.generation, base); seg.placedEnd > 0 { // Open has kept its file
-		seg.made, seg.named = true, true
+	if seg.directEnd = m.cfg.directEnd(m.generation, base); seg.directEnd > 0 { // Open has kept its file
+		seg.created, seg.nameDurable = true, true
 	}
 	m.segments = append(m.segments, seg)
 	m.reuse.begun++
@@ -212,7 +212,7 @@ func decoded[T any](m *Machine, e *Entry, decode func([]byte) (T, error)) T {
 
 func (m *Machine) applyStoreOffset(e *Entry) Result {
 	s := decoded(m, e, DecodeStoreOffset)
-	code := m.claim(s.Kind, s.Key, s.OwnerEpoch)
+	code := m.fence(s.Kind, s.Key, s.OwnerEpoch)
 	if code == galgo.CodeOK {
 		code = m.CheckStore(s.Kind, s.Key, s.Offset)
 	}
@@ -222,17 +222,17 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 	return Result{Code: code}
 }
 
-func (m *Machine) applyClaim(e *Entry) Result {
+func (m *Machine) applyFence(e *Entry) Result {
 	c := decoded(m, e, DecodeFence)
-	return Result{Code: m.claim(galgo.ConsumerGroup, c.Key, c.OwnerEpoch)}
+	return Result{Code: m.fence(galgo.ConsumerGroup, c.Key, c.OwnerEpoch)}
 }
 
 func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	d := decoded(m, e, DecodeDeleteOffset)
 	claimed := false
 	if d.OwnerEpoch == GroupDeleted {
-		claimed = m.tenures.forget(d.Key)
-	} else if code := m.claim(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
+		claimed = m.ownerEpochs.forget(d.Key)
+	} else if code := m.fence(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
 		return Result{Code: code}
 	}
 	if stored := m.consumers.remove(d.Kind, d.Key); !stored && !claimed {
@@ -261,7 +261,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.producers.clear()
 	m.generation = generation
 	m.next, m.low, m.bytes, m.messages = 0, 0, 0, 0
-	m.trimmed = 0
+	m.deletedBelow = 0
 	return Result{}
 }
 
@@ -291,10 +291,10 @@ func (m *Machine) dropUpTo(upTo uint64) {
 // discard marks segments as gone since the current op.
 func (m *Machine) discard(segments []*segment) {
 	for _, s := range segments {
-		s.removed = m.op
+		s.droppedAt = m.op
 		s.gone.Store(true)
-		m.forgetPassed(s, s.size)
-		m.trash = append(m.trash, s)
+		m.dropDirectRanges(s, s.size)
+		m.obsolete = append(m.obsolete, s)
 	}
 }
 

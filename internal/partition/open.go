@@ -42,14 +42,14 @@ func Open(cfg Config, c *Checkpoint, logFrom uint64) (*Machine, error) {
 	m.dirTried = err == nil
 	m.dirMade = len(m.segments) > 0 // a checkpoint with segments was made after the directory's name was synced
 	m.newNames = m.dirTried         // an earlier start may have removed files without syncing the directory
-	r := recovery{m: m, explained: logFrom != 0 && logFrom <= m.op+1}
+	r := recovery{m: m, replayable: logFrom != 0 && logFrom <= m.op+1}
 	if err := r.inspect(entries); err != nil {
 		return nil, err
 	}
-	if err := r.cut(); err != nil {
+	if err := r.apply(); err != nil {
 		return nil, err
 	}
-	if err := r.remakeNewest(); err != nil {
+	if err := r.recreateNewest(); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -67,13 +67,13 @@ func (m *Machine) load(c *Checkpoint) error {
 	}
 	m.op = c.Op
 	m.next, m.low, m.time, m.generation = c.Next, c.Low, c.Time, c.Generation
-	m.trimmed = c.Low + c.hidden
+	m.deletedBelow = c.Low + c.deleted
 	for i := range c.segments {
 		s := &c.segments[i]
 		seg := newSegment(&m.cfg, c.Generation, s.base)
 		seg.size, seg.last, seg.time, seg.sealed = s.size, s.last, s.time, s.sealed
 		seg.indexed, seg.onDisk = s.indexed, s.entries
-		seg.made, seg.named, seg.placedEnd = true, true, m.cfg.placedEnd(c.Generation, s.base)
+		seg.created, seg.nameDurable, seg.directEnd = true, true, m.cfg.directEnd(c.Generation, s.base)
 		m.segments = append(m.segments, seg)
 		m.bytes += s.size
 		m.messages += s.last - s.base + 1
@@ -81,7 +81,7 @@ func (m *Machine) load(c *Checkpoint) error {
 	m.Recovered()
 	m.tail.before = c.Time
 	m.consumers.sorted = append([]storedOffset(nil), c.consumers...)
-	m.tenures.sorted = append([]tenure(nil), c.tenures...)
+	m.ownerEpochs.sorted = append([]ownerEpoch(nil), c.ownerEpochs...)
 	for i := range c.producers {
 		if n := len(c.producers[i].ring); n > m.cfg.ProducerRing {
 			return fmt.Errorf("partition: group %d: checkpoint has %d numbers of a producer, settings allow %d: they must not shrink", m.cfg.Group, n, m.cfg.ProducerRing)
@@ -97,16 +97,16 @@ func (m *Machine) load(c *Checkpoint) error {
 // recovery compares the files of a group with its checkpoint: inspect decides what to cut,
 // cut does it.
 type recovery struct {
-	m         *Machine
-	explained bool                 // the log has every operation above the checkpoint
-	logs      map[uint64]uint64    // sizes of the logs found, by base offset
-	indexed   map[SegmentName]bool // indexes with entries that the checkpoint does not have
-	trims     []trim
-	removals  []namedFile
+	m           *Machine
+	replayable  bool                 // the log has every operation above the checkpoint
+	logs        map[uint64]uint64    // sizes of the logs found, by base offset
+	indexed     map[SegmentName]bool // indexes with entries that the checkpoint does not have
+	truncations []truncation
+	removals    []namedFile
 }
 
-// trim is a file to be cut to a length.
-type trim struct {
+// truncation is a file to be cut to a length.
+type truncation struct {
 	name string
 	size uint64
 }
@@ -125,14 +125,14 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 	for _, s := range r.m.segments {
 		size, ok := r.logs[s.base]
 		if size < s.size && r.m.cfg.AllowMissing {
-			r.m.lacks = append(r.m.lacks, s.spot(size, 0))
+			r.m.missing = append(r.m.missing, s.position(size, 0))
 			continue
 		}
 		if !ok {
-			return r.damage(ErrMissing, s.logName, 0, "the file is not there, the checkpoint names it")
+			return r.corruption(ErrMissing, s.logName, 0, "the file is not there, the checkpoint names it")
 		}
 		if size < s.size {
-			return r.damage(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, the checkpoint has %d bytes", s.size))
+			return r.corruption(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, the checkpoint has %d bytes", s.size))
 		}
 	}
 	return nil
@@ -143,34 +143,34 @@ func (r *recovery) inspectFile(f namedFile) error {
 	switch {
 	case s != nil && f.Index:
 		r.indexed[f.SegmentName] = f.size > uint64(indexPos(s.onDisk))
-		r.trimTo(f, uint64(indexPos(s.onDisk)))
+		r.truncateTo(f, uint64(indexPos(s.onDisk)))
 		return nil
 	case s != nil:
 		r.logs[s.base] = f.size
-		if f.size > s.size && !r.explained {
+		if f.size > s.size && !r.replayable {
 			if err := r.checkBeyond(f, s.size, s.last+1, s.time); err != nil {
 				return err
 			}
 		}
-		r.trimTo(f, max(s.size, s.placedEnd))
+		r.truncateTo(f, max(s.size, s.directEnd))
 		return nil
 	case r.obsolete(f):
 	case r.newer(f):
-		if end := r.m.cfg.placedEnd(f.Generation, f.Base); end > 0 && !f.Index {
-			r.trimTo(f, end)
+		if end := r.m.cfg.directEnd(f.Generation, f.Base); end > 0 && !f.Index {
+			r.truncateTo(f, end)
 			return nil
 		}
-		if !f.Index && !r.explained {
+		if !f.Index && !r.replayable {
 			if err := r.checkBeyond(f, 0, f.Base, 0); err != nil {
 				return err
 			}
 		}
 		// Emptied before it is removed. If the removal never becomes durable, the file comes
 		// back when the log of a memory topic has long gone another way.
-		r.trims = append(r.trims, trim{path.Join(r.m.cfg.Dir, f.file), 0})
+		r.truncations = append(r.truncations, truncation{path.Join(r.m.cfg.Dir, f.file), 0})
 	case f.size == 0: // it has come back
 	default:
-		return r.damage(ErrUnexplained, path.Join(r.m.cfg.Dir, f.file), 0,
+		return r.corruption(ErrUnexplained, path.Join(r.m.cfg.Dir, f.file), 0,
 			fmt.Sprintf("the checkpoint has offsets %d to %d and no segment at %d", r.m.low, r.m.next, f.Base))
 	}
 	r.removals = append(r.removals, f)
@@ -199,9 +199,9 @@ func (r *recovery) newer(f namedFile) bool {
 	return f.Generation > r.m.generation || f.Base >= r.m.next
 }
 
-func (r *recovery) trimTo(f namedFile, size uint64) {
+func (r *recovery) truncateTo(f namedFile, size uint64) {
 	if f.size > size {
-		r.trims = append(r.trims, trim{path.Join(r.m.cfg.Dir, f.file), size})
+		r.truncations = append(r.truncations, truncation{path.Join(r.m.cfg.Dir, f.file), size})
 	}
 }
 
@@ -216,16 +216,16 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	defer file.Close()
 	w := walker{
 		seg: newSegment(&r.m.cfg, f.Generation, f.Base), file: file, partition: uint64(r.m.cfg.Partition), pos: pos, end: f.size, next: next, time: time,
-		sealer: r.m.cfg.sealer(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
+		encryptor: r.m.cfg.encryptor(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
 	}
 	b, _, err := w.record()
-	if _, damaged := errors.AsType[*CorruptionError](err); err != nil && !damaged {
+	if _, corrupt := errors.AsType[*CorruptionError](err); err != nil && !corrupt {
 		return err
 	}
 	if b == nil || pos > 0 && r.mayBeUnlogged(f, len(b)) {
 		return nil
 	}
-	return r.damage(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.m.op))
+	return r.corruption(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.m.op))
 }
 
 // mayBeUnlogged reports whether a record of this size may have been placed, and its operation
@@ -234,18 +234,18 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	reused := f.size >= r.m.cfg.SegmentSize && !r.m.cfg.Preallocate
-	return (reused || size >= DirectWriteFloor || r.m.cfg.bulky(size)) && !r.indexed[f.SegmentName]
+	return (reused || size >= DirectWriteFloor || r.m.cfg.wantsDirectWrite(size)) && !r.indexed[f.SegmentName]
 }
 
-func (r *recovery) damage(kind error, file string, pos uint64, reason string) error {
+func (r *recovery) corruption(kind error, file string, pos uint64, reason string) error {
 	return &CorruptionError{Kind: kind, Group: r.m.cfg.Group, File: file, Pos: pos, Reason: reason}
 }
 
-// cut does what inspect decided, and makes it durable.
-func (r *recovery) cut() error {
+// apply does what inspect decided, and makes it durable.
+func (r *recovery) apply() error {
 	cfg := &r.m.cfg
-	for _, t := range r.trims {
-		if err := cutFile(cfg.Disk, t); err != nil {
+	for _, t := range r.truncations {
+		if err := truncateFile(cfg.Disk, t); err != nil {
 			return fmt.Errorf("partition: group %d: cut %s to %d bytes: %w", cfg.Group, t.name, t.size, err)
 		}
 	}
@@ -264,7 +264,7 @@ func (r *recovery) cut() error {
 	return nil
 }
 
-func cutFile(d disk.Disk, t trim) error {
+func truncateFile(d disk.Disk, t truncation) error {
 	f, err := d.Open(t.name)
 	if err != nil {
 		return err

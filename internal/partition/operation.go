@@ -84,7 +84,7 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 		Offset:     binary.LittleEndian.Uint64(b[6:]),
 		OwnerEpoch: binary.LittleEndian.Uint64(b[14:]),
 	}
-	return s, checkTenure(s.Kind, s.OwnerEpoch)
+	return s, checkOwnerEpoch(s.Kind, s.OwnerEpoch)
 }
 
 // DeleteOffset is the body of OpDeleteOffset.
@@ -111,7 +111,7 @@ func DecodeDeleteOffset(b []byte) (DeleteOffset, error) {
 		return DeleteOffset{}, fmt.Errorf("partition: delete offset body has %d bytes, want %d", len(b), DeleteOffsetSize)
 	}
 	d := DeleteOffset{Kind: galgo.ConsumerKind(b[0]), Key: binary.LittleEndian.Uint32(b[1:]), OwnerEpoch: binary.LittleEndian.Uint64(b[5:])}
-	return d, checkTenure(d.Kind, d.OwnerEpoch)
+	return d, checkOwnerEpoch(d.Kind, d.OwnerEpoch)
 }
 
 // Fence is the body of OpFence: a member of a consumer group takes over the
@@ -181,9 +181,9 @@ func DecodeSeal(b []byte) (base uint64, err error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// checkTenure refuses a tenure of a single consumer: only members of consumer
+// checkOwnerEpoch refuses a tenure of a single consumer: only members of consumer
 // groups take a partition over from each other.
-func checkTenure(k galgo.ConsumerKind, tenure uint64) error {
+func checkOwnerEpoch(k galgo.ConsumerKind, tenure uint64) error {
 	if k == galgo.ConsumerSingle && tenure != 0 {
 		return fmt.Errorf("partition: single consumer with tenure %d, which only members of groups have", tenure)
 	}

@@ -194,10 +194,10 @@ func (m *Machine) RepairDone(j *RepairJob, err error) {
 }
 
 // Missing returns where the files end that Open has found missing or too short: see Config.Mending.
-func (m *Machine) Missing() []Position { return m.lacks }
+func (m *Machine) Missing() []Position { return m.missing }
 
-// remakeNewest makes an empty file for a missing segment that takes further batches.
-func (r *recovery) remakeNewest() error {
+// recreateNewest makes an empty file for a missing segment that takes further batches.
+func (r *recovery) recreateNewest() error {
 	s, cfg := r.m.newest(), &r.m.cfg
 	if s == nil || s.sealed {
 		return nil

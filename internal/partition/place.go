@@ -30,13 +30,15 @@ type Extent struct {
 }
 
 // WantsDirectWrite reports whether a batch of so many bytes is worth placing.
-func (m *Machine) WantsDirectWrite(size int) bool { return m.cfg.bulky(size) }
+func (m *Machine) WantsDirectWrite(size int) bool { return m.cfg.wantsDirectWrite(size) }
 
-func (c *Config) bulky(size int) bool { return c.DirectWriteMin > 0 && size >= c.DirectWriteMin }
+func (c *Config) wantsDirectWrite(size int) bool {
+	return c.DirectWriteMin > 0 && size >= c.DirectWriteMin
+}
 
-// placedEnd returns where the last batch of Config.Placed ends in a segment; 0 if none lies
+// directEnd returns where the last batch of Config.Placed ends in a segment; 0 if none lies
 // there.
-func (c *Config) placedEnd(generation, base uint64) (end uint64) {
+func (c *Config) directEnd(generation, base uint64) (end uint64) {
 	for _, p := range c.DirectWrites {
 		if p.Generation == generation && p.Base == base {
 			end = max(end, p.Pos+p.Size)
@@ -59,37 +61,37 @@ type DirectWriteJob struct {
 // the log. ahead is how many bytes the sends have that are before it in the log and not
 // applied. No purge or seal may be among those operations.
 func (m *Machine) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
-	if !m.cfg.bulky(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
+	if !m.cfg.wantsDirectWrite(len(body)) || len(m.segments) == 0 || m.failure != nil || m.closed {
 		return nil
 	}
 	s := m.newest()
 	pos := s.size + ahead
-	if s.sealed || pos >= m.cfg.SegmentSize || !s.named {
+	if s.sealed || pos >= m.cfg.SegmentSize || !s.nameDurable {
 		return nil
 	}
-	if s.cutting {
+	if s.truncateDue {
 		return nil
 	}
-	if pos < s.placedEnd {
+	if pos < s.directEnd {
 		return nil
 	}
-	s.placedEnd = pos + uint64(len(body))
-	m.placing++
+	s.directEnd = pos + uint64(len(body))
+	m.directInFlight++
 	return &DirectWriteJob{Extent: Extent{s.generation, s.base, pos, uint64(len(body))}, cfg: &m.cfg, name: s.logName, body: body}
 }
 
 // Run writes the batch. With hurry it gets blocks and is sent on its way to the device, for a sync
 // that follows at once; both may wait for the device. After an error the batch has to go through
 // the log; otherwise the job must be given to SyncDirectWrites.
-func (j *DirectWriteJob) Run(hurry bool) error {
+func (j *DirectWriteJob) Run(writeBack bool) error {
 	f, err := j.cfg.Files.acquire(j.name)
 	if err != nil {
 		return err
 	}
-	if hurry && !j.cfg.Preallocate {
+	if writeBack && !j.cfg.Preallocate {
 		disk.Reserve(f.File, int64(j.Pos+j.Size))
 	}
-	if s := j.cfg.sealer(j.Generation); s != nil {
+	if s := j.cfg.encryptor(j.Generation); s != nil {
 		err = s.write(f, [][]byte{j.body}, int64(j.Pos))
 	} else {
 		err = f.WriteAt(j.body, int64(j.Pos))
@@ -98,7 +100,7 @@ func (j *DirectWriteJob) Run(hurry bool) error {
 		f.release()
 		return err
 	}
-	if hurry {
+	if writeBack {
 		disk.WriteBack(f.File, int64(j.Pos), int64(j.Size))
 	}
 	j.file = f
@@ -107,7 +109,7 @@ func (j *DirectWriteJob) Run(hurry bool) error {
 
 // DirectWriteDone says that Run has ended, well or not.
 func (m *Machine) DirectWriteDone(j *DirectWriteJob) {
-	m.placing--
+	m.directInFlight--
 	j.body = nil
 }
 
@@ -128,43 +130,43 @@ func SyncDirectWrites(jobs []*DirectWriteJob) error {
 	return nil
 }
 
-// checkPlaced panics if a batch was placed elsewhere than its operation puts it.
-func (m *Machine) checkPlaced(e *Entry, s *segment, pos uint64) {
+// checkExtent panics if a batch was placed elsewhere than its operation puts it.
+func (m *Machine) checkExtent(e *Entry, s *segment, pos uint64) {
 	if want := (Extent{s.generation, s.base, pos, uint64(len(e.Body))}); e.Direct != want {
 		panic(fmt.Sprintf("partition: group %d: op %d was placed at %+v, and belongs at %+v", m.cfg.Group, e.Op, e.Direct, want))
 	}
 }
 
-// passPlaced counts placed batches as written as soon as all before them are, so that they can
+// markDirectWritten counts placed batches as written as soon as all before them are, so that they can
 // leave memory while a slow sync keeps the next job waiting. That job writes their index
 // entries, and lists their segment for the next checkpoint.
-func (m *Machine) passPlaced() {
+func (m *Machine) markDirectWritten() {
 	for _, r := range m.tail.unwritten() {
-		if !r.placed {
+		if !r.direct {
 			return
 		}
 		end := r.pos + uint64(len(r.body))
-		if n := len(m.passed); n > 0 && m.passed[n-1].seg == r.seg {
-			m.passed[n-1].end = end
+		if n := len(m.directRanges); n > 0 && m.directRanges[n-1].seg == r.seg {
+			m.directRanges[n-1].end = end
 		} else {
-			m.passed = append(m.passed, passedRange{r.seg, r.pos, end})
+			m.directRanges = append(m.directRanges, directRange{r.seg, r.pos, end})
 		}
 		m.tail.markWritten(m.tail.written + 1)
 	}
 }
 
-// passedRange is a range of placed batches that count as written, and that no job has seen.
-type passedRange struct {
+// directRange is a range of placed batches that count as written, and that no job has seen.
+type directRange struct {
 	seg      *segment
 	pos, end uint64
 }
 
-// forgetPassed drops the passed ranges of a segment up to a position.
-func (m *Machine) forgetPassed(s *segment, end uint64) {
-	for i := range m.passed {
-		if r := &m.passed[i]; r.seg == s {
+// dropDirectRanges drops the passed ranges of a segment up to a position.
+func (m *Machine) dropDirectRanges(s *segment, end uint64) {
+	for i := range m.directRanges {
+		if r := &m.directRanges[i]; r.seg == s {
 			r.pos = max(r.pos, end)
 		}
 	}
-	m.passed = slices.DeleteFunc(m.passed, func(r passedRange) bool { return r.pos >= r.end })
+	m.directRanges = slices.DeleteFunc(m.directRanges, func(r directRange) bool { return r.pos >= r.end })
 }

@@ -26,7 +26,7 @@ func (p Extent) file(cfg *Config) string {
 // a batch that is sound may still be that of an operation which was replaced. The error is a
 // *CorruptionError or one of the disk.
 func ReadExtent(cfg Config, p Extent, check func([]byte) error) ([]byte, error) {
-	f, err := openPlaced(&cfg, p)
+	f, err := openExtent(&cfg, p)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func ReadExtent(cfg Config, p Extent, check func([]byte) error) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	return b, openStored(&cfg, b, p, check)
+	return b, verifyStored(&cfg, b, p, check)
 }
 
 // RewriteExtents makes placed batches durable of which a start cannot know that they are. To
@@ -56,7 +56,7 @@ func RewriteExtents(cfg Config, all []Extent, check func(i int, b []byte) error)
 // index of the first one that it has not made durable.
 func rewriteSegment(cfg *Config, all []Extent, i int, check func(int, []byte) error) (int, error) {
 	first := all[i]
-	f, err := openPlaced(cfg, first)
+	f, err := openExtent(cfg, first)
 	if err != nil {
 		return i, err
 	}
@@ -82,16 +82,16 @@ func rewrite(cfg *Config, f disk.File, p Extent, check func([]byte) error) error
 	if cfg.Vault != nil {
 		opened = append(make([]byte, 0, cap(stored)), stored...)
 	}
-	if err := openStored(cfg, opened, p, check); err != nil {
+	if err := verifyStored(cfg, opened, p, check); err != nil {
 		return err
 	}
 	return f.WriteAt(stored, int64(p.Pos))
 }
 
-func openPlaced(cfg *Config, p Extent) (disk.File, error) {
+func openExtent(cfg *Config, p Extent) (disk.File, error) {
 	f, err := cfg.Disk.Open(p.file(cfg))
 	if errors.Is(err, disk.ErrNotExist) {
-		return nil, p.damage(cfg, ErrMissing, "the file is not there")
+		return nil, p.corruption(cfg, ErrMissing, "the file is not there")
 	}
 	return f, err
 }
@@ -103,29 +103,29 @@ func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	case n == len(b):
 		return b, nil
 	case errors.Is(err, io.EOF):
-		return nil, p.damage(cfg, ErrMissing, fmt.Sprintf("the file has %d of them", n))
+		return nil, p.corruption(cfg, ErrMissing, fmt.Sprintf("the file has %d of them", n))
 	default:
 		return nil, err
 	}
 }
 
-// openStored decrypts a batch in place, and verifies it.
-func openStored(cfg *Config, b []byte, p Extent, check func([]byte) error) (err error) {
-	if s := cfg.sealer(p.Generation); s != nil {
-		if err = checkSealed(b); err == nil {
-			err = s.open(b)
+// verifyStored decrypts a batch in place, and verifies it.
+func verifyStored(cfg *Config, b []byte, p Extent, check func([]byte) error) (err error) {
+	if s := cfg.encryptor(p.Generation); s != nil {
+		if err = checkEncrypted(b); err == nil {
+			err = s.decrypt(b)
 		}
 	}
 	if err == nil {
 		err = check(b)
 	}
 	if err != nil {
-		return p.damage(cfg, sealKind(err), err.Error())
+		return p.corruption(cfg, errorKind(err), err.Error())
 	}
 	return nil
 }
 
-func (p Extent) damage(cfg *Config, kind error, found string) error {
+func (p Extent) corruption(cfg *Config, kind error, found string) error {
 	return &CorruptionError{
 		Kind: kind, Group: cfg.Group, File: p.file(cfg), Pos: p.Pos,
 		Reason: fmt.Sprintf("the write-ahead log names a batch of %d bytes here: %s", p.Size, found),

@@ -93,7 +93,7 @@ func TestWhatIsNotPlaced(t *testing.T) {
 			t.Errorf("%s: placed %v", c.what, placed)
 		}
 	}
-	if (&Config{}).bulky(1 << 30) {
+	if (&Config{}).wantsDirectWrite(1 << 30) {
 		t.Error("batches are placed without Config.PlaceFrom")
 	}
 	if r.m.Close() == nil || r.m.Remove() != nil {

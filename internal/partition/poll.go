@@ -37,7 +37,7 @@ type Plan struct {
 	memory []tailBatch // whole records that follow those of the spans, without a gap
 
 	lenient bool
-	careful bool // damage is expected: see readAround
+	salvage bool // damage is expected: see salvageSpan
 	suspect Position
 
 	tailSuspect *atomic.Bool // of the machine
@@ -46,16 +46,16 @@ type Plan struct {
 // span is the part of a segment that the plan reads from disk: records that are
 // committed, written, and not in the memory part of the plan.
 type span struct {
-	seg     *segment
-	end     uint64 // bytes
-	onDisk  uint32 // index entries that are only in the file
-	fresh   []indexEntry
-	size    uint64 // mean bytes of a message
-	patches []Patch
+	seg      *segment
+	end      uint64 // bytes
+	onDisk   uint32 // index entries that are only in the file
+	memIndex []indexEntry
+	size     uint64 // mean bytes of a message
+	patches  []Patch
 }
 
 func (s *segment) span(end uint64) span {
-	return span{seg: s, end: end, onDisk: s.onDisk, fresh: s.fresh[:len(s.fresh):len(s.fresh)], size: s.size / s.messages(), patches: s.patches}
+	return span{seg: s, end: end, onDisk: s.onDisk, memIndex: s.memIndex[:len(s.memIndex):len(s.memIndex)], size: s.size / s.messages(), patches: s.patches}
 }
 
 // Poll plans the answer to a request from committed messages. It does no I/O; Plan.Read
@@ -67,7 +67,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	p.Partition = m.cfg.Partition
 	p.Current, _ = m.CurrentOffset()
 	p.Generation, p.First, p.End = m.Generation(), m.first(), m.next
-	p.count, p.lenient, p.careful = req.Count, req.Lenient, req.Lenient
+	p.count, p.lenient, p.salvage = req.Count, req.Lenient, req.Lenient
 	if p.bytes = req.Bytes; p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax
 	}

@@ -49,5 +49,5 @@ func (c *Checkpoint) ReadLocal(cfg Config, i int, below uint64, write func(b []b
 	}
 	id := seg.indexIdentity(cfg.IndexInterval)
 	index := id.appendHeader(make([]byte, 0, indexPos(want.entries)))
-	return write(appendEntries(index, id.seed(), 0, seg.fresh))
+	return write(appendEntries(index, id.seed(), 0, seg.memIndex))
 }

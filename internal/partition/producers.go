@@ -41,7 +41,7 @@ type producers struct {
 	byClient       map[galgo.ClientID]*producer
 	newest, oldest *producer
 	limit, ring    int
-	guests         int
+	sessionless    int
 	byKey          map[uint64]*producer // guests, by the hash of their idempotency key
 	retired        *retiredProducers    // nil before OpRaise
 }
@@ -125,7 +125,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 	p := t.byClient[client]
 	if p == nil {
 		p = t.retired.take(client)
-		t.makeRoom(ProducerOf(client).Sessionless())
+		t.evictIfFull(ProducerOf(client).Sessionless())
 		t.add(p)
 	} else {
 		t.unlink(p)
@@ -141,16 +141,16 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 func (t *producers) add(p *producer) {
 	t.byClient[p.client] = p
 	if ProducerOf(p.client).Sessionless() {
-		t.guests++
+		t.sessionless++
 		t.indexKey(p)
 	}
 }
 
-// makeRoom drops the oldest entry if the table is full, or the oldest guest if one more would be too many.
-func (t *producers) makeRoom(forGuest bool) {
+// evictIfFull drops the oldest entry if the table is full, or the oldest guest if one more would be too many.
+func (t *producers) evictIfFull(forSessionless bool) {
 	gone := t.oldest
 	switch {
-	case forGuest && t.guests >= max(t.limit/4, 1):
+	case forSessionless && t.sessionless >= max(t.limit/4, 1):
 		for !ProducerOf(gone.client).Sessionless() {
 			gone = gone.newer
 		}
@@ -165,7 +165,7 @@ func (t *producers) remove(p *producer) {
 	t.unlink(p)
 	delete(t.byClient, p.client)
 	if ProducerOf(p.client).Sessionless() {
-		t.guests--
+		t.sessionless--
 		delete(t.byKey, p.key())
 	}
 }

@@ -39,8 +39,8 @@ func TestGuestsHaveAQuarterOfTheTable(t *testing.T) {
 		again.load(table.export())
 		return &again
 	}()} {
-		if len(got.byClient) != 8 || got.guests != 2 {
-			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, len(got.byClient), got.guests)
+		if len(got.byClient) != 8 || got.sessionless != 2 {
+			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, len(got.byClient), got.sessionless)
 		}
 		for n := range byte(6) {
 			if v, _ := got.check(galgo.ClientID{1, n}, 1); v != Duplicate {

@@ -51,7 +51,7 @@ func (r *retiredProducers) export() *retiredState {
 	if r == nil {
 		return nil
 	}
-	return &retiredState{r.clients.export(), r.guests.export()}
+	return &retiredState{r.clients.export(), r.sessionless.export()}
 }
 
 func (s *retiredState) load() *retiredProducers {
@@ -60,13 +60,13 @@ func (s *retiredState) load() *retiredProducers {
 	}
 	r := newRetiredProducers()
 	r.clients.load(s[0])
-	r.guests.load(s[1])
+	r.sessionless.load(s[1])
 	return r
 }
 
 // raisedSize is the length of what appendRaised appends.
 func (c *Checkpoint) raisedSize() int {
-	n := trimSize + 8*len(c.consumers)
+	n := deleteRecordsSize + 8*len(c.consumers)
 	for _, table := range c.retired {
 		n += 4
 		for i := range table {
@@ -79,7 +79,7 @@ func (c *Checkpoint) raisedSize() int {
 // appendRaised appends what only version 3 has.
 func (c *Checkpoint) appendRaised(b []byte) []byte {
 	le := binary.LittleEndian
-	b = le.AppendUint64(b, c.hidden)
+	b = le.AppendUint64(b, c.deleted)
 	for _, s := range c.consumers {
 		b = le.AppendUint64(b, s.stored)
 	}
@@ -94,11 +94,11 @@ func (c *Checkpoint) appendRaised(b []byte) []byte {
 
 // raised reads what appendRaised has appended.
 func (d *decoder) raised(c *Checkpoint) {
-	c.hidden, c.retired = d.uint64(), new(retiredState)
+	c.deleted, c.retired = d.uint64(), new(retiredState)
 	for i := range c.consumers {
 		c.consumers[i].stored = d.uint64()
 	}
-	for i, most := range [...]uint32{RetiredMax, retiredGuestsMax} {
+	for i, most := range [...]uint32{RetiredMax, retiredSessionlessMax} {
 		if !d.fits(1, 4) {
 			return
 		}

@@ -9,8 +9,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// replyKeep bounds, in bytes, the read buffers that a Reply keeps for its next use.
-const replyKeep = 8 << 20
+// replyBuffersMax bounds, in bytes, the read buffers that a Reply keeps for its next use.
+const replyBuffersMax = 8 << 20
 
 // Reply has the messages that a plan has read. Chunks, in order, are the bytes of the
 // answer: batch records. They share memory with the machine's batches and with buffers
@@ -65,7 +65,7 @@ func (r *Reply) reset() {
 	clear(r.Chunks)
 	kept, total := r.buffers[:0], 0
 	for _, b := range r.buffers {
-		if total += cap(b); total <= replyKeep {
+		if total += cap(b); total <= replyBuffersMax {
 			kept = append(kept, b)
 		}
 	}
@@ -163,14 +163,14 @@ func (r *Reply) slice(b []byte, from, to uint32) {
 }
 
 // plain reports whether a span is read without regard to damage.
-func (p *Plan) plain(s *span) bool { return !p.careful && len(s.patches) == 0 }
+func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 }
 
 // readSpan adds the wanted messages of span i.
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]
-	p.suspect = s.seg.spot(0, 0)
+	p.suspect = s.seg.position(0, 0)
 	if !p.plain(s) {
-		return p.readAround(s, r)
+		return p.salvageSpan(s, r)
 	}
 	log, err := p.open(s.seg, s.seg.logName)
 	if err != nil {
@@ -179,7 +179,7 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	defer log.release()
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(p.cfg.Partition), end: s.end, next: s.seg.base,
-		sealer: p.cfg.sealer(s.seg.generation), readSize: p.window(s), buffer: r.buffer,
+		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), buffer: r.buffer,
 	}
 	if i == 0 {
 		e, found, err := p.locate(s, log)
@@ -198,7 +198,7 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		if !p.wants(&head) {
 			continue // it need not be decrypted
 		}
-		if b, err = w.open(b); err != nil {
+		if b, err = w.decrypt(b); err != nil {
 			return false, err
 		}
 		if r.add(p, b, &head) {
@@ -218,7 +218,7 @@ func (p *Plan) window(s *span) int {
 func (p *Plan) open(s *segment, name string) (*openFile, error) {
 	f, err := p.cfg.Files.acquire(name)
 	switch {
-	case err == nil && s.retired.Load(): // a spare: nobody would take it out of the cache again
+	case err == nil && s.removalStarted.Load(): // a spare: nobody would take it out of the cache again
 		f.release()
 		p.cfg.Files.drop(name)
 		return nil, ErrStale
@@ -235,13 +235,13 @@ func (p *Plan) open(s *segment, name string) (*openFile, error) {
 // locate finds the index entry to start at. An index that does not verify is rebuilt from
 // the log.
 func (p *Plan) locate(s *span, log disk.File) (indexEntry, bool, error) {
-	if len(s.fresh) > 0 && (s.onDisk == 0 || !p.want.after(s.fresh[0])) {
-		e, found := searchEntries(s.fresh, p.want)
+	if len(s.memIndex) > 0 && (s.onDisk == 0 || !p.want.after(s.memIndex[0])) {
+		e, found := searchEntries(s.memIndex, p.want)
 		return e, found, nil
 	}
 	e, found, err := p.searchFile(s, log)
 	if errors.Is(err, errIndex) {
-		return p.mendIndex(s, log)
+		return p.rebuildIndex(s, log)
 	}
 	return e, found, err
 }
@@ -277,9 +277,9 @@ func (p *Plan) searchFile(s *span, log disk.File) (indexEntry, bool, error) {
 	return e, true, nil
 }
 
-// mendIndex rebuilds the index entries of a span from its log, writes those that belong
+// rebuildIndex rebuilds the index entries of a span from its log, writes those that belong
 // into the file, and searches them. One reader does this; others wait and use its result.
-func (p *Plan) mendIndex(s *span, log disk.File) (indexEntry, bool, error) {
+func (p *Plan) rebuildIndex(s *span, log disk.File) (indexEntry, bool, error) {
 	s.seg.indexMu.Lock()
 	defer s.seg.indexMu.Unlock()
 	if e, found, err := p.searchFile(s, log); !errors.Is(err, errIndex) {
@@ -318,7 +318,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,
-		sealer: cfg.sealer(s.seg.generation), readSize: windowMax, buffer: reusedBuffer(),
+		encryptor: cfg.encryptor(s.seg.generation), readSize: windowMax, buffer: reusedBuffer(),
 	}
 	var entries []indexEntry
 	for {

@@ -362,11 +362,11 @@ func TestWhatIsGoneIsNoDamage(t *testing.T) {
 	if err := w.fault(io.EOF); !errors.Is(err, ErrMissing) {
 		t.Errorf("end of file: %v, want ErrMissing", err)
 	}
-	if err := w.damage("x"); !errors.Is(err, ErrCorrupt) {
+	if err := w.corruption("x"); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("damage: %v, want ErrDamaged", err)
 	}
 	w.seg.gone.Store(true)
-	for _, err := range []error{w.fault(io.EOF), w.damage("x")} {
+	for _, err := range []error{w.fault(io.EOF), w.corruption("x")} {
 		if !errors.Is(err, ErrStale) {
 			t.Errorf("of a segment that is gone: %v, want ErrStale", err)
 		}

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// removedAtOnce bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.
-const removedAtOnce = 16
+// removeBatchMax bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.
+const removeBatchMax = 16
 
 // RemoveJob removes segment files that no durable checkpoint names any more.
 type RemoveJob struct {
@@ -28,7 +28,7 @@ func (m *Machine) CheckpointDurable(op uint64) {
 	if op > m.op {
 		panic(fmt.Sprintf("partition: group %d: checkpoint at op %d settled, applied is %d", m.cfg.Group, op, m.op))
 	}
-	m.settled = max(m.settled, op)
+	m.durableOp = max(m.durableOp, op)
 }
 
 // NextRemove returns the removal that is due, nil if there is none or a job is in
@@ -39,27 +39,27 @@ func (m *Machine) NextRemove() *RemoveJob {
 		return nil
 	}
 	n := 0
-	for n < min(len(m.trash), removedAtOnce) && m.trash[n].removed <= m.settled {
+	for n < min(len(m.obsolete), removeBatchMax) && m.obsolete[n].droppedAt <= m.durableOp {
 		n++
 	}
 	if n == 0 && len(m.reuse.dropped) == 0 {
 		return nil
 	}
-	for _, s := range m.trash[:n] {
+	for _, s := range m.obsolete[:n] {
 		s.release()
 	}
-	full := slices.DeleteFunc(slices.Clone(m.trash[:n]), m.short) // a start knows a reused file by its length
-	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.trash[:n:n], kept: m.worthKeeping(full), spares: slices.Clone(m.reuse.dropped)}
+	full := slices.DeleteFunc(slices.Clone(m.obsolete[:n]), m.short) // a start knows a reused file by its length
+	m.removing = &RemoveJob{cfg: &m.cfg, segments: m.obsolete[:n:n], kept: m.worthKeeping(full), spares: slices.Clone(m.reuse.dropped)}
 	return m.removing
 }
 
 // Obsolete returns how many segments were purged or truncated and still have their files.
 // A checkpoint frees their space.
-func (m *Machine) Obsolete() int { return len(m.trash) }
+func (m *Machine) Obsolete() int { return len(m.obsolete) }
 
 // AwaitsCheckpoint reports whether segments are dropped whose files stay until the next checkpoint.
 func (m *Machine) AwaitsCheckpoint() bool {
-	return len(m.trash) > 0 && m.trash[len(m.trash)-1].removed > m.settled
+	return len(m.obsolete) > 0 && m.obsolete[len(m.obsolete)-1].droppedAt > m.durableOp
 }
 
 // Remove ends the machine of a deleted group and returns the job that removes
@@ -70,7 +70,7 @@ func (m *Machine) Remove() *RemoveJob {
 		return nil
 	}
 	m.end()
-	m.removing = &RemoveJob{cfg: &m.cfg, segments: slices.Concat(m.trash, m.segments), whole: true}
+	m.removing = &RemoveJob{cfg: &m.cfg, segments: slices.Concat(m.obsolete, m.segments), whole: true}
 	return m.removing
 }
 
@@ -84,11 +84,11 @@ func (m *Machine) Close() error {
 	return nil
 }
 
-func (m *Machine) inFlight() bool { return m.job != nil || m.removing != nil || m.placing > 0 }
+func (m *Machine) inFlight() bool { return m.job != nil || m.removing != nil || m.directInFlight > 0 }
 
 func (m *Machine) end() {
 	m.closed = true
-	for _, s := range slices.Concat(m.segments, m.trash) {
+	for _, s := range slices.Concat(m.segments, m.obsolete) {
 		s.gone.Store(true)
 		s.release()
 		m.cfg.Files.dropSegment(s)
@@ -100,8 +100,8 @@ func (m *Machine) end() {
 // a file that a power loss brings back is older than the checkpoint, and Open removes it.
 func (j *RemoveJob) Run() error {
 	for _, s := range j.segments {
-		s.retired.Store(true)
-		s.awaitMending()
+		s.removalStarted.Store(true)
+		s.awaitIndexRebuild()
 	}
 	if j.whole {
 		for _, s := range j.segments { // a reader may have opened them again since the machine has ended
@@ -131,7 +131,7 @@ func (m *Machine) RemoveDone(j *RemoveJob, err error) {
 	}
 	m.removing = nil
 	if err == nil && !j.whole {
-		m.trash = slices.Delete(m.trash, 0, len(j.segments))
+		m.obsolete = slices.Delete(m.obsolete, 0, len(j.segments))
 		m.reuse.dropped = slices.Delete(m.reuse.dropped, 0, len(j.spares))
 		m.addSpares(j.kept)
 	}

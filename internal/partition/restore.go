@@ -55,7 +55,7 @@ func Verify(cfg Config, c *Checkpoint, src io.ReaderAt) error {
 			}
 		}
 		if w.next != s.last+1 {
-			return w.damage(fmt.Sprintf("it ends at offset %d, the checkpoint says %d", w.next, s.last+1))
+			return w.corruption(fmt.Sprintf("it ends at offset %d, the checkpoint says %d", w.next, s.last+1))
 		}
 		pos, time = pos+int64(s.size)+indexPos(s.entries), w.time
 	}
@@ -77,7 +77,7 @@ func Restore(cfg Config, c *Checkpoint, src io.ReaderAt) error {
 // before, so it does not rely on any file that is there: it makes each one anew under another
 // name, syncs it, and renames it. No file of the group may be open.
 func RestoreByRename(cfg Config, c *Checkpoint, src io.ReaderAt) error {
-	return restore(cfg, c, src, (*Checkpoint).restoreAnew)
+	return restore(cfg, c, src, (*Checkpoint).restoreByRename)
 }
 
 func restore(cfg Config, c *Checkpoint, src io.ReaderAt, file func(*Checkpoint, *Config, CheckpointFile, *io.SectionReader) error) error {
@@ -131,7 +131,7 @@ const restoreChunk = 1 << 20
 // group.
 const restoreName = "restore.tmp"
 
-func (c *Checkpoint) restoreAnew(cfg *Config, f CheckpointFile, src *io.SectionReader) error {
+func (c *Checkpoint) restoreByRename(cfg *Config, f CheckpointFile, src *io.SectionReader) error {
 	at := f
 	at.Name = path.Join(cfg.Dir, restoreName)
 	if err := cfg.Disk.Remove(at.Name); err != nil && !errors.Is(err, disk.ErrNotExist) {
@@ -140,7 +140,7 @@ func (c *Checkpoint) restoreAnew(cfg *Config, f CheckpointFile, src *io.SectionR
 	if err := c.restoreFile(cfg, at, src); err != nil {
 		return err
 	}
-	if err := copyPlaced(cfg, f, at.Name, c.keptSize(cfg, f)); err != nil {
+	if err := copyDirectWrites(cfg, f, at.Name, c.keptSize(cfg, f)); err != nil {
 		return err
 	}
 	return cfg.Disk.Rename(at.Name, f.Name)
@@ -151,11 +151,11 @@ func (c *Checkpoint) keptSize(cfg *Config, f CheckpointFile) int64 {
 	if f.log == 0 {
 		return f.Size
 	}
-	return max(f.Size, int64(cfg.placedEnd(c.Generation, c.segments[f.log-1].base)))
+	return max(f.Size, int64(cfg.directEnd(c.Generation, c.segments[f.log-1].base)))
 }
 
-// copyPlaced copies what a file has between the checkpoint and end to the file that replaces it.
-func copyPlaced(cfg *Config, f CheckpointFile, name string, end int64) error {
+// copyDirectWrites copies what a file has between the checkpoint and end to the file that replaces it.
+func copyDirectWrites(cfg *Config, f CheckpointFile, name string, end int64) error {
 	if end == f.Size {
 		return nil
 	}
@@ -187,8 +187,8 @@ func (c *Checkpoint) restoreFile(cfg *Config, f CheckpointFile, src *io.SectionR
 		return err
 	}
 	defer file.Close()
-	if sealer := cfg.sealer(c.Generation); sealer != nil && f.log > 0 {
-		err = c.restoreSealed(cfg, sealer, file, f.log-1, src)
+	if encryptor := cfg.encryptor(c.Generation); encryptor != nil && f.log > 0 {
+		err = c.restoreEncrypted(cfg, encryptor, file, f.log-1, src)
 	} else {
 		err = copyRange(file, src, 0, f.Size)
 	}
@@ -221,19 +221,19 @@ func copyRange(file disk.File, from io.ReaderAt, pos, end int64) error {
 	return nil
 }
 
-// restoreSealed encrypts the batches of a segment and writes them, from the first one on
+// restoreEncrypted encrypts the batches of a segment and writes them, from the first one on
 // that the file does not have. Those before it are not written again: encrypted again they
 // would be other bytes, and a crash could leave a mixture of both.
-func (c *Checkpoint) restoreSealed(cfg *Config, sealer *sealer, file disk.File, i int, src *io.SectionReader) error {
+func (c *Checkpoint) restoreEncrypted(cfg *Config, encryptor *encryptor, file disk.File, i int, src *io.SectionReader) error {
 	w := c.walker(cfg, i, src, nil)
-	same, err := c.sameBatches(cfg, sealer, i, file, src)
+	same, err := c.sameBatches(cfg, encryptor, i, file, src)
 	if err != nil {
 		return err
 	}
 	var batches [][]byte
 	pos, size := int64(same), 0
 	flush := func() error {
-		err := sealer.write(file, batches, pos)
+		err := encryptor.write(file, batches, pos)
 		pos, size, batches = pos+int64(size), 0, nil
 		return err
 	}
@@ -258,12 +258,12 @@ func (c *Checkpoint) restoreSealed(cfg *Config, sealer *sealer, file disk.File, 
 }
 
 // sameBatches returns up to which byte a file has the same batches as src.
-func (c *Checkpoint) sameBatches(cfg *Config, sealer *sealer, i int, file disk.File, src *io.SectionReader) (same uint64, err error) {
+func (c *Checkpoint) sameBatches(cfg *Config, encryptor *encryptor, i int, file disk.File, src *io.SectionReader) (same uint64, err error) {
 	size, err := file.Size()
 	if err != nil {
 		return 0, err
 	}
-	want, have := c.walker(cfg, i, src, nil), c.walker(cfg, i, file, sealer)
+	want, have := c.walker(cfg, i, src, nil), c.walker(cfg, i, file, encryptor)
 	have.end = min(have.end, uint64(size))
 	for have.pos < have.end {
 		b, _, err := want.record()
@@ -272,9 +272,9 @@ func (c *Checkpoint) sameBatches(cfg *Config, sealer *sealer, i int, file disk.F
 		}
 		got, _, err := have.record()
 		if err == nil && got != nil {
-			got, err = have.open(got)
+			got, err = have.decrypt(got)
 		}
-		if _, damaged := errors.AsType[*CorruptionError](err); err != nil && !damaged {
+		if _, corrupt := errors.AsType[*CorruptionError](err); err != nil && !corrupt {
 			return same, err
 		}
 		if err != nil || !bytes.Equal(got, b) {
@@ -286,11 +286,11 @@ func (c *Checkpoint) sameBatches(cfg *Config, sealer *sealer, i int, file disk.F
 }
 
 // walker walks the log of the i-th segment of a checkpoint, from its beginning.
-func (c *Checkpoint) walker(cfg *Config, i int, file io.ReaderAt, sealer *sealer) *walker {
+func (c *Checkpoint) walker(cfg *Config, i int, file io.ReaderAt, encryptor *encryptor) *walker {
 	s := &c.segments[i]
 	return &walker{
 		seg: newSegment(cfg, c.Generation, s.base), file: file, partition: uint64(cfg.Partition),
-		end: s.size, next: s.base, sealer: sealer, readSize: restoreChunk, buffer: reusedBuffer(),
+		end: s.size, next: s.base, encryptor: encryptor, readSize: restoreChunk, buffer: reusedBuffer(),
 	}
 }
 
@@ -299,24 +299,24 @@ func (c *Checkpoint) walker(cfg *Config, i int, file io.ReaderAt, sealer *sealer
 // the index names. The reader may be used by one goroutine at a time.
 func (c *Checkpoint) Decrypted(cfg Config, f CheckpointFile) (io.ReaderAt, error) {
 	cfg, err := cfg.withDefaults()
-	sealer := cfg.sealer(c.Generation)
-	if err != nil || sealer == nil || f.log == 0 {
+	encryptor := cfg.encryptor(c.Generation)
+	if err != nil || encryptor == nil || f.log == 0 {
 		return nil, err
 	}
-	return &openedLog{cfg: &cfg, ckpt: c, at: f.log - 1, sealer: sealer}, nil
+	return &decryptedLog{cfg: &cfg, ckpt: c, at: f.log - 1, encryptor: encryptor}, nil
 }
 
-// openedLog is the result of Opened: the decrypted log of a segment.
-type openedLog struct {
-	cfg    *Config
-	ckpt   *Checkpoint
-	at     int // index of the segment
-	sealer *sealer
+// decryptedLog is the result of Opened: the decrypted log of a segment.
+type decryptedLog struct {
+	cfg       *Config
+	ckpt      *Checkpoint
+	at        int // index of the segment
+	encryptor *encryptor
 }
 
 // ReadAt implements io.ReaderAt.
-func (o *openedLog) ReadAt(b []byte, off int64) (int, error) {
-	w := o.ckpt.walker(o.cfg, o.at, nil, o.sealer)
+func (o *decryptedLog) ReadAt(b []byte, off int64) (int, error) {
+	w := o.ckpt.walker(o.cfg, o.at, nil, o.encryptor)
 	file, err := o.cfg.Disk.Open(w.seg.logName)
 	if err != nil {
 		return 0, fmt.Errorf("partition: open %s: %w", w.seg.logName, err)
@@ -327,7 +327,7 @@ func (o *openedLog) ReadAt(b []byte, off int64) (int, error) {
 		near := *w
 		near.pos, near.next, near.time = e.pos, e.offset, e.time-1
 		n, err := near.copyFrom(b, off)
-		if _, damaged := errors.AsType[*CorruptionError](err); !damaged {
+		if _, corrupt := errors.AsType[*CorruptionError](err); !corrupt {
 			return n, err
 		}
 	}
@@ -349,7 +349,7 @@ func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 		if off+int64(n) >= int64(w.pos) {
 			continue // it need not be decrypted
 		}
-		if record, err = w.open(record); err != nil {
+		if record, err = w.decrypt(record); err != nil {
 			return n, err
 		}
 		n += copy(b[n:], record[off+int64(n)-at:])
@@ -359,7 +359,7 @@ func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 
 // entry returns the index entry from which byte off of the log is reached; found is false if
 // the index has none that verifies.
-func (o *openedLog) entry(s *segment, off uint64) (e indexEntry, found bool) {
+func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) {
 	f, err := o.cfg.Disk.Open(s.indexName)
 	if err != nil {
 		return indexEntry{}, false

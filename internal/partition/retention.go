@@ -49,7 +49,7 @@ func (m *Machine) Disposable(r Retention) (below, forced uint64) {
 // due counts the oldest segments that are beyond the limits, and those of them that no consumer can hold.
 func (m *Machine) due(r Retention) (all, unheld int) {
 	expired, oversized := m.expired(r), m.oversized(r)
-	for unheld < len(m.segments) && m.segments[unheld].last < m.trimmed {
+	for unheld < len(m.segments) && m.segments[unheld].last < m.deletedBelow {
 		unheld++
 	}
 	if !r.HoldExpiry {
@@ -63,7 +63,7 @@ func (m *Machine) due(r Retention) (all, unheld int) {
 
 // Exceeds reports whether the oldest segment is beyond the size limit or trimmed. It takes constant time.
 func (m *Machine) Exceeds(r *Retention) bool {
-	return len(m.segments) > 0 && (m.segments[0].last < m.trimmed || r.exceeded(m.bytes, m.segments[0]))
+	return len(m.segments) > 0 && (m.segments[0].last < m.deletedBelow || r.exceeded(m.bytes, m.segments[0]))
 }
 
 // exceeded reports whether a partition of a size has to drop its oldest segment.

@@ -24,8 +24,8 @@ const (
 	// retiredSpared is how many of the newest of them OpForget leaves alone.
 	retiredSpared = 1024
 
-	retiredGuestsMax  = 1 << 14
-	retiredGuestsKept = 10 * 60 * 1e6
+	retiredSessionlessMax  = 1 << 14
+	retiredSessionlessKept = 10 * 60 * 1e6
 
 	// retiredRing is how many sends of each are remembered. Kafka's producers have five in flight.
 	retiredRing = 8
@@ -37,17 +37,17 @@ const (
 //
 // A nil *retiredProducers remembers nothing.
 type retiredProducers struct {
-	clients, guests producers // each in the order of retirement, which is that of lastOp
-	now             uint64    // µs, of the send that is being applied
+	clients, sessionless producers // each in the order of retirement, which is that of lastOp
+	now                  uint64    // µs, of the send that is being applied
 }
 
 func newRetiredProducers() *retiredProducers {
-	return &retiredProducers{clients: newProducers(RetiredMax, retiredRing), guests: newProducers(retiredGuestsMax, retiredRing)}
+	return &retiredProducers{clients: newProducers(RetiredMax, retiredRing), sessionless: newProducers(retiredSessionlessMax, retiredRing)}
 }
 
 func (r *retiredProducers) tableOf(client galgo.ClientID) *producers {
 	if ProducerOf(client).Sessionless() {
-		return &r.guests
+		return &r.sessionless
 	}
 	return &r.clients
 }
@@ -59,7 +59,7 @@ func (r *retiredProducers) expire(now uint64) {
 	}
 	r.now = now
 	r.clients.forgetRetired(now, retiredKept)
-	r.guests.forgetRetired(now, retiredGuestsKept)
+	r.sessionless.forgetRetired(now, retiredSessionlessKept)
 }
 
 func (t *producers) forgetRetired(now, kept uint64) {
@@ -119,7 +119,7 @@ func (m *Machine) Surplus() int {
 	if r == nil {
 		return 0
 	}
-	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.guests.byClient)
+	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.sessionless.byClient)
 }
 
 // Forget is the body of OpForget. It removes the producers that were retired up to a time, but for the newest
@@ -128,13 +128,13 @@ func (m *Machine) Surplus() int {
 //	off  size  field
 //	  0     8  clients  µs
 //	  8     8  guests   µs
-type Forget struct{ Clients, Guests uint64 }
+type Forget struct{ Clients, Sessionless uint64 }
 
 const forgetSize = 16
 
 // Append appends the encoded body.
 func (f Forget) Append(b []byte) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Clients), f.Guests)
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Clients), f.Sessionless)
 }
 
 // DecodeForget reads the body of OpForget.
@@ -148,7 +148,7 @@ func DecodeForget(b []byte) (Forget, error) {
 // WouldForget reports whether OpForget would remove anything.
 func (m *Machine) WouldForget(f Forget) bool {
 	r := m.producers.retired
-	return r != nil && (r.clients.hasRetired(f.Clients, retiredSpared) || r.guests.hasRetired(f.Guests, 0))
+	return r != nil && (r.clients.hasRetired(f.Clients, retiredSpared) || r.sessionless.hasRetired(f.Sessionless, 0))
 }
 
 // hasRetired reports whether the oldest entry was retired by a time, and is not among the newest that are spared.
@@ -161,8 +161,8 @@ func (m *Machine) applyForget(e *Entry) Result {
 	for r != nil && r.clients.hasRetired(f.Clients, retiredSpared) {
 		r.clients.remove(r.clients.oldest)
 	}
-	for r != nil && r.guests.hasRetired(f.Guests, 0) {
-		r.guests.remove(r.guests.oldest)
+	for r != nil && r.sessionless.hasRetired(f.Sessionless, 0) {
+		r.sessionless.remove(r.sessionless.oldest)
 	}
 	return Result{}
 }

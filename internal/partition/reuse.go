@@ -37,7 +37,7 @@ func (m *Machine) Quiesce() {
 	m.DropSpares()
 	m.reuse.begun = 0
 	if s := m.newest(); s != nil && !s.sealed && s.hasExcess() {
-		s.cutting = true
+		s.truncateDue = true
 	}
 }
 
@@ -49,21 +49,21 @@ func (m *Machine) newest() *segment {
 	return m.segments[len(m.segments)-1]
 }
 
-// cutDue returns the segment that Rest wants cut; nil if there is none.
-func (m *Machine) cutDue() *segment {
-	if s := m.newest(); s != nil && s.cutting && !s.sealed {
+// idleTruncation returns the segment that Rest wants cut; nil if there is none.
+func (m *Machine) idleTruncation() *segment {
+	if s := m.newest(); s != nil && s.truncateDue && !s.sealed {
 		return s
 	}
 	return nil
 }
 
 // hasExcess reports whether the file may have bytes behind the committed ones.
-func (s *segment) hasExcess() bool { return s.reused || s.placedEnd > s.size }
+func (s *segment) hasExcess() bool { return s.reused || s.directEnd > s.size }
 
 // worthKeeping picks the segments of a removal whose logs become spares.
 func (m *Machine) worthKeeping(due []*segment) (kept []*segment) {
 	for _, s := range due {
-		if m.reuse.on && s.named && len(m.reuse.spares)+len(kept) < min(m.reuse.begun+1, sparesMax) {
+		if m.reuse.on && s.nameDurable && len(m.reuse.spares)+len(kept) < min(m.reuse.begun+1, sparesMax) {
 			kept = append(kept, s)
 		}
 	}
@@ -86,7 +86,7 @@ func (m *Machine) addSpares(kept []*segment) {
 
 // spareFor gives a spare to a segment that has no file yet; nil if it needs none, or there is none.
 func (m *Machine) spareFor(s *segment) *segment {
-	if s.made || s.tried || len(m.reuse.spares) == 0 {
+	if s.created || s.createTried || len(m.reuse.spares) == 0 {
 		return nil
 	}
 	spare := m.reuse.spares[0]
@@ -97,11 +97,11 @@ func (m *Machine) spareFor(s *segment) *segment {
 // renameSpare makes the spare of a chunk the log of its segment. If that fails, openLog makes a
 // file as ever, and the spare is removed later.
 func (j *WriteJob) renameSpare(c *chunk) {
-	if c.spare == nil || c.seg.tried {
+	if c.spare == nil || c.seg.createTried {
 		return
 	}
-	c.seg.tried = true
+	c.seg.createTried = true
 	if j.cfg.Disk.Rename(c.spare.logName, c.seg.logName) == nil {
-		c.spare, c.seg.made, j.madeFile = nil, true, true
+		c.spare, c.seg.created, j.madeFile = nil, true, true
 	}
 }

@@ -32,10 +32,10 @@ import (
 //
 // Walking a log, searching it and verifying its checksums need no key.
 const (
-	sealedMark       = 0x6c616573 // "seal"
-	sealedOverhead   = 56
-	sealedReserved   = sealedOverhead + cipher.Overhead
-	sealedCiphertext = batch.HeaderSize - 8
+	encryptedMark       = 0x6c616573 // "seal"
+	encryptedOverhead   = 56
+	encryptedReserved   = encryptedOverhead + cipher.Overhead
+	encryptedCiphertext = batch.HeaderSize - 8
 )
 
 // Positions of fields in a batch header; see batch.Batch.
@@ -45,23 +45,23 @@ const (
 	batchReserved = 52
 )
 
-// sealer encrypts and decrypts the batches of a group since one purge. A nil *sealer says
+// encryptor encrypts and decrypts the batches of a group since one purge. A nil *sealer says
 // that they are not encrypted.
-type sealer struct {
+type encryptor struct {
 	vault             *cipher.Vault
 	group, generation uint64
 }
 
-func (c *Config) sealer(generation uint64) *sealer {
+func (c *Config) encryptor(generation uint64) *encryptor {
 	if c.Vault == nil {
 		return nil
 	}
-	return &sealer{vault: c.Vault, group: c.Group, generation: generation}
+	return &encryptor{vault: c.Vault, group: c.Group, generation: generation}
 }
 
 // associatedData returns the numbers to which a sealed batch is bound: group, generation
 // and the fields of the batch header. With others it does not open.
-func (s *sealer) associatedData(b []byte) []uint64 {
+func (s *encryptor) associatedData(b []byte) []uint64 {
 	batch := batch.Batch(b)
 	return []uint64{s.group, s.generation, batch.PartitionID(), batch.BaseOffset(), batch.BaseTimestamp(),
 		batch.OriginTimestamp(), batch.Length(), uint64(batch.MessageCount())}
@@ -69,45 +69,45 @@ func (s *sealer) associatedData(b []byte) []uint64 {
 
 // append seals a batch and appends it to dst, which must have room for TagSize bytes more
 // than the batch.
-func (s *sealer) append(dst, batch []byte) []byte {
+func (s *encryptor) append(dst, batch []byte) []byte {
 	start := len(dst)
 	dst = append(dst, batch...)
 	b := dst[start:]
-	copy(b[sealedCiphertext:], batch[batchChecksum:batchCount])
-	rest := s.vault.EncryptDetached(b[sealedCiphertext:], cipher.KindBatch, s.associatedData(b)...)
-	copy(b[sealedOverhead:], rest[:])
-	binary.LittleEndian.PutUint32(b[batchReserved:], sealedMark)
-	binary.LittleEndian.PutUint64(b[batchChecksum:], sealedSum(b))
+	copy(b[encryptedCiphertext:], batch[batchChecksum:batchCount])
+	rest := s.vault.EncryptDetached(b[encryptedCiphertext:], cipher.KindBatch, s.associatedData(b)...)
+	copy(b[encryptedOverhead:], rest[:])
+	binary.LittleEndian.PutUint32(b[batchReserved:], encryptedMark)
+	binary.LittleEndian.PutUint64(b[batchChecksum:], encryptedSum(b))
 	return dst
 }
 
-func sealedSum(b []byte) uint64 {
+func encryptedSum(b []byte) uint64 {
 	var h xxh3.Hasher
 	h.Write(b[:batchChecksum])
 	h.Write(b[batchCount:])
 	return h.Sum64()
 }
 
-// isSealed reports whether a whole header is that of a sealed batch.
-func isSealed(b []byte) bool {
-	return binary.LittleEndian.Uint32(b[batchReserved:]) == sealedMark
+// isEncrypted reports whether a whole header is that of a sealed batch.
+func isEncrypted(b []byte) bool {
+	return binary.LittleEndian.Uint32(b[batchReserved:]) == encryptedMark
 }
 
-// sealedKey returns the id of the key of a sealed batch.
-func sealedKey(b []byte) cipher.ID { return cipher.ID(b[sealedOverhead : sealedOverhead+8]) }
+// encryptionKey returns the id of the key of a sealed batch.
+func encryptionKey(b []byte) cipher.ID { return cipher.ID(b[encryptedOverhead : encryptedOverhead+8]) }
 
-// checkSealed verifies a sealed record without a key. b must have the length that the
+// checkEncrypted verifies a sealed record without a key. b must have the length that the
 // header gives.
-func checkSealed(b []byte) error {
-	switch got, want := batch.Batch(b).Checksum(), sealedSum(b); {
+func checkEncrypted(b []byte) error {
+	switch got, want := batch.Batch(b).Checksum(), encryptedSum(b); {
 	case got != want:
 		return fmt.Errorf("sealed batch: checksum %016x, want %016x", got, want)
-	case !isSealed(b):
+	case !isEncrypted(b):
 		return errors.New("a batch in the clear among sealed ones")
 	case batch.Batch(b).MessageCount() == 0:
 		return errors.New("sealed batch of no messages")
 	}
-	for _, c := range b[sealedReserved:sealedCiphertext] {
+	for _, c := range b[encryptedReserved:encryptedCiphertext] {
 		if c != 0 {
 			return errors.New("sealed batch: reserved bytes are not zero")
 		}
@@ -115,15 +115,15 @@ func checkSealed(b []byte) error {
 	return nil
 }
 
-// open decrypts a verified record in place. It overwrites TagSize bytes behind the record,
+// decrypt decrypts a verified record in place. It overwrites TagSize bytes behind the record,
 // which must be within its capacity. The error is one of the cipher's, or says that the
 // decrypted bytes are no batch. After an error the record is no longer usable.
-func (s *sealer) open(b []byte) error {
-	rest := [cipher.Overhead]byte(b[sealedOverhead:])
-	if err := s.vault.DecryptDetached(b[sealedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
+func (s *encryptor) decrypt(b []byte) error {
+	rest := [cipher.Overhead]byte(b[encryptedOverhead:])
+	if err := s.vault.DecryptDetached(b[encryptedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
 		return err
 	}
-	copy(b[batchChecksum:batchCount], b[sealedCiphertext:])
+	copy(b[batchChecksum:batchCount], b[encryptedCiphertext:])
 	clear(b[batchReserved:batch.HeaderSize])
 	return batch.Batch(b).ValidateLayout()
 }
@@ -131,7 +131,7 @@ func (s *sealer) open(b []byte) error {
 // write seals batches and writes them to a file from pos on, in writes of at most WriteMax
 // bytes, unless a single batch has more. The buffer is not kept for the next write: with
 // many partitions the kept buffers would take too much memory.
-func (s *sealer) write(f disk.File, batches [][]byte, pos int64) error {
+func (s *encryptor) write(f disk.File, batches [][]byte, pos int64) error {
 	var out []byte
 	for len(batches) > 0 {
 		n, size := 1, len(batches[0])
@@ -151,8 +151,8 @@ func (s *sealer) write(f disk.File, batches [][]byte, pos int64) error {
 	return nil
 }
 
-// sealKind returns the error of the cipher that err wraps, or ErrCorrupt if it wraps none.
-func sealKind(err error) error {
+// errorKind returns the error of the cipher that err wraps, or ErrCorrupt if it wraps none.
+func errorKind(err error) error {
 	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrDecrypt} {
 		if errors.Is(err, kind) {
 			return kind

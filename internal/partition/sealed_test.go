@@ -33,13 +33,13 @@ func opened(t tb, r *rig, name string, content []byte) []byte {
 	}
 	w := walker{
 		seg: newSegment(&r.m.cfg, n.Generation, n.Base), file: bytes.NewReader(content), partition: testPartition, end: uint64(len(content)), next: n.Base,
-		sealer: r.cfg.sealer(n.Generation), readSize: windowMin, buffer: func(n int) []byte { return make([]byte, n) },
+		encryptor: r.cfg.encryptor(n.Generation), readSize: windowMin, buffer: func(n int) []byte { return make([]byte, n) },
 	}
 	var out []byte
 	for {
 		b, _, err := w.record()
 		if b != nil && err == nil {
-			b, err = w.open(b)
+			b, err = w.decrypt(b)
 		}
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -85,11 +85,11 @@ func savedRig(t testing.TB) (*rig, *memdisk.Disk) {
 func TestSealedBatchGolden(t *testing.T) {
 	const golden = "03000000000000000900000000000000870000000000000000401e18240a06003801000000000000" + "SUM" + "01000000" + "7365616c" + "5a04d7392599e0b1"
 	v := ciphertest.Ring(1).Vault([16]byte{9})
-	s := &sealer{vault: v, group: testGroup, generation: 2}
+	s := &encryptor{vault: v, group: testGroup, generation: 2}
 	batch := makeBatch(t, 5, 1, 8)
 	stampRecord(batch, testPartition, 9, 135)
 	b := s.append(make([]byte, 0, len(batch)+cipher.TagSize), batch)
-	sum := hex.EncodeToString(binary.LittleEndian.AppendUint64(nil, sealedSum(b)))
+	sum := hex.EncodeToString(binary.LittleEndian.AppendUint64(nil, encryptedSum(b)))
 	if got := hex.EncodeToString(b[:64]); len(b) != len(batch) || got != strings.Replace(golden, "SUM", sum, 1) {
 		t.Errorf("a batch of %d bytes is sealed as %d:\n%s", len(batch), len(b), got)
 	}
@@ -97,10 +97,10 @@ func TestSealedBatchGolden(t *testing.T) {
 	if got := hex.EncodeToString(checksumBytes(b)); got != whole {
 		t.Errorf("the format changed: %s", got)
 	}
-	if err := checkSealed(b); err != nil {
+	if err := checkEncrypted(b); err != nil {
 		t.Error(err)
 	}
-	if err := s.open(b); err != nil || !bytes.Equal(b, batch) {
+	if err := s.decrypt(b); err != nil || !bytes.Equal(b, batch) {
 		t.Errorf("opened: %v", err)
 	}
 }
@@ -113,28 +113,28 @@ func checksumBytes(b []byte) []byte {
 // If any bit of a sealed batch is flipped, its checksum is wrong. If the checksum is made right
 // again, the batch does not open. Neither does it open for another group, generation or node.
 func TestSealedBatchRefusesEveryFlippedBit(t *testing.T) {
-	s := &sealer{vault: ciphertest.Ring(1).Vault([16]byte{9}), group: testGroup, generation: 2}
+	s := &encryptor{vault: ciphertest.Ring(1).Vault([16]byte{9}), group: testGroup, generation: 2}
 	batch := makeBatch(t, 5, 2, 8)
 	stampRecord(batch, testPartition, 9, 135)
 	good := s.append(make([]byte, 0, len(batch)+cipher.TagSize), batch)
 	for bit := range 8 * len(good) {
 		b := append(make([]byte, 0, len(good)+cipher.TagSize), good...)
 		b[bit/8] ^= 1 << (bit % 8)
-		if checkSealed(b) == nil {
+		if checkEncrypted(b) == nil {
 			t.Fatalf("bit %d: the checksum holds", bit)
 		}
 		if at := bit / 8; at >= batchChecksum && at < batchCount {
 			continue
 		}
-		binary.LittleEndian.PutUint64(b[batchChecksum:], sealedSum(b))
-		if checkSealed(b) == nil && s.open(b) == nil {
+		binary.LittleEndian.PutUint64(b[batchChecksum:], encryptedSum(b))
+		if checkEncrypted(b) == nil && s.decrypt(b) == nil {
 			t.Fatalf("bit %d: it opens", bit)
 		}
 	}
-	for name, other := range map[string]*sealer{
+	for name, other := range map[string]*encryptor{
 		"group": {s.vault, testGroup + 1, 2}, "generation": {s.vault, testGroup, 3}, "node": {ciphertest.Ring(1).Vault([16]byte{8}), testGroup, 2},
 	} {
-		if err := other.open(append(make([]byte, 0, len(good)+cipher.TagSize), good...)); !errors.Is(err, cipher.ErrDecrypt) {
+		if err := other.decrypt(append(make([]byte, 0, len(good)+cipher.TagSize), good...)); !errors.Is(err, cipher.ErrDecrypt) {
 			t.Errorf("of another %s: %v", name, err)
 		}
 	}
@@ -208,9 +208,9 @@ func TestPollOpensNoMoreThanItAnswersWith(t *testing.T) {
 	r, d := savedRig(t)
 	name := r.m.segments[0].logName
 	b := d.Bytes(name)
-	b[sealedOverhead+40] ^= 1 // the tag of the first batch
+	b[encryptedOverhead+40] ^= 1 // the tag of the first batch
 	n := batch.Batch(b).Length()
-	binary.LittleEndian.PutUint64(b[batchChecksum:], sealedSum(b[:n]))
+	binary.LittleEndian.PutUint64(b[batchChecksum:], encryptedSum(b[:n]))
 	d.Put(name, b)
 	r.must(r.reopen(d))
 	first := uint64(batch.Batch(b).MessageCount())

@@ -36,33 +36,33 @@ type segment struct {
 	sealed  bool   // takes no more batches
 	indexed uint64 // position of the last indexed record
 	// The index has onDisk entries that are only in its file, followed by those in
-	// fresh. The first freshDone of fresh are in the file too. fresh is only
+	// fresh. The first memIndexWritten of fresh are in the file too. fresh is only
 	// appended to, so plans may keep slices of it.
-	onDisk    uint32
-	fresh     []indexEntry
-	freshDone int
-	dirty     bool    // in Machine.unsynced: written since the last sync
-	named     bool    // the file exists, and its name is durable
-	placedEnd uint64  // no batch was placed behind this position
-	reused    bool    // the file was that of an older segment, and may still have records of it
-	cutting   bool    // the file is to be cut behind its last message: nothing is placed until then
-	patches   []Patch // of the log, in order; replaced and never changed, so plans may keep them
-	newIndex  []Patch // the patch of the index, if any
-	age       age
-	removed   uint64 // op that purged or truncated it
+	onDisk          uint32
+	memIndex        []indexEntry
+	memIndexWritten int
+	dirty           bool    // in Machine.unsynced: written since the last sync
+	nameDurable     bool    // the file exists, and its name is durable
+	directEnd       uint64  // no batch was placed behind this position
+	reused          bool    // the file was that of an older segment, and may still have records of it
+	truncateDue     bool    // the file is to be cut behind its last message: nothing is placed until then
+	patches         []Patch // of the log, in order; replaced and never changed, so plans may keep them
+	newIndex        []Patch // the patch of the index, if any
+	age             age
+	droppedAt       uint64 // op that purged or truncated it
 
 	// gone says that the segment was purged, truncated or removed, or its machine
 	// closed: a reader that then misses something in its files has found no damage.
 	gone atomic.Bool
-	// retired says that its removal has begun. Its log may still be there, as a spare.
-	retired atomic.Bool
+	// removalStarted says that its removal has begun. Its log may still be there, as a spare.
+	removalStarted atomic.Bool
 
 	// log and index are held open from the first write until a sync, so that the
 	// sync sees the errors of the writes. tried says that the making of the log
 	// was begun, made that it succeeded. These fields belong to the job in flight,
 	// or to the loop if there is none.
-	log, index  *openFile
-	tried, made bool
+	log, index           *openFile
+	createTried, created bool
 
 	// indexMu serialises writers of the index file: the write job appends entries,
 	// and readers mend the entries before them.
@@ -78,7 +78,7 @@ func newSegment(cfg *Config, generation, base uint64) *segment {
 	}
 }
 
-func (s *segment) entries() uint32 { return s.onDisk + uint32(len(s.fresh)) }
+func (s *segment) entries() uint32 { return s.onDisk + uint32(len(s.memIndex)) }
 
 func (s *segment) messages() uint64 { return s.last - s.base + 1 }
 
@@ -87,7 +87,7 @@ func (s *segment) messages() uint64 { return s.last - s.base + 1 }
 func (s *segment) append(size, base uint64, count uint32, time uint64, interval uint32) (pos uint64) {
 	pos = s.size
 	if s.entries() == 0 || pos-s.indexed >= uint64(interval) {
-		s.fresh = append(s.fresh, indexEntry{offset: base, time: time, pos: pos})
+		s.memIndex = append(s.memIndex, indexEntry{offset: base, time: time, pos: pos})
 		s.indexed = pos
 	}
 	s.size += size
@@ -98,9 +98,9 @@ func (s *segment) append(size, base uint64, count uint32, time uint64, interval 
 
 // forgetSynced drops from memory the index entries that a sync has made durable.
 func (s *segment) forgetSynced() {
-	s.onDisk += uint32(s.freshDone)
-	s.fresh = append([]indexEntry(nil), s.fresh[s.freshDone:]...)
-	s.freshDone = 0
+	s.onDisk += uint32(s.memIndexWritten)
+	s.memIndex = append([]indexEntry(nil), s.memIndex[s.memIndexWritten:]...)
+	s.memIndexWritten = 0
 }
 
 // release releases the files that are held open for writing.
@@ -110,9 +110,9 @@ func (s *segment) release() {
 	s.log, s.index = nil, nil
 }
 
-// awaitMending waits until no reader is mending the index of a segment that is
+// awaitIndexRebuild waits until no reader is mending the index of a segment that is
 // gone. Later readers see that it is gone and do not mend.
-func (s *segment) awaitMending() {
+func (s *segment) awaitIndexRebuild() {
 	s.indexMu.Lock()
 	defer s.indexMu.Unlock()
 }

@@ -36,8 +36,8 @@ func (s Sequence) continues(last Sequence) bool {
 	return s.epoch() == last.epoch() && s.first() == (last.first()+uint64(last&SequenceCountMax))&firstMask
 }
 
-// behind judges a send that is no repetition by the last one of its producer.
-func (s Sequence) behind(last Sequence) Verdict {
+// verdictAfter judges a send that is no repetition by the last one of its producer.
+func (s Sequence) verdictAfter(last Sequence) Verdict {
 	switch {
 	case s.epoch() < last.epoch():
 		return Fenced
@@ -54,10 +54,10 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 		return v, base
 	}
 	if last, inFlight := m.frontier.sequences[client]; inFlight {
-		return s.behind(last), 0
+		return s.verdictAfter(last), 0
 	}
 	if p := m.producers.find(client); p != nil {
-		return s.behind(Sequence(p.last().number)), 0
+		return s.verdictAfter(Sequence(p.last().number)), 0
 	}
 	if follows {
 		return Gap, 0

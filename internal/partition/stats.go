@@ -5,13 +5,13 @@ import "sync/atomic"
 // Stats has figures of a partition that any goroutine may read. Each is exact as of
 // the last operation or job, but two of them may be from different moments.
 type Stats struct {
-	size, messages, segments   atomic.Uint64
-	current, first             atomic.Uint64
-	resident, unwritten, trash atomic.Uint64
-	arrived                    atomic.Uint64
-	applied                    atomic.Uint64 // op
-	generation, offsets, held  atomic.Uint64
-	purged                     atomic.Pointer[PurgedLog]
+	size, messages, segments      atomic.Uint64
+	current, first                atomic.Uint64
+	resident, unwritten, obsolete atomic.Uint64
+	arrived                       atomic.Uint64
+	applied                       atomic.Uint64 // op
+	generation, offsets, held     atomic.Uint64
+	purged                        atomic.Pointer[PurgedLog]
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// the figures are behind. The engine sets it.
@@ -54,7 +54,7 @@ func (s *Stats) Snapshot() Snapshot {
 	return Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
-		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Obsolete: s.trash.Load(),
+		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Obsolete: s.obsolete.Load(),
 		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
@@ -70,7 +70,7 @@ func (m *Machine) publish() {
 	s.first.Store(m.first())
 	s.resident.Store(uint64(m.tail.bytes))
 	s.unwritten.Store(m.tail.unwrittenBytes)
-	s.trash.Store(uint64(len(m.trash)))
+	s.obsolete.Store(uint64(len(m.obsolete)))
 	s.arrived.Store(m.arrived)
 	s.generation.Store(m.generation)
 	s.offsets.Store(uint64(len(m.consumers.sorted)))

@@ -13,7 +13,7 @@ type tailBatch struct {
 	time   uint64
 	seg    *segment
 	pos    uint64   // of the record in its segment
-	placed bool     // it is there already
+	direct bool     // it is there already
 	sum    [16]byte // see Entry.BodySum
 	op     uint64
 }

@@ -33,13 +33,13 @@ func (j *WriteJob) verify() error {
 	return nil
 }
 
-// fewOf is by how much a batch is larger than a poll, at least, if only the polled messages are
+// partialVerifyRatio is by how much a batch is larger than a poll, at least, if only the polled messages are
 // verified.
-const fewOf = 8
+const partialVerifyRatio = 8
 
 // intact reports whether what the plan may take of a batch in memory is unchanged.
 func (p *Plan) intact(r *tailBatch) bool {
-	if p.count <= r.count/fewOf && p.want == (target{value: p.want.value}) { // by offset
+	if p.count <= r.count/partialVerifyRatio && p.want == (target{value: p.want.value}) { // by offset
 		from := uint32(max(p.want.value, r.base) - r.base)
 		if batch.Batch(r.body).ValidatePart(from, from+p.count) == nil {
 			return true

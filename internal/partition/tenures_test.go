@@ -7,16 +7,16 @@ import (
 	"galgo"
 )
 
-func (r *rig) claim(key uint32, since uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpFence, Body: Fence{key, since}.Append(nil)}).Code
+func (r *rig) claim(key uint32, epoch uint64) galgo.Code {
+	return r.apply(Entry{Operation: OpFence, Body: Fence{key, epoch}.Append(nil)}).Code
 }
 
-func (r *rig) storeAs(since, offset uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: offset, OwnerEpoch: since}.Append(nil)}).Code
+func (r *rig) storeAs(epoch, offset uint64) galgo.Code {
+	return r.apply(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: offset, OwnerEpoch: epoch}.Append(nil)}).Code
 }
 
-func (r *rig) deleteAs(since uint64) galgo.Code {
-	return r.apply(Entry{Operation: OpDeleteOffset, Body: DeleteOffset{Kind: galgo.ConsumerGroup, Key: 1, OwnerEpoch: since}.Append(nil)}).Code
+func (r *rig) deleteAs(epoch uint64) galgo.Code {
+	return r.apply(Entry{Operation: OpDeleteOffset, Body: DeleteOffset{Kind: galgo.ConsumerGroup, Key: 1, OwnerEpoch: epoch}.Append(nil)}).Code
 }
 
 // Once a member of a consumer group has claimed the partition, requests of earlier owners are
@@ -58,8 +58,8 @@ func TestClaimsEndOlderTenures(t *testing.T) {
 	r.send(10, 8)
 	want("stored late, after a purge", r.storeAs(4, 7), galgo.CodeResourceNotFound, -1)
 	c, err := DecodeCheckpoint(r.m.State().Append(nil))
-	if err != nil || !slices.Equal(c.tenures, []tenure{{1, 7}}) {
-		t.Fatalf("a checkpoint has %+v, %v", c.tenures, err)
+	if err != nil || !slices.Equal(c.ownerEpochs, []ownerEpoch{{1, 7}}) {
+		t.Fatalf("a checkpoint has %+v, %v", c.ownerEpochs, err)
 	}
 	mustEqual(t, "after a replay", r, r.twin())
 	r.must(r.save())
@@ -77,14 +77,14 @@ func TestClaimsEndOlderTenures(t *testing.T) {
 
 // A full table takes no further group, and still records claims of the groups that it has.
 func TestTenuresAreBounded(t *testing.T) {
-	var all tenures
-	for key := range uint32(tenuresMax) {
-		all.take(key, 9)
+	var all ownerEpochs
+	for key := range uint32(ownerEpochsMax) {
+		all.set(key, 9)
 	}
-	all.take(tenuresMax, 9)
-	all.take(7, 11)
-	if len(all.sorted) != tenuresMax || all.since(tenuresMax) != 0 || all.since(7) != 11 {
-		t.Errorf("%d tenures, of the one too many %d, of a known one %d", len(all.sorted), all.since(tenuresMax), all.since(7))
+	all.set(ownerEpochsMax, 9)
+	all.set(7, 11)
+	if len(all.sorted) != ownerEpochsMax || all.epoch(ownerEpochsMax) != 0 || all.epoch(7) != 11 {
+		t.Errorf("%d tenures, of the one too many %d, of a known one %d", len(all.sorted), all.epoch(ownerEpochsMax), all.epoch(7))
 	}
 }
 

@@ -53,10 +53,10 @@ func TestTrimGolden(t *testing.T) {
 	if got != "a50201000000000000"+"4750434b02000000"+"0300000000000000" {
 		t.Error(got)
 	}
-	for _, hidden := range []byte{0, 4} {
-		b[len(b)-16] = hidden
+	for _, deleted := range []byte{0, 4} {
+		b[len(b)-16] = deleted
 		if _, err := DecodeCheckpoint(reseal(b)); err == nil {
-			t.Errorf("%d of 3 messages are hidden", hidden)
+			t.Errorf("%d of 3 messages are hidden", deleted)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type walker struct {
 	seg       *segment
 	file      io.ReaderAt
 	partition uint64
-	sealer    *sealer // nil: records are in the clear
+	encryptor *encryptor // nil: records are in the clear
 
 	pos, end uint64 // bytes of the log that are still to be read
 	next     uint64 // offset with which the record at pos must start
@@ -41,7 +41,7 @@ func (w *walker) record() ([]byte, recordHead, error) {
 		return nil, recordHead{}, nil
 	}
 	if w.end-w.pos < batch.HeaderSize {
-		return nil, recordHead{}, w.damage(fmt.Sprintf("%d bytes at the end are no record", w.end-w.pos))
+		return nil, recordHead{}, w.corruption(fmt.Sprintf("%d bytes at the end are no record", w.end-w.pos))
 	}
 	b, err := w.bytes(batch.HeaderSize)
 	if err != nil {
@@ -55,7 +55,7 @@ func (w *walker) record() ([]byte, recordHead, error) {
 		return nil, recordHead{}, err
 	}
 	if err := w.check(b); err != nil {
-		return nil, recordHead{}, w.damage(err.Error())
+		return nil, recordHead{}, w.corruption(err.Error())
 	}
 	w.pos += head.length
 	w.next, w.time = head.end(), head.time
@@ -64,28 +64,28 @@ func (w *walker) record() ([]byte, recordHead, error) {
 
 // check verifies the checksums of a record. It does not decrypt it.
 func (w *walker) check(b []byte) error {
-	if w.sealer != nil {
-		return checkSealed(b)
+	if w.encryptor != nil {
+		return checkEncrypted(b)
 	}
 	return batch.Batch(b).Validate()
 }
 
-// open decrypts, in place, the record that was read last, and returns the batch. The
+// decrypt decrypts, in place, the record that was read last, and returns the batch. The
 // record cannot be read again from the window.
-func (w *walker) open(b []byte) ([]byte, error) {
-	if w.sealer == nil {
+func (w *walker) decrypt(b []byte) ([]byte, error) {
+	if w.encryptor == nil {
 		return b, nil
 	}
 	from := w.pos - uint64(len(b)) - w.at
 	end := from + uint64(len(b))
 	room := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the next record: it is put back
 	saved := [cipher.TagSize]byte(room)
-	err := w.sealer.open(w.window[from : end : end+cipher.TagSize])
+	err := w.encryptor.decrypt(w.window[from : end : end+cipher.TagSize])
 	copy(room, saved[:])
 	if err != nil {
-		e := w.damageAt(w.pos-uint64(len(b)), err.Error())
+		e := w.corruptionAt(w.pos-uint64(len(b)), err.Error())
 		if e, ok := e.(*CorruptionError); ok {
-			e.Kind = sealKind(err)
+			e.Kind = errorKind(err)
 		}
 		return nil, e
 	}
@@ -97,13 +97,13 @@ func (w *walker) open(b []byte) ([]byte, error) {
 func (w *walker) checkHead(r *recordHead) error {
 	switch {
 	case r.length < batch.HeaderSize || r.length > RecordMax || r.length > w.end-w.pos:
-		return w.damage(fmt.Sprintf("record of %d bytes, %d are left", r.length, w.end-w.pos))
+		return w.corruption(fmt.Sprintf("record of %d bytes, %d are left", r.length, w.end-w.pos))
 	case r.base != w.next:
-		return w.damage(fmt.Sprintf("record at offset %d, want %d", r.base, w.next))
+		return w.corruption(fmt.Sprintf("record at offset %d, want %d", r.base, w.next))
 	case r.partition != w.partition:
-		return w.damage(fmt.Sprintf("record of partition %d, want %d", r.partition, w.partition))
+		return w.corruption(fmt.Sprintf("record of partition %d, want %d", r.partition, w.partition))
 	case r.time <= w.time:
-		return w.damage(fmt.Sprintf("record stamped %d µs behind one stamped %d", r.time, w.time))
+		return w.corruption(fmt.Sprintf("record stamped %d µs behind one stamped %d", r.time, w.time))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (w *walker) bytes(n uint64) ([]byte, error) {
 // newWindow makes a window of n bytes. If its records are to be decrypted, its capacity has
 // TagSize bytes more, which the cipher needs behind the last record.
 func (w *walker) newWindow(n int) []byte {
-	if w.sealer == nil {
+	if w.encryptor == nil {
 		return w.buffer(n)
 	}
 	return w.buffer(n + cipher.TagSize)[:n]
@@ -142,9 +142,9 @@ func (w *walker) fault(err error) error {
 	return fmt.Errorf("partition: group %d: read %s at byte %d: %w", w.seg.group, w.seg.logName, w.pos, err)
 }
 
-func (w *walker) damage(reason string) error { return w.damageAt(w.pos, reason) }
+func (w *walker) corruption(reason string) error { return w.corruptionAt(w.pos, reason) }
 
-func (w *walker) damageAt(pos uint64, reason string) error {
+func (w *walker) corruptionAt(pos uint64, reason string) error {
 	if w.seg.gone.Load() {
 		return ErrStale
 	}

@@ -30,7 +30,7 @@ type WriteJob struct {
 	mkdirAgain bool // an earlier attempt may have made it without syncing its name
 	chunks     []chunk
 	bufs       [][]byte     // bodies of the batches
-	placed     []bool       // for each of them: the file has it already
+	direct     []bool       // for each of them: the file has it already
 	unverified []tailBatch  // those that are written, and so verified first
 	suspect    *atomic.Bool // of the machine
 	scratch    []byte       // encoded index entries
@@ -41,17 +41,17 @@ type WriteJob struct {
 
 // chunk is the part of a write that goes to one segment.
 type chunk struct {
-	seg      *segment
-	pos, end uint64 // bytes in the log
-	bufs     [2]int // range of WriteJob.bufs
-	number   uint32 // of the first index entry
-	entries  []indexEntry
-	done     int      // segment.freshDone after this write
-	last     bool     // it completes the segment
-	cut      bool     // the file is cut behind it
-	spare    *segment // whose log becomes that of seg; nil if none
-	name     bool     // make the name of the file durable, so that batches can be placed
-	passed   uint64   // bytes before pos that were placed: see passPlaced
+	seg         *segment
+	pos, end    uint64 // bytes in the log
+	bufs        [2]int // range of WriteJob.bufs
+	number      uint32 // of the first index entry
+	entries     []indexEntry
+	done        int      // segment.memIndexWritten after this write
+	last        bool     // it completes the segment
+	truncate    bool     // the file is cut behind it
+	spare       *segment // whose log becomes that of seg; nil if none
+	syncName    bool     // make the name of the file durable, so that batches can be placed
+	directBytes uint64   // bytes before pos that were placed: see markDirectWritten
 }
 
 // NextWrite returns the next write that is due, nil if there is none or a job is
@@ -71,7 +71,7 @@ func (m *Machine) NextWrite(force bool) *WriteJob {
 func (m *Machine) busy() bool { return m.job != nil || m.failure != nil || m.closed }
 
 func (m *Machine) writeDue(force bool) bool {
-	if len(m.passed) > 0 || m.cutDue() != nil || m.sealDue() {
+	if len(m.directRanges) > 0 || m.idleTruncation() != nil || m.sealNeedsWrite() {
 		return true
 	}
 	unwritten := m.tail.unwritten()
@@ -82,21 +82,21 @@ func (m *Machine) writeDue(force bool) bool {
 		m.tail.unwrittenMessages >= uint64(m.cfg.MessagesToSave) ||
 		m.tail.unwrittenBytes >= m.cfg.BytesToSave ||
 		unwritten[0].seg.sealed && !m.short(unwritten[0].seg) ||
-		unwritten[0].seg.placedEnd > unwritten[0].pos // the file has a hole there
+		unwritten[0].seg.directEnd > unwritten[0].pos // the file has a hole there
 }
 
 // collect takes unwritten batches up to limit bytes, at least one if there is one.
 func (j *WriteJob) collect(m *Machine, limit int) {
 	*j = WriteJob{
 		cfg: &m.cfg, suspect: &m.suspect, mkdir: !m.dirMade, mkdirAgain: m.dirTried, end: m.tail.written,
-		chunks: j.chunks[:0], bufs: j.bufs[:0], placed: j.placed[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
+		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
 	}
-	for _, r := range m.passed {
-		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, passed: r.end - r.pos})
+	for _, r := range m.directRanges {
+		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, directBytes: r.end - r.pos})
 	}
 	size := 0
 	for _, r := range m.tail.unwritten() {
-		if !r.placed {
+		if !r.direct {
 			if size > 0 && size+len(r.body) > limit {
 				break
 			}
@@ -104,15 +104,15 @@ func (j *WriteJob) collect(m *Machine, limit int) {
 		}
 		j.add(r)
 	}
-	if s := m.cutDue(); s != nil && len(j.chunks) == 0 {
+	if s := m.idleTruncation(); s != nil && len(j.chunks) == 0 {
 		j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
 	}
-	j.addCuts(m)
+	j.addTruncations(m)
 	for i := range j.chunks {
 		c := &j.chunks[i]
 		c.spare = m.spareFor(c.seg)
 		c.last = c.seg.sealed && c.end == c.seg.size
-		c.cut = c.last && c.seg.hasExcess() || c.seg.cutting && c.end == c.seg.size
+		c.truncate = c.last && c.seg.hasExcess() || c.seg.truncateDue && c.end == c.seg.size
 		c.takeEntries()
 	}
 }
@@ -122,22 +122,22 @@ func (j *WriteJob) add(r tailBatch) {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.pos, bufs: [2]int{len(j.bufs), len(j.bufs)}})
 	}
 	c := &j.chunks[len(j.chunks)-1]
-	j.bufs, j.placed = append(j.bufs, r.body), append(j.placed, r.placed)
-	if !r.placed { // it is written from memory
+	j.bufs, j.direct = append(j.bufs, r.body), append(j.direct, r.direct)
+	if !r.direct { // it is written from memory
 		j.unverified = append(j.unverified, r)
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
-	c.name = c.name || !r.seg.named && !r.seg.sealed && j.cfg.bulky(len(r.body))
+	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && j.cfg.wantsDirectWrite(len(r.body))
 	j.end++
 }
 
 // takeEntries picks the index entries of the records in the chunk.
 func (c *chunk) takeEntries() {
 	s := c.seg
-	c.done = sort.Search(len(s.fresh), func(i int) bool { return s.fresh[i].pos >= c.end })
-	c.number = s.onDisk + uint32(s.freshDone)
-	c.entries = s.fresh[s.freshDone:c.done:c.done]
+	c.done = sort.Search(len(s.memIndex), func(i int) bool { return s.memIndex[i].pos >= c.end })
+	c.number = s.onDisk + uint32(s.memIndexWritten)
+	c.entries = s.memIndex[s.memIndexWritten:c.done:c.done]
 }
 
 // Run does the writing. It may be called again after it failed.
@@ -180,18 +180,18 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 	if err := j.openLog(c.seg); err != nil {
 		return err
 	}
-	if c.name {
+	if c.syncName {
 		if err := j.cfg.Disk.SyncDir(j.cfg.Dir); err != nil {
 			return fmt.Errorf("%w: %w", ErrSync, err)
 		}
 	}
-	if c.end-c.pos+c.passed >= reserveFrom && !j.cfg.Preallocate {
+	if c.end-c.pos+c.directBytes >= reserveFrom && !j.cfg.Preallocate {
 		disk.Reserve(c.seg.log.File, int64(c.end))
 	}
 	if err := j.writeBatches(c); err != nil {
 		return err
 	}
-	if c.cut {
+	if c.truncate {
 		if err := c.seg.log.Truncate(int64(c.end)); err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 	if c.last {
 		disk.Unreserve(c.seg.log.File)
 	}
-	disk.WriteBack(c.seg.log.File, int64(c.pos-c.passed), int64(c.end-c.pos+c.passed))
+	disk.WriteBack(c.seg.log.File, int64(c.pos-c.directBytes), int64(c.end-c.pos+c.directBytes))
 	return j.writeIndex(c)
 }
 
@@ -209,10 +209,10 @@ func (j *WriteJob) writeBatches(c *chunk) error {
 	pos := int64(c.pos)
 	for from, to := c.bufs[0], c.bufs[0]; from < c.bufs[1]; from = to {
 		start := pos
-		for ; to < c.bufs[1] && j.placed[to] == j.placed[from]; to++ {
+		for ; to < c.bufs[1] && j.direct[to] == j.direct[from]; to++ {
 			pos += int64(len(j.bufs[to]))
 		}
-		if j.placed[from] {
+		if j.direct[from] {
 			continue
 		}
 		if err := j.writeAt(c.seg, j.bufs[from:to], start); err != nil {
@@ -223,7 +223,7 @@ func (j *WriteJob) writeBatches(c *chunk) error {
 }
 
 func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
-	if s := j.cfg.sealer(seg.generation); s != nil {
+	if s := j.cfg.encryptor(seg.generation); s != nil {
 		return s.write(seg.log, bodies, pos)
 	}
 	return seg.log.WritevAt(bodies, pos)
@@ -234,7 +234,7 @@ func (j *WriteJob) openLog(s *segment) (err error) {
 	switch {
 	case s.log != nil:
 		return nil
-	case s.made:
+	case s.created:
 		s.log, err = j.cfg.Files.acquire(s.logName)
 		return err
 	}
@@ -242,11 +242,11 @@ func (j *WriteJob) openLog(s *segment) (err error) {
 	if j.cfg.Preallocate {
 		size = int64(j.cfg.SegmentSize)
 	}
-	again := s.tried
-	s.tried = true
+	again := s.createTried
+	s.createTried = true
 	s.log, err = j.cfg.Files.create(s.logName, size, again)
 	if err == nil {
-		s.made, j.madeFile = true, true
+		s.created, j.madeFile = true, true
 	}
 	return err
 }
@@ -333,7 +333,7 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 			m.chunkWritten(&j.chunks[i])
 		}
 		m.tail.markWritten(j.end)
-		m.passPlaced()
+		m.markDirectWritten()
 		m.tail.evict(m.cfg.TailBytes)
 	}
 	clear(j.bufs)
@@ -342,10 +342,10 @@ func (m *Machine) written(j *WriteJob, complete bool) {
 }
 
 func (m *Machine) chunkWritten(c *chunk) {
-	c.seg.freshDone, c.seg.named = c.done, c.seg.named || c.name
-	m.forgetPassed(c.seg, c.end)
-	if c.cut {
-		c.seg.reused, c.seg.cutting, c.seg.placedEnd = false, false, min(c.seg.placedEnd, c.end)
+	c.seg.memIndexWritten, c.seg.nameDurable = c.done, c.seg.nameDurable || c.syncName
+	m.dropDirectRanges(c.seg, c.end)
+	if c.truncate {
+		c.seg.reused, c.seg.truncateDue, c.seg.directEnd = false, false, min(c.seg.directEnd, c.end)
 	}
 	if !c.seg.dirty {
 		c.seg.dirty = true
@@ -438,7 +438,7 @@ func (m *Machine) SyncDone(j *SyncJob, err error) {
 
 func (m *Machine) synced(j *SyncJob) {
 	for _, s := range j.segments {
-		s.dirty, s.named = false, true
+		s.dirty, s.nameDurable = false, true
 		s.release()
 		s.forgetSynced()
 	}

@@ -47,10 +47,10 @@ func (s *surplusProducers) forget() {
 	}
 	now := s.clock.Now()
 	before := func(µs uint64) uint64 { return now - min(now, µs) }
-	interval, forget := uint64(forgetInterval), partition.Forget{Clients: before(surplusKept), Guests: before(surplusKept)}
+	interval, forget := uint64(forgetInterval), partition.Forget{Clients: before(surplusKept), Sessionless: before(surplusKept)}
 	if count >= partition.SurplusMax/4*3 {
 		// Guests are never refused, so they have to make room at once.
-		interval, forget = forgetIntervalCrowded, partition.Forget{Clients: before(partition.RetiredKeptLeast), Guests: now}
+		interval, forget = forgetIntervalCrowded, partition.Forget{Clients: before(partition.RetiredKeptLeast), Sessionless: now}
 	}
 	if now >= s.lookedAt && now-s.lookedAt < interval {
 		return
