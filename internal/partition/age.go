@@ -1,5 +1,7 @@
 package partition
 
+import "galgo/internal/storage/segment"
+
 // age is what this replica has seen of a segment while it ran. Timestamps are only as good as the
 // clocks that gave them, so expiry counts on the node's monotonic clock wherever it can. An age is
 // no part of the replicated state: it only decides what a primary proposes.
@@ -11,42 +13,48 @@ type age struct {
 	grown        uint64 // uptime in µs at which it was first observed with this size
 }
 
+// agedSegment is a segment with its age.
+type agedSegment struct {
+	segment.Info
+	age age
+}
+
 // Recovered says that the batches so far are of an earlier life: only their timestamps tell when
 // they came. The host calls it when it has replayed the log.
 func (m *Machine) Recovered() {
-	for _, s := range m.segments {
-		s.age = age{inherited: true}
+	for i := range m.log.ages {
+		m.log.ages[i] = age{inherited: true}
 	}
 }
 
 // Observe notes that all applied batches were here at an uptime, in µs. The host calls it in each
 // pass of retention, also on backups: any of them may be the next primary.
 func (m *Machine) Observe(uptime uint64) {
-	for i := len(m.segments) - 1; i >= 0; i-- {
-		s := m.segments[i]
-		if s.age.size == s.size {
-			return // nor have those before it grown
+	for i := len(m.log.ages) - 1; i >= 0; i-- {
+		a, size := &m.log.ages[i], m.log.store.At(i).Size
+		if a.size == size {
+			return // older segments have not grown either
 		}
-		if s.age.size == 0 {
-			s.age.begun = uptime
+		if a.size == 0 {
+			a.begun = uptime
 		}
-		s.age.size, s.age.grown = s.size, uptime
+		a.size, a.grown = size, uptime
 	}
 }
 
 // expired reports whether the last batch of a segment is past the expiry.
-func (s *segment) expired(r Retention) bool {
+func (s agedSegment) expired(r Retention) bool {
 	switch {
 	case r.Expiry == 0:
 		return false
-	case s.age.size == s.size && r.directRanges(s.age.grown, r.Uptime):
+	case s.age.size == s.Size && r.passed(s.age.grown, r.Uptime):
 		return true
 	}
-	return !s.age.appendedHere && r.directRanges(s.time, r.Now)
+	return !s.age.appendedHere && r.passed(s.Time, r.Now)
 }
 
 // mayHaveExpired reports whether the first batch of a segment may be past the expiry.
-func (s *segment) mayHaveExpired(r Retention) bool {
+func (s agedSegment) mayHaveExpired(r Retention) bool {
 	switch {
 	case r.Expiry == 0 || s.age.size == 0:
 		return false
@@ -55,8 +63,8 @@ func (s *segment) mayHaveExpired(r Retention) bool {
 		// ever on a node that restarts more often than its messages expire.
 		return true
 	}
-	return r.directRanges(s.age.begun, r.Uptime) || s.expired(r)
+	return r.passed(s.age.begun, r.Uptime) || s.expired(r)
 }
 
 // directBytes reports whether the expiry has passed between two readings of a clock.
-func (r Retention) directRanges(from, to uint64) bool { return from <= to && to-from >= r.Expiry }
+func (r Retention) passed(from, to uint64) bool { return from <= to && to-from >= r.Expiry }

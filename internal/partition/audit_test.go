@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 // A number that the machine knows, or that is too old for it to know, must not be stored
 // again. After a purge all numbers are new.
 func TestSequences(t *testing.T) {
-	m, err := New(Config{Group: 1, Disk: memdisk.New(memdisk.Options{}), Producers: 2, ProducerRing: 2})
+	m, err := New(Config{Config: segment.Config{Group: 1, Disk: newDisk()}, Producers: 2, ProducerRing: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,11 +44,7 @@ func TestSequences(t *testing.T) {
 // Difference names the part in which two states differ.
 func TestStatesDiffer(t *testing.T) {
 	state := func(change func(*Machine)) *Checkpoint {
-		m, err := New(Config{Group: 1, Disk: memdisk.New(memdisk.Options{})})
-		if err != nil {
-			t.Fatal(err)
-		}
-		m.next, m.low = 5, 5
+		m := loaded(segment.Manifest{Low: 5, Next: 5})
 		change(m)
 		return m.State()
 	}
@@ -57,9 +53,9 @@ func TestStatesDiffer(t *testing.T) {
 		t.Errorf("equal states differ in %s", d)
 	}
 	for want, change := range map[string]func(*Machine){
-		"purges":         func(m *Machine) { m.generation = 3 },
-		"messages":       func(m *Machine) { m.next = 6 },
-		"segments":       func(m *Machine) { m.segments = []*segment{{}} },
+		"purges":         func(m *Machine) { m.log.purge(3, 1) },
+		"messages":       func(m *Machine) { m.log = loaded(segment.Manifest{Low: 5, Next: 6}).log },
+		"segments":       func(m *Machine) { m.log = loaded(segment.Manifest{Low: 5, Next: 5, Segments: []segment.Info{{}}}).log },
 		"stored offsets": func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1}, 0) },
 		"producers":      func(m *Machine) { m.producers.record(1, galgo.ClientID{1}, 1, 1) },
 	} {
@@ -67,7 +63,7 @@ func TestStatesDiffer(t *testing.T) {
 			t.Errorf("got %q, want %q", d, want)
 		}
 	}
-	if err := state(func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1, Offset: 5}, 0) }).Check(); err == nil {
+	if err := state(func(m *Machine) { m.consumers.store(StoreOffset{Kind: 1, Key: 1, Offset: 5}, 0) }).Validate(); err == nil {
 		t.Error("an offset beyond the last message is sound")
 	}
 }

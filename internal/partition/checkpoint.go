@@ -2,41 +2,32 @@ package partition
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
-// Checkpoint is the state of a partition at an operation. It does not contain the
-// messages: it names the segments that have them, and up to the sizes that it gives
-// the segment files are durable. That is the recovery point. Equal operations give
-// equal bytes on every replica.
+// ErrCheckpoint means that the bytes are not a valid checkpoint.
+var ErrCheckpoint = errors.New("partition: checkpoint is not valid")
+
+// Checkpoint is the state of a partition at one operation. It does not contain the messages: its manifest lists the
+// segments that hold them. Replicas that have applied the same operations encode the same bytes.
 type Checkpoint struct {
 	Group       uint64
 	Incarnation uint64
-	Op          uint64 // last operation that is in it
-	Next        uint64 // offset of the next message
-	Low         uint64 // first retained offset
-	Time        uint64 // µs, of the last batch
-	Generation  uint64 // of the last purge
+	Op          uint64 // last operation that it includes
+	segment.Manifest
 
-	segments    []segmentState
 	consumers   []storedOffset
 	producers   []producerState
 	ownerEpochs []ownerEpoch
-	deleted     uint64        // messages from Low on that are trimmed
+	deleted     uint64        // number of messages from Low on that OpDeleteRecords has deleted
 	retired     *retiredState // nil before OpRaise
-}
-
-// segmentState is a segment in a checkpoint.
-type segmentState struct {
-	base, size, last, time uint64
-	indexed                uint64 // position of the last indexed record
-	entries                uint32 // of the index
-	sealed                 bool
 }
 
 // Format of a checkpoint. The counts are bounded by the limits in config.go.
@@ -87,31 +78,23 @@ const (
 	sentSize            = 16
 )
 
-// state copies the state at the last applied operation.
-func (m *Machine) state() *Checkpoint {
-	c := &Checkpoint{
-		Group: m.cfg.Group, Incarnation: m.cfg.Incarnation, Op: m.op,
-		Next: m.next, Low: m.low, Time: m.time, Generation: m.generation,
-		segments:    make([]segmentState, len(m.segments)),
+// State returns a copy of the state at the last applied operation. It writes nothing; see BeginCheckpoint.
+func (m *Machine) State() *Checkpoint {
+	return &Checkpoint{
+		Group: m.group, Incarnation: m.incarnation, Op: m.op,
+		Manifest:    m.log.store.Manifest(),
 		consumers:   slices.Clone(m.consumers.sorted),
 		producers:   m.producers.export(),
 		ownerEpochs: slices.Clone(m.ownerEpochs.sorted),
-		deleted:     m.first() - m.low,
+		deleted:     m.log.first() - m.log.store.Low(),
 		retired:     m.producers.retired.export(),
 	}
-	for i, s := range m.segments {
-		c.segments[i] = segmentState{
-			base: s.base, size: s.size, last: s.last, time: s.time,
-			indexed: s.indexed, entries: s.entries(), sealed: s.sealed,
-		}
-	}
-	return c
 }
 
 // Size returns the encoded length in bytes.
 func (c *Checkpoint) Size() int {
 	n := checkpointHeader + checkpointTrailer
-	n += len(c.segments)*segmentStateSize + len(c.consumers)*consumerStateSize + len(c.ownerEpochs)*ownerEpochStateSize
+	n += len(c.Segments)*segmentStateSize + len(c.consumers)*consumerStateSize + len(c.ownerEpochs)*ownerEpochStateSize
 	for i := range c.producers {
 		n += producerStateSize + len(c.producers[i].ring)*sentSize
 	}
@@ -135,11 +118,11 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	for _, v := range []uint64{c.Group, c.Incarnation, c.Op, c.Next, c.Low, c.Time, c.Generation} {
 		b = le.AppendUint64(b, v)
 	}
-	for _, n := range []int{len(c.segments), len(c.consumers), len(c.producers), len(c.ownerEpochs)} {
+	for _, n := range []int{len(c.Segments), len(c.consumers), len(c.producers), len(c.ownerEpochs)} {
 		b = le.AppendUint32(b, uint32(n))
 	}
-	for i := range c.segments {
-		b = c.segments[i].append(b)
+	for i := range c.Segments {
+		b = appendSegment(b, &c.Segments[i])
 	}
 	for _, s := range c.consumers {
 		b = append(b, byte(s.kind), 0, 0, 0)
@@ -161,12 +144,12 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
 
-func (s *segmentState) append(b []byte) []byte {
-	for _, v := range []uint64{s.base, s.size, s.last, s.time, s.indexed} {
+func appendSegment(b []byte, s *segment.Info) []byte {
+	for _, v := range []uint64{s.Base, s.Size, s.Last, s.Time, s.Indexed} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	b = binary.LittleEndian.AppendUint32(b, s.entries)
-	return append(b, boolByte(s.sealed), 0, 0, 0)
+	b = binary.LittleEndian.AppendUint32(b, s.Entries)
+	return append(b, boolByte(s.Sealed), 0, 0, 0)
 }
 
 func (p *producerState) append(b []byte) []byte {
@@ -199,14 +182,14 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	le := binary.LittleEndian
 	c := &Checkpoint{
 		Group: le.Uint64(b[16:]), Incarnation: le.Uint64(b[24:]), Op: le.Uint64(b[32:]),
-		Next: le.Uint64(b[40:]), Low: le.Uint64(b[48:]), Time: le.Uint64(b[56:]), Generation: le.Uint64(b[64:]),
+		Manifest: segment.Manifest{Next: le.Uint64(b[40:]), Low: le.Uint64(b[48:]), Time: le.Uint64(b[56:]), Generation: le.Uint64(b[64:])},
 	}
 	segments, consumers, producers, ownerEpochs := le.Uint32(b[72:]), le.Uint32(b[76:]), le.Uint32(b[80:]), le.Uint32(b[84:])
 	if segments > SegmentsMax || consumers > ConsumersMax || producers > ProducersMax || ownerEpochs > ownerEpochsMax {
 		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d tenures are above the limits", ErrCheckpoint, segments, consumers, producers, ownerEpochs)
 	}
 	d := decoder{rest: b[checkpointHeader : len(b)-checkpointTrailer]}
-	c.segments = d.segments(segments)
+	c.Segments = d.segments(segments)
 	c.consumers = d.consumers(consumers)
 	c.producers = d.producers(producers)
 	c.ownerEpochs = d.ownerEpochs(ownerEpochs)
@@ -219,7 +202,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: sections do not fill it, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
 	}
-	if err := c.validate(); err != nil {
+	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("%w: group %d op %d: %v", ErrCheckpoint, c.Group, c.Op, err)
 	}
 	return c, nil
@@ -277,17 +260,17 @@ func (d *decoder) flag(b []byte) bool {
 	return b[0] == 1
 }
 
-func (d *decoder) segments(n uint32) []segmentState {
+func (d *decoder) segments(n uint32) []segment.Info {
 	if !d.fits(n, segmentStateSize) {
 		return nil
 	}
 	le := binary.LittleEndian
-	out := make([]segmentState, n)
+	out := make([]segment.Info, n)
 	for i := range out {
 		b := d.take(segmentStateSize)
-		out[i] = segmentState{
-			base: le.Uint64(b), size: le.Uint64(b[8:]), last: le.Uint64(b[16:]), time: le.Uint64(b[24:]),
-			indexed: le.Uint64(b[32:]), entries: le.Uint32(b[40:]), sealed: d.flag(b[44:]),
+		out[i] = segment.Info{
+			Base: le.Uint64(b), Size: le.Uint64(b[8:]), Last: le.Uint64(b[16:]), Time: le.Uint64(b[24:]),
+			Indexed: le.Uint64(b[32:]), Entries: le.Uint32(b[40:]), Sealed: d.flag(b[44:]),
 		}
 	}
 	return out
@@ -353,26 +336,10 @@ func (d *decoder) producer() producerState {
 	return p
 }
 
-// validate refuses a state that no machine reaches.
-func (c *Checkpoint) validate() error {
-	next := c.Low
-	for i, s := range c.segments {
-		switch {
-		case s.base != next:
-			return fmt.Errorf("segment %d starts at offset %d, want %d", i, s.base, next)
-		case s.last < s.base || s.entries == 0 || s.indexed >= s.size:
-			return fmt.Errorf("segment %d at offset %d: last %d, %d bytes, %d index entries up to byte %d", i, s.base, s.last, s.size, s.entries, s.indexed)
-		case s.size >= SegmentSizeMax+RecordMax:
-			return fmt.Errorf("segment %d at offset %d has %d bytes", i, s.base, s.size)
-		case !s.sealed && i < len(c.segments)-1:
-			return fmt.Errorf("segment %d at offset %d is not sealed and not the last", i, s.base)
-		case s.time > c.Time || i > 0 && s.time <= c.segments[i-1].time:
-			return fmt.Errorf("segment %d at offset %d: time %d is out of order", i, s.base, s.time)
-		}
-		next = s.last + 1
-	}
-	if next != c.Next {
-		return fmt.Errorf("next offset %d, segments end before %d", c.Next, next)
+// Validate refuses a state that no machine reaches.
+func (c *Checkpoint) Validate() error {
+	if err := c.Manifest.Validate(); err != nil {
+		return err
 	}
 	if c.deleted > c.Next-c.Low {
 		return fmt.Errorf("%d of %d messages are hidden", c.deleted, c.Next-c.Low)
@@ -421,4 +388,21 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 		}
 	}
 	return nil
+}
+
+// version is the lowest that can hold the checkpoint, so that earlier releases read all that they can.
+func (c *Checkpoint) version() uint32 {
+	switch {
+	case c.retired != nil:
+		return checkpointRaised
+	case c.deleted > 0:
+		return checkpointDeleted
+	}
+	return checkpointVersion
+}
+
+func (d *decoder) deleted() uint64 {
+	n := d.uint64()
+	d.bad = d.bad || n == 0
+	return n
 }

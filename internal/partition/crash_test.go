@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 // script runs everything that a partition can go through: sends that fill segments,
@@ -175,8 +176,8 @@ func TestFaultsOfTheDisk(t *testing.T) {
 					return
 				}
 				switch {
-				case errors.Is(err, ErrSync):
-					if r.m.Err() == nil || r.m.NextWrite(true) != nil || r.m.BeginCheckpoint() != nil {
+				case errors.Is(err, segment.ErrSync):
+					if r.m.Store().Err() == nil || r.m.Store().NextWrite(true) != nil || r.m.BeginCheckpoint() != nil {
 						t.Fatalf("fault %d: the machine goes on writing after %v", at, err)
 					}
 				case err != nil:
@@ -194,7 +195,7 @@ func TestFaultsOfTheDisk(t *testing.T) {
 // unless a sync failed.
 func scriptWithRetries(r *rig) error {
 	err := script(r)
-	if err == nil || errors.Is(err, ErrSync) {
+	if err == nil || errors.Is(err, segment.ErrSync) {
 		return err
 	}
 	if err := r.write(true); err != nil {
@@ -217,20 +218,20 @@ func TestRemoveAtEveryCall(t *testing.T) {
 		d := newDisk()
 		r := newRig(t, smallConfig(d))
 		r.must(script(r))
-		j := r.m.Remove()
+		j := r.m.Store().Remove()
 		if j == nil {
 			t.Fatal("no removal, though no job is in flight")
 		}
 		crash := d.Calls() + k
 		d.Inject(memdisk.Fault{Class: memdisk.Fail, At: k, Times: memdisk.Forever, Ops: memdisk.OpRemove | memdisk.OpSyncDir})
 		err := j.Run()
-		r.m.RemoveDone(j, err)
+		r.m.Store().RemoveDone(j, err)
 		d.ClearFaults()
 		left := d.PowerLoss(seeded(uint64(crash)))
-		if err := RemoveDir(left, r.m.cfg.Dir); err != nil {
+		if err := segment.RemoveDir(left, testDir); err != nil {
 			t.Fatalf("removal stopped at call %d: second attempt: %v", k, err)
 		}
-		if _, err := left.PowerLoss(nil).List(r.m.cfg.Dir); !errors.Is(err, disk.ErrNotExist) {
+		if _, err := left.PowerLoss(nil).List(testDir); !errors.Is(err, disk.ErrNotExist) {
 			t.Fatalf("removal stopped at call %d: the directory is still there: %v", k, err)
 		}
 		if err == nil {

@@ -11,16 +11,17 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 // TestGoldenBytes pins the formats: files that an earlier version wrote must still open.
 func TestGoldenBytes(t *testing.T) {
 	c := &Checkpoint{
-		Group: 7, Incarnation: 11, Op: 300, Next: 40, Low: 10, Time: 1700000000000123, Generation: 2,
-		segments: []segmentState{
-			{base: 10, size: 4100, last: 29, time: 1700000000000050, indexed: 3000, entries: 3, sealed: true},
-			{base: 30, size: 600, last: 39, time: 1700000000000123, indexed: 0, entries: 1},
-		},
+		Group: 7, Incarnation: 11, Op: 300,
+		Manifest: segment.Manifest{Next: 40, Low: 10, Time: 1700000000000123, Generation: 2, Segments: []segment.Info{
+			{Base: 10, Size: 4100, Last: 29, Time: 1700000000000050, Indexed: 3000, Entries: 3, Sealed: true},
+			{Base: 30, Size: 600, Last: 39, Time: 1700000000000123, Indexed: 0, Entries: 1},
+		}},
 		consumers: []storedOffset{{galgo.ConsumerSingle, 5, 12, 0}, {galgo.ConsumerGroup, 1, 39, 0}},
 		producers: []producerState{
 			{client: galgo.ClientID{1, 2}, lastOp: 250, ring: []sent{{9, 30}}},
@@ -28,15 +29,12 @@ func TestGoldenBytes(t *testing.T) {
 		},
 		ownerEpochs: []ownerEpoch{{1, 17}, {258, 3}},
 	}
-	id := indexIdentity{interval: 32768, group: 7, generation: 2, base: 10}
 	golden := []struct {
 		name string
 		got  []byte
 		want string
 	}{
 		{"checkpoint", c.Append(nil), goldenCheckpoint},
-		{"index header", id.appendHeader(nil), goldenIndexHeader},
-		{"index entry", indexEntry{offset: 25, time: 1700000000000050, pos: 3000}.append(nil, id.seed(), 2), goldenIndexEntry},
 		{"store offset", StoreOffset{galgo.ConsumerGroup, true, 7, 300, 5}.Append(nil), "0201070000002c010000000000000500000000000000"},
 		{"delete offset", DeleteOffset{galgo.ConsumerGroup, 258, 6}.Append(nil), "02020100000600000000000000"},
 		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
@@ -60,16 +58,11 @@ const (
 		0000000000000000010000000000000009000000000000001e0000000000000003000000000000000000000000000000
 		2b010000000000000400000000000000020000000100000006000000000000001f000000000000000500000000000000
 		2100000000000000010000001100000000000000020100000300000000000000ecf97d81ea8d4cbe`
-	goldenIndexHeader = `
-		67616c676f6964780100000000800000070000000000000002000000000000000a000000000000000000000000000000
-		0000000000000000000000009b1066b2`
-	goldenIndexEntry = `
-		190000000000000032401e18240a0600b80b0000000000000200000095d433ea`
 )
 
 func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 	r, _ := settledRig(t)
-	good := r.m.state().Append(nil)
+	good := r.m.State().Append(nil)
 	for at := range good {
 		bad := bytes.Clone(good)
 		bad[at] ^= 1 << (at % 8)
@@ -93,14 +86,14 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 // Each case is a checkpoint with a right checksum and one value that no machine can have.
 func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 	spoils := map[string]func(c *Checkpoint){
-		"gap between segments":      func(c *Checkpoint) { c.segments[1].base++ },
-		"segment ends before start": func(c *Checkpoint) { c.segments[0].last = c.segments[0].base - 1 },
-		"segment without index":     func(c *Checkpoint) { c.segments[0].entries = 0 },
-		"two active segments":       func(c *Checkpoint) { c.segments[0].sealed = false },
-		"times out of order":        func(c *Checkpoint) { c.segments[1].time = c.segments[0].time },
-		"indexed behind its end":    func(c *Checkpoint) { c.segments[0].indexed = c.segments[0].size },
-		"segment above the limit":   func(c *Checkpoint) { c.segments[0].size = SegmentSizeMax + RecordMax },
-		"time above the last":       func(c *Checkpoint) { c.Time = c.segments[len(c.segments)-1].time - 1 },
+		"gap between segments":      func(c *Checkpoint) { c.Segments[1].Base++ },
+		"segment ends before start": func(c *Checkpoint) { c.Segments[0].Last = c.Segments[0].Base - 1 },
+		"segment without index":     func(c *Checkpoint) { c.Segments[0].Entries = 0 },
+		"two active segments":       func(c *Checkpoint) { c.Segments[0].Sealed = false },
+		"times out of order":        func(c *Checkpoint) { c.Segments[1].Time = c.Segments[0].Time },
+		"indexed behind its end":    func(c *Checkpoint) { c.Segments[0].Indexed = c.Segments[0].Size },
+		"segment above the limit":   func(c *Checkpoint) { c.Segments[0].Size = segment.SizeMax + segment.RecordMax },
+		"time above the last":       func(c *Checkpoint) { c.Time = c.Segments[len(c.Segments)-1].Time - 1 },
 		"empty segment":             func(c *Checkpoint) { *c = emptySegment(5) },
 		"too many numbers":          func(c *Checkpoint) { c.producers[0].ring = make([]sent, ProducerRingMax+1) },
 		"next behind the segments":  func(c *Checkpoint) { c.Next++ },
@@ -122,7 +115,7 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 		r, _ := settledRig(t)
 		r.sendAs(galgo.ClientID{1}, 1, 1, 8)
 		r.send(1, 8)
-		c := r.m.state()
+		c := r.m.State()
 		if _, err := DecodeCheckpoint(c.Append(nil)); err != nil {
 			t.Fatalf("a sound checkpoint: %v", err)
 		}
@@ -135,7 +128,7 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 
 // emptySegment is a checkpoint whose one segment has no message.
 func emptySegment(at uint64) Checkpoint {
-	return Checkpoint{Op: 1, Low: at, Next: at, Time: 1, segments: []segmentState{{base: at, last: at - 1, size: 100, time: 1, entries: 1}}}
+	return Checkpoint{Op: 1, Manifest: segment.Manifest{Low: at, Next: at, Time: 1, Segments: []segment.Info{{Base: at, Last: at - 1, Size: 100, Time: 1, Entries: 1}}}}
 }
 
 // A checkpoint that counts more producers than it has is refused, not read beyond its end.
@@ -144,45 +137,10 @@ func TestCheckpointWithAProducerTooMany(t *testing.T) {
 	for number := range uint64(4) {
 		r.sendAs(galgo.ClientID{1}, number, 1, 8)
 	}
-	b := r.m.state().Append(nil)
+	b := r.m.State().Append(nil)
 	binary.LittleEndian.PutUint32(b[80:], 2)
 	if _, err := DecodeCheckpoint(reseal(b)); !errors.Is(err, ErrCheckpoint) {
 		t.Errorf("%v, want ErrCheckpoint", err)
-	}
-}
-
-// An index entry decodes only with its own checksum, length and number, and only in the file
-// for which it was made. A header decodes only if it is exactly what appendHeader makes.
-func TestIndexEntryRefusesEveryFlippedBit(t *testing.T) {
-	id := indexIdentity{interval: 1024, group: 7, base: 3}
-	entry := indexEntry{3, 9, 1}.append(nil, id.seed(), 2)
-	header := id.appendHeader(nil)
-	for at := range 8 * len(entry) {
-		bad := bytes.Clone(entry)
-		bad[at/8] ^= 1 << (at % 8)
-		if _, err := decodeIndexEntry(bad, id.seed(), 2); err == nil {
-			t.Fatalf("entry with bit %d flipped decodes", at)
-		}
-	}
-	for at := range 8 * len(header) {
-		bad := bytes.Clone(header)
-		bad[at/8] ^= 1 << (at % 8)
-		if _, err := decodeIndexHeader(bad); err == nil {
-			t.Fatalf("header with bit %d flipped decodes", at)
-		}
-	}
-	for _, b := range [][]byte{entry[:indexEntrySize-1], append(bytes.Clone(entry), 0)} {
-		if _, err := decodeIndexEntry(b, id.seed(), 2); err == nil {
-			t.Fatalf("an entry of %d bytes decodes", len(b))
-		}
-	}
-	if _, err := decodeIndexEntry(entry, id.seed(), 3); err == nil {
-		t.Fatal("entry 2 decodes as entry 3")
-	}
-	other := id
-	other.group++
-	if _, err := decodeIndexEntry(entry, other.seed(), 2); err == nil {
-		t.Fatal("an entry of another group decodes")
 	}
 }
 
@@ -190,11 +148,11 @@ func TestIndexEntryRefusesEveryFlippedBit(t *testing.T) {
 // producer's numbers, is compared with the bytes that are left before anything is allocated.
 func FuzzDecodeCheckpoint(f *testing.F) {
 	r, _ := fuzzRig(f)
-	good := r.m.state().Append(nil)
+	good := r.m.State().Append(nil)
 	f.Add(good)
 	f.Add(raisedCheckpoint().Append(nil))
 	f.Add(good[:len(good)-1])
-	f.Add(newRig(f, smallConfig(newDisk())).m.state().Append(nil))
+	f.Add(newRig(f, smallConfig(newDisk())).m.State().Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		tryCheckpoint(t, b)
 		if len(b) >= checkpointHeader+checkpointTrailer { // past the frame
@@ -211,23 +169,6 @@ func tryCheckpoint(t *testing.T, b []byte) {
 	if got := c.Append(nil); !bytes.Equal(got, b) {
 		t.Fatalf("decodes, and encodes to\n%x, was\n%x", got, b)
 	}
-}
-
-func FuzzDecodeIndex(f *testing.F) {
-	id := indexIdentity{interval: 1024, group: 7, base: 3}
-	f.Add(indexEntry{3, 9, 0}.append(id.appendHeader(nil), id.seed(), 0), uint32(0))
-	f.Fuzz(func(t *testing.T, b []byte, number uint32) {
-		if got, err := decodeIndexHeader(b); err == nil && !bytes.Equal(got.appendHeader(nil), b[:indexHeaderSize]) {
-			t.Fatalf("header %x decodes to %+v", b[:indexHeaderSize], got)
-		}
-		if len(b) < indexHeaderSize {
-			return
-		}
-		rest := b[indexHeaderSize:]
-		if e, err := decodeIndexEntry(rest, id.seed(), number); err == nil && !bytes.Equal(e.append(nil, id.seed(), number), rest) {
-			t.Fatalf("entry %x decodes to %+v", rest, e)
-		}
-	})
 }
 
 func FuzzDecodeBodies(f *testing.F) {
@@ -257,68 +198,11 @@ func FuzzDecodeBodies(f *testing.F) {
 	})
 }
 
-// FuzzWalk gives the walker a log of arbitrary bytes. It must not ask for a buffer that is
-// larger than the log.
-func FuzzWalk(f *testing.F) {
-	r, d := fuzzRig(f)
-	f.Add(d.Bytes(r.m.segments[0].logName))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		d := newDisk()
-		d.Put("log", b)
-		file, err := d.Open("log")
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := walker{
-			seg: &segment{logName: "log"}, file: file, partition: testPartition, end: uint64(len(b)), readSize: 512,
-			buffer: func(n int) []byte {
-				if n > len(b) {
-					t.Fatalf("a buffer of %d bytes for a log of %d", n, len(b))
-				}
-				return make([]byte, n)
-			},
-		}
-		for {
-			record, _, err := w.record()
-			if err != nil {
-				if !errors.Is(err, ErrCorrupt) {
-					t.Fatalf("walk: %v", err)
-				}
-				return
-			}
-			if record == nil {
-				return
-			}
-		}
-	})
-}
-
-func TestSegmentNames(t *testing.T) {
-	for _, n := range []SegmentName{{0, 0, false}, {0, 17, true}, {3, 0, false}, {^uint64(0), ^uint64(0), true}} {
-		suffix := logSuffix
-		if n.Index {
-			suffix = indexSuffix
-		}
-		name := fileName(n.Generation, n.Base, suffix)
-		if got, ok := ParseSegmentName(name); !ok || got != n {
-			t.Errorf("%s parses to %+v, %v; want %+v", name, got, ok, n)
-		}
-	}
-	for _, name := range []string{
-		"", ".log", "0.log", "00000000000000000000", "00000000000000000000.idx", "00000000000000000000.log.tmp",
-		"00000000000000000000-00000000000000000001.log", "99999999999999999999.log", "+0000000000000000001.log", "1-2.index",
-	} {
-		if got, ok := ParseSegmentName(name); ok {
-			t.Errorf("%q parses to %+v", name, got)
-		}
-	}
-}
-
 // Each case is a checkpoint with a wrong header, length, count or reserved byte. It is refused
 // although its checksum is right.
 func TestCheckpointFrame(t *testing.T) {
 	r, _ := settledRig(t)
-	good := r.m.state().Append(nil)
+	good := r.m.State().Append(nil)
 	resealed := func(change func(b []byte) []byte) []byte { return reseal(change(bytes.Clone(good))) }
 	le := binary.LittleEndian
 	for name, c := range map[string]struct {
@@ -339,7 +223,7 @@ func TestCheckpointFrame(t *testing.T) {
 		"a producer not there":  {resealed(func(b []byte) []byte { le.PutUint32(b[80:], le.Uint32(b[80:])+1000); return b }), "sections"},
 		"a tenure not there":    {resealed(func(b []byte) []byte { le.PutUint32(b[84:], le.Uint32(b[84:])+1000); return b }), "sections"},
 		"reserved by a flag":    {resealed(func(b []byte) []byte { b[checkpointHeader+46] = 1; return b }), "sections"},
-		"reserved in consumers": {resealed(func(b []byte) []byte { b[checkpointHeader+len(r.m.segments)*segmentStateSize+2] = 1; return b }), "sections"},
+		"reserved in consumers": {resealed(func(b []byte) []byte { b[checkpointHeader+len(r.segments())*segmentStateSize+2] = 1; return b }), "sections"},
 		"flag that is no flag":  {resealed(func(b []byte) []byte { b[checkpointHeader+44] = 2; return b }), "sections"},
 		"bytes behind the last": {resealed(func(b []byte) []byte { b = append(b, 0); le.PutUint64(b[8:], uint64(len(b))); return b }), "sections"},
 	} {

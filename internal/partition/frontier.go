@@ -5,22 +5,31 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/storage/segment"
 )
 
-// frontier is the state that the next batch has to continue: the applied state,
-// changed by the operations that the primary has put into the log and that are
-// not committed yet.
-type frontier struct {
-	next       uint64              // offset of the next batch to be stamped
-	time       uint64              // µs, of the last batch stamped
+// Frontier is the state that the next proposed operation has to continue: the applied state, plus the effects of the
+// operations that the primary has appended to the log but that are not applied yet. It is not replicated. A new primary
+// rebuilds it with Machine.ResetFrontier and Inherit.
+type Frontier struct {
+	group       uint64
+	partition   uint32
+	segmentSize uint64
+
+	next       uint64              // base offset of the next batch
+	time       uint64              // timestamp of the last stamped batch, in µs
 	generation uint64              // of the last purge in the log
-	inFlight   map[sendID]struct{} // numbered sends in the log and not applied
-	stores     []uint64            // consumers' offsets in the log and not applied, in order
+	inFlight   map[sendID]struct{} // idempotent sends that are in the log but not applied
+	stores     []uint64            // consumer offsets that are in the log but not applied, in log order
 	open       openSegment         // the segment that takes the next batch
 	raised     bool                // OpRaise is applied or in the log
 
-	sequences map[galgo.ClientID]Sequence // the last of inFlight, of each sequenced producer
+	sequences map[galgo.ClientID]Sequence // the newest send in inFlight of each sequenced producer
 }
+
+// Frontier returns the frontier, to which the primary reports the operations that it appends to the log.
+func (m *Machine) Frontier() *Frontier { return &m.frontier }
 
 // openSegment is a segment that is not sealed. Without one the size is 0.
 type openSegment struct{ base, size uint64 }
@@ -30,7 +39,8 @@ func (s *openSegment) add(base, size, segmentSize uint64) {
 	if s.size == 0 {
 		s.base = base
 	}
-	if s.size += size; s.size >= segmentSize {
+	s.size += size
+	if s.size >= segmentSize {
 		s.size = 0
 	}
 }
@@ -41,21 +51,10 @@ type sendID struct {
 	number uint64
 }
 
-func (f *frontier) reset(m *Machine) {
-	*f = frontier{next: m.next, time: m.time, generation: m.generation, inFlight: f.inFlight, stores: f.stores[:0], raised: m.raised()}
-	if s := m.newest(); s != nil && !s.sealed {
-		f.open = openSegment{s.base, s.size}
-	}
-	clear(f.inFlight)
-	if f.inFlight == nil {
-		f.inFlight = make(map[sendID]struct{})
-	}
-}
-
 // applied takes an applied operation out of what is in flight. It also moves the
 // frontier to the applied state where that is ahead: on a backup and at start,
 // batches are applied that were not stamped here.
-func (f *frontier) applied(m *Machine, e *Entry) {
+func (f *Frontier) applied(e *Entry, store *segment.Store) {
 	if e.Operation == OpSend && e.Idempotent {
 		delete(f.inFlight, sendOf(e.Client, e.Request))
 		if f.sequences[e.Client] == Sequence(e.Request) {
@@ -65,9 +64,9 @@ func (f *frontier) applied(m *Machine, e *Entry) {
 	if e.Operation == OpStoreOffset && len(f.stores) > 0 {
 		f.stores = slices.Delete(f.stores, 0, 1)
 	}
-	if m.time > f.time || m.generation > f.generation {
-		f.next, f.time = m.next, max(f.time, m.time)
-		f.generation = max(f.generation, m.generation)
+	if store.Time() > f.time || store.Generation() > f.generation {
+		f.next, f.time = store.Next(), max(f.time, store.Time())
+		f.generation = max(f.generation, store.Generation())
 	}
 }
 
@@ -76,91 +75,107 @@ func (f *frontier) applied(m *Machine, e *Entry) {
 // well. The bytes are final after this. The primary calls it in the order of the
 // log; offsets continue behind the batches that are in flight. ts is the
 // timestamp of the prepare in µs and must be above that of the batch before.
-func (m *Machine) Stamp(batch []byte, ts uint64) (base uint64) {
-	r, err := peekRecord(batch)
-	if err != nil {
-		panic(fmt.Sprintf("partition: group %d: stamp of what is no batch: %v", m.cfg.Group, err))
+func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
+	if len(b) < batch.HeaderSize {
+		panic(fmt.Sprintf("partition: group %d: cannot stamp %d bytes: not a batch", f.group, len(b)))
 	}
-	if ts <= m.frontier.time {
-		panic(fmt.Sprintf("partition: group %d: batch stamped %d after one stamped %d", m.cfg.Group, ts, m.frontier.time))
+	if ts <= f.time {
+		panic(fmt.Sprintf("partition: group %d: batch stamped %d after one stamped %d", f.group, ts, f.time))
 	}
-	base = m.frontier.next
-	stampRecord(batch, uint64(m.cfg.Partition), base, ts)
-	m.frontier.next = base + uint64(r.count)
-	m.frontier.time = ts
-	m.frontier.open.add(base, r.length, m.cfg.SegmentSize)
+	base = f.next
+	b.Stamp(uint64(f.partition), base, ts)
+	f.advance(b)
 	return base
 }
 
+// advance moves the frontier past a stamped batch.
+func (f *Frontier) advance(b batch.Batch) {
+	f.next, f.time = b.BaseOffset()+uint64(b.MessageCount()), b.BaseTimestamp()
+	f.open.add(b.BaseOffset(), b.Length(), f.segmentSize)
+}
+
 // NoteInFlight says that a numbered send was given a place in the log.
-func (m *Machine) NoteInFlight(client galgo.ClientID, number uint64) {
-	m.frontier.inFlight[sendOf(client, number)] = struct{}{}
+func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
+	f.inFlight[sendOf(client, number)] = struct{}{}
 	if ProducerOf(client).Sequenced() {
-		m.frontier.noteSequence(client, Sequence(number))
+		f.noteSequence(client, Sequence(number))
 	}
 }
 
 // NoteStore says that an offset of a consumer was given a place in the log.
-func (m *Machine) NoteStore(offset uint64) { m.frontier.stores = append(m.frontier.stores, offset) }
+func (f *Frontier) NoteStore(offset uint64) { f.stores = append(f.stores, offset) }
 
 // NotePurge says that a purge was given a place in the log: batches stamped
 // after it start at offset 0.
-func (m *Machine) NotePurge(generation uint64) {
-	if generation > m.frontier.generation {
-		m.frontier.generation, m.frontier.next, m.frontier.open = generation, 0, openSegment{}
+func (f *Frontier) NotePurge(generation uint64) {
+	if generation > f.generation {
+		f.generation, f.next, f.open = generation, 0, openSegment{}
 	}
 }
 
 // NoteSeal says that a seal of the segment at an offset was given a place in the log.
-func (m *Machine) NoteSeal(base uint64) {
-	if m.frontier.open.base == base {
-		m.frontier.open = openSegment{}
+func (f *Frontier) NoteSeal(base uint64) {
+	if f.open.base == base {
+		f.open = openSegment{}
 	}
 }
 
 // NoteRaise says that OpRaise was given a place in the log.
-func (m *Machine) NoteRaise() { m.frontier.raised = true }
+func (f *Frontier) NoteRaise() { f.raised = true }
 
-// StampedGeneration returns the generation of the last purge that was applied or given
+// Generation returns the generation of the last purge that was applied or given
 // a place in the log.
-func (m *Machine) StampedGeneration() uint64 { return m.frontier.generation }
+func (f *Frontier) Generation() uint64 { return f.generation }
 
 // Inherit moves the frontier behind an uncommitted operation that an earlier
 // primary has put into the log. A new primary calls it for each of them, in the
 // order of the log, before it stamps anything. Their bytes do not change.
-func (m *Machine) Inherit(e Entry) {
+func (f *Frontier) Inherit(e Entry) {
 	switch e.Operation {
 	case OpSend:
-		r, err := peekRecord(e.Body)
-		if err != nil || r.base != m.frontier.next || r.time <= m.frontier.time {
-			panic(fmt.Sprintf("partition: group %d: inherited op %d has batch at offset %d, time %d; expected offset %d, time above %d (%v)",
-				m.cfg.Group, e.Op, r.base, r.time, m.frontier.next, m.frontier.time, err))
+		b := batch.Batch(e.Body)
+		if len(b) < batch.HeaderSize {
+			panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch", f.group, e.Op))
 		}
-		m.frontier.next, m.frontier.time = r.base+uint64(r.count), r.time
-		m.frontier.open.add(r.base, r.length, m.cfg.SegmentSize)
+		if b.BaseOffset() != f.next || b.BaseTimestamp() <= f.time {
+			panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d",
+				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.next, f.time))
+		}
+		f.advance(b)
 		if e.Idempotent {
-			m.NoteInFlight(e.Client, e.Request)
+			f.NoteInFlight(e.Client, e.Request)
 		}
 	case OpStoreOffset:
 		if s, err := DecodeStoreOffset(e.Body); err == nil {
-			m.NoteStore(s.Offset)
+			f.NoteStore(s.Offset)
 		}
 	case OpPurge:
 		if generation, err := DecodePurge(e.Body); err == nil {
-			m.NotePurge(generation)
+			f.NotePurge(generation)
 		}
 	case OpSeal:
 		if base, err := DecodeSeal(e.Body); err == nil {
-			m.NoteSeal(base)
+			f.NoteSeal(base)
 		}
 	case OpRaise:
-		m.NoteRaise()
+		f.NoteRaise()
 	}
 }
 
-// ResetFrontier forgets what is in flight and sets the frontier back to the applied
-// state. A new primary calls it first, then Inherit.
-func (m *Machine) ResetFrontier() { m.frontier.reset(m) }
+// ResetFrontier forgets the operations in flight and sets the frontier to the applied state. A new primary calls it
+// before Frontier.Inherit.
+func (m *Machine) ResetFrontier() {
+	f, store := &m.frontier, m.log.store
+	f.next, f.time, f.generation = store.Next(), store.Time(), store.Generation()
+	f.stores, f.open, f.raised, f.sequences = f.stores[:0], openSegment{}, m.raised(), nil
+	if s, ok := m.log.active(); ok {
+		f.open = openSegment{s.Base, s.Size}
+	}
+	clear(f.inFlight)
+	if f.inFlight == nil {
+		f.inFlight = make(map[sendID]struct{})
+	}
+}
 
 // CheckIdempotent says whether a numbered send was stored before; base is the offset
 // of its first message if the verdict is Stored.
@@ -176,7 +191,7 @@ func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdi
 // none, and CodeTooManyConsumerOffsets if the table of consumers is full: it stays
 // full until an offset is deleted.
 func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset uint64) galgo.Code {
-	if offset >= m.next {
+	if offset >= m.NextOffset() {
 		return galgo.CodeInvalidOffset
 	}
 	if len(m.consumers.sorted) >= m.consumers.limit {

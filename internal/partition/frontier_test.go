@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 // The next batch is stamped behind those in flight, and a numbered send in flight is known.
@@ -19,11 +20,11 @@ func TestFrontier(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	c := galgo.ClientID{9}
 	first, second := makeBatch(t, 0, 3, 8), makeBatch(t, 3, 2, 8)
-	if base := r.m.Stamp(first, 100); base != 0 {
+	if base := r.m.Frontier().Stamp(first, 100); base != 0 {
 		t.Fatalf("first batch at %d", base)
 	}
-	r.m.NoteInFlight(c, 1)
-	if base := r.m.Stamp(second, 101); base != 3 {
+	r.m.Frontier().NoteInFlight(c, 1)
+	if base := r.m.Frontier().Stamp(second, 101); base != 3 {
 		t.Fatalf("second batch at %d, want 3 behind the one in flight", base)
 	}
 	if v, _ := r.m.CheckIdempotent(c, 1); v != InFlight {
@@ -35,11 +36,11 @@ func TestFrontier(t *testing.T) {
 		t.Fatalf("verdict %v after the pipeline was abandoned", v)
 	}
 	e := Entry{Timestamp: 100, Operation: OpSend, Client: c, Request: 1, Idempotent: true, Body: first}
-	r.m.Inherit(e)
+	r.m.Frontier().Inherit(e)
 	if v, _ := r.m.CheckIdempotent(c, 1); v != InFlight {
 		t.Fatalf("verdict %v on an inherited send", v)
 	}
-	if base := r.m.Stamp(second, 102); base != 3 {
+	if base := r.m.Frontier().Stamp(second, 102); base != 3 {
 		t.Fatalf("batch behind an inherited one at %d, want 3", base)
 	}
 	r.apply(e)
@@ -55,7 +56,7 @@ func TestFrontier(t *testing.T) {
 			t.Fatal("stamped a batch with the time of the one before")
 		}
 	}()
-	r.m.Stamp(makeBatch(t, 0, 1, 8), 102)
+	r.m.Frontier().Stamp(makeBatch(t, 0, 1, 8), 102)
 }
 
 // Operations that are applied later do not move the offsets of batches that are stamped.
@@ -73,7 +74,7 @@ func TestFrontierKeepsItsPlace(t *testing.T) {
 	stamps := func(m *Machine, ts, want uint64) []byte {
 		t.Helper()
 		b := batch()
-		if base := m.Stamp(b, ts); base != want {
+		if base := m.Frontier().Stamp(b, ts); base != want {
 			t.Errorf("batch stamped %d at offset %d, want %d", ts, base, want)
 		}
 		return b
@@ -93,14 +94,14 @@ func TestFrontierKeepsItsPlace(t *testing.T) {
 	stamps(r.m, 20, 1)
 	r.apply(Entry{Timestamp: 10, Operation: OpSend, Body: first})
 	stamps(r.m, 30, 2)
-	r.m.NotePurge(1)
+	r.m.Frontier().NotePurge(1)
 	stamps(r.m, 40, 0)
-	r.m.NotePurge(1)
+	r.m.Frontier().NotePurge(1)
 	stamps(r.m, 50, 1)
-	panics("what is no batch", func() { r.m.Stamp([]byte("x"), 60) })
+	panics("not a batch", func() { r.m.Frontier().Stamp([]byte("x"), 60) })
 	// A purge that another primary ordered is applied: times go on.
 	r.apply(Entry{Operation: OpPurge, Body: AppendPurge(nil, 2)})
-	panics("batch stamped 50 after one stamped 50", func() { r.m.Stamp(batch(), 50) })
+	panics("batch stamped 50 after one stamped 50", func() { r.m.Frontier().Stamp(batch(), 50) })
 	stamps(r.m, 60, 0)
 
 	r.m.ResetFrontier()
@@ -109,13 +110,13 @@ func TestFrontierKeepsItsPlace(t *testing.T) {
 		stampRecord(b, testPartition, base, ts)
 		return Entry{Timestamp: ts, Operation: OpSend, Body: b}
 	}
-	panics("expected offset 0", func() { r.m.Inherit(inherited(1, 70)) })
-	panics("time above 10", func() { r.m.Inherit(inherited(0, 10)) })
-	r.m.Inherit(inherited(0, 70))
-	r.m.Inherit(Entry{Operation: OpPurge, Body: AppendPurge(nil, 3)})
+	panics("expected offset 0", func() { r.m.Frontier().Inherit(inherited(1, 70)) })
+	panics("time above 10", func() { r.m.Frontier().Inherit(inherited(0, 10)) })
+	r.m.Frontier().Inherit(inherited(0, 70))
+	r.m.Frontier().Inherit(Entry{Operation: OpPurge, Body: AppendPurge(nil, 3)})
 	stamps(r.m, 80, 0)
-	f := frontier{generation: 5}
-	if f.applied(&Machine{time: 9}, &Entry{}); f.generation != 5 || f.time != 9 {
+	f := Frontier{generation: 5}
+	if f.applied(&Entry{}, loaded(segment.Manifest{Time: 9}).Store()); f.generation != 5 || f.time != 9 {
 		t.Errorf("generation %d, time %d after an operation of time 9; want 5 and 9", f.generation, f.time)
 	}
 	if code := r.m.CheckDelete(galgo.ConsumerSingle, 1); code != galgo.CodeConsumerOffsetNotFound {

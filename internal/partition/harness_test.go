@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/zeebo/xxh3"
 
@@ -16,6 +17,7 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 const (
@@ -24,7 +26,9 @@ const (
 	startTime     = 1_700_000_000_000_000
 )
 
-// testVault encrypts the segments of all rigs while it is set: see sealed.
+var testDir = segment.Dir(testGroup)
+
+// testVault encrypts the segments of all rigs while it is set: see TestEncryptedSegments.
 var testVault *cipher.Vault
 
 // tb has the methods of a test that the rig needs. *rapid.T has them too.
@@ -36,9 +40,11 @@ type tb interface {
 // smallConfig has segments and index intervals of a few batches.
 func smallConfig(d disk.Disk) Config {
 	return Config{
-		Group: testGroup, Incarnation: 11, Stream: 1, Topic: 2, Partition: testPartition, Disk: d,
-		SegmentSize: 4096, MessagesToSave: 8, BytesToSave: 2048, IndexInterval: 1024, TailBytes: 1500,
-		Consumers: 8, Producers: 4, ProducerRing: 4, Vault: testVault,
+		Config: segment.Config{
+			Group: testGroup, Partition: testPartition, Disk: d, Vault: testVault,
+			SegmentSize: 4096, MessagesToSave: 8, BytesToSave: 2048, IndexInterval: 1024, TailBytes: 1500,
+		},
+		Incarnation: 11, Consumers: 8, Producers: 4, ProducerRing: 4,
 	}
 }
 
@@ -81,6 +87,19 @@ func makeBatch(t tb, first uint64, count, size int) []byte {
 	return b
 }
 
+func stampRecord(b []byte, partition, base, time uint64) { batch.Batch(b).Stamp(partition, base, time) }
+
+func (r *rig) segments() []segment.Info { return r.m.State().Segments }
+
+// loaded returns a machine with the given segments, none of which has files.
+func loaded(manifest segment.Manifest) *Machine {
+	m, err := load(Config{Config: segment.Config{Group: 1, Disk: newDisk()}}, &Checkpoint{Group: 1, Manifest: manifest})
+	if err != nil {
+		panic(err)
+	}
+	return m
+}
+
 // apply gives the operation the next place in the log and applies it.
 func (r *rig) apply(e Entry) Result {
 	e.Op = r.m.Op() + 1
@@ -95,7 +114,7 @@ func (r *rig) sendAs(client galgo.ClientID, number uint64, count, size int) Resu
 	body := makeBatch(r.t, r.sent, count, size)
 	r.sent += uint64(count)
 	r.time += 10
-	base := r.m.Stamp(body, r.time)
+	base := r.m.Frontier().Stamp(body, r.time)
 	return r.apply(Entry{Timestamp: r.time, Operation: OpSend, Client: client, Request: number, Idempotent: !client.IsZero(), Offset: base, Body: body})
 }
 
@@ -108,7 +127,7 @@ func (r *rig) deleteOffset(kind galgo.ConsumerKind, key uint32) galgo.Code {
 }
 
 func (r *rig) purge(generation uint64) {
-	r.m.NotePurge(generation)
+	r.m.Frontier().NotePurge(generation)
 	r.apply(Entry{Operation: OpPurge, Body: AppendPurge(nil, generation)})
 }
 
@@ -119,12 +138,12 @@ func (r *rig) truncate(upTo uint64) {
 // write runs the writes that are due, with force all that are possible, and the removals.
 func (r *rig) write(force bool) error {
 	for {
-		j := r.m.NextWrite(force)
+		j := r.m.Store().NextWrite(force)
 		if j == nil {
 			return r.remove()
 		}
 		err := j.Run()
-		r.m.WriteDone(j, err)
+		r.m.Store().WriteDone(j, err)
 		if err != nil {
 			return err
 		}
@@ -135,7 +154,7 @@ func (r *rig) write(force bool) error {
 func (r *rig) save() error {
 	j := r.m.BeginCheckpoint()
 	if j == nil {
-		r.t.Fatalf("no checkpoint at op %d: a job is in flight, or %v", r.m.Op(), r.m.Err())
+		r.t.Fatalf("no checkpoint at op %d: a job is in flight, or %v", r.m.Op(), r.m.Store().Err())
 	}
 	err := j.Run()
 	r.m.SyncDone(j, err)
@@ -149,12 +168,12 @@ func (r *rig) save() error {
 }
 
 func (r *rig) remove() error {
-	j := r.m.NextRemove()
+	j := r.m.Store().NextRemove()
 	if j == nil {
 		return nil
 	}
 	err := j.Run()
-	r.m.RemoveDone(j, err)
+	r.m.Store().RemoveDone(j, err)
 	return err
 }
 
@@ -288,8 +307,8 @@ func checkReply(p *Plan, r *Reply, req PollRequest, got []polled) error {
 // checkpoint, have the same bytes in their files.
 func mustEqual(t tb, what string, got, want *rig) {
 	t.Helper()
-	if a, b := got.m.state().Append(nil), want.m.state().Append(nil); !bytes.Equal(a, b) {
-		t.Fatalf("%s: state at op %d differs:\n got %+v\nwant %+v", what, got.m.Op(), got.m.state(), want.m.state())
+	if a, b := got.m.State().Append(nil), want.m.State().Append(nil); !bytes.Equal(a, b) {
+		t.Fatalf("%s: state at op %d differs:\n got %+v\nwant %+v", what, got.m.Op(), got.m.State(), want.m.State())
 	}
 	mustPollEqual(t, what+", before the checkpoint", got, want)
 	got.must(got.save())
@@ -303,11 +322,11 @@ func mustEqual(t tb, what string, got, want *rig) {
 func mustPollEqual(t tb, what string, got, want *rig) {
 	t.Helper()
 	var strategies []galgo.PollingStrategy
-	for o := uint64(0); o <= want.m.next; o += 1 + want.m.next/5 {
+	for o := uint64(0); o <= want.m.NextOffset(); o += 1 + want.m.NextOffset()/5 {
 		strategies = append(strategies, galgo.FromOffset(o))
 	}
 	for i := range uint64(4) {
-		strategies = append(strategies, galgo.FromTimestamp(startTime+i*(want.m.time-startTime)/3))
+		strategies = append(strategies, galgo.FromTimestamp(startTime+i*(want.m.Store().Time()-startTime)/3))
 	}
 	strategies = append(strategies, galgo.FromFirst(), galgo.FromLast(), galgo.FromNext())
 	for _, s := range strategies {
@@ -327,16 +346,18 @@ func filesOf(t tb, r *rig) string {
 	d := r.cfg.Disk.(*memdisk.Disk)
 	var out strings.Builder
 	for _, name := range d.Names() {
-		if !strings.HasPrefix(name, r.m.cfg.Dir+"/") {
+		if !strings.HasPrefix(name, testDir+"/") {
 			continue
 		}
 		content := d.Bytes(name)
-		if s := r.m.segments; r.cfg.Preallocate && len(s) > 0 && name == s[len(s)-1].logName {
-			if end := s[len(s)-1].size; len(bytes.Trim(content[end:], "\x00")) == 0 {
+		n, _ := segment.ParseName(path.Base(name))
+		if s := r.segments(); r.cfg.Preallocate && len(s) > 0 && n == (segment.Name{Generation: r.m.Generation(), Base: s[len(s)-1].Base}) {
+			if end := s[len(s)-1].Size; len(bytes.Trim(content[end:], "\x00")) == 0 {
 				content = content[:end]
 			}
 		}
-		content = opened(t, r, name, content)
+		content, err := segment.DecryptLog(content, testGroup, name, r.cfg.Vault)
+		r.must(err)
 		fmt.Fprintf(&out, "\n  %s %d %x", path.Base(name), len(content), checksumOf(content))
 	}
 	return out.String()
@@ -346,7 +367,7 @@ func filesOf(t tb, r *rig) string {
 func segmentFiles(d *memdisk.Disk) []string {
 	var names []string
 	for _, name := range d.Names() {
-		if _, ok := ParseSegmentName(path.Base(name)); ok {
+		if _, ok := segment.ParseName(path.Base(name)); ok {
 			names = append(names, path.Base(name))
 		}
 	}
@@ -376,4 +397,22 @@ func reseal(b []byte) []byte {
 	end := len(b) - checkpointTrailer
 	binary.LittleEndian.PutUint64(b[end:], xxh3.Hash(b[:end]))
 	return b
+}
+
+// settledRig has several segments and a checkpoint of them, and no batch in memory.
+func settledRig(t *testing.T) (*rig, *memdisk.Disk) {
+	t.Helper()
+	d := newDisk()
+	r := newRig(t, smallConfig(d))
+	for i := range 24 {
+		r.send(1+i%3, 100+i*20)
+	}
+	r.send(2, 30)
+	if s := r.segments(); s[len(s)-1].Sealed {
+		t.Fatal("the last segment is full: there is no active one")
+	}
+	r.store(galgo.ConsumerSingle, 1, 9, false)
+	r.must(r.save())
+	r.m.Store().Evict(0)
+	return r, d
 }

@@ -2,14 +2,13 @@ package partition
 
 import (
 	"math"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 )
 
 // Hash hashes the checkpoint that the machine would make now. It is the same on all replicas
 // that have applied the same operations, whatever each has written so far.
-func (m *Machine) Hash() [16]byte { return xxh3.Hash128(m.state().Append(nil)).Bytes() }
+func (m *Machine) Hash() [16]byte { return xxh3.Hash128(m.State().Append(nil)).Bytes() }
 
 // corruptionKey is that of a consumer group which no simulation makes.
 const corruptionKey = math.MaxUint32
@@ -20,15 +19,3 @@ func (m *Machine) CorruptState(mark uint64) { m.ownerEpochs.set(corruptionKey, m
 
 // CorruptionMark returns the mark of Spoil; 0 if there is none.
 func (m *Machine) CorruptionMark() uint64 { return m.ownerEpochs.epoch(corruptionKey) }
-
-// CorruptBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
-// numbers wrap around.
-func (m *Machine) CorruptBatch(which, bit int) bool {
-	if m.tail.len() == 0 {
-		return false
-	}
-	r := &m.tail.live()[which%m.tail.len()]
-	r.body = slices.Clone(r.body) // the simulated client may still have it
-	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
-	return true
-}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 func checksumOf(b []byte) uint64 { return crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)) }
@@ -53,7 +54,7 @@ func TestIdleAndNewPartitionsTouchNoFile(t *testing.T) {
 		t.Fatalf("a partition below its thresholds made %v", names)
 	}
 	r.must(r.save())
-	if used, _ := r.m.cfg.Files.Open(); used != 0 {
+	if used, _ := r.m.Store().Config().Files.Open(); used != 0 {
 		t.Fatalf("%d files are in use after a checkpoint", used)
 	}
 }
@@ -67,12 +68,12 @@ func TestSegmentEndsWithTheBatchThatReachesItsSize(t *testing.T) {
 		r.must(r.write(true)) // how writes are grouped must not matter
 	}
 	r.must(r.save())
-	infos := r.m.Segments()
+	infos := r.segments()
 	if record != 512 || len(infos) != 3 {
 		t.Fatalf("20 records of %d bytes in %d segments, want 3", record, len(infos))
 	}
-	for i, want := range []SegmentInfo{{Base: 0, Last: 7, Size: 4096, Sealed: true}, {Base: 8, Last: 15, Size: 4096, Sealed: true}, {Base: 16, Last: 19, Size: 2048}} {
-		want.Time = infos[i].Time
+	for i, want := range []segment.Info{{Base: 0, Last: 7, Size: 4096, Sealed: true}, {Base: 8, Last: 15, Size: 4096, Sealed: true}, {Base: 16, Last: 19, Size: 2048}} {
+		want.Time, want.Indexed, want.Entries = infos[i].Time, infos[i].Indexed, infos[i].Entries
 		if infos[i] != want {
 			t.Fatalf("segment %d is %+v, want %+v", i, infos[i], want)
 		}
@@ -158,12 +159,12 @@ func TestPurgeWithSendsInFlight(t *testing.T) {
 	r.send(5, 8)
 	// A pipeline of send, purge, send that commits later.
 	one, two := makeBatch(t, 100, 2, 8), makeBatch(t, 200, 2, 8)
-	if base := r.m.Stamp(one, r.time+1); base != 5 {
+	if base := r.m.Frontier().Stamp(one, r.time+1); base != 5 {
 		t.Fatalf("send in flight at %d, want 5", base)
 	}
-	r.m.NotePurge(1)
-	r.m.NotePurge(1)
-	if base := r.m.Stamp(two, r.time+2); base != 0 {
+	r.m.Frontier().NotePurge(1)
+	r.m.Frontier().NotePurge(1)
+	if base := r.m.Frontier().Stamp(two, r.time+2); base != 0 {
 		t.Fatalf("send behind a purge in flight at %d, want 0", base)
 	}
 	r.apply(Entry{Timestamp: r.time + 1, Operation: OpSend, Offset: 5, Body: one})
@@ -241,7 +242,7 @@ func TestApplyPanicsOnABrokenLog(t *testing.T) {
 			r.send(1, 8)
 			body := makeBatch(t, 9, 1, 8)
 			r.time += 10
-			e := Entry{Op: r.m.Op() + 1, Timestamp: r.time, Operation: OpSend, Offset: r.m.Stamp(body, r.time), Body: body}
+			e := Entry{Op: r.m.Op() + 1, Timestamp: r.time, Operation: OpSend, Offset: r.m.Frontier().Stamp(body, r.time), Body: body}
 			spoil(r, &e)
 			defer func() {
 				if recover() == nil {
@@ -284,14 +285,14 @@ func TestProducers(t *testing.T) {
 	verdict(2, 1, Fresh, 0)
 	verdict(1, 70, Duplicate, 13)
 	verdict(3, 1, Duplicate, 11)
-	before := r.m.state().Append(nil)
+	before := r.m.State().Append(nil)
 	r.send(1, 8) // not numbered: leaves the table alone
-	after, _ := DecodeCheckpoint(r.m.state().Append(nil))
+	after, _ := DecodeCheckpoint(r.m.State().Append(nil))
 	was, _ := DecodeCheckpoint(before)
 	if len(after.producers) != 4 || after.producers[3].lastOp != was.producers[3].lastOp {
 		t.Fatalf("a send without number changed the table: %+v", after.producers)
 	}
-	d := r.m.cfg.Disk
+	d := r.m.Store().Config().Disk
 	r.must(r.save())
 	r.must(r.reopen(d))
 	verdict(1, 20, TooOld, 0)
@@ -304,7 +305,7 @@ func TestConfigLimits(t *testing.T) {
 	bad := map[string]func(*Config){
 		"group 0":       func(c *Config) { c.Group = 0 },
 		"no disk":       func(c *Config) { c.Disk = nil },
-		"segment size":  func(c *Config) { c.SegmentSize = SegmentSizeMax + 1 },
+		"segment size":  func(c *Config) { c.SegmentSize = segment.SizeMax + 1 },
 		"interval":      func(c *Config) { c.IndexInterval = 1 },
 		"consumers":     func(c *Config) { c.Consumers = ConsumersMax + 1 },
 		"producers":     func(c *Config) { c.Producers = -1 },

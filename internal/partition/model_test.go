@@ -24,6 +24,7 @@ type model struct {
 
 type modelBatch struct {
 	base, last uint64
+	bytes      uint64
 	ends       bool // the last of its segment
 }
 
@@ -34,7 +35,7 @@ func (m *model) send(base uint64, numbers []uint64, time, bytes uint64) {
 		m.messages = append(m.messages, polled{base + uint64(i), n, time})
 	}
 	m.size += bytes
-	b := modelBatch{base: base, last: base + uint64(len(numbers)) - 1}
+	b := modelBatch{bytes: bytes, base: base, last: base + uint64(len(numbers)) - 1}
 	if m.size >= m.segment {
 		b.ends, m.size = true, 0
 	}
@@ -117,7 +118,7 @@ func (r *modelled) check(req PollRequest) {
 		r.t.Fatalf("op %d: poll %+v: %v", r.m.Op(), req, err)
 	}
 	if want := r.model.poll(req); !slices.Equal(got, want) {
-		r.t.Fatalf("op %d: poll %+v:\n got %v\nwant %v\nsegments %+v", r.m.Op(), req, got, want, r.m.Segments())
+		r.t.Fatalf("op %d: poll %+v:\n got %v\nwant %v\nsegments %+v", r.m.Op(), req, got, want, r.segments())
 	}
 }
 
@@ -127,10 +128,10 @@ func TestPollsEveryStart(t *testing.T) {
 	places := map[string]func(r *modelled){
 		"memory":                func(r *modelled) {},
 		"written, in memory":    func(r *modelled) { r.must(r.write(true)) },
-		"disk":                  func(r *modelled) { r.must(r.write(true)); r.m.Evict(0) },
-		"disk, then memory":     func(r *modelled) { r.must(r.write(true)); r.m.Evict(1200) },
-		"checkpoint":            func(r *modelled) { r.must(r.save()); r.m.Evict(0) },
-		"checkpoint and memory": func(r *modelled) { r.must(r.save()); r.m.Evict(0); r.send(3, 50); r.send(1, 9) },
+		"disk":                  func(r *modelled) { r.must(r.write(true)); r.m.Store().Evict(0) },
+		"disk, then memory":     func(r *modelled) { r.must(r.write(true)); r.m.Store().Evict(1200) },
+		"checkpoint":            func(r *modelled) { r.must(r.save()); r.m.Store().Evict(0) },
+		"checkpoint and memory": func(r *modelled) { r.must(r.save()); r.m.Store().Evict(0); r.send(3, 50); r.send(1, 9) },
 		"recovered":             func(r *modelled) { r.must(r.save()); r.must(r.reopen(killed(r.rig))) },
 		"recovered and redone":  func(r *modelled) { r.must(r.save()); r.send(4, 80); r.must(r.reopen(killed(r.rig))) },
 		"redone from nothing":   func(r *modelled) { r.must(r.write(true)); r.must(r.reopen(killed(r.rig))) },
@@ -138,7 +139,7 @@ func TestPollsEveryStart(t *testing.T) {
 			r.truncate(20)
 			r.model.truncate(20)
 			r.must(r.save())
-			r.m.Evict(0)
+			r.m.Store().Evict(0)
 		},
 	}
 	for name, place := range places {
@@ -205,7 +206,7 @@ func TestRandomHistories(t *testing.T) {
 			"job":      h.startJob,
 			"done":     h.endJob,
 			"settle":   func(*rapid.T) { h.endJob(nil); r.must(r.save()) },
-			"trim":     func(*rapid.T) { r.m.Evict(0) },
+			"trim":     func(*rapid.T) { r.m.Store().Evict(0) },
 			"restart":  h.restart,
 			"power":    h.powerLoss,
 			"poll":     h.pollSome,
@@ -260,9 +261,9 @@ func (h *history) startJob(t *rapid.T) {
 		t.Skip()
 	}
 	if rapid.Bool().Draw(t, "write") {
-		if j := h.m.NextWrite(rapid.Bool().Draw(t, "force")); j != nil {
+		if j := h.m.Store().NextWrite(rapid.Bool().Draw(t, "force")); j != nil {
 			err := j.Run()
-			h.done = func() { h.m.WriteDone(j, err); h.must(err) }
+			h.done = func() { h.m.Store().WriteDone(j, err); h.must(err) }
 		}
 		return
 	}
@@ -308,23 +309,49 @@ func (h *history) pollSome(t *rapid.T) {
 }
 
 func (h *history) invariants(*rapid.T) {
-	tail := &h.m.tail
-	bytes, unwritten, messages := 0, uint64(0), uint64(0)
-	for i, b := range tail.live() {
-		bytes += len(b.body)
-		if tail.first+uint64(i) >= tail.written {
-			unwritten += uint64(len(b.body))
-			messages += uint64(b.count)
+	unwritten := uint64(0)
+	for _, b := range h.model.batches {
+		if b.base >= h.m.Store().WrittenBelow() {
+			unwritten += b.bytes
 		}
 	}
-	if bytes != tail.bytes || unwritten != tail.unwrittenBytes || messages != tail.unwrittenMessages {
-		h.t.Fatalf("tail counts %d bytes, %d unwritten bytes, %d messages; has %d, %d, %d",
-			tail.bytes, tail.unwrittenBytes, tail.unwrittenMessages, bytes, unwritten, messages)
+	if s := h.m.Stats().Snapshot(); s.Unwritten != unwritten || s.Resident < unwritten {
+		h.t.Fatalf("%d bytes are in memory and %d unwritten, want %d unwritten", s.Resident, s.Unwritten, unwritten)
 	}
 	if got, want := h.m.NextOffset(), uint64(len(h.model.messages)); got != want {
 		h.t.Fatalf("next offset %d, want %d", got, want)
 	}
 	if f := h.m.Stats().Snapshot(); f.Messages != uint64(len(h.model.messages))-h.model.low {
 		h.t.Fatalf("figures %+v, model has %d messages from %d", f, len(h.model.messages), h.model.low)
+	}
+}
+
+// A read-ahead serves the poll that resolves to its offset, whichever strategy that poll uses.
+func TestReadAheadFollowsTheState(t *testing.T) {
+	for name, tc := range map[string]struct {
+		meanwhile func(r *rig, next *PollRequest)
+		served    bool
+	}{
+		"by a stored offset": {func(r *rig, next *PollRequest) {
+			r.store(next.Kind, next.Key, 0, false)
+			next.Strategy = galgo.FromNext()
+		}, true},
+		"records deleted": {func(r *rig, _ *PollRequest) { r.trim(2) }, false},
+	} {
+		r, _ := settledRig(t)
+		req := PollRequest{Strategy: galgo.FromFirst(), Count: 1, Kind: galgo.ConsumerSingle, Key: 2}
+		var p Plan
+		var reply Reply
+		var a ReadAhead
+		r.m.Poll(req, &p)
+		r.must(p.Read(&reply))
+		a.Follow(&p, &reply, 3*reply.Bytes/2)
+		a.Read()
+		req.Strategy = galgo.FromOffset(reply.Last + 1)
+		tc.meanwhile(r, &req)
+		r.m.Poll(req, &p)
+		if served := a.Serve(&p, new(Reply)); served != tc.served || a.Serve(&p, new(Reply)) {
+			t.Errorf("%s: served %t, want %t, and never twice", name, served, tc.served)
+		}
 	}
 }

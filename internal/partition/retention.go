@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 // offsetExpiry is how long the offset of a single consumer holds messages when nobody stores it
@@ -38,37 +39,23 @@ type Retention struct {
 // none are. The segment that still takes batches is never dropped. Below forced they go
 // whatever consumers have read.
 func (m *Machine) Disposable(r Retention) (below, forced uint64) {
-	all, unheld := m.due(r)
-	forced = m.endOf(unheld, math.MaxUint64)
+	all, unheld := m.log.due(r)
+	forced = m.log.endOf(unheld, math.MaxUint64)
 	if all == unheld {
 		return forced, forced
 	}
-	return max(forced, m.endOf(all, m.barrier(r))), forced
-}
-
-// due counts the oldest segments that are beyond the limits, and those of them that no consumer can hold.
-func (m *Machine) due(r Retention) (all, unheld int) {
-	expired, oversized := m.expired(r), m.oversized(r)
-	for unheld < len(m.segments) && m.segments[unheld].last < m.deletedBelow {
-		unheld++
-	}
-	if !r.HoldExpiry {
-		unheld = max(unheld, expired)
-	}
-	if !r.HoldBytes {
-		unheld = max(unheld, oversized)
-	}
-	return max(unheld, expired, oversized), unheld
+	return max(forced, m.log.endOf(all, m.barrier(r))), forced
 }
 
 // Exceeds reports whether the oldest segment is beyond the size limit or trimmed. It takes constant time.
 func (m *Machine) Exceeds(r *Retention) bool {
-	return len(m.segments) > 0 && (m.segments[0].last < m.deletedBelow || r.exceeded(m.bytes, m.segments[0]))
+	store := m.log.store
+	return store.Len() > 0 && (store.At(0).Last < m.log.deletedBelow || r.exceeded(store.Bytes(), store.At(0)))
 }
 
 // exceeded reports whether a partition of a size has to drop its oldest segment.
-func (r *Retention) exceeded(size uint64, oldest *segment) bool {
-	return r.Bytes > 0 && oldest.sealed && size > r.Bytes && size-oldest.size >= r.Keep
+func (r *Retention) exceeded(size uint64, oldest segment.Info) bool {
+	return r.Bytes > 0 && oldest.Sealed && size > r.Bytes && size-oldest.Size >= r.Keep
 }
 
 // barrier returns the highest offset that all consumers who count have processed.
@@ -88,8 +75,8 @@ func (m *Machine) abandoned(s storedOffset, now uint64) bool {
 	if s.kind != galgo.ConsumerSingle || s.stored == 0 || s.stored+offsetExpiry > now {
 		return false
 	}
-	i := m.segmentOf(target{value: s.offset + 1})
-	return i < len(m.segments) && m.segments[i].time+offsetExpiry <= now
+	i := m.log.store.Find(s.offset + 1)
+	return i < m.log.store.Len() && m.log.store.At(i).Time+offsetExpiry <= now
 }
 
 // Consumer is a single consumer or a consumer group with an offset in a partition.
@@ -108,10 +95,10 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 		consumers = append(consumers, Consumer{Kind: s.kind, Key: s.key, Offset: s.offset, Abandoned: m.abandoned(s, r.Now)})
 	}
 	consumers = append(consumers, others...)
-	overdue := m.overdue(r)
+	overdue := m.log.overdue(r)
 	from := make([]uint64, len(overdue)+1) // the bytes from each segment on
 	for i, s := range slices.Backward(overdue) {
-		from[i] = from[i+1] + s.size
+		from[i] = from[i+1] + s.Size
 	}
 	for i := range consumers {
 		if !consumers[i].Abandoned {
@@ -124,26 +111,23 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 // MeasureHeld publishes, as Figures.Held, the bytes that only consumers keep from being dropped.
 func (m *Machine) MeasureHeld(r Retention) {
 	held := uint64(0)
-	if overdue := m.overdue(r); len(overdue) > 0 {
+	if overdue := m.log.overdue(r); len(overdue) > 0 {
 		for _, s := range overdue[firstAbove(overdue, m.barrier(r)):] {
-			held += s.size
+			held += s.Size
 		}
 	}
 	m.stats.held.Store(held)
 }
 
 // HasOverdue reports whether there are segments beyond the limits that consumers can hold.
-func (m *Machine) HasOverdue(r Retention) bool { return len(m.overdue(r)) > 0 }
-
-// overdue returns the segments that are beyond the limits and that consumers can hold.
-func (m *Machine) overdue(r Retention) []*segment {
-	all, unheld := m.due(r)
-	return m.segments[unheld:all]
+func (m *Machine) HasOverdue(r Retention) bool {
+	all, unheld := m.log.due(r)
+	return all > unheld
 }
 
 // firstAbove returns the index of the first segment with a message above an offset.
-func firstAbove(segments []*segment, offset uint64) int {
-	return sort.Search(len(segments), func(i int) bool { return segments[i].last > offset })
+func firstAbove(segments []segment.Info, offset uint64) int {
+	return sort.Search(len(segments), func(i int) bool { return segments[i].Last > offset })
 }
 
 // Bound selects the oldest segments of a partition: those that end below an offset and
@@ -163,12 +147,13 @@ func (b Bound) Max(other Bound) Bound {
 // Oldest returns the bound of the n oldest sealed segments; of fewer, if there are not as
 // many or a consumer with a stored offset has not processed them yet.
 func (m *Machine) Oldest(n int) (b Bound) {
-	below := m.endOf(n, m.consumers.least())
-	for _, s := range m.segments {
-		if s.last >= below {
+	below := m.log.endOf(n, m.consumers.least())
+	for i := range m.log.store.Len() {
+		s := m.log.store.At(i)
+		if s.Last >= below {
 			break
 		}
-		b = Bound{s.last + 1, s.time}
+		b = Bound{s.Last + 1, s.Time}
 	}
 	return b
 }
@@ -176,18 +161,18 @@ func (m *Machine) Oldest(n int) (b Bound) {
 // Bounded returns the offset where the segments end that a bound selects; 0 if it selects
 // none. Segments that a consumer with a stored offset has not processed yet are left out.
 func (m *Machine) Bounded(b Bound) (below uint64) {
-	if m.within(b, math.MaxUint64) == 0 {
+	if m.log.within(b, math.MaxUint64) == 0 {
 		return 0 // the usual case: it saves the search through all stored offsets
 	}
-	return m.within(b, m.consumers.least())
+	return m.log.within(b, m.consumers.least())
 }
 
 // Before reports whether the last segment that a bound names has still to be filled or sealed here.
 func (m *Machine) Before(b Bound) bool {
-	if s := m.newest(); s != nil && !s.sealed && (Bound{s.last + 1, s.time}) == b {
+	if s, ok := m.log.active(); ok && (Bound{s.Last + 1, s.Time}) == b {
 		return true
 	}
-	return m.next < b.Below && m.time <= b.Until
+	return m.NextOffset() < b.Below && m.log.store.Time() <= b.Until
 }
 
 // Droppable checks a truncation again at the moment when it is put into the log, and
@@ -199,49 +184,5 @@ func (m *Machine) Droppable(below, forced, now uint64) uint64 {
 	for _, offset := range m.frontier.stores {
 		barrier = min(barrier, offset)
 	}
-	return max(m.within(Bound{forced, math.MaxUint64}, math.MaxUint64), m.within(Bound{below, math.MaxUint64}, barrier))
-}
-
-// within returns the offset where the segments end that a bound selects and whose last
-// message is not above the barrier.
-func (m *Machine) within(b Bound, barrier uint64) (below uint64) {
-	for _, s := range m.segments {
-		if !s.sealed || s.last >= b.Below || s.time > b.Until || s.last > barrier {
-			break
-		}
-		below = s.last + 1
-	}
-	return below
-}
-
-// expired counts the oldest segments that are past Expiry. It stops at the first one that
-// is not, so that there is never a gap between the segments that stay.
-func (m *Machine) expired(r Retention) (n int) {
-	for _, s := range m.segments {
-		if !s.expired(r) {
-			break
-		}
-		n++
-	}
-	return n
-}
-
-// oversized counts the oldest segments that are beyond the size limit.
-func (m *Machine) oversized(r Retention) (n int) {
-	for size := m.bytes; n < len(m.segments) && r.exceeded(size, m.segments[n]); n++ {
-		size -= m.segments[n].size
-	}
-	return n
-}
-
-// endOf returns the offset where the n oldest segments end. It leaves out a segment that
-// is not sealed, and those with a message above the barrier.
-func (m *Machine) endOf(n int, barrier uint64) (below uint64) {
-	for _, s := range m.segments[:min(n, len(m.segments))] {
-		if !s.sealed || s.last > barrier {
-			break
-		}
-		below = s.last + 1
-	}
-	return below
+	return max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64), m.log.within(Bound{below, math.MaxUint64}, barrier))
 }

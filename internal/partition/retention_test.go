@@ -4,16 +4,18 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 // fiveSegments is a partition of five segments with ten messages and 100 bytes each, written at
 // the times 100, 200 and so on. The last one still takes batches. stored are the offsets of
 // consumers.
 func fiveSegments(stored ...uint64) *Machine {
-	m := &Machine{consumers: consumers{limit: ConsumersMax}, bytes: 500}
+	manifest := segment.Manifest{Next: 50, Time: 500}
 	for i := range uint64(5) {
-		m.segments = append(m.segments, &segment{base: 10 * i, last: 10*i + 9, size: 100, time: 100 * (i + 1), sealed: i < 4})
+		manifest.Segments = append(manifest.Segments, segment.Info{Base: 10 * i, Last: 10*i + 9, Size: 100, Time: 100 * (i + 1), Sealed: i < 4})
 	}
+	m := loaded(manifest)
 	for i, offset := range stored {
 		m.consumers.store(StoreOffset{Kind: galgo.ConsumerKind(1 + i%2), Key: uint32(i), Offset: offset}, 0)
 	}
@@ -57,8 +59,9 @@ func TestDisposable(t *testing.T) {
 		t.Errorf("the oldest, with a consumer at 12: %+v, want the first", got)
 	}
 	// Even times that go back, which no log has, leave no gap between segments.
-	m := fiveSegments()
-	m.segments[1].time = 1000
+	manifest := fiveSegments().State().Manifest
+	manifest.Segments[1].Time = 1000
+	m := loaded(manifest)
 	if got, _ := m.Disposable(Retention{Now: 900, Expiry: 1}); got != 10 {
 		t.Errorf("below %d, want 10: what follows a segment that is too young stays", got)
 	}
@@ -81,24 +84,24 @@ func TestDroppable(t *testing.T) {
 	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d, want 30", got)
 	}
-	m.NoteStore(39)
-	m.NoteStore(12)
-	m.NoteStore(39)
+	m.Frontier().NoteStore(39)
+	m.Frontier().NoteStore(12)
+	m.Frontier().NoteStore(39)
 	if held, free := m.Droppable(30, 0, 0), m.Droppable(30, 30, 0); held != 10 || free != 30 {
 		t.Errorf("below %d with a store of 12 under way, want 10; %d where nothing holds, want 30", held, free)
 	}
 	for range 2 {
-		m.frontier.applied(m, &Entry{Operation: OpStoreOffset})
+		m.frontier.applied(&Entry{Operation: OpStoreOffset}, m.Store())
 	}
 	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d when it is applied, want 30", got)
 	}
-	m.NoteStore(0)
+	m.Frontier().NoteStore(0)
 	m.ResetFrontier()
 	if got := m.Droppable(30, 0, 0); got != 30 {
 		t.Errorf("below %d when it is abandoned, want 30", got)
 	}
-	m.Inherit(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}.Append(nil)})
+	m.Frontier().Inherit(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}.Append(nil)})
 	if got := m.Droppable(30, 0, 0); got != 0 {
 		t.Errorf("below %d with one of another primary under way, want 0", got)
 	}
@@ -106,7 +109,6 @@ func TestDroppable(t *testing.T) {
 
 func TestBefore(t *testing.T) {
 	m := fiveSegments()
-	m.next, m.time = 50, 500
 	for name, tt := range map[string]struct {
 		bound  Bound
 		before bool

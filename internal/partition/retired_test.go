@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 func TestRetiredProducers(t *testing.T) {
@@ -58,7 +59,7 @@ func TestFullTableOfRetiredProducers(t *testing.T) {
 // raisedCheckpoint has something in each part of version 3.
 func raisedCheckpoint() *Checkpoint {
 	return &Checkpoint{
-		Group: 1, Op: 9, Next: 5, Low: 5,
+		Group: 1, Op: 9, Manifest: segment.Manifest{Next: 5, Low: 5},
 		consumers: []storedOffset{{galgo.ConsumerSingle, 1, 2, 0x1111}},
 		retired:   &retiredState{{{client: galgo.ClientID{0xcc}, lastOp: 3, ring: []sent{{7, 4}}, retiredAt: 0x2222}}},
 	}

@@ -68,7 +68,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 // last is the newest send of a producer.
 func (p *producer) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
 
-func (f *frontier) noteSequence(client galgo.ClientID, s Sequence) {
+func (f *Frontier) noteSequence(client galgo.ClientID, s Sequence) {
 	if f.sequences == nil {
 		f.sequences = map[galgo.ClientID]Sequence{}
 	}

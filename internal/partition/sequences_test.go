@@ -39,7 +39,7 @@ func TestSequenceRules(t *testing.T) {
 		r.must(r.save())
 		r.must(r.reopen(d))
 	}
-	r.m.NoteInFlight(id, uint64(NewSequence(1, 1, 5)))
+	r.m.Frontier().NoteInFlight(id, uint64(NewSequence(1, 1, 5)))
 	want(NewSequence(1, 1, 5), false, InFlight)
 	want(NewSequence(1, 6, 1), true, Fresh)
 	r.m.ResetFrontier()

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/storage/segment"
 )
 
 // speedConfig has a disk in memory, and writes that are due late.
 func speedConfig() Config {
-	return Config{Group: testGroup, Partition: testPartition, Disk: newDisk(), MessagesToSave: 1 << 20, BytesToSave: 8 << 20, TailBytes: 4 << 20}
+	return Config{Config: segment.Config{Group: testGroup, Partition: testPartition, Disk: newDisk(), MessagesToSave: 1 << 20, BytesToSave: 8 << 20, TailBytes: 4 << 20}}
 }
 
 // TestAllocationsPerBatch: the allocations for a batch do not grow with its messages.
@@ -28,8 +29,8 @@ func TestAllocationsPerBatch(t *testing.T) {
 			next++
 			ts++
 			op++
-			base := r.m.Stamp(body, ts)
-			r.m.NoteInFlight(galgo.ClientID{1}, op)
+			base := r.m.Frontier().Stamp(body, ts)
+			r.m.Frontier().NoteInFlight(galgo.ClientID{1}, op)
 			r.m.Apply(Entry{Op: op, Timestamp: ts, Operation: OpSend, Client: galgo.ClientID{1}, Request: op, Idempotent: true, Offset: base, Body: body})
 			op++
 			r.m.Apply(Entry{Op: op, Operation: OpStoreOffset, Body: store})
@@ -52,7 +53,7 @@ func TestAllocationsPerBatch(t *testing.T) {
 		if err := r.write(true); err != nil {
 			t.Fatal(err)
 		}
-		r.m.Evict(0)
+		r.m.Store().Evict(0)
 		polls = testing.AllocsPerRun(100, func() {
 			r.m.Poll(PollRequest{Strategy: galgo.FromOffset(end / 2), Count: 100}, &p)
 			if err := p.Read(&reply); err != nil || reply.Count == 0 {
@@ -65,22 +66,6 @@ func TestAllocationsPerBatch(t *testing.T) {
 	}
 }
 
-// BenchmarkSend stamps and applies batches of 1000 messages of 1 KiB, and writes
-// them to a disk in memory.
-func BenchmarkSend(b *testing.B) {
-	r := newRig(b, speedConfig())
-	body := makeBatch(b, 0, 1000, 1024)
-	b.SetBytes(int64(len(body)))
-	ts, op := uint64(startTime), uint64(0)
-	for b.Loop() {
-		ts++
-		op++
-		base := r.m.Stamp(body, ts) // the same bytes again: they are not read back
-		r.m.Apply(Entry{Op: op, Timestamp: ts, Operation: OpSend, Offset: base, Body: body})
-		r.m.tail.markWritten(r.m.tail.end())
-	}
-}
-
 func benchmarkPoll(b *testing.B, onDisk bool) {
 	r := newRig(b, speedConfig())
 	for range 8 {
@@ -88,7 +73,7 @@ func benchmarkPoll(b *testing.B, onDisk bool) {
 	}
 	if onDisk {
 		r.must(r.save())
-		r.m.Evict(0)
+		r.m.Store().Evict(0)
 	}
 	var p Plan
 	var reply Reply

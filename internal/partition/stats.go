@@ -1,17 +1,21 @@
 package partition
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"galgo/internal/storage/segment"
+)
 
 // Stats has figures of a partition that any goroutine may read. Each is exact as of
 // the last operation or job, but two of them may be from different moments.
 type Stats struct {
-	size, messages, segments      atomic.Uint64
-	current, first                atomic.Uint64
-	resident, unwritten, obsolete atomic.Uint64
-	arrived                       atomic.Uint64
-	applied                       atomic.Uint64 // op
-	generation, offsets, held     atomic.Uint64
-	purged                        atomic.Pointer[PurgedLog]
+	size, messages, segments  atomic.Uint64
+	current, first            atomic.Uint64
+	arrived                   atomic.Uint64
+	applied                   atomic.Uint64 // op
+	generation, offsets, held atomic.Uint64
+	purged                    atomic.Pointer[PurgedLog]
+	usage                     *segment.Usage // nil in a zero Stats
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// the figures are behind. The engine sets it.
@@ -51,28 +55,28 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 func (s *Stats) Snapshot() Snapshot {
 	waking, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
 	arrived := s.arrived.Load()                                                             // also before the others: who waits for more has seen the messages of these bytes
-	return Snapshot{
+	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
-		Resident: s.resident.Load(), Unwritten: s.unwritten.Load(), Obsolete: s.obsolete.Load(),
 		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
+	if s.usage != nil {
+		snapshot.Resident, snapshot.Unwritten, snapshot.Obsolete = s.usage.Load()
+	}
+	return snapshot
 }
 
 func (m *Machine) publish() {
 	s := &m.stats
-	s.size.Store(m.bytes)
-	s.messages.Store(m.messages - (m.first() - m.low))
-	s.segments.Store(max(1, uint64(len(m.segments))))
+	s.size.Store(m.log.store.Bytes())
+	s.messages.Store(segment.MessagesBetween(m.log.first(), m.NextOffset()))
+	s.segments.Store(max(1, uint64(m.log.store.Len())))
 	current, _ := m.CurrentOffset()
 	s.current.Store(current)
-	s.first.Store(m.first())
-	s.resident.Store(uint64(m.tail.bytes))
-	s.unwritten.Store(m.tail.unwrittenBytes)
-	s.obsolete.Store(uint64(len(m.obsolete)))
+	s.first.Store(m.log.first())
 	s.arrived.Store(m.arrived)
-	s.generation.Store(m.generation)
+	s.generation.Store(m.Generation())
 	s.offsets.Store(uint64(len(m.consumers.sorted)))
 	s.applied.Store(m.op) // last: a reader that sees this op sees the figures after it
 }

@@ -1,0 +1,115 @@
+package partition
+
+import (
+	"slices"
+
+	"galgo/internal/storage/segment"
+)
+
+// messageLog is the machine's view of its messages: the segments in the store, the offset below which records are
+// deleted, and the age of each segment. The machine adds and drops segments only through it, which keeps the ages in
+// step with the store.
+type messageLog struct {
+	store        *segment.Store
+	deletedBelow uint64 // set by OpDeleteRecords; a segment may still hold messages below it
+	ages         []age  // one for each segment of the store
+}
+
+func (l *messageLog) append(b segment.Batch) {
+	l.store.Append(b)
+	if l.store.Len() > len(l.ages) {
+		l.ages = append(l.ages, age{})
+	}
+	l.ages[len(l.ages)-1].appendedHere = true
+}
+
+// dropThrough drops the oldest sealed segments whose last offset is at most last.
+func (l *messageLog) dropThrough(last, op uint64) {
+	l.ages = slices.Delete(l.ages, 0, l.store.DropThrough(last, op))
+}
+
+func (l *messageLog) purge(generation, op uint64) {
+	l.store.Purge(generation, op)
+	l.ages = nil
+	l.deletedBelow = 0
+}
+
+// first returns the offset of the first message that polls return.
+func (l *messageLog) first() uint64 { return max(l.store.Low(), l.deletedBelow) }
+
+// at returns segment i. The oldest is segment 0.
+func (l *messageLog) at(i int) agedSegment { return agedSegment{l.store.At(i), l.ages[i]} }
+
+// active returns the segment that takes the next batch. ok is false if the next batch starts a new segment.
+func (l *messageLog) active() (s agedSegment, ok bool) {
+	if len(l.ages) == 0 {
+		return s, false
+	}
+	s = l.at(len(l.ages) - 1)
+	return s, !s.Sealed
+}
+
+// due counts the oldest segments that exceed a retention limit. unheld counts those that no consumer can hold back.
+func (l *messageLog) due(r Retention) (all, unheld int) {
+	expired, oversized := l.expired(r), l.oversized(r)
+	unheld = l.store.Find(l.deletedBelow)
+	if !r.HoldExpiry {
+		unheld = max(unheld, expired)
+	}
+	if !r.HoldBytes {
+		unheld = max(unheld, oversized)
+	}
+	return max(unheld, expired, oversized), unheld
+}
+
+// expired counts the oldest segments that are past r.Expiry. It stops at the first segment that is not, so that the
+// remaining segments have no gap.
+func (l *messageLog) expired(r Retention) (n int) {
+	for n < l.store.Len() && l.at(n).expired(r) {
+		n++
+	}
+	return n
+}
+
+// oversized counts the oldest segments that exceed the size limit.
+func (l *messageLog) oversized(r Retention) (n int) {
+	for size := l.store.Bytes(); n < l.store.Len() && r.exceeded(size, l.store.At(n)); n++ {
+		size -= l.store.At(n).Size
+	}
+	return n
+}
+
+// endOf returns the offset after the n oldest segments, or 0 for none. It stops before the active segment, and before
+// a segment with a message above the barrier.
+func (l *messageLog) endOf(n int, barrier uint64) (below uint64) {
+	for i := range min(n, l.store.Len()) {
+		s := l.store.At(i)
+		if !s.Sealed || s.Last > barrier {
+			break
+		}
+		below = s.Last + 1
+	}
+	return below
+}
+
+// within returns the offset after the sealed segments that b selects, or 0 for none. It stops before a segment with a
+// message above the barrier.
+func (l *messageLog) within(b Bound, barrier uint64) (below uint64) {
+	for i := range l.store.Len() {
+		s := l.store.At(i)
+		if !s.Sealed || s.Last >= b.Below || s.Time > b.Until || s.Last > barrier {
+			break
+		}
+		below = s.Last + 1
+	}
+	return below
+}
+
+// overdue returns the segments that exceed a retention limit, but that consumers can hold back.
+func (l *messageLog) overdue(r Retention) (segments []segment.Info) {
+	all, unheld := l.due(r)
+	for i := unheld; i < all; i++ {
+		segments = append(segments, l.store.At(i))
+	}
+	return segments
+}

@@ -1,0 +1,242 @@
+package segment
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+
+	"galgo/internal/storage/disk/memdisk"
+)
+
+// Sizes of payloads that a placing rig does and does not place.
+const bulk, little = 600, 20
+
+func TestSealedPlacing(t *testing.T) {
+	sealed(t)
+	for name, test := range map[string]func(*testing.T){
+		"written once": TestPlacedBatchIsNotWrittenAgain, "open": TestOpenKeepsPlacedBatches, "restore": TestRestoreKeepsPlacedBatches,
+		"full segment": TestFullSegmentLosesWhatWasPlacedInVain, "unlogged": TestPlacedBatchWithoutItsOp,
+	} {
+		t.Run(name, test)
+	}
+}
+
+// placingRig has one batch, in a segment that is ready for placing.
+func placingRig(t *testing.T) (*rig, *memdisk.Disk) {
+	d := newDisk()
+	cfg := smallConfig(d)
+	cfg.DirectWriteMin, cfg.SegmentSize = bulk, 8192
+	r := newRig(t, cfg)
+	r.send(1, bulk)
+	r.must(r.write(true))
+	return r, d
+}
+
+// place places and syncs the batch of the next op, and returns the op without applying it.
+func (r *rig) place(size int) entry {
+	r.t.Helper()
+	e := r.stamp(makeBatch(r.t, r.sent, 1, size))
+	j := r.st.BeginDirectWrite(e.Body, 0)
+	if j == nil {
+		r.t.Fatalf("the batch behind op %d is not placed", r.op())
+	}
+	r.must(j.Run(true))
+	r.st.DirectWriteDone(j)
+	r.must(SyncDirectWrites([]*DirectWriteJob{j}))
+	e.Direct = j.Extent
+	return e
+}
+
+// unplaced is a twin in which all batches have gone through the log.
+func (r *rig) unplaced() *rig {
+	plain := *r
+	plain.log, plain.cfg.DirectWrites = slices.Clone(r.log), nil
+	for i := range plain.log {
+		plain.log[i].Direct = Extent{}
+	}
+	return plain.twin()
+}
+
+// readBack returns an error unless the disk has the placed batch of an op.
+func (r *rig) readBack(d *memdisk.Disk, e entry) error {
+	cfg := r.cfg
+	cfg.Disk = d
+	_, err := ReadExtent(cfg, e.Direct, func(b []byte) error {
+		if !bytes.Equal(b, e.Body) {
+			return errors.New("another batch")
+		}
+		return nil
+	})
+	return err
+}
+
+func TestWhatIsNotPlaced(t *testing.T) {
+	r, _ := placingRig(t)
+	body, room := make([]byte, bulk), r.cfg.SegmentSize-r.st.segments[0].size
+	for _, c := range []struct {
+		what   string
+		body   []byte
+		ahead  uint64
+		placed bool
+	}{
+		{"too small", body[1:], 0, false},
+		{"just large enough", body, 0, true},
+		{"on the last byte of another", body, bulk - 1, false},
+		{"right behind another", body, bulk, true},
+		{"where the next segment begins", body, room, false},
+		{"the last of its segment", body, room - 1, true},
+	} {
+		if placed := r.st.BeginDirectWrite(c.body, c.ahead) != nil; placed != c.placed {
+			t.Errorf("%s: placed %v", c.what, placed)
+		}
+	}
+	if (&Config{}).wantsDirectWrite(1 << 30) {
+		t.Error("batches are placed without Config.PlaceFrom")
+	}
+	if r.st.Close() == nil || r.st.Remove() != nil {
+		t.Error("the machine ends while batches are being placed")
+	}
+}
+
+// Placing waits until the name of the segment is durable, which the write of a large batch sees to.
+func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
+	r, d := placingRig(t)
+	r.purge(1)
+	for i, step := range []func(){func() {}, func() { r.send(1, little) }, func() { r.must(r.write(true)) }, func() { r.send(1, bulk) }} {
+		if step(); r.st.BeginDirectWrite(make([]byte, bulk), 0) != nil {
+			t.Fatalf("placed after step %d", i)
+		}
+	}
+	r.must(r.write(true))
+	e := r.place(bulk)
+	r.must(r.readBack(d.PowerLoss(nil), e))
+}
+
+// Writes go around placed batches: a bit that is flipped in one stays. The files end up as without placing.
+func TestPlacedBatchIsNotWrittenAgain(t *testing.T) {
+	r, d := placingRig(t)
+	flip := func(e entry) { d.FlipBit(r.st.segments[0].logName, int64(e.Direct.Pos+e.Direct.Size-1), 0) }
+	var placed []entry
+	for i := range 3 {
+		e := r.place(bulk)
+		flip(e)
+		if r.apply(e); i == 0 && r.st.Unwritten() > 0 {
+			t.Error("a placed batch with nothing before it waits for a write")
+		}
+		r.send(1, little)
+		placed = append(placed, e)
+	}
+	r.must(r.write(true))
+	for _, e := range placed {
+		flip(e)
+		r.must(r.readBack(d, e))
+	}
+	r.apply(r.place(2 * bulk)) // these get their index entries with no batch to write
+	r.apply(r.place(bulk))
+	mustEqual(t, "placed", r, r.unplaced())
+}
+
+func TestOpenKeepsPlacedBatches(t *testing.T) {
+	for name, saved := range map[string]bool{"in a segment of the checkpoint": true, "in a newer segment": false} {
+		r, d := placingRig(t)
+		if saved {
+			r.must(r.save())
+		}
+		r.send(1, little) // leaves a hole
+		applied := r.place(bulk)
+		r.apply(applied)
+		open := r.place(bulk)
+		r.cfg.DirectWrites = []Extent{applied.Direct, open.Direct}
+		r.must(r.reopen(d.PowerLoss(nil)))
+		r.must(r.save())
+		if r.st.BeginDirectWrite(open.Body, 0) != nil {
+			t.Fatalf("%s: a batch is placed over one that the log names", name)
+		}
+		r.apply(open)
+		mustEqual(t, name, r, r.unplaced())
+	}
+}
+
+func TestRestoreKeepsPlacedBatches(t *testing.T) {
+	for name, restore := range map[string]func(Config, *Manifest, io.ReaderAt) error{"in place": Restore, "anew": RestoreByRename} {
+		r, d := placingRig(t)
+		r.must(r.save())
+		c, _ := r.recovered()
+		src, e := bytesOf(t, r, d), r.place(bulk)
+		r.must(r.st.Close())
+		r.cfg.DirectWrites = []Extent{e.Direct}
+		r.must(restore(r.cfg, c, bytes.NewReader(src)))
+		if err := r.readBack(d.PowerLoss(nil), e); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// A placed op is replaced by a shorter one that fills the segment: the file is as on every other replica.
+func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
+	r, _ := placingRig(t)
+	r.place(9000)
+	r.send(1, 8000)
+	mustEqual(t, "replaced", r, r.unplaced())
+}
+
+// A sound batch of a replaced op is not taken for the one that a peer's checkpoint has there.
+func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
+	r, _ := placingRig(t)
+	replaced := r.place(bulk)
+	before := r.st.WrittenBelow()
+	r.send(1, bulk) // committed, and not written yet
+	peer := r.unplaced()
+	peer.must(peer.save())
+	c, _ := peer.recovered()
+	for _, below := range []uint64{before, r.st.WrittenBelow()} {
+		present := 0
+		r.must(c.ReadLocal(r.cfg, 0, below, func(b []byte) error { present += len(b); return nil }))
+		if uint64(present) != replaced.Direct.Pos {
+			t.Errorf("%d bytes are present below offset %d, want %d", present, below, replaced.Direct.Pos)
+		}
+	}
+}
+
+// The log has nothing above the checkpoint, and the segment has. That is cut if it may have been placed just before
+// a crash. If it must have been committed, the log is lost.
+func TestPlacedBatchWithoutItsOp(t *testing.T) {
+	for name, c := range map[string]struct {
+		beyond func(*rig)
+		want   error
+	}{
+		"placed":                       {func(r *rig) { r.place(bulk) }, nil},
+		"placed under another setting": {func(r *rig) { r.place(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
+		"too small to be placed":       {func(r *rig) { r.send(1, little) }, ErrUnexplained},
+		"in the index":                 {func(r *rig) { r.apply(r.place(bulk)); r.apply(r.place(bulk)) }, ErrUnexplained},
+		"the first of a segment":       {func(r *rig) { r.purge(1); r.send(1, bulk) }, ErrUnexplained},
+	} {
+		r, d := placingRig(t)
+		r.must(r.save())
+		c.beyond(r)
+		r.must(r.write(true))
+		r.log = r.log[:r.freed]
+		if err := r.reopen(d.Kill()); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		} else if err == nil {
+			mustEqual(t, name, r, r.unplaced())
+		}
+	}
+}
+
+// The system reports lost bytes to one sync of a file. The other, of a checkpoint or of placed batches, fails too.
+func TestFailedSyncIsSharedWithPlacedBatches(t *testing.T) {
+	for first := range 2 {
+		r, d := placingRig(t)
+		j := r.st.BeginDirectWrite(make([]byte, bulk), 0)
+		r.must(j.Run(false))
+		r.st.DirectWriteDone(j)
+		d.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: memdisk.Named(j.name)})
+		syncs := []func() error{r.save, func() error { return SyncDirectWrites([]*DirectWriteJob{j}) }}
+		if a, b := syncs[first](), syncs[1-first](); !errors.Is(a, ErrSync) || !errors.Is(b, ErrSync) {
+			t.Errorf("%v, and then %v; want %v twice", a, b, ErrSync)
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package segment
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+)
+
+// With Config.Vault each batch in a segment file is sealed, that is, encrypted, by itself.
+// Key id, nonce and tag go into reserved bytes of the batch header. So a sealed batch is as
+// long as the batch in the clear, and positions and indexes are the same on every replica,
+// whether it encrypts or not.
+//
+//	off  size  field
+//	  0    40  as in the batch: partition, base offset, both times, length
+//	 40     8  checksum     XXH3-64 over all other bytes of the record
+//	 48     4  count        as in the batch
+//	 52     4  mark         "seal"
+//	 56     8  key id
+//	 64    24  nonce
+//	 88    16  tag          over the ciphertext, the node, the group, the generation
+//	                        and the bytes 0..40 and 48..52
+//	104   144  reserved     zero
+//	248     n  ciphertext   of the checksum of the batch and its frames
+//
+// Walking a log, searching it and verifying its checksums need no key.
+const (
+	encryptedMark       = 0x6c616573 // "seal"
+	encryptedOverhead   = 56
+	encryptedReserved   = encryptedOverhead + cipher.Overhead
+	encryptedCiphertext = batch.HeaderSize - 8
+)
+
+// Positions of fields in a batch header; see batch.Batch.
+const (
+	batchChecksum = 40
+	batchCount    = 48
+	batchReserved = 52
+)
+
+// encryptor encrypts and decrypts the batches of a group since one purge. A nil *sealer says
+// that they are not encrypted.
+type encryptor struct {
+	vault             *cipher.Vault
+	group, generation uint64
+}
+
+func (c *Config) encryptor(generation uint64) *encryptor {
+	if c.Vault == nil {
+		return nil
+	}
+	return &encryptor{vault: c.Vault, group: c.Group, generation: generation}
+}
+
+// associatedData returns the numbers to which a sealed batch is bound: group, generation
+// and the fields of the batch header. With others it does not open.
+func (s *encryptor) associatedData(b []byte) []uint64 {
+	batch := batch.Batch(b)
+	return []uint64{s.group, s.generation, batch.PartitionID(), batch.BaseOffset(), batch.BaseTimestamp(),
+		batch.OriginTimestamp(), batch.Length(), uint64(batch.MessageCount())}
+}
+
+// append seals a batch and appends it to dst, which must have room for TagSize bytes more
+// than the batch.
+func (s *encryptor) append(dst, batch []byte) []byte {
+	start := len(dst)
+	dst = append(dst, batch...)
+	b := dst[start:]
+	copy(b[encryptedCiphertext:], batch[batchChecksum:batchCount])
+	rest := s.vault.EncryptDetached(b[encryptedCiphertext:], cipher.KindBatch, s.associatedData(b)...)
+	copy(b[encryptedOverhead:], rest[:])
+	binary.LittleEndian.PutUint32(b[batchReserved:], encryptedMark)
+	binary.LittleEndian.PutUint64(b[batchChecksum:], encryptedSum(b))
+	return dst
+}
+
+func encryptedSum(b []byte) uint64 {
+	var h xxh3.Hasher
+	h.Write(b[:batchChecksum])
+	h.Write(b[batchCount:])
+	return h.Sum64()
+}
+
+// isEncrypted reports whether a whole header is that of a sealed batch.
+func isEncrypted(b []byte) bool {
+	return binary.LittleEndian.Uint32(b[batchReserved:]) == encryptedMark
+}
+
+// encryptionKey returns the id of the key of a sealed batch.
+func encryptionKey(b []byte) cipher.ID { return cipher.ID(b[encryptedOverhead : encryptedOverhead+8]) }
+
+// checkEncrypted verifies a sealed record without a key. b must have the length that the
+// header gives.
+func checkEncrypted(b []byte) error {
+	switch got, want := batch.Batch(b).Checksum(), encryptedSum(b); {
+	case got != want:
+		return fmt.Errorf("sealed batch: checksum %016x, want %016x", got, want)
+	case !isEncrypted(b):
+		return errors.New("a batch in the clear among sealed ones")
+	case batch.Batch(b).MessageCount() == 0:
+		return errors.New("sealed batch of no messages")
+	}
+	for _, c := range b[encryptedReserved:encryptedCiphertext] {
+		if c != 0 {
+			return errors.New("sealed batch: reserved bytes are not zero")
+		}
+	}
+	return nil
+}
+
+// decrypt decrypts a verified record in place. It overwrites TagSize bytes behind the record,
+// which must be within its capacity. The error is one of the cipher's, or says that the
+// decrypted bytes are no batch. After an error the record is no longer usable.
+func (s *encryptor) decrypt(b []byte) error {
+	rest := [cipher.Overhead]byte(b[encryptedOverhead:])
+	if err := s.vault.DecryptDetached(b[encryptedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
+		return err
+	}
+	copy(b[batchChecksum:batchCount], b[encryptedCiphertext:])
+	clear(b[batchReserved:batch.HeaderSize])
+	return batch.Batch(b).ValidateLayout()
+}
+
+// write seals batches and writes them to a file from pos on, in writes of at most WriteMax
+// bytes, unless a single batch has more. The buffer is not kept for the next write: with
+// many partitions the kept buffers would take too much memory.
+func (s *encryptor) write(f disk.File, batches [][]byte, pos int64) error {
+	var out []byte
+	for len(batches) > 0 {
+		n, size := 1, len(batches[0])
+		for n < len(batches) && size+len(batches[n]) <= WriteMax {
+			size += len(batches[n])
+			n++
+		}
+		out = slices.Grow(out[:0], size+cipher.TagSize)
+		for _, b := range batches[:n] {
+			out = s.append(out, b)
+		}
+		if err := f.WriteAt(out, pos); err != nil {
+			return err
+		}
+		pos, batches = pos+int64(size), batches[n:]
+	}
+	return nil
+}
+
+// errorKind returns the error of the cipher that err wraps, or ErrCorrupt if it wraps none.
+func errorKind(err error) error {
+	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrDecrypt} {
+		if errors.Is(err, kind) {
+			return kind
+		}
+	}
+	return ErrCorrupt
+}

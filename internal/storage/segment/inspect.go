@@ -1,0 +1,246 @@
+package segment
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
+)
+
+// inspectIndexMax bounds, in bytes, an index that is read whole: it has room for an entry for
+// each 64 bytes of the largest segment.
+const inspectIndexMax = indexHeaderSize + indexEntrySize*((SizeMax+RecordMax)/indexIntervalMin)
+
+// RecordInfo describes a batch record of a segment.
+type RecordInfo struct {
+	Pos    uint64 // byte position in the log
+	Length uint64 // bytes
+	Base   uint64 // offset of the first message
+	Count  uint32 // messages
+	Time   uint64 // µs, base timestamp
+}
+
+// Report is the result of Inspect. A problem behind the last sound record need
+// not be damage: it may be a write that a crash cut short. Only the checkpoint says up to
+// where the log must be sound.
+type Report struct {
+	Name
+	File       string
+	Size       uint64 // bytes of the log
+	ValidBytes uint64 // bytes of verified records from the start on
+	Zeros      bool   // only zeros follow: preallocated, not written yet
+	Partition  uint64
+	Records    uint64
+	Messages   uint64
+	Last       uint64 // offset of the last message, if there are any
+	FirstTime  uint64 // µs
+	LastTime   uint64
+	// Keys counts the records by the key with which they are encrypted. Those that are not
+	// encrypted are under the zero key.
+	Keys map[cipher.ID]uint64
+	// Problem says what is wrong at Sound, or which record cannot be decrypted; nil if the
+	// log is sound to its end or only zeros follow.
+	Problem error
+	// IndexEntries counts the entries that verify. IndexProblem says what is wrong with the
+	// index, if anything. The server rebuilds a damaged index.
+	IndexEntries int
+	IndexProblem string
+}
+
+// Inspect reads the log with that name, verifies every record, and compares the index
+// with it. It changes nothing and needs no running server. each, if not nil, is called with
+// every sound record. Encrypted records are decrypted too if there is a vault. The error is one
+// of the disk, or says that name is not that of a segment's log; the report says what is wrong
+// inside the files.
+func Inspect(d disk.Disk, name string, vault *cipher.Vault, each func(RecordInfo)) (Report, error) {
+	n, ok := ParseName(path.Base(name))
+	if !ok || n.Index {
+		return Report{}, fmt.Errorf("segment: %s is not the name of a segment's log", name)
+	}
+	r := Report{Name: n, File: name, Keys: map[cipher.ID]uint64{}}
+	src := diskSource{d}
+	file, err := src.open(name)
+	if err != nil {
+		return r, fmt.Errorf("segment: open %s: %w", name, err)
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return r, fmt.Errorf("segment: size of %s: %w", name, err)
+	}
+	r.Size = uint64(size)
+	entries, err := r.walk(file, vault, each)
+	if err != nil {
+		return r, err
+	}
+	return r, r.compareIndex(src, entries)
+}
+
+// DecryptLog decrypts the bytes of a segment's log, so that logs of different replicas can be
+// compared. Without a vault it returns them as they are.
+func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]byte, error) {
+	n, ok := ParseName(path.Base(name))
+	if !ok || n.Index || len(log) < batch.HeaderSize || vault == nil {
+		return log, nil
+	}
+	head, _ := peekRecord(log)
+	w := walker{
+		seg: &segment{group: group, base: n.Base, logName: name}, file: bytes.NewReader(log), partition: head.partition, end: uint64(len(log)), next: n.Base,
+		encryptor: &encryptor{vault: vault, group: group, generation: n.Generation}, readSize: windowMin, buffer: reusedBuffer(),
+	}
+	opened := make([]byte, len(log))
+	_, err := w.copyFrom(opened, 0)
+	return opened, err
+}
+
+// walk verifies the log and returns an index entry for every record.
+func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInfo)) ([]indexEntry, error) {
+	w := walker{
+		seg: &segment{base: r.Base, logName: r.File}, file: file, end: r.Size, next: r.Base, readSize: windowMax, buffer: reusedBuffer(),
+	}
+	fmt.Sscanf(path.Base(path.Dir(r.File)), "%d", &w.seg.group)
+	sealed, err := r.learnPartition(file)
+	if err != nil {
+		return nil, err
+	}
+	if sealed {
+		w.encryptor = &encryptor{vault: vault, group: w.seg.group, generation: r.Generation}
+	}
+	w.partition = r.Partition
+	var entries []indexEntry
+	for {
+		pos := w.pos
+		b, head, err := w.record()
+		if err != nil {
+			return entries, r.checkRest(file, err)
+		}
+		if b == nil {
+			return entries, nil
+		}
+		r.count(&head, w.pos)
+		r.noteKey(&w, b, vault != nil)
+		entries = append(entries, indexEntry{offset: head.base, time: head.time, pos: pos})
+		if each != nil {
+			each(RecordInfo{Pos: pos, Length: head.length, Base: head.base, Count: head.count, Time: head.time})
+		}
+	}
+}
+
+// noteKey counts a record under its key, and with open tries to decrypt it.
+func (r *Report) noteKey(w *walker, b []byte, open bool) {
+	if w.encryptor == nil {
+		r.Keys[cipher.ID{}]++
+		return
+	}
+	r.Keys[encryptionKey(b)]++
+	if !open || r.Problem != nil {
+		return
+	}
+	_, r.Problem = w.decrypt(b)
+}
+
+// learnPartition reads from the first record to which partition the log belongs and whether
+// it is encrypted. Without a checkpoint nothing else says so.
+func (r *Report) learnPartition(file io.ReaderAt) (sealed bool, err error) {
+	var buf [batch.HeaderSize]byte
+	if r.Size < uint64(len(buf)) {
+		return false, nil
+	}
+	if _, err := file.ReadAt(buf[:], 0); err != nil {
+		return false, fmt.Errorf("segment: read %s: %w", r.File, err)
+	}
+	head, _ := peekRecord(buf[:])
+	r.Partition = head.partition
+	return isEncrypted(buf[:]), nil
+}
+
+func (r *Report) count(h *recordHead, end uint64) {
+	if r.Records == 0 {
+		r.FirstTime = h.time
+	}
+	r.Records++
+	r.Messages += uint64(h.count)
+	r.Last, r.LastTime, r.ValidBytes = h.end()-1, h.time, end
+}
+
+// checkRest finds out whether only zeros follow the sound records. If so, the log has no
+// problem; otherwise err is the problem.
+func (r *Report) checkRest(file io.ReaderAt, err error) error {
+	if _, corrupt := errors.AsType[*CorruptionError](err); !corrupt {
+		return err
+	}
+	buf := make([]byte, 64<<10)
+	for pos := r.ValidBytes; pos < r.Size; pos += uint64(len(buf)) {
+		buf = buf[:min(uint64(len(buf)), r.Size-pos)]
+		if _, err := file.ReadAt(buf, int64(pos)); err != nil {
+			return fmt.Errorf("segment: read %s at byte %d: %w", r.File, pos, err)
+		}
+		if len(bytes.Trim(buf, "\x00")) > 0 {
+			r.Problem = errors.Join(r.Problem, fmt.Errorf("%w, but only if galgo verify names it too: behind the checkpoint a crash, or a stop while large batches come, may leave such bytes", err))
+			return nil
+		}
+	}
+	r.Zeros = true
+	return nil
+}
+
+// compareIndex counts the index entries that point at the records they name, up to the first
+// that does not.
+func (r *Report) compareIndex(src source, records []indexEntry) error {
+	name := path.Join(path.Dir(r.File), fileName(r.Generation, r.Base, indexSuffix))
+	b, err := readAll(src, name)
+	if errors.Is(err, disk.ErrNotExist) {
+		r.IndexProblem = "there is no index"
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	id, err := decodeIndexHeader(b)
+	if err != nil || id.base != r.Base || id.generation != r.Generation {
+		r.IndexProblem = "the header is damaged or of another segment"
+		return nil
+	}
+	rest := b[indexHeaderSize:]
+	for len(rest) >= indexEntrySize {
+		e, err := decodeIndexEntry(rest[:indexEntrySize], id.seed(), uint32(r.IndexEntries))
+		for len(records) > 0 && records[0].pos < e.pos {
+			records = records[1:]
+		}
+		if err != nil || len(records) == 0 || records[0] != e {
+			r.IndexProblem = fmt.Sprintf("entry %d does not verify or points at no sound record", r.IndexEntries)
+			return nil
+		}
+		r.IndexEntries++
+		rest = rest[indexEntrySize:]
+	}
+	if len(rest) > 0 {
+		r.IndexProblem = fmt.Sprintf("%d bytes behind the last entry", len(rest))
+	}
+	return nil
+}
+
+func readAll(src source, name string) ([]byte, error) {
+	f, err := src.open(name)
+	if err != nil {
+		return nil, fmt.Errorf("segment: open %s: %w", name, err)
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, fmt.Errorf("segment: size of %s: %w", name, err)
+	}
+	if size > inspectIndexMax {
+		return nil, fmt.Errorf("segment: %s has %d bytes, an index has at most %d", name, size, inspectIndexMax)
+	}
+	b := make([]byte, size)
+	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
+		return nil, fmt.Errorf("segment: read %s: %w", name, err)
+	}
+	return b, nil
+}

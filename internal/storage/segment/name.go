@@ -1,0 +1,50 @@
+package segment
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"galgo/internal/storage/layout"
+)
+
+// Dir returns the directory of a group's files, unless Config.Dir names another.
+func Dir(group uint64) string { return layout.Group(group) }
+
+// fileName is the name of a segment's file in the directory of its group.
+func fileName(generation, base uint64, suffix string) string {
+	if generation == 0 {
+		return fmt.Sprintf("%020d%s", base, suffix)
+	}
+	return fmt.Sprintf("%020d-%020d%s", generation, base, suffix)
+}
+
+// Name is the parsed name of a segment's file.
+type Name struct {
+	Generation uint64 // of the last purge before the segment was begun; 0 if none
+	Base       uint64 // offset of its first message
+	Index      bool   // the file is the index, not the log
+}
+
+// ParseName parses the last element of a file's path. ok is false for a name
+// that this package never gives to a file.
+func ParseName(name string) (n Name, ok bool) {
+	stem, suffix := strings.TrimSuffix(name, logSuffix), logSuffix
+	if stem == name {
+		stem, suffix = strings.TrimSuffix(name, indexSuffix), indexSuffix
+	}
+	n.Index = suffix == indexSuffix
+	if generation, base, found := strings.Cut(stem, "-"); found {
+		g, err := strconv.ParseUint(generation, 10, 64)
+		if err != nil {
+			return Name{}, false
+		}
+		n.Generation, stem = g, base
+	}
+	base, err := strconv.ParseUint(stem, 10, 64)
+	n.Base = base
+	if err != nil || fileName(n.Generation, n.Base, suffix) != name {
+		return Name{}, false
+	}
+	return n, true
+}

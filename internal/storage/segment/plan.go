@@ -1,0 +1,135 @@
+package segment
+
+import "sync/atomic"
+
+// Plan says where the messages of a poll are, in files and in memory, as of the moment
+// when Poll made it. A Plan can be given to Poll again. Until then, or until Reset, it
+// keeps its batches in memory.
+type Plan struct {
+	Partition uint32
+	Current   uint64 // offset of the last committed message, 0 if there is none
+	// The partition has the offsets from First to before End, counted since the purge of this generation.
+	Generation, First, End uint64
+
+	cfg    *Config
+	want   target
+	count  uint32
+	bytes  int
+	spans  []span      // on disk, in order
+	memory []tailBatch // whole records that follow those of the spans, without a gap
+
+	lenient bool
+	salvage bool // damage is expected: see salvageSpan
+	suspect Position
+
+	tailSuspect *atomic.Bool // of the machine
+}
+
+// span is the part of a segment that the plan reads from disk: records that are
+// committed, written, and not in the memory part of the plan.
+type span struct {
+	seg      *segment
+	end      uint64 // bytes
+	onDisk   uint32 // index entries that are only in the file
+	memIndex []indexEntry
+	size     uint64 // mean bytes of a message
+	patches  []Patch
+}
+
+func (s *segment) span(end uint64) span {
+	return span{seg: s, end: end, onDisk: s.onDisk, memIndex: s.memIndex[:len(s.memIndex):len(s.memIndex)], size: s.size / s.messages(), patches: s.patches}
+}
+
+// Query selects the messages of a poll.
+type Query struct {
+	// From is the first wanted offset or, with ByTime, the earliest wanted timestamp in µs.
+	From   uint64
+	ByTime bool
+	First  uint64 // messages below this offset are deleted, although a segment may still hold them
+	Count  uint32 // maximum number of messages
+	Bytes  int    // maximum size of the batches, except that the first message is always returned; 0 means ReplyMax
+	// Lenient makes the read avoid corruption that cannot be repaired now: the reply ends before the corrupt range,
+	// or starts after it. The read still fails if the first wanted message may be corrupt.
+	Lenient bool
+}
+
+// Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
+// such messages.
+func (st *Store) Plan(q Query, p *Plan) {
+	q.First = max(q.First, st.low)
+	p.Reset()
+	p.cfg, p.tailSuspect = &st.cfg, &st.suspect
+	p.Partition, p.Current = st.cfg.Partition, max(st.next, 1)-1
+	p.Generation, p.First, p.End = st.generation, q.First, st.next
+	p.count, p.bytes, p.lenient, p.salvage = q.Count, q.Bytes, q.Lenient, q.Lenient
+	if p.bytes <= 0 || p.bytes > ReplyMax {
+		p.bytes = ReplyMax
+	}
+	want := target{value: max(q.From, q.First)}
+	if q.ByTime {
+		want = target{byTime: true, value: q.From, least: q.First}
+	}
+	if q.Count == 0 || want.offset() >= st.next || q.ByTime && q.From > st.time {
+		return
+	}
+	p.want = want
+	if i, ok := st.tail.find(want); ok {
+		p.takeMemory(st.tail.live()[i:])
+	} else if p.takeSpans(st.segments, &st.tail) {
+		p.takeMemory(st.tail.live())
+	}
+}
+
+// takeMemory adds batches from memory until the request is satisfied.
+func (p *Plan) takeMemory(batches []tailBatch) {
+	messages, bytes := uint64(0), 0
+	for i := range batches {
+		r := &batches[i]
+		p.memory = append(p.memory, *r)
+		bytes += len(r.body)
+		messages += uint64(r.count)
+		if i == 0 && p.want.offset() > r.base {
+			messages -= p.want.offset() - r.base
+		}
+		if messages >= uint64(p.count) || bytes >= p.bytes {
+			return
+		}
+	}
+}
+
+// takeSpans adds segments from the target up to the tail. It returns false if they satisfy
+// the request without the tail.
+func (p *Plan) takeSpans(segments segmentList, tail *tail) bool {
+	messages, bytes := uint64(0), uint64(0)
+	for _, s := range segments[segments.find(p.want):] {
+		end := tail.fileEnd(s)
+		if end == 0 {
+			return true
+		}
+		p.spans = append(p.spans, s.span(end))
+		if len(p.spans) > 1 { // of the first, perhaps only the last message is wanted
+			messages += s.messages()
+			bytes += end
+		}
+		if end < s.size {
+			return true
+		}
+		if messages >= uint64(p.count) || bytes >= uint64(p.bytes) {
+			return false
+		}
+	}
+	return true
+}
+
+// Empty reports whether there is nothing to read.
+func (p *Plan) Empty() bool { return len(p.spans) == 0 && len(p.memory) == 0 }
+
+// OnDisk reports whether Read will wait for the disk.
+func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }
+
+// Reset empties the plan, so that it keeps no batch in memory.
+func (p *Plan) Reset() {
+	clear(p.spans)
+	clear(p.memory)
+	*p = Plan{spans: p.spans[:0], memory: p.memory[:0]}
+}

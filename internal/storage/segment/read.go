@@ -1,0 +1,332 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/disk"
+)
+
+// replyBuffersMax bounds, in bytes, the read buffers that a Reply keeps for its next use.
+const replyBuffersMax = 8 << 20
+
+// Reply has the messages that a plan has read. Chunks, in order, are the bytes of the
+// answer: batch records. They share memory with the machine's batches and with buffers
+// of the reply, so they must not be changed, and are valid until the reply is used again.
+type Reply struct {
+	Chunks [][]byte
+	Bytes  int    // sum of their lengths
+	Count  uint32 // messages
+	First  uint64 // offsets of the first and the last message, if Count > 0
+	Last   uint64
+
+	// Only the first and the last record can be cut. Cut records have new headers.
+	headers *[2][batch.HeaderSize]byte // apart, so that a Reply can be moved
+	slices  int                        // headers in use
+	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
+	used    int
+}
+
+// Read fills the reply. It may run on any goroutine while the machine goes on, but only
+// one Read of a plan at a time. All records are verified. The error is ErrStale if a batch has changed in memory or
+// the files were removed since the plan was made (poll again), a *CorruptionError if they are
+// damaged, or an error of the disk. After an error the reply is empty, so that a fault
+// never looks like the end of the partition.
+func (p *Plan) Read(r *Reply) error {
+	r.reset()
+	for i := range p.spans {
+		full, err := p.readSpan(i, r)
+		if err != nil {
+			r.reset()
+			return err
+		}
+		if full {
+			return nil
+		}
+	}
+	for i := range p.memory {
+		b := p.memory[i].body
+		head, err := peekRecord(b)
+		if err != nil || !p.intact(&p.memory[i]) {
+			p.tailSuspect.Store(true)
+			r.reset()
+			return ErrStale
+		}
+		if r.add(p, b, &head) {
+			return nil
+		}
+	}
+	return nil
+}
+
+func (r *Reply) reset() {
+	clear(r.Chunks)
+	kept, total := r.buffers[:0], 0
+	for _, b := range r.buffers {
+		if total += cap(b); total <= replyBuffersMax {
+			kept = append(kept, b)
+		}
+	}
+	clear(r.buffers[len(kept):])
+	r.Chunks, r.buffers = r.Chunks[:0], kept
+	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used = 0, 0, 0, 0, 0, 0
+}
+
+// buffer returns n bytes that stay untouched until the reply is used again.
+func (r *Reply) buffer(n int) []byte {
+	for i := r.used; i < len(r.buffers); i++ {
+		if cap(r.buffers[i]) >= n {
+			r.buffers[i], r.buffers[r.used] = r.buffers[r.used], r.buffers[i]
+			r.used++
+			return r.buffers[r.used-1][:n]
+		}
+	}
+	b := make([]byte, n)
+	r.buffers = append(r.buffers, b)
+	last := len(r.buffers) - 1
+	r.buffers[last], r.buffers[r.used] = r.buffers[r.used], r.buffers[last]
+	r.used++
+	return b
+}
+
+// add adds the wanted messages of a record and reports whether the reply is full. A whole
+// record is added without a copy.
+func (r *Reply) add(p *Plan, b []byte, h *recordHead) (full bool) {
+	if !p.wants(h) {
+		return false
+	}
+	from := uint32(0)
+	if p.want.offset() > h.base {
+		from = uint32(p.want.offset() - h.base)
+	}
+	to := h.count
+	if left := p.count - r.Count; to-from > left {
+		to = from + left
+	}
+	if len(b) > p.bytes-r.Bytes { // the whole record does not fit, but some messages may
+		if to = r.fit(p, b, from, to); to == from {
+			return true
+		}
+	}
+	if from == 0 && to == h.count {
+		r.Chunks = append(r.Chunks, b)
+		r.Bytes += len(b)
+	} else {
+		r.slice(b, from, to)
+	}
+	switch first := h.base + uint64(from); {
+	case r.Count == 0:
+		r.First = first
+	case !continues(r.Last+1, first):
+		panic(fmt.Sprintf("segment: reply goes from offset %d to offset %d", r.Last, first))
+	}
+	r.Count += to - from
+	r.Last = h.base + uint64(to) - 1
+	return to < h.count || r.Count == p.count
+}
+
+// wants reports whether the plan wants any message of a record.
+func (p *Plan) wants(h *recordHead) bool {
+	if p.want.byTime {
+		return h.time >= p.want.value && h.end() > p.want.least
+	}
+	return h.end() > p.want.value
+}
+
+// fit returns the end of the frames from..to for which there is room. An empty reply takes
+// at least one frame, whatever its size, so that a consumer never gets stuck.
+func (r *Reply) fit(p *Plan, b []byte, from, to uint32) uint32 {
+	room := p.bytes - r.Bytes - batch.HeaderSize
+	n := uint32(0)
+	for it := batch.Batch(b).Frames(); n < to && it.Next(); n++ {
+		if n < from {
+			continue
+		}
+		if room -= len(it.Frame()); room < 0 && (n > from || r.Count > 0) {
+			break
+		}
+	}
+	return max(n, from)
+}
+
+func (r *Reply) slice(b []byte, from, to uint32) {
+	if r.headers == nil {
+		r.headers = new([2][batch.HeaderSize]byte)
+	}
+	header := r.headers[r.slices][:]
+	r.slices++
+	frames := batch.Batch(b).Slice(from, to, header)
+	r.Chunks = append(r.Chunks, header, frames)
+	r.Bytes += len(header) + len(frames)
+}
+
+// plain reports whether a span is read without regard to damage.
+func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 }
+
+// readSpan adds the wanted messages of span i.
+func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
+	s := &p.spans[i]
+	p.suspect = s.seg.position(0, 0)
+	if !p.plain(s) {
+		return p.salvageSpan(s, r)
+	}
+	log, err := p.open(s.seg, s.seg.logName)
+	if err != nil {
+		return false, err
+	}
+	defer log.Close()
+	w := walker{
+		seg: s.seg, file: log, partition: uint64(p.cfg.Partition), end: s.end, next: s.seg.base,
+		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), buffer: r.buffer,
+	}
+	if i == 0 {
+		e, found, err := p.locate(s, log)
+		if err != nil {
+			return false, err
+		}
+		if found {
+			w.pos, w.next, w.time = e.pos, e.offset, e.time-1
+		}
+	}
+	for {
+		b, head, err := w.record()
+		if err != nil || b == nil {
+			return false, err
+		}
+		if !p.wants(&head) {
+			continue // it need not be decrypted
+		}
+		if b, err = w.decrypt(b); err != nil {
+			return false, err
+		}
+		if r.add(p, b, &head) {
+			return true, nil
+		}
+	}
+}
+
+// window guesses how many bytes to read at once: the wanted messages, and the records
+// between them and the index entry before them.
+func (p *Plan) window(s *span) int {
+	guess := s.size*uint64(p.count) + uint64(p.cfg.IndexInterval)
+	guess = min(guess, uint64(p.bytes)+uint64(p.cfg.IndexInterval))
+	return int(min(max(guess, windowMin), windowMax))
+}
+
+func (p *Plan) open(s *segment, name string) (readable, error) {
+	f, err := p.cfg.source(cached).open(name)
+	switch {
+	case err == nil && s.removalStarted.Load(): // a spare: nobody would take it out of the cache again
+		f.Close()
+		p.cfg.Files.drop(name)
+		return nil, ErrStale
+	case err == nil:
+		return f, nil
+	case s.gone.Load():
+		return nil, ErrStale
+	case errors.Is(err, disk.ErrNotExist):
+		return nil, &CorruptionError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file is not there"}
+	}
+	return nil, err
+}
+
+// locate finds the index entry to start at. An index that does not verify is rebuilt from
+// the log.
+func (p *Plan) locate(s *span, log io.ReaderAt) (indexEntry, bool, error) {
+	if len(s.memIndex) > 0 && (s.onDisk == 0 || !p.want.after(s.memIndex[0])) {
+		e, found := searchEntries(s.memIndex, p.want)
+		return e, found, nil
+	}
+	e, found, err := p.searchFile(s, log)
+	if errors.Is(err, errIndex) {
+		return p.rebuildIndex(s, log)
+	}
+	return e, found, err
+}
+
+// searchFile searches the index file and makes sure that the entry it finds
+// points at the record it names.
+func (p *Plan) searchFile(s *span, log io.ReaderAt) (indexEntry, bool, error) {
+	f, err := p.open(s.seg, s.seg.indexName)
+	if errors.Is(err, ErrStale) {
+		return indexEntry{}, false, err
+	}
+	if err != nil {
+		return indexEntry{}, false, errIndex
+	}
+	defer f.Close()
+	seed := s.seg.indexIdentity(p.cfg.IndexInterval).seed()
+	e, found, err := searchIndexFile(f, seed, s.onDisk, p.want)
+	if err != nil || !found {
+		return e, false, err
+	}
+	var buf [batch.HeaderSize]byte
+	// This only saves a read: behind s.end there is no record with the offset and the
+	// time of the entry, so the comparison below would refuse it.
+	if e.pos >= s.end {
+		return e, false, errIndex
+	}
+	if _, err := log.ReadAt(buf[:], int64(e.pos)); err != nil {
+		return e, false, errIndex
+	}
+	if head, err := peekRecord(buf[:]); err != nil || head.base != e.offset || head.time != e.time {
+		return e, false, errIndex
+	}
+	return e, true, nil
+}
+
+// rebuildIndex rebuilds the index entries of a span from its log, writes those that belong
+// into the file, and searches them. One reader does this; others wait and use its result.
+func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) {
+	s.seg.indexMu.Lock()
+	defer s.seg.indexMu.Unlock()
+	if e, found, err := p.searchFile(s, log); !errors.Is(err, errIndex) {
+		return e, found, err
+	}
+	entries, err := buildIndex(s, log, p.cfg)
+	if err != nil {
+		return indexEntry{}, false, err
+	}
+	if s.seg.gone.Load() { // the files may be removed already: one made now would stay
+		return indexEntry{}, false, ErrStale
+	}
+	// An error here costs only speed: the next reader tries again.
+	p.writeIndex(s.seg, entries[:min(len(entries), int(s.onDisk))])
+	e, found := searchEntries(entries, p.want)
+	return e, found, nil
+}
+
+// writeIndex writes the header and the first entries of an index file. Write jobs append
+// the later ones.
+func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
+	f, err := p.cfg.Files.acquire(s.indexName)
+	if errors.Is(err, disk.ErrNotExist) {
+		f, err = p.cfg.Files.create(s.indexName, 0, false)
+	}
+	if err != nil {
+		return
+	}
+	defer f.release()
+	id := s.indexIdentity(p.cfg.IndexInterval)
+	b := id.appendHeader(make([]byte, 0, indexHeaderSize+len(entries)*indexEntrySize))
+	_ = f.WriteAt(appendEntries(b, id.seed(), 0, entries), 0)
+}
+
+// buildIndex makes the index entries of a span from its log, by the rule of segment.append.
+func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
+	w := walker{
+		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,
+		encryptor: cfg.encryptor(s.seg.generation), readSize: windowMax, buffer: reusedBuffer(),
+	}
+	var entries []indexEntry
+	for {
+		pos := w.pos
+		b, head, err := w.record()
+		if err != nil || b == nil {
+			return entries, err
+		}
+		entries = indexed(entries, indexEntry{offset: head.base, time: head.time, pos: pos}, cfg.IndexInterval)
+	}
+}

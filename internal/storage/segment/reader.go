@@ -1,0 +1,154 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/disk"
+)
+
+// Location is where a record lies.
+type Location struct {
+	File string
+	Pos  uint64 // bytes
+}
+
+// String returns the file and the position in it.
+func (p Location) String() string { return fmt.Sprintf("%s at byte %d", p.File, p.Pos) }
+
+// Reader reads all retained messages of a machine, as batch records, and verifies them and
+// the indexes. Nothing may be applied to the machine meanwhile.
+type Reader struct {
+	st      *Store
+	next    int     // index of the next segment
+	w       *walker // of the current segment; nil between segments
+	file    readable
+	buffer  func(n int) []byte
+	entries []indexEntry // that the current segment's index must have
+	memory  []tailBatch  // batches to read after those in files
+	problem func(error)
+}
+
+// Reader starts reading at the first retained message. problem is called for every index that
+// does not match its log; that is no damage, as the server rebuilds it.
+func (st *Store) Reader(problem func(error)) *Reader {
+	return &Reader{st: st, buffer: reusedBuffer(), memory: st.tail.live(), problem: problem}
+}
+
+// Next returns the next record, decrypted, and its place; nil at the end. The record is valid
+// until the next call. The error is a *CorruptionError or one of the disk.
+func (r *Reader) Next() ([]byte, Location, error) {
+	for {
+		if r.w == nil {
+			if more, err := r.openSegment(); err != nil {
+				return nil, Location{}, err
+			} else if !more {
+				return r.nextInMemory()
+			}
+		}
+		at := Location{r.w.seg.logName, r.w.pos}
+		b, head, err := r.w.record()
+		if err != nil {
+			r.Close()
+			return nil, at, err
+		}
+		if b != nil {
+			if b, err = r.w.decrypt(b); err != nil {
+				r.Close()
+				return nil, at, err
+			}
+			r.entries = indexed(r.entries, indexEntry{offset: head.base, time: head.time, pos: at.Pos}, r.st.cfg.IndexInterval)
+			return b, at, nil
+		}
+		if err := r.endSegment(); err != nil {
+			return nil, at, err
+		}
+	}
+}
+
+// Close closes the file that is being read.
+func (r *Reader) Close() {
+	if r.file != nil {
+		r.file.Close()
+	}
+	r.file, r.w = nil, nil
+}
+
+// openSegment opens the next segment; more is false if no further one is read from a file.
+func (r *Reader) openSegment() (more bool, err error) {
+	if r.next == len(r.st.segments) {
+		return false, nil
+	}
+	s := r.st.segments[r.next]
+	end := r.st.tail.fileEnd(s)
+	if end == 0 {
+		return false, nil
+	}
+	r.next++
+	if r.file, err = r.st.cfg.source(cached).open(s.logName); err != nil {
+		return false, err
+	}
+	r.entries = r.entries[:0]
+	r.w = &walker{
+		seg: s, file: r.file, partition: uint64(r.st.cfg.Partition), end: end, next: s.base,
+		encryptor: r.st.cfg.encryptor(s.generation), readSize: windowMax, buffer: r.buffer,
+	}
+	return true, nil
+}
+
+// endSegment closes the segment that was read, and compares its index and its last offset
+// with what the log has.
+func (r *Reader) endSegment() error {
+	s, end := r.w.seg, r.w.next
+	err := r.compareIndex(s)
+	r.Close()
+	if err == nil && r.st.tail.fileEnd(s) == s.size && !continues(end, s.last+1) {
+		err = &CorruptionError{Kind: ErrCorrupt, Group: s.group, File: s.logName, Pos: s.size,
+			Reason: fmt.Sprintf("the log ends at offset %d, the checkpoint says %d", end, s.last+1)}
+	}
+	return err
+}
+
+func (r *Reader) compareIndex(s *segment) error {
+	b, err := readAll(r.st.cfg.source(byName), s.indexName)
+	if errors.Is(err, disk.ErrNotExist) {
+		r.problem(fmt.Errorf("%s: the index is not there; the server makes it anew", s.indexName))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	want := s.indexIdentity(r.st.cfg.IndexInterval)
+	if id, err := decodeIndexHeader(b); err != nil || id != want {
+		r.problem(fmt.Errorf("%s: the header is damaged or of another segment; the server makes the index anew", s.indexName))
+		return nil
+	}
+	for i := range min(s.onDisk, uint32(len(r.entries))) {
+		from := indexPos(i)
+		if int64(len(b)) < from+indexEntrySize {
+			r.problem(fmt.Errorf("%s: it has %d entries of %d; the server makes it anew", s.indexName, i, s.onDisk))
+			return nil
+		}
+		if e, err := decodeIndexEntry(b[from:from+indexEntrySize], want.seed(), i); err != nil || e != r.entries[i] {
+			r.problem(fmt.Errorf("%s at byte %d: entry %d does not point at the record at byte %d; the server makes the index anew", s.indexName, from, i, r.entries[i].pos))
+			return nil
+		}
+	}
+	return nil
+}
+
+// nextInMemory returns the next of the records that the machine has in memory. After a start
+// these are the ones that only the write-ahead log has.
+func (r *Reader) nextInMemory() ([]byte, Location, error) {
+	if len(r.memory) == 0 {
+		return nil, Location{}, nil
+	}
+	item := &r.memory[0]
+	r.memory = r.memory[1:]
+	at := Location{item.seg.logName, item.pos}
+	if err := batch.Batch(item.body).Validate(); err != nil {
+		return nil, at, &CorruptionError{Kind: ErrCorrupt, Group: item.seg.group, File: item.seg.logName, Pos: item.pos, Reason: "in the write-ahead log: " + err.Error()}
+	}
+	return item.body, at, nil
+}

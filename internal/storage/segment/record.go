@@ -1,0 +1,34 @@
+package segment
+
+import (
+	"fmt"
+
+	"galgo/internal/batch"
+)
+
+// recordHead has the fields of a batch header that the machine needs.
+type recordHead struct {
+	partition uint64
+	base      uint64
+	time      uint64 // µs
+	length    uint64 // bytes, of header and frames
+	count     uint32
+}
+
+func (r *recordHead) end() uint64 { return r.base + uint64(r.count) }
+
+// peekRecord reads the header of a record. It only checks that there is a whole
+// header.
+func peekRecord(b []byte) (recordHead, error) {
+	if len(b) < batch.HeaderSize {
+		return recordHead{}, fmt.Errorf("segment: record of %d bytes, a header has %d", len(b), batch.HeaderSize)
+	}
+	batch := batch.Batch(b)
+	return recordHead{
+		partition: batch.PartitionID(),
+		base:      batch.BaseOffset(),
+		time:      batch.BaseTimestamp(),
+		length:    batch.Length(),
+		count:     batch.MessageCount(),
+	}, nil
+}

@@ -1,0 +1,242 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"path"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/disk"
+)
+
+// Recover brings the files in line with the manifest that New was given, which is that of the checkpoint at op. The
+// caller then replays the operations that the write-ahead log holds above op.
+//
+// Recover removes everything that the manifest does not list: bytes after the recovery point, segments that were
+// started after it, and segments that were waiting for removal. The replay writes those messages again. Only the
+// batches in Config.DirectWrites stay, because the write-ahead log has no copy of them.
+//
+// logFrom is the lowest op of the group that the write-ahead log still holds, or 0 if it holds none. If the log does
+// not reach back to the checkpoint, a replay cannot restore what Recover removes. A valid batch after the recovery
+// point then proves that a newer checkpoint was lost, and Recover fails with ErrUnexplained.
+//
+// After a *CorruptionError, no file has been changed. Recover lists the directory, and reads a file only to decide
+// whether it may truncate it.
+func (st *Store) Recover(op, logFrom uint64) error {
+	entries, err := st.cfg.Disk.List(st.cfg.Dir)
+	if err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return fmt.Errorf("segment: group %d: list %s: %w", st.cfg.Group, st.cfg.Dir, err)
+	}
+	st.dirTried = err == nil
+	st.dirMade = len(st.segments) > 0 // a checkpoint lists segments only after the directory's name was synced
+	st.newNames = st.dirTried         // an earlier process may have removed files without syncing the directory
+	r := recovery{st: st, op: op, replayable: logFrom != 0 && logFrom <= op+1}
+	if err := r.inspect(entries); err != nil {
+		return err
+	}
+	if err := r.apply(); err != nil {
+		return err
+	}
+	return r.recreateNewest()
+}
+
+// recovery compares the files of a group with its checkpoint: inspect decides what to cut,
+// cut does it.
+type recovery struct {
+	st          *Store
+	op          uint64            // of the checkpoint
+	replayable  bool              // the log has every operation above the checkpoint
+	logs        map[uint64]uint64 // sizes of the logs found, by base offset
+	indexed     map[Name]bool     // indexes with entries that the checkpoint does not have
+	truncations []truncation
+	removals    []namedFile
+}
+
+// truncation is a file to be cut to a length.
+type truncation struct {
+	name string
+	size uint64
+}
+
+// inspect decides what to cut, and refuses files that neither the checkpoint nor the log
+// accounts for. It changes nothing.
+func (r *recovery) inspect(entries []disk.Entry) error {
+	files, _ := sortNames(entries) // files that no partition makes are left alone
+	r.logs = make(map[uint64]uint64, len(r.st.segments))
+	r.indexed = make(map[Name]bool)
+	for _, f := range files {
+		if err := r.inspectFile(f); err != nil {
+			return err
+		}
+	}
+	for _, s := range r.st.segments {
+		size, ok := r.logs[s.base]
+		if size < s.size && r.st.cfg.AllowMissing {
+			r.st.missing = append(r.st.missing, s.position(size, 0))
+			continue
+		}
+		if !ok {
+			return r.corruption(ErrMissing, s.logName, 0, "the file is not there, the checkpoint names it")
+		}
+		if size < s.size {
+			return r.corruption(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, the checkpoint has %d bytes", s.size))
+		}
+	}
+	return nil
+}
+
+func (r *recovery) inspectFile(f namedFile) error {
+	s := r.segmentOf(f)
+	switch {
+	case s != nil && f.Index:
+		r.indexed[f.Name] = f.size > uint64(indexPos(s.onDisk))
+		r.truncateTo(f, uint64(indexPos(s.onDisk)))
+		return nil
+	case s != nil:
+		r.logs[s.base] = f.size
+		if f.size > s.size && !r.replayable {
+			if err := r.checkBeyond(f, s.size, s.last+1, s.time); err != nil {
+				return err
+			}
+		}
+		r.truncateTo(f, max(s.size, s.directEnd))
+		return nil
+	case r.obsolete(f):
+	case r.newer(f):
+		if end := r.st.cfg.directEnd(f.Generation, f.Base); end > 0 && !f.Index {
+			r.truncateTo(f, end)
+			return nil
+		}
+		if !f.Index && !r.replayable {
+			if err := r.checkBeyond(f, 0, f.Base, 0); err != nil {
+				return err
+			}
+		}
+		// Emptied before it is removed. If the removal never becomes durable, the file comes
+		// back when the log of a memory topic has long gone another way.
+		r.truncations = append(r.truncations, truncation{path.Join(r.st.cfg.Dir, f.file), 0})
+	case f.size == 0: // it has come back
+	default:
+		return r.corruption(ErrUnexplained, path.Join(r.st.cfg.Dir, f.file), 0,
+			fmt.Sprintf("the checkpoint has offsets %d to %d and no segment at %d", r.st.low, r.st.next, f.Base))
+	}
+	r.removals = append(r.removals, f)
+	return nil
+}
+
+// segmentOf returns the segment of the checkpoint to which a file belongs; nil if none.
+func (r *recovery) segmentOf(f namedFile) *segment {
+	if f.Generation != r.st.generation {
+		return nil
+	}
+	i := r.st.segments.find(target{value: f.Base})
+	if i == len(r.st.segments) || r.st.segments[i].base != f.Base {
+		return nil
+	}
+	return r.st.segments[i]
+}
+
+// obsolete reports whether a file was purged or truncated before the checkpoint was made.
+func (r *recovery) obsolete(f namedFile) bool {
+	return f.Generation < r.st.generation || f.Generation == r.st.generation && f.Base < r.st.low
+}
+
+// newer reports whether a file was begun after the checkpoint was made.
+func (r *recovery) newer(f namedFile) bool {
+	return f.Generation > r.st.generation || f.Base >= r.st.next
+}
+
+func (r *recovery) truncateTo(f namedFile, size uint64) {
+	if f.size > size {
+		r.truncations = append(r.truncations, truncation{path.Join(r.st.cfg.Dir, f.file), size})
+	}
+}
+
+// checkBeyond refuses a file that has a sound record where the checkpoint ends: the record
+// was committed, and the log does not have it.
+func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
+	name := path.Join(r.st.cfg.Dir, f.file)
+	file, err := r.st.cfg.source(byName).open(name)
+	if err != nil {
+		return fmt.Errorf("segment: group %d: open %s: %w", r.st.cfg.Group, name, err)
+	}
+	defer file.Close()
+	w := walker{
+		seg: newSegment(&r.st.cfg, f.Generation, f.Base), file: file, partition: uint64(r.st.cfg.Partition), pos: pos, end: f.size, next: next, time: time,
+		encryptor: r.st.cfg.encryptor(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
+	}
+	b, _, err := w.record()
+	if _, corrupt := errors.AsType[*CorruptionError](err); err != nil && !corrupt {
+		return err
+	}
+	if b == nil || pos > 0 && r.mayBeUnlogged(f, len(b)) {
+		return nil
+	}
+	return r.corruption(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.op))
+}
+
+// mayBeUnlogged reports whether a record of this size may have been placed, and its operation
+// then lost or replaced; or may be a part of what a reused file held before. Index entries are
+// written only for what is committed.
+func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
+	f.Index = true
+	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
+	return (reused || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
+}
+
+func (r *recovery) corruption(kind error, file string, pos uint64, reason string) error {
+	return &CorruptionError{Kind: kind, Group: r.st.cfg.Group, File: file, Pos: pos, Reason: reason}
+}
+
+// apply does what inspect decided, and makes it durable.
+func (r *recovery) apply() error {
+	cfg := &r.st.cfg
+	for _, t := range r.truncations {
+		if err := truncateFile(cfg.Disk, t); err != nil {
+			return fmt.Errorf("segment: group %d: cut %s to %d bytes: %w", cfg.Group, t.name, t.size, err)
+		}
+	}
+	for _, f := range r.removals {
+		name := path.Join(cfg.Dir, f.file)
+		if err := cfg.Disk.Remove(name); err != nil {
+			return fmt.Errorf("segment: group %d: remove %s: %w", cfg.Group, name, err)
+		}
+	}
+	if len(r.removals) == 0 {
+		return nil
+	}
+	if err := cfg.Disk.SyncDir(cfg.Dir); err != nil {
+		return fmt.Errorf("%w: group %d: %s: %w", ErrSync, cfg.Group, cfg.Dir, err)
+	}
+	return nil
+}
+
+func truncateFile(d disk.Disk, t truncation) error {
+	f, err := d.Open(t.name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.Truncate(int64(t.size)); err != nil {
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return fmt.Errorf("%w: %w", ErrSync, err)
+	}
+	return nil
+}
+
+// recreateNewest makes an empty file for a missing segment that takes further batches.
+func (r *recovery) recreateNewest() error {
+	s, cfg := r.st.segments.active(), &r.st.cfg
+	if s == nil {
+		return nil
+	}
+	if _, there := r.logs[s.base]; there {
+		return nil
+	}
+	return (&RepairJob{File: s.logName, cfg: cfg, seg: s}).Run()
+}
+
+// Missing returns where the files end that Open has found missing or too short: see Config.Mending.
+func (st *Store) Missing() []Position { return st.missing }

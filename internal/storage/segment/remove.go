@@ -1,0 +1,200 @@
+package segment
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"galgo/internal/storage/disk"
+)
+
+// removeBatchMax bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.
+const removeBatchMax = 16
+
+// RemoveJob removes segment files that no durable checkpoint names any more.
+type RemoveJob struct {
+	cfg      *Config
+	segments []*segment
+	kept     []*segment // those of them whose logs stay, as spares
+	spares   []*segment // whose logs go now
+	whole    bool       // the group was deleted: remove its directory too
+}
+
+// CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will be opened again.
+// The files of segments that were dropped up to op can now be removed.
+func (st *Store) CheckpointDurable(op uint64) { st.durableOp = max(st.durableOp, op) }
+
+// NextRemove returns the removal that is due, nil if there is none or a job is in
+// flight. Purged and truncated segments are due when a checkpoint without them is
+// settled: after a crash before that, the checkpoint that is opened still names them.
+func (st *Store) NextRemove() *RemoveJob {
+	if st.busy() || st.removing != nil {
+		return nil
+	}
+	n := 0
+	for n < min(len(st.obsolete), removeBatchMax) && st.obsolete[n].droppedAt <= st.durableOp {
+		n++
+	}
+	if n == 0 && len(st.reuse.dropped) == 0 {
+		return nil
+	}
+	for _, s := range st.obsolete[:n] {
+		s.release()
+	}
+	full := slices.DeleteFunc(slices.Clone(st.obsolete[:n]), st.cfg.short) // a start knows a reused file by its length
+	st.removing = &RemoveJob{cfg: &st.cfg, segments: st.obsolete[:n:n], kept: st.reuse.worthKeeping(full), spares: slices.Clone(st.reuse.dropped)}
+	return st.removing
+}
+
+// Obsolete returns how many segments were purged or truncated and still have their files.
+// A checkpoint frees their space.
+func (st *Store) Obsolete() int { return len(st.obsolete) }
+
+// AwaitsCheckpoint reports whether segments are dropped whose files stay until the next checkpoint.
+func (st *Store) AwaitsCheckpoint() bool {
+	return len(st.obsolete) > 0 && st.obsolete[len(st.obsolete)-1].droppedAt > st.durableOp
+}
+
+// Remove ends the machine of a deleted group and returns the job that removes
+// its files; nil if a job is in flight, then call it again. Plans made before
+// answer ErrStale.
+func (st *Store) Remove() *RemoveJob {
+	if st.inFlight() {
+		return nil
+	}
+	st.end()
+	st.removing = &RemoveJob{cfg: &st.cfg, segments: slices.Concat(st.obsolete, st.segments), whole: true}
+	return st.removing
+}
+
+// Close ends the machine and closes its files. It removes nothing and syncs nothing.
+// It fails while a job is in flight. Plans made before answer ErrStale.
+func (st *Store) Close() error {
+	if st.inFlight() {
+		return fmt.Errorf("segment: group %d: closed with a job in flight, wait for it", st.cfg.Group)
+	}
+	st.end()
+	return nil
+}
+
+func (st *Store) inFlight() bool { return st.job != nil || st.removing != nil || st.directInFlight > 0 }
+
+func (st *Store) end() {
+	st.closed = true
+	for _, s := range slices.Concat(st.segments, st.obsolete) {
+		s.gone.Store(true)
+		s.release()
+		st.cfg.Files.dropSegment(s)
+	}
+}
+
+// Run removes the files, oldest first, so that after a crash the newest ones are left,
+// without a gap. It may be called again after it failed. The directory is not synced:
+// a file that a power loss brings back is older than the checkpoint, and Open removes it.
+func (j *RemoveJob) Run() error {
+	for _, s := range j.segments {
+		s.removalStarted.Store(true)
+		s.awaitIndexRebuild()
+	}
+	if j.whole {
+		for _, s := range j.segments { // a reader may have opened them again since the machine has ended
+			j.cfg.Files.dropSegment(s)
+		}
+		return RemoveDir(j.cfg.Disk, j.cfg.Dir)
+	}
+	for _, s := range slices.Concat(j.spares, j.segments) {
+		for _, name := range []string{s.indexName, s.logName} {
+			j.cfg.Files.drop(name)
+			if name == s.logName && slices.Contains(j.kept, s) {
+				continue
+			}
+			if err := j.cfg.Disk.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
+				return fmt.Errorf("segment: group %d: remove %s: %w", j.cfg.Group, name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// RemoveDone takes the result of a RemoveJob's Run. After an error the removal is due
+// again.
+func (st *Store) RemoveDone(j *RemoveJob, err error) {
+	if st.removing != j {
+		panic(fmt.Sprintf("segment: group %d: a removal is done that is not in flight", st.cfg.Group))
+	}
+	st.removing = nil
+	if err == nil && !j.whole {
+		st.obsolete = slices.Delete(st.obsolete, 0, len(j.segments))
+		st.reuse.dropped = slices.Delete(st.reuse.dropped, 0, len(j.spares))
+		st.reuse.addSpares(j.kept, st.generation)
+	}
+	st.publish()
+}
+
+// RemoveDir removes the segment files of a group, oldest first, and its directory. It
+// succeeds if there is no such directory. Files that no partition makes are left, with
+// the directory, and the error names one.
+func RemoveDir(d disk.Disk, dir string) error {
+	entries, err := d.List(dir)
+	if errors.Is(err, disk.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("segment: list %s: %w", dir, err)
+	}
+	ours, foreign := sortNames(entries)
+	if i := slices.Index(foreign, restoreName); i >= 0 { // left by a start that was interrupted
+		foreign = slices.Delete(foreign, i, i+1)
+		if err := d.Remove(path.Join(dir, restoreName)); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return fmt.Errorf("segment: remove %s: %w", path.Join(dir, restoreName), err)
+		}
+	}
+	for _, f := range ours {
+		if err := d.Remove(path.Join(dir, f.file)); err != nil && !errors.Is(err, disk.ErrNotExist) {
+			return fmt.Errorf("segment: remove %s: %w", path.Join(dir, f.file), err)
+		}
+	}
+	if len(foreign) > 0 {
+		return fmt.Errorf("segment: %s holds %s, which no partition makes: move it away to have the directory removed", dir, foreign[0])
+	}
+	if err := d.Remove(dir); err != nil && !errors.Is(err, disk.ErrNotExist) {
+		return fmt.Errorf("segment: remove %s: %w", dir, err)
+	}
+	if err := d.SyncDir(path.Dir(dir)); err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrSync, path.Dir(dir), err)
+	}
+	return nil
+}
+
+// namedFile is a segment file found in a directory.
+type namedFile struct {
+	Name
+	file string
+	size uint64
+}
+
+// sortNames splits the entries of a directory into segment files, oldest first and each
+// index before its log, and the names of all other entries.
+func sortNames(entries []disk.Entry) (ours []namedFile, foreign []string) {
+	for _, e := range entries {
+		n, ok := ParseName(e.Name)
+		if !ok || e.Dir {
+			foreign = append(foreign, e.Name)
+			continue
+		}
+		ours = append(ours, namedFile{n, e.Name, uint64(e.Size)})
+	}
+	slices.SortFunc(ours, func(a, b namedFile) int {
+		c := cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Base, b.Base))
+		if c == 0 && a.Index != b.Index {
+			if a.Index {
+				return -1
+			}
+			return 1
+		}
+		return c
+	})
+	return ours, foreign
+}

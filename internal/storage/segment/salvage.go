@@ -1,0 +1,197 @@
+package segment
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"sort"
+	"sync"
+
+	"galgo/internal/batch"
+)
+
+// scanBlock is the unit, in bytes, in which a device fails to read.
+const scanBlock = 4 << 10
+
+// salvageReader is a walker that expects damage: it blames only the batches that are hit, and finds those behind them.
+type salvageReader struct {
+	walker
+	boundaries func() []indexEntry
+}
+
+func (x *Scanner) salvageReader(file io.ReaderAt, at Position) *salvageReader {
+	return &salvageReader{boundaries: sync.OnceValue(x.boundaries), walker: walker{
+		seg: x.seg, file: file, partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(x.seg.generation),
+		pos: at.Pos, next: at.Offset, end: x.end, readSize: CopyBytes / 4, buffer: reusedBuffer(),
+	}}
+}
+
+func (r *salvageReader) position() Position { return r.seg.position(r.pos, r.next) }
+
+func (r *salvageReader) moveTo(pos, offset uint64) {
+	if pos != r.pos || offset != r.next {
+		r.pos, r.next, r.window = pos, offset, nil
+	}
+}
+
+// seek goes to the last known border that is not behind the target.
+func (r *salvageReader) seek(t target) {
+	r.moveTo(0, r.seg.base)
+	if e, found := searchEntries(r.boundaries(), t); found {
+		r.moveTo(e.pos, e.offset)
+	}
+}
+
+// batch returns the next batch, decrypted and verified. There must be one. After an error the rover has not moved.
+func (r *salvageReader) batch() ([]byte, error) {
+	b, err := r.try()
+	if err != nil { // the window may have reached into a bad block, or over the end of a short file
+		r.readSize = 0
+		b, err = r.try()
+	}
+	if _, corrupt := errors.AsType[*CorruptionError](err); err != nil && !corrupt {
+		err = r.corruption(err.Error())
+	}
+	return b, err
+}
+
+func (r *salvageReader) try() ([]byte, error) {
+	pos, next, time := r.pos, r.next, r.time
+	b, _, err := r.record()
+	if err == nil && r.encryptor != nil {
+		if b, err = r.decrypt(b); err == nil {
+			err = batch.Batch(b).Validate() // it may have been damaged before it was encrypted
+		}
+	}
+	if err != nil {
+		r.pos, r.next, r.time, r.window = pos, next, time, nil
+		return nil, err
+	}
+	return b, nil
+}
+
+// skipCorrupt goes from a damaged batch to the next sound one, or to the end.
+func (r *salvageReader) skipCorrupt() {
+	for r.skipBatch(); r.pos < r.end; r.skipBatch() {
+		ahead := *r
+		if _, err := ahead.batch(); err == nil {
+			return
+		}
+	}
+}
+
+// skipBatch goes from a damaged batch to the next border that can be found, or to the end.
+func (r *salvageReader) skipBatch() {
+	boundaries, limit := r.boundaries(), indexEntry{pos: r.end, offset: r.next}
+	if i := sort.Search(len(boundaries), func(i int) bool { return boundaries[i].pos > r.pos }); i < len(boundaries) {
+		limit = boundaries[i]
+	}
+	if h, ok := r.headAt(r.pos); ok && continues(r.next, h.base) && r.pos+h.length <= limit.pos {
+		if after, ok := r.headAt(r.pos + h.length); ok && continues(h.end(), after.base) {
+			r.moveTo(r.pos+h.length, after.base)
+			return
+		}
+	}
+	found := r.scan(limit)
+	r.moveTo(found.pos, found.offset)
+}
+
+// scan searches for a header from which headers lead to limit without a gap; limit itself if there is none. A sound
+// batch alone would prove nothing: it may be the payload of a message.
+func (r *salvageReader) scan(limit indexEntry) indexEntry {
+	buf := make([]byte, scanBlock+batch.HeaderSize)
+	for pos := r.pos + batch.HeaderSize; pos < limit.pos; {
+		block := pos - pos%scanBlock
+		n, err := r.file.ReadAt(buf, int64(block))
+		if n == 0 && errors.Is(err, io.EOF) {
+			break
+		}
+		clear(buf[n:])
+		for ; pos < min(block+scanBlock, limit.pos); pos++ {
+			if h, _ := peekRecord(buf[pos-block:]); h.base > r.next && r.plausible(&h) {
+				last, ok := r.follow(pos, h, limit)
+				if ok {
+					return indexEntry{pos: pos, offset: h.base}
+				}
+				pos = last
+			}
+		}
+	}
+	return limit
+}
+
+// follow goes from header to header. It returns the position of the last one, and whether that ends at limit.
+func (r *salvageReader) follow(pos uint64, h recordHead, limit indexEntry) (uint64, bool) {
+	for pos+h.length < limit.pos {
+		after, ok := r.headAt(pos + h.length)
+		if !ok || !continues(h.end(), after.base) || after.time <= h.time {
+			return pos, false
+		}
+		pos, h = pos+h.length, after
+	}
+	return pos, pos+h.length == limit.pos && (limit.pos == r.end || continues(h.end(), limit.offset))
+}
+
+func (r *salvageReader) headAt(pos uint64) (recordHead, bool) {
+	var b [batch.HeaderSize]byte
+	n, _ := r.file.ReadAt(b[:], int64(pos))
+	h, err := peekRecord(b[:n])
+	return h, err == nil && r.plausible(&h)
+}
+
+func (r *salvageReader) plausible(h *recordHead) bool {
+	return h.partition == r.partition && h.time > r.time && h.count > 0 && h.length > batch.HeaderSize && h.length <= RecordMax
+}
+
+// ReadOrSuspect is Read for a caller that can have damage mended. With an error it returns the batch that is to blame,
+// unless the plan is stale or lenient.
+func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
+	final := func(err error) bool { return err == nil || p.lenient || errors.Is(err, ErrStale) }
+	err := p.Read(r)
+	if !final(err) { // Read takes large pieces and may rebuild an index: it also fails on what the poll does not need
+		p.salvage = true
+		err = p.Read(r)
+	}
+	if final(err) {
+		return nil, err
+	}
+	return new(p.suspect), err
+}
+
+// Lenient reports whether the plan was made for PollRequest.Lenient.
+func (p *Plan) Lenient() bool { return p.lenient }
+
+// salvageSpan is readSpan for a segment that has patches or damage.
+func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
+	x := Scanner{span: *s, cfg: p.cfg}
+	err = x.with(byName, Position{}, func(r *salvageReader) error {
+		for r.seek(p.want); r.pos < r.end && !full; {
+			p.suspect = r.position()
+			b, err := r.batch()
+			switch head, _ := peekRecord(b); {
+			case err == nil:
+				full = p.wants(&head) && into.add(p, slices.Clone(b), &head)
+			case p.lenient && into.Count > 0:
+				full = true // the next poll begins at the damage, and is told
+			case !p.lenient || !r.skipBefore(p.want):
+				return err
+			}
+		}
+		return nil
+	})
+	return full, err
+}
+
+// skipBefore hops, and reports whether all that it has passed is known to lie before the target.
+func (r *salvageReader) skipBefore(t target) bool {
+	r.skipBatch()
+	if r.pos >= r.end {
+		return false
+	}
+	if before := r.next <= t.offset(); before || !t.byTime {
+		return before
+	}
+	ahead := *r
+	_, err := ahead.batch()
+	return err != nil || ahead.time <= t.value // after an error the next hop decides
+}

@@ -1,0 +1,225 @@
+package segment
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// Store holds the messages of one partition: its segments, the newest batches in memory, and the state of the file
+// I/O. It belongs to one goroutine; see the package comment.
+type Store struct {
+	cfg Config
+
+	// These fields depend only on the calls of Append, Seal, DropThrough and Purge. Manifest returns them.
+	generation uint64 // of the last purge
+	low        uint64 // first retained offset; next if nothing is retained
+	next       uint64 // offset of the next message
+	time       uint64 // timestamp of the last batch in µs; it increases across purges too
+	bytes      uint64 // size of all segments
+	segments   segmentList
+
+	tail    tail
+	suspect atomic.Bool // a batch in the tail failed its checksum; see CheckTail
+
+	job            job          // the write, sync or repair in flight; nil if none
+	write          WriteJob     // reused by every write and sync
+	directInFlight int          // number of DirectWriteJobs in flight
+	directRanges   directRanges // oldest first
+	sealedEarly    []*segment   // sealed before they were full; see addTruncations
+	unsynced       []*segment   // written since the last sync, oldest first
+	dirMade        bool         // the directory exists, and its name is durable
+	dirTried       bool         // the directory may exist, but its name may not be durable
+	newNames       bool         // files were created since the directory was synced
+
+	patched []*segment // segments with patches that are not durable yet
+	missing []Position // see Missing
+
+	obsolete  []*segment // dropped segments whose files still exist, oldest first
+	durableOp uint64     // op of the last durable checkpoint
+	removing  *RemoveJob // the removal in flight; nil if none
+	reuse     reuse
+
+	failure error // the first failed sync; no job starts after it
+	closed  bool
+
+	usage Usage
+}
+
+// New returns a store with the segments of a manifest, without any I/O. The zero Manifest gives an empty store. If the
+// partition may already have files on the disk, call Recover before any other method.
+func New(cfg Config, m Manifest) (*Store, error) {
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	st := &Store{cfg: cfg, generation: m.Generation, low: m.Low, next: m.Next, time: m.Time}
+	st.tail.before = m.Time
+	for _, info := range m.Segments {
+		s := newSegment(&st.cfg, m.Generation, info.Base)
+		s.size, s.last, s.time, s.sealed = info.Size, info.Last, info.Time, info.Sealed
+		s.indexed, s.onDisk = info.Indexed, info.Entries
+		s.created, s.nameDurable, s.directEnd = true, true, cfg.directEnd(m.Generation, info.Base)
+		st.segments = append(st.segments, s)
+		st.bytes += info.Size
+	}
+	return st, nil
+}
+
+// Batch is a committed batch of messages.
+type Batch struct {
+	Op     uint64   // the operation that committed it
+	Body   []byte   // stamped and valid; the store keeps it and shares it with readers, so it must never change
+	Sum    [16]byte // XXH3-128 of Body; zero turns off the checks for memory corruption
+	Direct Extent   // where a direct write has stored Body; zero if it went through the write-ahead log
+}
+
+// Append adds a batch, which must start at offset Next and be newer than Time. Readers see it at once; a later WriteJob
+// or SyncJob writes it. The batch that reaches Config.SegmentSize seals its segment.
+func (st *Store) Append(b Batch) {
+	r, _ := peekRecord(b.Body)
+	seg := st.active(r.base)
+	pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
+	seg.sealed = seg.size >= st.cfg.SegmentSize
+	direct := b.Direct.Size > 0
+	if direct {
+		seg.checkExtent(&b, pos)
+	}
+	st.tail.push(tailBatch{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct})
+	st.markDirectWritten()
+	st.next, st.time = r.end(), r.time
+	st.bytes += r.length
+	st.Evict(st.cfg.TailBytes)
+}
+
+// Seal seals the active segment if it starts at offset base, so that the next batch starts a new segment.
+func (st *Store) Seal(base uint64) {
+	if s := st.segments.active(); s != nil && s.base == base {
+		// A full segment is truncated to its size by the write of its last batch. Here that write may be long over.
+		s.sealed, s.truncateDue = true, true
+		st.sealedEarly = append(slices.DeleteFunc(st.sealedEarly, (*segment).noTruncationDue), s)
+	}
+}
+
+// DropThrough drops the oldest sealed segments whose last offset is at most last, and returns how many it dropped.
+// Their files stay until CheckpointDurable reports a checkpoint at op or later.
+func (st *Store) DropThrough(last, op uint64) (dropped int) {
+	for _, s := range st.segments {
+		if !s.sealed || s.last > last {
+			break
+		}
+		st.bytes -= s.size
+		st.low = s.last + 1
+		dropped++
+	}
+	if dropped == 0 {
+		return 0
+	}
+	st.discard(st.segments[:dropped], op)
+	st.segments = append(segmentList(nil), st.segments[dropped:]...)
+	st.tail.dropBelow(st.low)
+	st.publish()
+	return dropped
+}
+
+// Purge drops all segments and starts a new generation at offset 0. The old files stay until CheckpointDurable reports
+// a checkpoint at op or later. New files do not collide with them, because file names contain the generation.
+func (st *Store) Purge(generation, op uint64) {
+	st.discard(st.segments, op)
+	st.segments = nil
+	st.DropSpares()
+	st.tail.clear()
+	st.generation, st.next, st.low, st.bytes = generation, 0, 0, 0
+	st.publish()
+}
+
+// job is a *WriteJob, a *SyncJob or a *RepairJob.
+type job interface{ Run() error }
+
+// active returns the segment that takes the next batch, a new one if need be.
+func (st *Store) active(base uint64) *segment {
+	if s := st.segments.active(); s != nil {
+		return s
+	}
+	seg := newSegment(&st.cfg, st.generation, base)
+	seg.directEnd = st.cfg.directEnd(st.generation, base)
+	if seg.directEnd > 0 { // Open has kept its file
+		seg.created, seg.nameDurable = true, true
+	}
+	st.segments = append(st.segments, seg)
+	st.reuse.begun++
+	return seg
+}
+
+// discard marks segments as gone since the current op.
+func (st *Store) discard(segments []*segment, op uint64) {
+	for _, s := range segments {
+		s.droppedAt = op
+		s.gone.Store(true)
+		st.directRanges.drop(s, s.size)
+		st.obsolete = append(st.obsolete, s)
+	}
+}
+
+// Unwritten returns the bytes of committed batches that no file has yet.
+func (st *Store) Unwritten() uint64 { return st.tail.unwrittenBytes }
+
+// WrittenBelow returns the offset below which the files have the committed messages. What they
+// have behind it may never be committed.
+func (st *Store) WrittenBelow() uint64 {
+	if unwritten := st.tail.unwritten(); len(unwritten) > 0 {
+		return unwritten[0].base
+	}
+	return st.next
+}
+
+// Evict drops written batches from memory until at most keep bytes are left. The host
+// calls it to take memory back from idle partitions.
+func (st *Store) Evict(keep int) {
+	st.tail.evict(max(keep, 0))
+	st.publish()
+}
+
+// Config returns the settings, with defaults filled in.
+func (st *Store) Config() Config { return st.cfg }
+
+// Generation returns the generation of the last purge, or 0.
+func (st *Store) Generation() uint64 { return st.generation }
+
+// Low returns the first retained offset, or Next if the store is empty.
+func (st *Store) Low() uint64 { return st.low }
+
+// Next returns the offset at which the next batch starts.
+func (st *Store) Next() uint64 { return st.next }
+
+// Time returns the timestamp of the last batch in µs, or 0 if there never was one. A purge does not reset it.
+func (st *Store) Time() uint64 { return st.time }
+
+// Bytes returns the size of all segments, including batches that are not written yet.
+func (st *Store) Bytes() uint64 { return st.bytes }
+
+// Len returns the number of segments.
+func (st *Store) Len() int { return len(st.segments) }
+
+// At describes segment i. The oldest is segment 0.
+func (st *Store) At(i int) Info { return st.segments[i].info() }
+
+// Find returns the index of the first segment that ends at or after an offset, or Len if there is none.
+func (st *Store) Find(offset uint64) int { return st.segments.find(target{value: offset}) }
+
+// Usage holds the gauges of a store. Any goroutine may read them.
+type Usage struct{ resident, unwritten, obsolete atomic.Uint64 }
+
+// Load returns the bytes of batches in memory, how many of these bytes are not written yet, and the number of dropped
+// segments whose files still exist.
+func (u *Usage) Load() (resident, unwritten, obsolete uint64) {
+	return u.resident.Load(), u.unwritten.Load(), u.obsolete.Load()
+}
+
+// Usage returns the gauges of the store. They stay readable after Close.
+func (st *Store) Usage() *Usage { return &st.usage }
+
+func (st *Store) publish() {
+	st.usage.resident.Store(uint64(st.tail.bytes))
+	st.usage.unwritten.Store(st.tail.unwrittenBytes)
+	st.usage.obsolete.Store(uint64(len(st.obsolete)))
+}

@@ -1,0 +1,89 @@
+package segment
+
+import "fmt"
+
+// SyncJob writes all unwritten batches and syncs the segments. When it has succeeded,
+// its checkpoint may be made durable.
+type SyncJob struct {
+	write    *WriteJob
+	segments []*segment // to sync, oldest first
+	newNames bool       // the directory has to be synced as well
+}
+
+// BeginSync starts a checkpoint at the last applied operation. It returns nil
+// if a job is in flight. Operations may be applied while the job runs; they are not
+// in the checkpoint.
+func (st *Store) BeginSync() *SyncJob {
+	if st.busy() {
+		return nil
+	}
+	st.write.collect(st, int(^uint(0)>>1))
+	j := &SyncJob{write: &st.write, newNames: st.newNames}
+	for _, s := range st.unsynced {
+		if !s.gone.Load() {
+			j.segments = append(j.segments, s)
+		}
+	}
+	for i := range st.write.chunks {
+		if s := st.write.chunks[i].seg; !s.dirty {
+			j.segments = append(j.segments, s)
+		}
+	}
+	st.job = j
+	return j
+}
+
+// Run writes, then syncs logs, indexes and the directory. After an error that wraps
+// ErrSync the host must stop the process; after any other Run may be called again.
+func (j *SyncJob) Run() error {
+	if err := j.write.Run(); err != nil {
+		return err
+	}
+	cfg := j.write.cfg
+	for _, s := range j.segments {
+		for _, f := range []*openFile{s.log, s.index} {
+			if err := f.Sync(); err != nil {
+				return j.fail(f.Name(), err)
+			}
+		}
+	}
+	if j.newNames || j.write.madeFile {
+		if err := cfg.Disk.SyncDir(cfg.Dir); err != nil {
+			return j.fail(cfg.Dir, err)
+		}
+	}
+	return nil
+}
+
+func (j *SyncJob) fail(name string, err error) error {
+	return fmt.Errorf("%w: group %d: %s: %w", ErrSync, j.write.cfg.Group, name, err)
+}
+
+// SyncDone takes the result of a SyncJob's Run. After a failed sync the machine
+// writes nothing more.
+func (st *Store) SyncDone(j *SyncJob, err error) {
+	if st.job != job(j) {
+		panic(fmt.Sprintf("segment: group %d: a sync is done that is not in flight", st.cfg.Group))
+	}
+	st.job = nil
+	st.written(j.write, err == nil)
+	if err == nil {
+		st.synced(j)
+	}
+	st.stopOn(err)
+	st.publish()
+}
+
+func (st *Store) synced(j *SyncJob) {
+	for _, s := range j.segments {
+		s.dirty, s.nameDurable = false, true
+		s.release()
+		s.forgetSynced()
+	}
+	st.newNames = false
+	clear(st.unsynced) // nothing was written during the job; segments that it left out are gone
+	st.unsynced = st.unsynced[:0]
+}
+
+// Err returns the error of the sync after which the machine stopped writing, or nil.
+func (st *Store) Err() error { return st.failure }

@@ -1,0 +1,167 @@
+package segment
+
+import (
+	"fmt"
+	"sort"
+)
+
+// tailBatch is a batch of the tail.
+type tailBatch struct {
+	body   []byte // the record, shared: never changed
+	base   uint64
+	count  uint32
+	time   uint64
+	seg    *segment
+	pos    uint64   // of the record in its segment
+	direct bool     // it is there already
+	sum    [16]byte // see Entry.BodySum
+	op     uint64
+}
+
+func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }
+
+// tail holds the newest committed batches in memory, without a gap up to the last
+// one: those that are not written to their segment yet and, before them, some that
+// are written and are kept for polls.
+//
+// Batches are numbered in sequence. The numbers only grow, so a job can say up to
+// which batch it has written even if older ones were dropped meanwhile. Invariant:
+// first <= written <= first+len(live()).
+type tail struct {
+	items   []tailBatch
+	head    int    // items[:head] were dropped
+	first   uint64 // number of items[head]
+	written uint64 // number of the first batch that is not written
+	bytes   int    // of all bodies
+	before  uint64 // µs, of the batch before the front; 0 if there is none
+
+	unwrittenBytes    uint64
+	unwrittenMessages uint64
+}
+
+func (t *tail) live() []tailBatch { return t.items[t.head:] }
+
+func (t *tail) len() int { return len(t.items) - t.head }
+
+// front returns the oldest batch; there must be one.
+func (t *tail) front() *tailBatch { return &t.items[t.head] }
+
+// end returns the number that the next batch will get.
+func (t *tail) end() uint64 { return t.first + uint64(t.len()) }
+
+func (t *tail) push(r tailBatch) {
+	if t.head > 0 && len(t.items) == cap(t.items) {
+		t.compact()
+	}
+	t.items = append(t.items, r)
+	t.bytes += len(r.body)
+	t.unwrittenBytes += uint64(len(r.body))
+	t.unwrittenMessages += uint64(r.count)
+}
+
+// compact moves the live batches to the start of the slice. It is called when the
+// slice is full, and does so only if at least half of it is free, so that on average
+// a batch is moved at most once. Otherwise append makes the slice grow.
+func (t *tail) compact() {
+	if t.head < len(t.items)/2 {
+		return
+	}
+	n := copy(t.items, t.live())
+	clear(t.items[n:])
+	t.items, t.head = t.items[:n], 0
+}
+
+// unwritten returns the batches from the first unwritten one on.
+func (t *tail) unwritten() []tailBatch { return t.live()[t.written-t.first:] }
+
+// markWritten records that all batches with a number below end are in their files.
+func (t *tail) markWritten(end uint64) {
+	if end > t.end() {
+		panic(fmt.Sprintf("segment: batch %d written, newest is %d", end, t.end()))
+	}
+	for ; t.written < end; t.written++ {
+		r := &t.live()[t.written-t.first]
+		t.unwrittenBytes -= uint64(len(r.body))
+		t.unwrittenMessages -= uint64(r.count)
+	}
+}
+
+// evict drops written batches from the front until at most keep bytes are left.
+func (t *tail) evict(keep int) {
+	for t.bytes > keep && t.first < t.written {
+		t.pop()
+	}
+}
+
+// dropBelow drops batches below offset, written or not.
+func (t *tail) dropBelow(offset uint64) {
+	for t.len() > 0 && t.front().base < offset {
+		if t.first == t.written {
+			t.markWritten(t.first + 1)
+		}
+		t.pop()
+	}
+}
+
+func (t *tail) pop() {
+	r := t.front()
+	t.before = r.time
+	t.bytes -= len(r.body)
+	*r = tailBatch{}
+	t.head++
+	t.first++
+	if t.len() == 0 {
+		t.items, t.head = t.items[:0], 0
+	}
+}
+
+// clear drops all batches. The numbers go on, so that a job in flight stays valid.
+func (t *tail) clear() {
+	clear(t.items)
+	end := t.end()
+	*t = tail{items: t.items[:0], first: end, written: end}
+}
+
+// findOffset returns the index in live() of the batch that holds offset, which
+// must not be below the front; len if it is beyond the newest.
+func (t *tail) findOffset(offset uint64) int {
+	live := t.live()
+	return sort.Search(len(live), func(i int) bool { return live[i].end() > offset })
+}
+
+// findTime returns the index in live() of the first batch stamped at µs or later.
+func (t *tail) findTime(µs uint64) int {
+	live := t.live()
+	return sort.Search(len(live), func(i int) bool { return live[i].time >= µs })
+}
+
+// find returns the index of the target in the tail; ok is false if the target is, or
+// may be, before the tail.
+func (t *tail) find(want target) (i int, ok bool) {
+	if t.len() == 0 {
+		return 0, false
+	}
+	front := t.front()
+	if want.byTime && want.least > front.base {
+		return max(t.findTime(want.value), t.findOffset(want.least)), true
+	}
+	if want.byTime {
+		return t.findTime(want.value), front.base == want.least || want.value > t.before
+	}
+	return t.findOffset(want.value), want.value >= front.base
+}
+
+// fileEnd returns how many bytes of a segment's log are read from its file: those before
+// the tail. They are all written.
+func (t *tail) fileEnd(s *segment) uint64 {
+	if t.len() == 0 {
+		return s.size
+	}
+	switch front := t.front(); {
+	case front.seg == s:
+		return front.pos
+	case s.base > front.base:
+		return 0
+	}
+	return s.size
+}

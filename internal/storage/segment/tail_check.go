@@ -1,0 +1,92 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/batch"
+)
+
+// A batch may stay in memory for days. Readers and write jobs verify it, off the loop, and
+// raise Store.suspect if it has changed. The host then calls CheckTail.
+
+// ErrTailCorrupt: a job wrote nothing, as one of its batches has changed in memory.
+var ErrTailCorrupt = errors.New("segment: a batch has changed in memory, and is read from the log again")
+
+// changed reports whether a batch is no longer the one in the log. One pass over all its bytes
+// is faster than the checksums of its messages.
+func (r *tailBatch) changed() bool {
+	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
+}
+
+// verify checks the batches that the job is about to write.
+func (j *WriteJob) verify() error {
+	for i := range j.unverified {
+		if r := &j.unverified[i]; r.changed() {
+			j.suspect.Store(true)
+			return fmt.Errorf("%w: group %d, op %d", ErrTailCorrupt, j.cfg.Group, r.op)
+		}
+	}
+	return nil
+}
+
+// partialVerifyRatio is by how much a batch is larger than a poll, at least, if only the polled messages are
+// verified.
+const partialVerifyRatio = 8
+
+// intact reports whether what the plan may take of a batch in memory is unchanged.
+func (p *Plan) intact(r *tailBatch) bool {
+	if p.count <= r.count/partialVerifyRatio && p.want == (target{value: p.want.value}) { // by offset
+		from := uint32(max(p.want.value, r.base) - r.base)
+		if batch.Batch(r.body).ValidatePart(from, from+p.count) == nil {
+			return true
+		}
+	}
+	return !r.changed()
+}
+
+// CheckTail finds the changed batches in memory, if a reader or a job has met one. Those that
+// their segments have are dropped. For the others it returns the operations, which are above the
+// checkpoint: the host reads them from the log, and calls Refresh.
+func (st *Store) CheckTail() (dropped int, ops []uint64) {
+	if !st.suspect.Load() {
+		return 0, nil
+	}
+	st.suspect.Store(false)
+	for i, r := range st.tail.live() {
+		switch {
+		case !r.changed():
+		case st.tail.first+uint64(i) < st.tail.written:
+			dropped++
+		default:
+			ops = append(ops, r.op)
+		}
+	}
+	if dropped > 0 {
+		st.Evict(0)
+	}
+	return dropped, ops
+}
+
+// Refresh replaces a corrupt batch in memory with the copy that the caller has read from the write-ahead log.
+func (st *Store) Refresh(b Batch) {
+	live := st.tail.live()
+	if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op }); i >= 0 {
+		live[i].body, live[i].sum = b.Body, b.Sum
+	}
+}
+
+// CorruptBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
+// numbers wrap around.
+func (st *Store) CorruptBatch(which, bit int) bool {
+	if st.tail.len() == 0 {
+		return false
+	}
+	r := &st.tail.live()[which%st.tail.len()]
+	r.body = slices.Clone(r.body) // the simulated client may still have it
+	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
+	return true
+}

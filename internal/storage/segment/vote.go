@@ -1,0 +1,186 @@
+package segment
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/cipher"
+)
+
+// VoteInput is what other replicas have of a segment from a spot on.
+type VoteInput struct {
+	From     Position
+	Copies   []Copy
+	Replicas int // of the group, heard or not
+	// Contested: batches before this position need a majority even if the copies agree, as a replica that is
+	// known to differ may be among those that were not heard.
+	Contested uint64
+}
+
+// VoteResult says what the batches from Hearing.From up to Next are.
+type VoteResult struct {
+	Patches    []Patch // for those that are wrong here
+	Fault      string  // what is wrong with the first of them, or with the one at Open
+	Dissenters []uint8 // replicas with a sound batch that is not known to be the right one
+	// Undecided is a batch that is not decided: sound copies differ (Disputed), or there is none.
+	Undecided  *Position
+	Disputed   bool
+	KeyUnknown bool // the own batch there is under a key that this node was not given
+	Next       Position
+	More       bool // the batch at Next may be damaged here
+}
+
+// vote is a sound batch of another replica.
+type vote struct {
+	replica uint8
+	batch   []byte
+}
+
+// tally has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
+type tally struct {
+	VoteInput
+	VoteResult
+	device, cache *salvageReader
+	others        []*salvageReader // of Copies
+}
+
+// Vote decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
+func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
+	c := tally{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
+	for _, o := range h.Copies {
+		r := x.salvageReader(patched{bytes.NewReader(nil), []Patch{{pos: o.From.Pos, bytes: o.Batches}}}, o.From)
+		r.encryptor, r.end = nil, min(x.end, o.From.Pos+uint64(len(o.Batches)))
+		c.others = append(c.others, r)
+	}
+	err := x.with(fromDevice, h.From, func(device *salvageReader) error {
+		return x.with(byName, h.From, func(cache *salvageReader) error {
+			c.device, c.cache = device, cache
+			c.run()
+			return nil
+		})
+	})
+	return c.VoteResult, err
+}
+
+func (c *tally) run() {
+	for voters := 0; c.Next.Pos < c.device.end; {
+		own, fault := c.own()
+		votes := c.votes()
+		if len(votes) < voters || c.Next.Pos-c.From.Pos >= CopyBytes { // a copy has ended: its replica is asked again
+			c.More = fault != ""
+			return
+		}
+		voters = len(votes)
+		if own == nil && voters == 0 {
+			c.skipLost(fault)
+			return
+		}
+		right := c.elect(own, votes)
+		if right == nil {
+			c.Undecided, c.Disputed, c.Fault = new(c.Next), true, c.describe("replicas have different batches, and none has a majority")
+			return
+		}
+		if own != nil && !bytes.Equal(own, right) {
+			fault = c.describe("the batch has right checksums, but most replicas have another")
+		}
+		if fault != "" {
+			c.patch(right, fault)
+		}
+		c.Next.Pos += uint64(len(right))
+		c.Next.Offset += uint64(batch.Batch(right).MessageCount())
+	}
+}
+
+func (c *tally) describe(what string) string {
+	return fmt.Sprintf("at byte %d, offset %d: %s", c.Next.Pos, c.Next.Offset, what)
+}
+
+// own returns this replica's batch if it has a sound one, and why the file has to be written if it has to.
+func (c *tally) own() (sound []byte, fault string) {
+	for _, r := range []*salvageReader{c.cache, c.device} {
+		r.moveTo(c.Next.Pos, c.Next.Offset)
+		r.time = 0 // the batch before may have been outvoted
+		b, err := r.batch()
+		if err == nil {
+			sound = b
+		} else if damage, ok := err.(*CorruptionError); ok {
+			fault, c.KeyUnknown = c.describe(damage.Reason), errors.Is(damage, cipher.ErrKeyUnknown)
+		}
+	}
+	return sound, fault
+}
+
+func (c *tally) votes() (votes []vote) {
+	for i, r := range c.others {
+		if r.position() != c.Next || r.pos >= r.end {
+			continue
+		}
+		if b, err := r.batch(); err == nil {
+			votes = append(votes, vote{c.Copies[i].Replica, b})
+		}
+	}
+	return votes
+}
+
+// elect returns the right batch; nil if that is disputed.
+func (c *tally) elect(own []byte, votes []vote) (right []byte) {
+	var all [][]byte
+	if own != nil {
+		all = append(all, own)
+	}
+	for _, v := range votes {
+		all = append(all, v.batch)
+	}
+	for _, b := range all {
+		if n := countEqual(all, b); n > c.Replicas/2 || n == len(all) && c.Next.Pos >= c.Contested {
+			right = b
+			break
+		}
+	}
+	for _, v := range votes {
+		if !bytes.Equal(v.batch, right) && countEqual(all, v.batch) < len(all) && !slices.Contains(c.Dissenters, v.replica) {
+			c.Dissenters = append(c.Dissenters, v.replica)
+		}
+	}
+	return right
+}
+
+func countEqual(all [][]byte, b []byte) (n int) {
+	for _, other := range all {
+		if bytes.Equal(b, other) {
+			n++
+		}
+	}
+	return n
+}
+
+// patch adds the right batch in the form that the file has.
+func (c *tally) patch(right []byte, fault string) {
+	stored := make([]byte, 0, len(right)+cipher.TagSize)
+	if s := c.cache.encryptor; s != nil {
+		stored = s.append(stored, right)
+	} else {
+		stored = append(stored, right...)
+	}
+	c.Patches = append(c.Patches, Patch{seg: c.cache.seg, pos: c.Next.Pos, bytes: stored})
+	c.Fault = cmp.Or(c.Fault, fault)
+}
+
+// skipLost goes on to the first batch behind a lost one that anybody has.
+func (c *tally) skipLost(fault string) {
+	c.Undecided, c.Fault = new(c.Next), fault
+	c.cache.skipCorrupt()
+	c.Next = c.cache.position()
+	for _, r := range c.others {
+		if r.pos > c.Undecided.Pos && r.next > c.Undecided.Offset && r.pos < min(r.end, c.Next.Pos) {
+			c.Next, c.More = r.position(), true
+		}
+	}
+	if c.Next.Pos < c.cache.end {
+		c.Fault += fmt.Sprintf("; the next sound batch has offset %d", c.Next.Offset)
+	}
+}

@@ -1,0 +1,164 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/cipher"
+)
+
+// Bounds, in bytes, of one read of a log.
+const (
+	windowMin = 64 << 10
+	windowMax = 4 << 20
+)
+
+// walker reads the records of a log in order and verifies each: its checksums, its place
+// in the sequence of offsets and times, and that it ends before the end of the part that
+// may be read. Records of an encrypted log are verified too, and decrypted only by open.
+type walker struct {
+	seg       *segment
+	file      io.ReaderAt
+	partition uint64
+	encryptor *encryptor // nil: records are in the clear
+
+	pos, end uint64 // bytes of the log that are still to be read
+	next     uint64 // offset with which the record at pos must start
+	time     uint64 // µs, of the record before pos; 0 if unknown
+
+	window   []byte // bytes of the log, starting at position at
+	at       uint64
+	readSize int                // bytes to read at once
+	buffer   func(n int) []byte // makes a window; records share its memory
+}
+
+// record returns the next record; nil at the end. The error is a *CorruptionError,
+// ErrStale if the segment is gone, or an error of the disk.
+func (w *walker) record() ([]byte, recordHead, error) {
+	if w.pos == w.end {
+		return nil, recordHead{}, nil
+	}
+	if w.end-w.pos < batch.HeaderSize {
+		return nil, recordHead{}, w.corruption(fmt.Sprintf("%d bytes at the end are no record", w.end-w.pos))
+	}
+	b, err := w.bytes(batch.HeaderSize)
+	if err != nil {
+		return nil, recordHead{}, err
+	}
+	head, _ := peekRecord(b)
+	if err := w.checkHead(&head); err != nil {
+		return nil, recordHead{}, err
+	}
+	if b, err = w.bytes(head.length); err != nil {
+		return nil, recordHead{}, err
+	}
+	if err := w.check(b); err != nil {
+		return nil, recordHead{}, w.corruption(err.Error())
+	}
+	w.pos += head.length
+	w.next, w.time = head.end(), head.time
+	return b, head, nil
+}
+
+// check verifies the checksums of a record. It does not decrypt it.
+func (w *walker) check(b []byte) error {
+	if w.encryptor != nil {
+		return checkEncrypted(b)
+	}
+	return batch.Batch(b).Validate()
+}
+
+// decrypt decrypts, in place, the record that was read last, and returns the batch. The
+// record cannot be read again from the window.
+func (w *walker) decrypt(b []byte) ([]byte, error) {
+	if w.encryptor == nil {
+		return b, nil
+	}
+	from := w.pos - uint64(len(b)) - w.at
+	end := from + uint64(len(b))
+	room := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the next record: it is put back
+	saved := [cipher.TagSize]byte(room)
+	err := w.encryptor.decrypt(w.window[from : end : end+cipher.TagSize])
+	copy(room, saved[:])
+	if err != nil {
+		e := w.corruptionAt(w.pos-uint64(len(b)), err.Error())
+		if e, ok := e.(*CorruptionError); ok {
+			e.Kind = errorKind(err)
+		}
+		return nil, e
+	}
+	return b, nil
+}
+
+// checkHead checks the header of a record before its checksums are verified: the length,
+// since as many bytes are read next, and the place in the log.
+func (w *walker) checkHead(r *recordHead) error {
+	switch {
+	case r.length < batch.HeaderSize || r.length > RecordMax || r.length > w.end-w.pos:
+		return w.corruption(fmt.Sprintf("record of %d bytes, %d are left", r.length, w.end-w.pos))
+	case !continues(w.next, r.base):
+		return w.corruption(fmt.Sprintf("record at offset %d, want %d", r.base, w.next))
+	case r.partition != w.partition:
+		return w.corruption(fmt.Sprintf("record of partition %d, want %d", r.partition, w.partition))
+	case r.time <= w.time:
+		return w.corruption(fmt.Sprintf("record stamped %d µs behind one stamped %d", r.time, w.time))
+	}
+	return nil
+}
+
+// bytes returns the next n bytes. It reads a new window if they are not in this one.
+func (w *walker) bytes(n uint64) ([]byte, error) {
+	if w.pos >= w.at && w.pos+n <= w.at+uint64(len(w.window)) {
+		from := w.pos - w.at
+		return w.window[from : from+n : from+n], nil
+	}
+	size := min(max(n, uint64(w.readSize)), w.end-w.pos)
+	w.window, w.at = w.newWindow(int(size)), w.pos
+	if got, err := w.file.ReadAt(w.window, int64(w.pos)); err != nil && got < len(w.window) {
+		return nil, w.fault(err)
+	}
+	return w.window[:n:n], nil
+}
+
+// newWindow makes a window of n bytes. If its records are to be decrypted, its capacity has
+// TagSize bytes more, which the cipher needs behind the last record.
+func (w *walker) newWindow(n int) []byte {
+	if w.encryptor == nil {
+		return w.buffer(n)
+	}
+	return w.buffer(n + cipher.TagSize)[:n]
+}
+
+func (w *walker) fault(err error) error {
+	if w.seg.gone.Load() {
+		return ErrStale
+	}
+	if errors.Is(err, io.EOF) {
+		return &CorruptionError{Kind: ErrMissing, Group: w.seg.group, File: w.seg.logName, Pos: w.pos,
+			Reason: fmt.Sprintf("file ends before byte %d, up to which it was written", w.end)}
+	}
+	return fmt.Errorf("segment: group %d: read %s at byte %d: %w", w.seg.group, w.seg.logName, w.pos, err)
+}
+
+func (w *walker) corruption(reason string) error { return w.corruptionAt(w.pos, reason) }
+
+func (w *walker) corruptionAt(pos uint64, reason string) error {
+	if w.seg.gone.Load() {
+		return ErrStale
+	}
+	return &CorruptionError{Kind: ErrCorrupt, Group: w.seg.group, File: w.seg.logName, Pos: pos, Reason: reason}
+}
+
+// reusedBuffer returns a function for walker.buffer that gives the same memory each time.
+// It is for callers that need a record only until they read the next one.
+func reusedBuffer() func(n int) []byte {
+	var window []byte
+	return func(n int) []byte {
+		if cap(window) < n {
+			window = make([]byte, n)
+		}
+		return window[:n]
+	}
+}

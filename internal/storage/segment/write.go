@@ -1,0 +1,376 @@
+package segment
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"sort"
+	"sync/atomic"
+
+	"galgo/internal/storage/disk"
+)
+
+// WriteMax is how many bytes one write job takes at most, unless a single batch has
+// more.
+const WriteMax = 1 << 20
+
+// reserveFrom is the least size in bytes of a write for which disk space is reserved
+// in advance, for the writes after it.
+const reserveFrom = 256 << 10
+
+// ErrSync: a sync failed. The bytes it covered may be lost, and a later sync can
+// succeed without writing them. The host must stop the process.
+var ErrSync = errors.New("segment: sync failed, stop and recover from the log")
+
+// WriteJob writes committed batches to their segment files, in few large writes, and
+// makes the files that are needed. It syncs no file.
+type WriteJob struct {
+	cfg        *Config
+	mkdir      bool // make the directory
+	mkdirAgain bool // an earlier attempt may have made it without syncing its name
+	chunks     []chunk
+	bufs       [][]byte     // bodies of the batches
+	direct     []bool       // for each of them: the file has it already
+	unverified []tailBatch  // those that are written, and so verified first
+	suspect    *atomic.Bool // of the machine
+	scratch    []byte       // encoded index entries
+	end        uint64       // number in the tail of the batch after the last one taken
+
+	triedDir, madeDir, madeFile bool // steps that Run has done, also if a later one failed
+}
+
+// chunk is the part of a write that goes to one segment.
+type chunk struct {
+	seg         *segment
+	pos, end    uint64 // bytes in the log
+	bufs        [2]int // range of WriteJob.bufs
+	number      uint32 // of the first index entry
+	entries     []indexEntry
+	done        int      // segment.memIndexWritten after this write
+	last        bool     // it completes the segment
+	truncate    bool     // the file is cut behind it
+	spare       *segment // whose log becomes that of seg; nil if none
+	syncName    bool     // make the name of the file durable, so that batches can be placed
+	directBytes uint64   // bytes before pos that were placed: see markDirectWritten
+}
+
+// NextWrite returns the next write that is due, nil if there is none or a job is
+// in flight. It is due when the unwritten messages or bytes have reached their
+// thresholds, when they fill a segment, for the index entries of placed batches, or
+// when forced.
+func (st *Store) NextWrite(force bool) *WriteJob {
+	if st.busy() || !st.writeDue(force) {
+		return nil
+	}
+	st.write.collect(st, WriteMax)
+	st.job = &st.write
+	return &st.write
+}
+
+// busy reports whether no job may start.
+func (st *Store) busy() bool { return st.job != nil || st.failure != nil || st.closed }
+
+func (st *Store) writeDue(force bool) bool {
+	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() {
+		return true
+	}
+	unwritten := st.tail.unwritten()
+	if len(unwritten) == 0 {
+		return false
+	}
+	return force ||
+		st.tail.unwrittenMessages >= uint64(st.cfg.MessagesToSave) ||
+		st.tail.unwrittenBytes >= st.cfg.BytesToSave ||
+		unwritten[0].seg.sealed && !st.cfg.short(unwritten[0].seg) ||
+		unwritten[0].seg.directEnd > unwritten[0].pos // the file has a hole there
+}
+
+// collect takes unwritten batches up to limit bytes, at least one if there is one.
+func (j *WriteJob) collect(st *Store, limit int) {
+	*j = WriteJob{
+		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried, end: st.tail.written,
+		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
+	}
+	for _, r := range st.directRanges {
+		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, directBytes: r.end - r.pos})
+	}
+	size := 0
+	for _, r := range st.tail.unwritten() {
+		if !r.direct {
+			if size > 0 && size+len(r.body) > limit {
+				break
+			}
+			size += len(r.body)
+		}
+		j.add(r)
+	}
+	if s := st.idleTruncation(); s != nil && len(j.chunks) == 0 {
+		j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
+	}
+	j.addTruncations(st)
+	for i := range j.chunks {
+		c := &j.chunks[i]
+		c.spare = st.reuse.spareFor(c.seg)
+		c.last = c.seg.sealed && c.end == c.seg.size
+		c.truncate = c.last && c.seg.hasExcess() || c.seg.truncateDue && c.end == c.seg.size
+		c.takeEntries()
+	}
+}
+
+func (j *WriteJob) add(r tailBatch) {
+	if n := len(j.chunks); n == 0 || j.chunks[n-1].seg != r.seg {
+		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.pos, bufs: [2]int{len(j.bufs), len(j.bufs)}})
+	}
+	c := &j.chunks[len(j.chunks)-1]
+	j.bufs, j.direct = append(j.bufs, r.body), append(j.direct, r.direct)
+	if !r.direct { // it is written from memory
+		j.unverified = append(j.unverified, r)
+	}
+	c.bufs[1] = len(j.bufs)
+	c.end = r.pos + uint64(len(r.body))
+	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && j.cfg.wantsDirectWrite(len(r.body))
+	j.end++
+}
+
+// takeEntries picks the index entries of the records in the chunk.
+func (c *chunk) takeEntries() {
+	s := c.seg
+	c.done = sort.Search(len(s.memIndex), func(i int) bool { return s.memIndex[i].pos >= c.end })
+	c.number = s.onDisk + uint32(s.memIndexWritten)
+	c.entries = s.memIndex[s.memIndexWritten:c.done:c.done]
+}
+
+// Run does the writing. It may be called again after it failed.
+func (j *WriteJob) Run() error {
+	if err := j.verify(); err != nil {
+		return err
+	}
+	if j.mkdir && !j.madeDir && len(j.chunks) > 0 {
+		if err := j.makeDir(); err != nil {
+			return err
+		}
+	}
+	for i := range j.chunks {
+		if err := j.writeChunk(&j.chunks[i]); err != nil {
+			return fmt.Errorf("segment: group %d: write %s at byte %d: %w", j.cfg.Group, j.chunks[i].seg.logName, j.chunks[i].pos, err)
+		}
+	}
+	return nil
+}
+
+// makeDir makes the group's directory. A failed attempt or a killed process may have
+// left the directory without syncing its name; in that case the name is synced here.
+func (j *WriteJob) makeDir() error {
+	again := j.mkdirAgain || j.triedDir
+	j.triedDir = true
+	if err := j.cfg.Disk.MkdirAll(j.cfg.Dir); err != nil {
+		return fmt.Errorf("segment: group %d: make %s: %w", j.cfg.Group, j.cfg.Dir, err)
+	}
+	if again {
+		if err := j.cfg.Disk.SyncDir(path.Dir(j.cfg.Dir)); err != nil {
+			return fmt.Errorf("%w: group %d: %s: %w", ErrSync, j.cfg.Group, path.Dir(j.cfg.Dir), err)
+		}
+	}
+	j.madeDir = true
+	return nil
+}
+
+func (j *WriteJob) writeChunk(c *chunk) error {
+	j.renameSpare(c)
+	if err := j.openLog(c.seg); err != nil {
+		return err
+	}
+	if c.syncName {
+		if err := j.cfg.Disk.SyncDir(j.cfg.Dir); err != nil {
+			return fmt.Errorf("%w: %w", ErrSync, err)
+		}
+	}
+	if c.end-c.pos+c.directBytes >= reserveFrom && !j.cfg.Preallocate {
+		disk.Reserve(c.seg.log.File, int64(c.end))
+	}
+	if err := j.writeBatches(c); err != nil {
+		return err
+	}
+	if c.truncate {
+		if err := c.seg.log.Truncate(int64(c.end)); err != nil {
+			return err
+		}
+	}
+	if c.last {
+		disk.Unreserve(c.seg.log.File)
+	}
+	disk.WriteBack(c.seg.log.File, int64(c.pos-c.directBytes), int64(c.end-c.pos+c.directBytes))
+	return j.writeIndex(c)
+}
+
+// writeBatches writes the batches of a chunk that were not placed, those that follow each other
+// with one call.
+func (j *WriteJob) writeBatches(c *chunk) error {
+	pos := int64(c.pos)
+	for from, to := c.bufs[0], c.bufs[0]; from < c.bufs[1]; from = to {
+		start := pos
+		for ; to < c.bufs[1] && j.direct[to] == j.direct[from]; to++ {
+			pos += int64(len(j.bufs[to]))
+		}
+		if j.direct[from] {
+			continue
+		}
+		if err := j.writeAt(c.seg, j.bufs[from:to], start); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
+	if s := j.cfg.encryptor(seg.generation); s != nil {
+		return s.write(seg.log, bodies, pos)
+	}
+	return seg.log.WritevAt(bodies, pos)
+}
+
+// openLog opens the log of a segment. It makes the file if no earlier write has.
+func (j *WriteJob) openLog(s *segment) (err error) {
+	switch {
+	case s.log != nil:
+		return nil
+	case s.created:
+		s.log, err = j.cfg.Files.acquire(s.logName)
+		return err
+	}
+	size := int64(0)
+	if j.cfg.Preallocate {
+		size = int64(j.cfg.SegmentSize)
+	}
+	again := s.createTried
+	s.createTried = true
+	s.log, err = j.cfg.Files.create(s.logName, size, again)
+	if err == nil {
+		s.created, j.madeFile = true, true
+	}
+	return err
+}
+
+// writeIndex appends entries. If the file is missing, which happens when it was lost,
+// it is made with only the new entries; readers mend the ones before them.
+func (j *WriteJob) writeIndex(c *chunk) error {
+	s := c.seg
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	id := s.indexIdentity(j.cfg.IndexInterval)
+	header := c.number == 0
+	if s.index == nil {
+		made, err := j.openIndex(s)
+		if err != nil {
+			return err
+		}
+		header = header || made
+	}
+	if header {
+		var buf [indexHeaderSize]byte
+		if err := s.index.WriteAt(id.appendHeader(buf[:0]), 0); err != nil {
+			return err
+		}
+	}
+	if len(c.entries) == 0 {
+		return nil
+	}
+	j.scratch = appendEntries(j.scratch[:0], id.seed(), c.number, c.entries)
+	return s.index.WriteAt(j.scratch, indexPos(c.number))
+}
+
+func (j *WriteJob) openIndex(s *segment) (made bool, err error) {
+	s.index, err = j.cfg.Files.acquire(s.indexName)
+	if !errors.Is(err, disk.ErrNotExist) {
+		return false, err
+	}
+	s.index, err = j.cfg.Files.create(s.indexName, 0, false)
+	j.madeFile = j.madeFile || err == nil
+	return true, err
+}
+
+// appendEntries encodes entries, of which the first has the given number.
+func appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
+	for i, e := range entries {
+		b = e.append(b, seed, number+uint32(i))
+	}
+	return b
+}
+
+// WriteDone takes the result of a WriteJob's Run. After an error the same bytes are
+// due again; the host decides how often to retry.
+func (st *Store) WriteDone(j *WriteJob, err error) {
+	if st.job != job(j) {
+		panic(fmt.Sprintf("segment: group %d: a write is done that is not in flight", st.cfg.Group))
+	}
+	st.job = nil
+	st.written(j, err == nil)
+	st.stopOn(err)
+	st.publish()
+}
+
+// stopOn records an error that wraps ErrSync: after it no job starts.
+func (st *Store) stopOn(err error) {
+	if st.failure == nil && errors.Is(err, ErrSync) {
+		st.failure = err
+	}
+}
+
+// written records what a job has written. If the job failed, all its batches count as
+// unwritten, and a later job, at the latest that of the next checkpoint, writes them
+// again. Files and directories that it made before it failed are recorded in any case.
+func (st *Store) written(j *WriteJob, complete bool) {
+	st.dirMade = st.dirMade || j.madeDir
+	st.dirTried = st.dirTried || j.triedDir
+	st.newNames = st.newNames || j.madeFile
+	for i := range j.chunks {
+		if unused := j.chunks[i].spare; unused != nil {
+			st.reuse.dropped = append(st.reuse.dropped, unused)
+		}
+	}
+	if complete {
+		for i := range j.chunks {
+			st.chunkWritten(&j.chunks[i])
+		}
+		st.tail.markWritten(j.end)
+		st.markDirectWritten()
+		st.tail.evict(st.cfg.TailBytes)
+	}
+	clear(j.bufs)
+	clear(j.unverified)
+	clear(j.chunks)
+}
+
+func (st *Store) chunkWritten(c *chunk) {
+	c.seg.memIndexWritten, c.seg.nameDurable = c.done, c.seg.nameDurable || c.syncName
+	st.directRanges.drop(c.seg, c.end)
+	if c.truncate {
+		c.seg.reused, c.seg.truncateDue, c.seg.directEnd = false, false, min(c.seg.directEnd, c.end)
+	}
+	if !c.seg.dirty {
+		c.seg.dirty = true
+		st.unsynced = append(st.unsynced, c.seg)
+	}
+}
+
+// noTruncationDue reports whether a segment can leave Store.uncut.
+func (s *segment) noTruncationDue() bool { return !s.truncateDue || s.gone.Load() }
+
+// sealNeedsWrite reports whether a seal makes a write due: only to cut old records or replaced batches.
+// All else waits for the next write or checkpoint. Thousands of quiet partitions may be sealed in
+// one pass, and a write holds two files open until a checkpoint.
+func (st *Store) sealNeedsWrite() bool {
+	return slices.ContainsFunc(st.sealedEarly, func(s *segment) bool { return !s.noTruncationDue() && s.hasExcess() })
+}
+
+// addTruncations adds the cuts of sealed segments whose batches are written. A checkpoint must leave none
+// to do: the host takes a write behind a checkpoint for one of an op above it.
+func (j *WriteJob) addTruncations(st *Store) {
+	for _, s := range st.sealedEarly {
+		taken := slices.ContainsFunc(j.chunks, func(c chunk) bool { return c.seg == s })
+		if !s.noTruncationDue() && !taken && s.last < st.WrittenBelow() {
+			j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
+		}
+	}
+}
