@@ -8,8 +8,8 @@ import (
 	"path"
 	"strconv"
 
-	"galgo/internal/partition"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
@@ -266,7 +266,7 @@ func inspectSegmentCommand() *command {
 				if err != nil {
 					return usagef("--group %q: want a number", group)
 				}
-				dirs = []string{partition.Dir(n)}
+				dirs = []string{segment.Dir(n)}
 			}
 			return inspectSegments(ctx, in, dirs)
 		})
@@ -283,14 +283,14 @@ func inspectSegments(ctx context.Context, in *inspection, dirs []string) error {
 			return err
 		}
 		for _, e := range entries {
-			n, ok := partition.ParseSegmentName(e.Name)
+			n, ok := segment.ParseName(e.Name)
 			if !ok || n.Index || e.Dir {
 				continue
 			}
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			r, err := partition.InspectSegment(in.disk, path.Join(dir, e.Name), in.vault, nil)
+			r, err := segment.Inspect(in.disk, path.Join(dir, e.Name), in.vault, nil)
 			if err != nil {
 				return err
 			}
@@ -302,7 +302,7 @@ func inspectSegments(ctx context.Context, in *inspection, dirs []string) error {
 	return in.e.print(all, t)
 }
 
-func (in *inspection) segmentOf(r partition.SegmentReport) segmentReport {
+func (in *inspection) segmentOf(r segment.Report) segmentReport {
 	for key, n := range r.Keys {
 		in.countKey(key, n)
 	}

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/shard/meta"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -289,7 +290,7 @@ func TestBatchThatChangesInMemoryIsNeitherServedNorWritten(t *testing.T) {
 			if first == "poll of a written batch" {
 				c.checkpoints()
 			}
-			c.machine(0).CorruptBatch(1, 8*len(batchOf("m1"))-1)
+			c.machine(0).Store().CorruptBatch(1, 8*len(batchOf("m1"))-1)
 			if first == "write" {
 				c.checkpoints()
 				c.round()
@@ -314,7 +315,7 @@ func TestCondemnedStateIsReplaced(t *testing.T) {
 	c.condemn(0, "metadata/standing", 0)
 	c.condemn(0, "shards/0/standing", c.group)
 	c.start(0, false)
-	if err := disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.log", partition.Dir(c.group), 2), [][]byte{batchOf("m2")}); err != nil {
+	if err := disk.Replace(c.disks[0], fmt.Sprintf("%s/%020d.log", segment.Dir(c.group), 2), [][]byte{batchOf("m2")}); err != nil {
 		t.Fatal(err)
 	}
 	c.equal(c.group, c.want)

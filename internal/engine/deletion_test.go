@@ -14,6 +14,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -221,7 +222,7 @@ func TestPurgeCutAtEachDiskCall(t *testing.T) {
 			if !sending(0, "last")(w, nil) || !w.checkpoint() {
 				t.Fatalf("%s at call %d: %v", what, k, w.failed)
 			}
-			for _, name := range filesOf(after, partition.Dir(group), ".log") {
+			for _, name := range filesOf(after, segment.Dir(group), ".log") {
 				if !strings.Contains(name, "/00000000000000000001-") {
 					t.Fatalf("%s at call %d: %s of the old life is still there", what, k, name)
 				}
@@ -316,7 +317,7 @@ func TestDeleteWhileRolling(t *testing.T) {
 		if !c.call(w, schema.OperationDeleteTopic, topicBody("rolling")) {
 			t.Fatalf("round %d: delete: %v", round, w.failed)
 		}
-		if left := filesOf(d, partition.Dir(group), ""); len(left) > 0 {
+		if left := filesOf(d, segment.Dir(group), ""); len(left) > 0 {
 			t.Fatalf("round %d: %v are left", round, left)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 // A topic with durability memory may lose acknowledged messages in a power loss, but only from the
@@ -151,7 +152,7 @@ func TestSegmentsAheadOfAnOlderLogAreNotCut(t *testing.T) {
 		d.Put(name, older.Bytes(name))
 	}
 	_, err = open(t, d, worldConfig(), 3, 3_000_000)
-	if !errors.Is(err, partition.ErrUnexplained) || !strings.Contains(err.Error(), "groups/") {
+	if !errors.Is(err, segment.ErrUnexplained) || !strings.Contains(err.Error(), "groups/") {
 		t.Errorf("got %v, want a refusal that names the segment", err)
 	}
 }

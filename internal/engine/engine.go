@@ -14,6 +14,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
 	"galgo/internal/shard/meta"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -49,7 +50,7 @@ type Engine struct {
 	commit atomic.Uint64
 	stats  sync.Map // group id -> *partition.Stats
 	scrubs sync.Map // numbers of the loops at which a step of the scrub waits
-	files  *partition.FileCache
+	files  *segment.FileCache
 
 	members     backend.Members
 	retention   retention

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
@@ -26,7 +26,7 @@ var refusals = []error{
 	superblock.ErrUnreadable, superblock.ErrIdentityCorrupt, superblock.ErrIdentityVersion, superblock.ErrStateLength, superblock.ErrStateViews,
 	superblock.ErrCheckpointAhead, superblock.ErrCheckpointChecksum,
 	snapshot.ErrNotASnapshot, snapshot.ErrVersion, snapshot.ErrTruncated, snapshot.ErrChecksum, snapshot.ErrMalformed,
-	partition.ErrCorrupt, partition.ErrMissing, partition.ErrUnexplained,
+	segment.ErrCorrupt, segment.ErrMissing, segment.ErrUnexplained,
 }
 
 func refused(err error) bool {

@@ -20,6 +20,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/verify"
 	"galgo/internal/vsr"
@@ -47,7 +48,7 @@ func newShelf(t *testing.T, nodes, payload int) *shelf {
 	}
 	s.all(s.group, len(s.sent))
 	s.checkpoints()
-	s.file = partition.Dir(s.group) + "/00000000000000000000.log"
+	s.file = segment.Dir(s.group) + "/00000000000000000000.log"
 	s.right = s.durable(0)
 	s.size = len(s.right) / len(s.sent)
 	for i := range nodes {
@@ -191,7 +192,7 @@ func TestBatchThatIsDamagedEverywhere(t *testing.T) {
 			}
 			s.wantRead(0, 0, 7)
 			s.wantRead(0, 8, 20)
-			if got, err := s.read(0, 7); !errors.Is(err, partition.ErrCorrupt) {
+			if got, err := s.read(0, 7); !errors.Is(err, segment.ErrCorrupt) {
 				t.Errorf("the damaged batch: %q, %v", got, err)
 			}
 			s.scrubUntil("the wound is saved", 0, func() bool { return slices.ContainsFunc(s.disks[0].Names(), named("SCRUB")) })
@@ -251,7 +252,7 @@ func TestCheckpointWithADamagedSegmentThatIsDroppedSince(t *testing.T) {
 			s.all(s.group, 3)
 			s.checkpoints()
 			for i := range 2 {
-				s.disks[i].FlipBit(partition.Dir(s.group)+"/00000000000000000000.log", int64(300+i*700<<10), 1)
+				s.disks[i].FlipBit(segment.Dir(s.group)+"/00000000000000000000.log", int64(300+i*700<<10), 1)
 			}
 			s.call(s.admin, schema.OperationDeleteSegments, deleteOneSegment)
 			s.allBeginAt(2)

@@ -13,7 +13,6 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
@@ -23,6 +22,7 @@ import (
 	"galgo/internal/shard/meta"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
@@ -115,7 +115,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: partition.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
 	e.members.Attach(e.View, e.poll)
 	vault, err := datadir.VaultOf(d, o.Keys)

@@ -9,10 +9,10 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/metadata"
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
@@ -207,10 +207,10 @@ func partitionRefusals() []refusal {
 		}, snapshot.ErrChecksum, []string{".ckpt"}},
 		{"directory of a partition missing", func(t *testing.T, d *memdisk.Disk) {
 			dir, _, _ := strings.Cut(strings.TrimPrefix(filesOf(d, "groups", ".log")[0], "groups/"), "/")
-			if err := partition.RemoveDir(d, "groups/"+dir); err != nil {
+			if err := segment.RemoveDir(d, "groups/"+dir); err != nil {
 				t.Fatal(err)
 			}
-		}, partition.ErrMissing, []string{"groups/", ".log"}},
+		}, segment.ErrMissing, []string{"groups/", ".log"}},
 		{"group that the metadata never gave out", func(t *testing.T, d *memdisk.Disk) {
 			d.Put("groups/00000000000000009999/00000000000000000000.log", []byte("x"))
 		}, datadir.ErrMetadataLost, []string{"groups/00000000000000009999", "metadata"}},

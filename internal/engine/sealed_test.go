@@ -11,10 +11,10 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
 )
 
@@ -49,7 +49,7 @@ func openedLog(t *testing.T, d *memdisk.Disk, ring *cipher.Ring, name string, b 
 	}
 	var group uint64
 	fmt.Sscanf(name, "groups/%d/", &group)
-	if b, err = partition.DecryptLog(b, group, name, ring.Vault(id.Node)); err != nil {
+	if b, err = segment.DecryptLog(b, group, name, ring.Vault(id.Node)); err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
 	return b

@@ -17,6 +17,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
@@ -148,7 +149,7 @@ func TestVerifySealedDirectories(t *testing.T) {
 		c.kill(i)
 	}
 	withLives(t, c.disks)
-	log := partition.Dir(g) + "/00000000000000000000.log"
+	log := segment.Dir(g) + "/00000000000000000000.log"
 	rotten := []*memdisk.Disk{c.disks[0].Clone(), c.disks[1], c.disks[2]}
 	rotten[0].FlipBit(log, int64(len(rotten[0].Bytes(log)))/2, 3)
 	if r := verified(t, rotten); r.Sound || len(r.Problems) != 1 || r.Problems[0].Directory != "d0" || !strings.Contains(r.Problems[0].What, log) {
@@ -301,7 +302,7 @@ func TestVerifyFindsAReplicaThatDiverges(t *testing.T) {
 		c.kill(i)
 	}
 	withLives(t, c.disks)
-	name := partition.Dir(g) + "/00000000000000000000.log"
+	name := segment.Dir(g) + "/00000000000000000000.log"
 	content := c.disks[2].Bytes(name)
 	first, _, err := batch.Split(content)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -114,7 +114,7 @@ func (w *world) checkpoint(l *loop, done func()) {
 	l.Post(func() {
 		l.driver.Checkpoint(func(err error) {
 			switch {
-			case errors.Is(err, partition.ErrTailCorrupt):
+			case errors.Is(err, segment.ErrTailCorrupt):
 				w.after(100*millisecond, func() { w.checkpoint(l, done) })
 			case err != nil:
 				w.fail("checkpoint", "node %d loop %d: %v", l.node.id, l.index, err)
@@ -158,7 +158,7 @@ func (w *world) segments(n *node) (files []segmentFile) {
 		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err != nil || !strings.HasSuffix(name, ".log") || !w.model.lives(vsr.GroupID(group)) {
 			continue
 		}
-		content, err := partition.DecryptLog(n.disk.Bytes(name), group, name, n.vault())
+		content, err := segment.DecryptLog(n.disk.Bytes(name), group, name, n.vault())
 		if err != nil {
 			w.fail("segments", "node %d: %v", n.id, err)
 		}

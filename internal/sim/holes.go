@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -82,7 +82,7 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 		r := logged{Item: i}
 		switch {
 		case i.Kind == wal.KindDirect:
-			name := partition.Extent{Generation: i.BodyRef.Generation, Base: i.BodyRef.Base}.File(uint64(i.Group))
+			name := segment.Extent{Generation: i.BodyRef.Generation, Base: i.BodyRef.Base}.File(uint64(i.Group))
 			r.batch = extent{name, int64(i.BodyRef.Position), int64(i.Header.Size)}
 		case i.Kind == wal.KindTruncate || i.Kind == wal.KindReset || i.Group == ^vsr.GroupID(0): // the last names a checkpoint
 			for k := range records {

@@ -12,10 +12,10 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -36,7 +36,7 @@ type segmentAtlas struct {
 type storedBatch struct {
 	group vsr.GroupID
 	file  string
-	partition.Extent
+	segment.Extent
 	first, end uint64 // offsets
 }
 
@@ -121,7 +121,7 @@ func (w *world) retains(b storedBatch, op vsr.Op) bool {
 }
 
 func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
-	got, err := partition.ReadExtent(partition.Config{Group: uint64(b.group), Disk: d, Vault: n.vault()}, b.Extent, func([]byte) error { return nil })
+	got, err := segment.ReadExtent(segment.Config{Group: uint64(b.group), Disk: d, Vault: n.vault()}, b.Extent, func([]byte) error { return nil })
 	if err != nil {
 		return nil
 	}
@@ -221,7 +221,7 @@ func (a *segmentAtlas) waitsFor() string {
 }
 
 // pollAgain does what the broker does when a read has met damage.
-func (q *pollCheck) pollAgain(suspect *partition.Position) {
+func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
@@ -243,7 +243,7 @@ func (q *pollCheck) first() uint64 {
 // mayFail reports whether damage explains the error of a poll. On a single node, where scars stay, a lenient poll may
 // fail only at one of them.
 func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
-	if _, damage := errors.AsType[*partition.CorruptionError](err); !damage || !a.excused(q.n) {
+	if _, damage := errors.AsType[*segment.CorruptionError](err); !damage || !a.excused(q.n) {
 		return false
 	}
 	if len(a.w.nodes) > 1 || q.n.rotten || !q.plan.Lenient() {

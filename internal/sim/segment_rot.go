@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/partition"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -70,9 +70,9 @@ func batchesOf(n *node, file string) (all []scar) {
 		return nil
 	}
 	d := n.disk.Clone() // it has no faults
-	name, _ := partition.ParseSegmentName(path.Base(file))
-	_, _ = partition.InspectSegment(d, file, nil, func(r partition.RecordInfo) {
-		at := partition.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
+	name, _ := segment.ParseName(path.Base(file))
+	_, _ = segment.Inspect(d, file, nil, func(r segment.RecordInfo) {
+		at := segment.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
 		b := storedBatch{group, file, at, r.Base, r.Base + uint64(r.Count)}
 		all = append(all, scar{b, n, n.life, b.read(n, d)})
 	})

@@ -108,7 +108,7 @@ func (s *spoiler) strike(f fault, do func(*node, vsr.GroupID) bool) {
 
 func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
 	m := n.machine(group)
-	return m != nil && m.CorruptBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
+	return m != nil && m.Store().CorruptBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
 }
 
 func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {

@@ -10,16 +10,16 @@ import (
 	"slices"
 
 	"galgo/internal/batch"
-	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 )
 
 // cursor reads the messages of a partition from one directory.
 type cursor struct {
 	*groupCopy
-	reader  *partition.Reader
+	reader  *segment.Reader
 	record  []byte // the next one; nil at the end
-	at      partition.Location
+	at      segment.Location
 	started bool // a record was compared before this one
 }
 
@@ -54,7 +54,7 @@ func (r *run) compareRecords(all []*groupCopy) (counted count) {
 		var cursors []*cursor
 		for _, m := range all {
 			if m.Machine.Generation() == generation {
-				c := &cursor{groupCopy: m, reader: m.Machine.Reader(func(err error) { m.problem("%v", err) })}
+				c := &cursor{groupCopy: m, reader: m.Machine.Store().Reader(func(err error) { m.problem("%v", err) })}
 				defer c.reader.Close()
 				c.step()
 				cursors = append(cursors, c)

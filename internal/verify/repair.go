@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
 	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -107,12 +107,12 @@ func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
 	if a == nil {
 		return nil
 	}
-	for _, s := range a.Machine.Segments() {
-		at := partition.Position{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
+	for _, s := range a.Machine.Store().Manifest().Segments {
+		at := segment.Position{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
 		if err := r.mendSegment(p, a, at); err != nil {
 			return err
 		}
-		index, _ := a.Machine.Scan(at).On(p.source).CheckIndex() // Run names a log that is still damaged
+		index, _ := a.Machine.Store().Scan(at).On(p.source).CheckIndex() // Run names a log that is still damaged
 		if err := r.write(p, a, index, "made anew from its segment"); err != nil {
 			return err
 		}
@@ -120,8 +120,8 @@ func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
 	return nil
 }
 
-func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Position) error {
-	for x := a.Machine.Scan(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
+func (r *run) mendSegment(p *replica, a *shard.Audit, at segment.Position) error {
+	for x := a.Machine.Store().Scan(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
 		j, err := x.Vote(r.hear(p, a, at))
 		if err == nil {
 			err = r.write(p, a, j.Patches, j.Fault)
@@ -134,14 +134,14 @@ func (r *run) mendSegment(p *replica, a *shard.Audit, at partition.Position) err
 	return r.ctx.Err()
 }
 
-func (r *run) hear(p *replica, a *shard.Audit, at partition.Position) partition.VoteInput {
-	h := partition.VoteInput{From: at, Replicas: int(p.id.ReplicaCount)}
+func (r *run) hear(p *replica, a *shard.Audit, at segment.Position) segment.VoteInput {
+	h := segment.VoteInput{From: at, Replicas: int(p.id.ReplicaCount)}
 	for _, o := range r.replicas {
 		theirs := o.partitions[a.Group]
 		if o == p || theirs == nil || theirs.Incarnation != a.Incarnation {
 			continue
 		}
-		if x := theirs.Machine.Scan(at); x != nil {
+		if x := theirs.Machine.Store().Scan(at); x != nil {
 			if c, _, err := x.On(o.source).Copy(at); err == nil {
 				h.Copies = append(h.Copies, c)
 			}
@@ -150,14 +150,14 @@ func (r *run) hear(p *replica, a *shard.Audit, at partition.Position) partition.
 	return h
 }
 
-func (r *run) write(p *replica, a *shard.Audit, patches []partition.Patch, what string) error {
-	a.Machine.Patch(patches)
-	j := a.Machine.NextRepair()
+func (r *run) write(p *replica, a *shard.Audit, patches []segment.Patch, what string) error {
+	a.Machine.Store().Patch(patches)
+	j := a.Machine.Store().NextRepair()
 	if j == nil {
 		return nil
 	}
 	err := j.RunOn(p.source)
-	a.Machine.RepairDone(j, err)
+	a.Machine.Store().RepairDone(j, err)
 	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
 		r.mended(p, corruption.Finding{File: j.File, Detail: what})
 	}

@@ -11,7 +11,6 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/partition"
 	repl "galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
@@ -22,6 +21,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/overlay"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
@@ -50,7 +50,7 @@ type replica struct {
 	meta       *meta.Shard
 	audit      *shard.Audit
 	data       []*data.Shard
-	files      *partition.FileCache
+	files      *segment.FileCache
 	partitions map[vsr.GroupID]*shard.Audit
 	sends      map[vsr.GroupID][]sendOrPurge
 	counted    count
@@ -62,7 +62,7 @@ type count struct{ messages, bytes uint64 }
 func newReplica(s Source) *replica {
 	d := overlay.New(s.Disk)
 	return &replica{
-		name: s.Name, source: s.Disk, disk: d, keys: s.Keys, files: partition.NewFileCache(d, filesKept),
+		name: s.Name, source: s.Disk, disk: d, keys: s.Keys, files: segment.NewFileCache(d, filesKept),
 		snapshots: map[uint64]snapshot.Sum{}, partitions: map[vsr.GroupID]*shard.Audit{}, sends: map[vsr.GroupID][]sendOrPurge{},
 	}
 }
@@ -351,10 +351,10 @@ func (p *replica) has(group uint64) bool {
 }
 
 func (p *replica) inspectSegment(name string) {
-	if n, ok := partition.ParseSegmentName(path.Base(name)); !ok || n.Index {
+	if n, ok := segment.ParseName(path.Base(name)); !ok || n.Index {
 		return
 	}
-	r, err := partition.InspectSegment(p.source, name, p.vault, nil)
+	r, err := segment.Inspect(p.source, name, p.vault, nil)
 	if err == nil {
 		err = r.Problem
 	}

@@ -44,7 +44,7 @@ func (m *groupCopy) checkSequences() {
 // checkState reports a state that no machine reaches. Only a fault of the machine can make
 // one here, since a checkpoint with such a state is refused when it is read.
 func (m *groupCopy) checkState() {
-	if err := m.Machine.State().Check(); err != nil {
+	if err := m.Machine.State().Validate(); err != nil {
 		m.problem("group %d: the state at op %d: %v", m.Group, m.Applied.Op, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 // CheapParams keeps logins of tests fast.
@@ -139,7 +140,7 @@ func (n *Node) change(view *metadata.View, c metadata.Change) {
 	switch c.Kind {
 	case metadata.GroupCreated:
 		m, err := partition.New(partition.Config{
-			Group: c.Group, Incarnation: c.Revision, Stream: c.Stream, Topic: c.Topic, Partition: c.Partition, Disk: n.disk,
+			Config: segment.Config{Group: c.Group, Partition: c.Partition, Disk: n.disk}, Incarnation: c.Revision,
 		})
 		if err != nil {
 			panic(err)
@@ -168,13 +169,13 @@ func (n *Node) WriteSegments(t testing.TB) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, p := range n.partitions {
-		for j := p.NextWrite(true); j != nil; j = p.NextWrite(true) {
+		for j := p.Store().NextWrite(true); j != nil; j = p.Store().NextWrite(true) {
 			if err := j.Run(); err != nil {
 				t.Fatal(err)
 			}
-			p.WriteDone(j, nil)
+			p.Store().WriteDone(j, nil)
 		}
-		p.Evict(0)
+		p.Store().Evict(0)
 	}
 }
 
@@ -377,7 +378,7 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 		}
 	}
 	n.time += 1000
-	base := p.Stamp(req.Batch, n.time)
+	base := p.Frontier().Stamp(req.Batch, n.time)
 	r := p.apply(n, partition.Entry{
 		Timestamp: n.time, Operation: partition.OpSend, Client: req.Client, Request: req.Request,
 		Idempotent: req.Idempotent, Offset: base, Body: req.Batch,

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/storage/segment"
 )
 
 // What is damaged must not look like the end of the data.
@@ -17,7 +18,7 @@ func TestUnreadablePoll(t *testing.T) {
 		err  error
 		want galgo.Code
 	}{
-		"damage":   {&partition.CorruptionError{Kind: partition.ErrCorrupt}, galgo.CodeCannotReadMessage},
+		"damage":   {&partition.CorruptionError{Kind: segment.ErrCorrupt}, galgo.CodeCannotReadMessage},
 		"stale":    {partition.ErrStale, galgo.CodeOK},
 		"io error": {errors.New("input/output error"), galgo.CodeOK},
 	} {

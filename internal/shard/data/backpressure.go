@@ -27,7 +27,7 @@ type throttle struct {
 // behind the log. Requests to the group then wait, so that clients go at the pace of the
 // disk.
 func (t *throttle) tooFarBehind(g *dataGroup) bool {
-	return t.ckpt.overdue() || g.machine.Unwritten() > unwrittenMax || t.memory.bytes > t.memory.limit+unwrittenMax
+	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.bytes > t.memory.limit+unwrittenMax
 }
 
 // failing reports whether segments or checkpoints cannot be written now, for nobody knows how

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -25,21 +26,21 @@ func openBodyStore(cfg *Config, dir string, o wal.Options) (_ *bodyStore, found 
 	return b, found, err
 }
 
-func extent(p wal.BodyRef, size uint32) partition.Extent {
-	return partition.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
+func extent(p wal.BodyRef, size uint32) segment.Extent {
+	return segment.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
 // extentOf asks the log where the batch of an op lies; zero if the log holds it.
-func (b *bodyStore) extentOf(p *vsr.Prepare) partition.Extent {
+func (b *bodyStore) extentOf(p *vsr.Prepare) segment.Extent {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
 		return extent(place, p.Size)
 	}
-	return partition.Extent{}
+	return segment.Extent{}
 }
 
 // readDirect is wal.Options.Bodies. It runs on any goroutine.
 func (b *bodyStore) readDirect(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
-	return partition.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}), extent(p, h.Size), h.CheckBody)
+	return segment.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}).Config, extent(p, h.Size), h.CheckBody)
 }
 
 // configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
@@ -55,7 +56,7 @@ func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.
 // rewrite puts the body of an op where the log has it, or says that it is.
 func (b *bodyStore) rewrite(p *vsr.Prepare) error {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
-		return partition.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}), extent(place, p.Size), p.Body)
+		return segment.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}).Config, extent(place, p.Size), p.Body)
 	}
 	return b.log.Repair(p)
 }
@@ -66,7 +67,7 @@ func corruptFile(err error) string {
 	if file := replica.CorruptLogFile(err); file != "" {
 		return file
 	}
-	if e, ok := errors.AsType[*partition.CorruptionError](err); ok && !errors.Is(e, cipher.ErrKeyUnknown) {
+	if e, ok := errors.AsType[*segment.CorruptionError](err); ok && !errors.Is(e, cipher.ErrKeyUnknown) {
 		return e.File
 	}
 	return ""

@@ -94,7 +94,7 @@ const dropCheckpointTicks = 200
 
 // noteDropped has a checkpoint follow soon if the files of dropped segments wait for one.
 func (k *checkpointer) noteDropped(g *dataGroup) {
-	if k.dueIn == 0 && g.machine.AwaitsCheckpoint() {
+	if k.dueIn == 0 && g.machine.Store().AwaitsCheckpoint() {
 		k.dueIn = dropCheckpointTicks
 	}
 }
@@ -102,7 +102,7 @@ func (k *checkpointer) noteDropped(g *dataGroup) {
 // requestIfObsolete has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
 // those, so damage in them would spoil every offer.
 func (k *checkpointer) requestIfObsolete(g *dataGroup) {
-	k.wanted = k.wanted || g.machine.Obsolete() > 0
+	k.wanted = k.wanted || g.machine.Store().Obsolete() > 0
 }
 
 // groupCheckpoint is what a table says of a group.

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -170,7 +170,7 @@ func TestFailedSyncOfASegmentIsFatal(t *testing.T) {
 	d.Create(spec(1))
 	stored(t, d, exec, 1, 10)
 	disk.Inject(memdisk.Fault{Class: memdisk.SyncFailure, KeepCache: true, Match: func(n string) bool { return strings.HasSuffix(n, ".log") }})
-	if err := checkpointed(t, d, exec); !errors.Is(err, partition.ErrSync) || !errors.Is(failure, partition.ErrSync) {
+	if err := checkpointed(t, d, exec); !errors.Is(err, segment.ErrSync) || !errors.Is(failure, segment.ErrSync) {
 		t.Errorf("checkpoint %v, failure %v; want both to say that a sync failed", err, failure)
 	}
 }
@@ -243,7 +243,7 @@ func TestLogOfRemovedGroupsIsFreed(t *testing.T) {
 func TestUnsyncedGroupsAreBounded(t *testing.T) {
 	const most = 10
 	disk := memdisk.New(memdisk.Options{})
-	files := partition.NewFileCache(disk, 1)
+	files := segment.NewFileCache(disk, 1)
 	d, exec := newData(t, disk, func(c *Config) { c.Files, c.UnsyncedMax = files, most })
 	for id := vsr.GroupID(1); id <= 100; id++ {
 		s := spec(id)

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -34,7 +35,7 @@ type Config struct {
 	// how much all of the shard together.
 	TailBytes  int
 	TailsBytes int64
-	Files      *partition.FileCache
+	Files      *segment.FileCache
 	// UnsyncedMax is how many groups may have segments written and not synced, which
 	// keeps their files open, before a checkpoint is due; 0: any number.
 	UnsyncedMax int
@@ -58,8 +59,11 @@ type Config struct {
 // machineConfig is what the machine of a partition needs to know.
 func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 	return partition.Config{
-		Group: uint64(s.ID), Incarnation: s.Incarnation, Stream: s.Stream, Topic: s.Topic, Partition: s.Partition,
-		Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom, Producers: c.Producers,
-		SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
+		Incarnation: s.Incarnation, Producers: c.Producers,
+		Config: segment.Config{
+			Group: uint64(s.ID), Partition: s.Partition,
+			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom,
+			SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
+		},
 	}
 }

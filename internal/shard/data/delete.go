@@ -69,7 +69,7 @@ func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			left := uint64(0)
-			if g.machine.StampedGeneration() == generation {
+			if g.machine.Frontier().Generation() == generation {
 				left = g.machine.Droppable(below, forced, now)
 			}
 			if left == 0 {
@@ -199,13 +199,13 @@ func (dl *deleter) purge(g *dataGroup) {
 		return
 	}
 	g.takeOver()
-	if g.purged = generation; generation <= g.machine.StampedGeneration() {
+	if g.purged = generation; generation <= g.machine.Frontier().Generation() {
 		return
 	}
 	undone := func(galgo.Code) { g.purged = 0 }
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
-			g.machine.NotePurge(generation)
+			g.machine.Frontier().NotePurge(generation)
 			return vsr.Request{Operation: partition.OpPurge, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
 		},
 		refuse: undone,

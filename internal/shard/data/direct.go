@@ -7,6 +7,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -81,7 +82,7 @@ type logRecord struct {
 type pendingRecord struct {
 	logRecord
 	op    vsr.Op
-	write *partition.DirectWriteJob
+	write *segment.DirectWriteJob
 	waits bool // for the write or the sync of its batch
 }
 
@@ -128,9 +129,9 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 }
 
 // beginDirectWrite returns the job that places the batch of a prepare; nil if it goes through the log.
-func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *partition.DirectWriteJob {
+func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
-	if prepare.Operation != partition.OpSend || !g.machine.WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
+	if prepare.Operation != partition.OpSend || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
 		return nil
 	}
 	if !g.replica.Verdict().Sound() { // it may be wrong about where batches belong
@@ -150,14 +151,14 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *partition.DirectW
 	if !found || ended {
 		return nil
 	}
-	return g.machine.BeginDirectWrite(prepare.Body, ahead)
+	return g.machine.Store().BeginDirectWrite(prepare.Body, ahead)
 }
 
 // written takes the outcome of the write of a batch. One that was not written goes through the
 // log, which may still have room. If the fault lasts, the next write of the segment reports it.
 func (p *directWriter) written(j *pendingRecord, err error) {
 	p.writing--
-	p.g.machine.DirectWriteDone(j.write)
+	p.g.machine.Store().DirectWriteDone(j.write)
 	if p.g.gone {
 		p.g.removeFiles(p.dw.env)
 	}
@@ -210,7 +211,7 @@ func (p *directWriter) maybeSync() {
 	if !p.g.sync {
 		p.dw.backlog.syncs++
 	}
-	p.dw.exec.Go(sched.QueueDirectSync+p.queue, func() error { return partition.SyncDirectWrites(jobs) }, func(err error) {
+	p.dw.exec.Go(sched.QueueDirectSync+p.queue, func() error { return segment.SyncDirectWrites(jobs) }, func(err error) {
 		if err != nil {
 			p.dw.fail(err)
 			return
@@ -219,8 +220,8 @@ func (p *directWriter) maybeSync() {
 	})
 }
 
-func (p *directWriter) unsyncedJobs() []*partition.DirectWriteJob {
-	jobs := make([]*partition.DirectWriteJob, len(p.unsynced))
+func (p *directWriter) unsyncedJobs() []*segment.DirectWriteJob {
+	jobs := make([]*segment.DirectWriteJob, len(p.unsynced))
 	for i, j := range p.unsynced {
 		jobs[i] = j.write
 	}
@@ -256,7 +257,7 @@ func syncedRecord(id vsr.GroupID, op vsr.Op) wal.Record {
 
 // close makes the written batches durable, off the loop, when the node stops.
 func (p *directWriter) close() error {
-	if err := partition.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
+	if err := segment.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
 		return err
 	}
 	if err := p.dw.log.Write([]wal.Record{syncedRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {

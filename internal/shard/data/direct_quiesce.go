@@ -21,7 +21,7 @@ type directRun struct {
 // write a part of a block that is not in memory, the system has to read it first.
 func (dw *directWrites) noteWrite(g *dataGroup) {
 	if g.sync {
-		g.machine.KeepSpares()
+		g.machine.Store().KeepSpares()
 	}
 	if !g.run.listed {
 		dw.recent = append(dw.recent, g)
@@ -38,11 +38,11 @@ func (dw *directWrites) tickRuns(diskTrouble bool) {
 		case g.gone:
 			return true
 		case (g.run.quiet >= quiesceTicks || g.run.age >= spareTicks) && g.directWriter.settled():
-			g.machine.Quiesce()
+			g.machine.Store().Quiesce()
 			g.run = directRun{}
 			dw.groups.activate(g)
 		case g.run.age%spareTicks == 0 || diskTrouble:
-			g.machine.DropSpares()
+			g.machine.Store().DropSpares()
 			dw.groups.activate(g)
 		}
 		return !g.run.listed

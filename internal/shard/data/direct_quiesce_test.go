@@ -177,7 +177,7 @@ func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
 	for range 200 {
 		stored(t, data, exec, 1, 2000)
 	}
-	data.groups.byID[1].machine.Evict(0)
+	data.groups.byID[1].machine.Store().Evict(0)
 	var plan partition.Plan
 	data.Poll(1, partition.PollRequest{Strategy: galgo.FromFirst(), Count: 1}, &plan)
 	retainOneSegment(data, exec)

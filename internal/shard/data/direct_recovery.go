@@ -8,6 +8,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -44,7 +45,7 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 // replicas can supply them, the replay finds them as holes.
 func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp) error {
 	if rc.cfg.RepairLogs {
-		return partition.EnsureExtentFiles(cfg)
+		return segment.EnsureExtentFiles(cfg.Config)
 	}
 	for _, p := range durable {
 		if _, err := rc.log.Read(vsr.GroupID(cfg.Group), p.Op); err != nil {
@@ -54,14 +55,14 @@ func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp)
 	return nil
 }
 
-func (rc *recovery) rewriteDirectOps(cfg partition.Config, ops []wal.DirectOp, at []partition.Extent) (whole int, err error) {
+func (rc *recovery) rewriteDirectOps(cfg partition.Config, ops []wal.DirectOp, at []segment.Extent) (whole int, err error) {
 	headers := make([]vsr.Header, len(ops))
 	for i, p := range ops {
 		if headers[i], err = rc.log.Header(vsr.GroupID(cfg.Group), p.Op); err != nil {
 			return 0, err
 		}
 	}
-	return partition.RewriteExtents(cfg, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
+	return segment.RewriteExtents(cfg.Config, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
 }
 
 // dropTorn ends the log of a group before the first of these ops.
@@ -97,6 +98,6 @@ func (rc *recovery) mayLackSegments(s shard.GroupSpec, c *partition.Checkpoint) 
 	if rc.cfg.Replicas > 1 || c == nil {
 		return true
 	}
-	_, err := rc.cfg.Disk.List(partition.Dir(uint64(s.ID)))
+	_, err := rc.cfg.Disk.List(segment.Dir(uint64(s.ID)))
 	return !errors.Is(err, disk.ErrNotExist)
 }

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
-var firstSegment = partition.Dir(1) + "/00000000000000000000.log"
+var firstSegment = segment.Dir(1) + "/00000000000000000000.log"
 
 // harmed returns copies of a disk with a flipped bit in the placed batch of an op, and with the file cut there, each
 // under the error that names it.
@@ -22,7 +22,7 @@ func (p *recent) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 	flipped, cut := d.Clone(), d.Clone()
 	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
 	cut.Put(firstSegment, d.Bytes(firstSegment)[:at.Position+bulk])
-	return map[error]*memdisk.Disk{partition.ErrCorrupt: flipped, partition.ErrMissing: cut}
+	return map[error]*memdisk.Disk{segment.ErrCorrupt: flipped, segment.ErrMissing: cut}
 }
 
 // wantHarmRefused checks that a start does not take damage to the placed batch of an op for a torn write.
@@ -50,7 +50,7 @@ func TestRefusalOfAPlacedBatchChangesNoSegment(t *testing.T) {
 	s.MessagesToSave = 1
 	p := newPlacing(t, s)
 	p.send(bulk, 10)
-	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
+	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
 	before := len(d.Bytes(firstSegment))
 	_, err := Open(dataConfig(t, d, &manual{}), p.specs, 1<<20)
 	if after := len(d.Bytes(firstSegment)); err == nil || after != before {
@@ -77,7 +77,7 @@ func TestTornPlacedBatchIsCut(t *testing.T) {
 func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
 	p := newPlacing(t, memorySpec(1))
 	p.send(bulk)
-	d := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt]
+	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
 	reopened(t, d, p.specs...)
 	p.disk.Disk = d.PowerLoss(nil)
 	p.wantLog("placed truncate")
@@ -87,7 +87,7 @@ func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
 func TestCrashWhileAPlacedBatchIsCut(t *testing.T) {
 	p := newPlacing(t, memorySpec(1))
 	p.send(1<<20, 1<<20) // the second goes through the log, into the next segment
-	files := p.harmed(p.disk.Kill(), 2)[partition.ErrCorrupt].Files()
+	files := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt].Files()
 	for k := 1; ; k++ {
 		rng := rand.New(rand.NewPCG(uint64(k), 0))
 		d := memdisk.CrashAt(k, rng)

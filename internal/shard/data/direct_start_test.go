@@ -10,6 +10,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 func smallBulk(c *Config) { c.DirectFrom = 1000 }
@@ -72,7 +73,7 @@ func TestSmallBatchBeforeAPlacedOneLeavesNoHole(t *testing.T) {
 	}
 	stored(t, data, exec, 1, 10)
 	stored(t, data, exec, 1, 2000)
-	r, err := partition.InspectSegment(d, partition.Dir(1)+"/00000000000000000000.log", nil, nil)
+	r, err := segment.Inspect(d, segment.Dir(1)+"/00000000000000000000.log", nil, nil)
 	if err != nil || r.Problem != nil || r.Records != 3 {
 		t.Errorf("%d sound records, want 3: %v, %v", r.Records, r.Problem, err)
 	}
@@ -121,7 +122,7 @@ func TestStartsThatFailLeaveASoundDirectory(t *testing.T) {
 }
 
 func readableBatches(t *testing.T, m *partition.Machine) (n uint64, err error) {
-	for r := m.Reader(func(err error) { t.Error(err) }); ; n++ {
+	for r := m.Store().Reader(func(err error) { t.Error(err) }); ; n++ {
 		if b, _, err := r.Next(); b == nil {
 			return n, err
 		}

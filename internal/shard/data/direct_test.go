@@ -14,6 +14,7 @@ import (
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -228,8 +229,8 @@ func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
 	for log, s := range map[string]shard.GroupSpec{"": spec(1), "placed": memorySpec(1)} {
 		p := newPlacing(t, s)
 		p.failSync()
-		if err := p.Close(); !errors.Is(err, partition.ErrSync) {
-			t.Errorf("close: %v, want %v", err, partition.ErrSync)
+		if err := p.Close(); !errors.Is(err, segment.ErrSync) {
+			t.Errorf("close: %v, want %v", err, segment.ErrSync)
 		}
 		p.wantLog(log)
 	}
@@ -243,8 +244,8 @@ func (p *recent) failSync() {
 	p.disk.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Match: isSegment, KeepCache: true})
 	p.store(1, bulk)
 	p.drive()
-	if p.ticks(directSyncTicks); !errors.Is(failure, partition.ErrSync) {
-		p.t.Fatalf("the shard ends with %v, want %v", failure, partition.ErrSync)
+	if p.ticks(directSyncTicks); !errors.Is(failure, segment.ErrSync) {
+		p.t.Fatalf("the shard ends with %v, want %v", failure, segment.ErrSync)
 	}
 }
 

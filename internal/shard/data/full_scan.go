@@ -25,7 +25,7 @@ type fullScan struct {
 // fullScanWaitersMax bounds those who wait for a sweep. Each holds one of the core's reads, which repair needs too.
 const fullScanWaitersMax = 20
 
-func (g *dataGroup) intact() bool { return g.repair.ranges == 0 && g.machine.Patched() == 0 }
+func (g *dataGroup) intact() bool { return g.repair.ranges == 0 && g.machine.Store().Patched() == 0 }
 
 // whenVerified calls done when the group was examined lately, with whether its files may be given to a peer.
 func (sp *fullScanner) whenVerified(g *dataGroup, done func(sound bool)) {

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -71,13 +72,13 @@ func entryOf(p *vsr.Prepare) partition.Entry {
 // removeFiles removes the directory of a deleted group. If a job of the group is under way,
 // the completion of that job comes back here.
 func (g *dataGroup) removeFiles(e *env) {
-	j := g.machine.Remove()
+	j := g.machine.Store().Remove()
 	if j == nil {
 		return
 	}
 	e.exec.Go(sched.QueueSegments, j.Run, func(err error) {
-		g.machine.RemoveDone(j, err)
-		if errors.Is(err, partition.ErrSync) {
+		g.machine.Store().RemoveDone(j, err)
+		if errors.Is(err, segment.ErrSync) {
 			e.fail(err)
 		} else if err != nil {
 			e.note("files of a deleted partition were not removed; the next start removes them", "group", g.spec.ID, "err", err)

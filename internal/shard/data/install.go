@@ -12,6 +12,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -65,7 +66,7 @@ func (tr *transfers) hooks(g *dataGroup) replica.TransferHooks {
 	if tr.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
 		local := localSegments{config: tr.cfg.machineConfig(g.spec), spec: g.spec, staging: tr.host.Staging(g.spec.ID)}
 		t.CopyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
-			generation, below := g.machine.Generation(), g.machine.WrittenBelow()
+			generation, below := g.machine.Generation(), g.machine.Store().WrittenBelow()
 			return func() (uint64, error) { return local.addNext(o, stored, generation, below) }
 		}
 	}
@@ -106,8 +107,8 @@ func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 	if len(p) < 2 {
 		return
 	}
-	oldest, _ := partition.ParseSegmentName(path.Base(p[1].Name))
-	if g.scan(partition.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+	oldest, _ := segment.ParseName(path.Base(p[1].Name))
+	if g.scan(segment.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
 		tr.ckpt.requestIfObsolete(g)
 		return
 	}
@@ -125,8 +126,8 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	table := appendTable(make([]byte, 4), []tableRow{{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced}})
 	binary.LittleEndian.PutUint32(table, uint32(len(table)-4))
 	p := replica.Parts{{Bytes: table, Size: int64(len(table))}}
-	for _, f := range c.Files(partition.Dir(uint64(g.spec.ID))) {
-		opened, err := c.Decrypted(cfg, f)
+	for _, f := range c.Files(segment.Dir(uint64(g.spec.ID))) {
+		opened, err := c.Decrypted(cfg.Config, f)
 		if err != nil {
 			panic(fmt.Sprintf("shard: group %d: its own configuration: %v", g.spec.ID, err))
 		}
@@ -192,7 +193,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 		if k.row, k.ckpt, k.files, err = decodeStaged(r, g.spec, o); err != nil {
 			return err
 		}
-		return partition.Verify(tr.cfg.machineConfig(g.spec), k.ckpt, filesOf(r, k.files, o))
+		return segment.Verify(tr.cfg.machineConfig(g.spec).Config, &k.ckpt.Manifest, filesOf(r, k.files, o))
 	}, func(err error) {
 		switch {
 		case err != nil:
@@ -213,7 +214,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 // checkpoint of the shard is under way, and the log has all records of the group: it says
 // which placed batches have to stay.
 func (tr *transfers) restoreWhenIdle(g *dataGroup) {
-	if g.install.ready && !g.gone && !tr.ckpt.running && !g.replica.Writing() && g.machine.Close() == nil {
+	if g.install.ready && !g.gone && !tr.ckpt.running && !g.replica.Writing() && g.machine.Store().Close() == nil {
 		g.install.ready, g.install.config = false, tr.bodies.configAbove(g.spec, g.install.offer.Op)
 		tr.restoreFiles(g)
 	}
@@ -232,7 +233,7 @@ func (tr *transfers) restoreFiles(g *dataGroup) {
 		switch {
 		case g.gone:
 			g.removeFiles(tr.env)
-		case errors.Is(err, partition.ErrSync):
+		case errors.Is(err, segment.ErrSync):
 			tr.fail(err)
 		case err != nil:
 			g.transfer.Retry("a checkpoint from a peer was not installed", err, func() { tr.restoreFiles(g) })
@@ -244,7 +245,7 @@ func (tr *transfers) restoreFiles(g *dataGroup) {
 
 // restoreAndOpen makes the files of a staged checkpoint, and opens them.
 func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.ReaderAt) (*partition.Machine, error) {
-	if err := partition.Restore(cfg, c, files); err != nil {
+	if err := segment.Restore(cfg.Config, &c.Manifest, files); err != nil {
 		return nil, err
 	}
 	return partition.Open(cfg, c, c.Op+1) // what lies beyond the checkpoint comes from the log again
@@ -289,6 +290,6 @@ func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
 }
 
 func isCorruption(err error) bool {
-	_, corrupt := errors.AsType[*partition.CorruptionError](err)
+	_, corrupt := errors.AsType[*segment.CorruptionError](err)
 	return corrupt
 }

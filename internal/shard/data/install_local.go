@@ -30,7 +30,7 @@ func (s *localSegments) addNext(o vsr.Offer, stored, generation, below uint64) (
 	if !s.readHead(o, stored) || s.ckpt.Generation != generation {
 		return stored, nil
 	}
-	for ; s.next < s.ckpt.Segments(); s.next++ {
+	for ; s.next < len(s.ckpt.Segments); s.next++ {
 		size := s.ckpt.SegmentBytes(s.next)
 		if s.at > int64(stored) {
 			return stored, nil
@@ -73,7 +73,7 @@ func (s *localSegments) copySegment(segment int, from, stored int64, below uint6
 	}
 	defer f.Close()
 	at := from
-	err = s.ckpt.ReadLocal(s.config, segment, below, func(b []byte) error {
+	err = s.ckpt.ReadLocal(s.config.Config, segment, below, func(b []byte) error {
 		begin := at
 		at += int64(len(b))
 		if at <= stored {

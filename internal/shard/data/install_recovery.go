@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -34,7 +34,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	cfg := rc.bodies.configAbove(s, o.Op)
 	installed, c, files, err := decodeStaged(r, s, o)
 	if err == nil {
-		err = partition.Verify(cfg, c, filesOf(r, files, o))
+		err = segment.Verify(cfg.Config, &c.Manifest, filesOf(r, files, o))
 	}
 	switch {
 	case isCorruption(err) || errors.Is(err, replica.ErrStaged):
@@ -47,7 +47,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 		return false, fmt.Errorf("group %d: %w", s.ID, err)
 	}
 	*row = installed
-	return true, partition.RestoreByRename(cfg, c, filesOf(r, files, o))
+	return true, segment.RestoreByRename(cfg.Config, &c.Manifest, filesOf(r, files, o))
 }
 
 // removeStaleStaging removes the staged bytes of groups that are gone, and returns which

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -142,7 +143,7 @@ func TestStartWithARottenCheckpointOfAPeer(t *testing.T) {
 	}
 	offered, sent := offerOf(t, again, 1)
 	c, b := files(sent, offered)
-	if err := partition.Verify(again.cfg.machineConfig(spec(1)), c, bytes.NewReader(b)); err != nil {
+	if err := segment.Verify(again.cfg.machineConfig(spec(1)).Config, &c.Manifest, bytes.NewReader(b)); err != nil {
 		t.Errorf("what it has now: %v", err)
 	}
 	if left := after.Bytes(replica.NewStaging(after, transferDir(0), 1, testVault).OfferFile()); left != nil {
@@ -309,7 +310,7 @@ func TestRotInATransferIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	verify := func() error {
-		return partition.Verify(partition.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}, c, bytes.NewReader(b[files:]))
+		return segment.Verify(segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}, &c.Manifest, bytes.NewReader(b[files:]))
 	}
 	if err := verify(); err != nil {
 		t.Fatal(err)
@@ -370,13 +371,13 @@ func restoreAfterAFailedSync(t *testing.T, f memdisk.Fault) {
 // A start restores files from a checkpoint of a peer, and the sync of their directory fails.
 // The next start makes the files anew: their names might not survive a power loss.
 func TestRestoredFilesWhoseNamesAreInDoubt(t *testing.T) {
-	restoreAfterAFailedSync(t, memdisk.Fault{Ops: memdisk.OpSyncDir, Match: memdisk.Named(partition.Dir(1))})
+	restoreAfterAFailedSync(t, memdisk.Fault{Ops: memdisk.OpSyncDir, Match: memdisk.Named(segment.Dir(1))})
 }
 
 // A start restores files from a checkpoint of a peer, and the sync of a file fails. The next
 // start makes the file anew: its bytes might not survive a power loss.
 func TestRestoredFilesWhoseBytesAreInDoubt(t *testing.T) {
-	ofGroup := func(name string) bool { return strings.HasPrefix(name, partition.Dir(1)+"/") }
+	ofGroup := func(name string) bool { return strings.HasPrefix(name, segment.Dir(1)+"/") }
 	for _, test := range []string{"clear", "sealed"} {
 		t.Run(test, func(t *testing.T) {
 			if test == "sealed" {

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -33,7 +34,7 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 	g.sync = s.Sync || d.cfg.Replicas > 1
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
 		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.directWriter, Sync: g.sync,
-		Fatal: func(err error) bool { return errors.Is(err, partition.ErrSync) },
+		Fatal: func(err error) bool { return errors.Is(err, segment.ErrSync) },
 		Wake:  func() { d.groups.activate(g) }, Transfer: d.transfers.hooks(g),
 	}, stateMachine{d, g})
 	g.transfer = g.replica.Transfer()

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -20,12 +21,12 @@ const fileCost = 16 << 10
 
 // cursor is a place on the way through the segments of a group.
 type cursor struct {
-	partition.Position
+	segment.Position
 	below uint64 // the next offset when the way began: a busy partition must not keep it for ever
 }
 
 func (g *dataGroup) firstCursor() cursor {
-	return cursor{partition.Position{Generation: g.machine.Generation()}, g.machine.NextOffset()}
+	return cursor{segment.Position{Generation: g.machine.Generation()}, g.machine.NextOffset()}
 }
 
 // rangeChecker verifies ranges of segments against their checksums and against the other replicas. It passes what it
@@ -39,13 +40,13 @@ type rangeChecker struct {
 // checkNext reads and compares the next stretch, and at the end of a segment its index. Then it moves the cursor and
 // calls done with the cost in bytes. At the end of the way it does nothing, and returns false.
 func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost uint64)) bool {
-	at, ok := g.machine.Seek(c.Position)
+	at, ok := g.machine.Store().Seek(c.Position)
 	if !ok || g.gone || at.Base >= c.below {
 		return false
 	}
-	x, machine, below := g.machine.Scan(at), g.machine, c.below
-	var s partition.ScanResult
-	var index []partition.Patch
+	x, machine, below := g.machine.Store().Scan(at), g.machine, c.below
+	var s segment.ScanResult
+	var index []segment.Patch
 	ended := func() bool { return s.Next.Pos >= x.End() || s.Next.Offset >= below }
 	rk.exec.Go(sched.QueueScrub, func() (err error) {
 		if s, err = x.Check(at, min(at.Pos+size, x.End())); err == nil && ended() {
@@ -64,7 +65,7 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 		}
 		cost := max(s.Next.Pos, at.Pos) - at.Pos
 		if c.Position = s.Next; err != nil || ended() {
-			c.Position, cost = partition.Position{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
+			c.Position, cost = segment.Position{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
 		}
 		rk.repairer.patch(g, index)
 		rk.compareSums(g, at, s.Sums, func() { done(cost) })
@@ -73,14 +74,14 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 }
 
 // suspectRest leaves a segment that cannot be opened to the mender, which tries again.
-func (rk *rangeChecker) suspectRest(g *dataGroup, from partition.Position, end uint64) {
+func (rk *rangeChecker) suspectRest(g *dataGroup, from segment.Position, end uint64) {
 	if w := rk.repairer.suspect(g, from); w != nil {
 		w.until = max(w.until, end)
 	}
 }
 
 // compareSums asks the others for the hash of what was read here. They may have only a part of it.
-func (rk *rangeChecker) compareSums(g *dataGroup, from partition.Position, sums []partition.RangeSum, done func()) {
+func (rk *rangeChecker) compareSums(g *dataGroup, from segment.Position, sums []segment.RangeSum, done func()) {
 	if len(sums) == 0 {
 		done()
 		return
@@ -90,7 +91,7 @@ func (rk *rangeChecker) compareSums(g *dataGroup, from partition.Position, sums 
 		g: g, wanted: vsr.MessageSum,
 		done: func(responses []vsr.Message, _ bool) {
 			for i := range responses {
-				if r := responses[i].Range; r.End > 0 && !slices.Contains(sums, partition.RangeSum{End: r.End, Sum: r.Sum}) {
+				if r := responses[i].Range; r.End > 0 && !slices.Contains(sums, segment.RangeSum{End: r.End, Sum: r.Sum}) {
 					rk.repairer.contest(g, from, end)
 				}
 			}

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -206,7 +207,7 @@ func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint6
 	}
 	for _, e := range entries {
 		id, err := strconv.ParseUint(e.Name, 10, 64)
-		if err != nil || !e.Dir || partition.Dir(id) != layout.Groups+"/"+e.Name {
+		if err != nil || !e.Dir || segment.Dir(id) != layout.Groups+"/"+e.Name {
 			note("left alone: no partition makes a file of this name", "name", layout.Groups+"/"+e.Name)
 			continue
 		}
@@ -216,7 +217,7 @@ func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint6
 		if id > issued {
 			return fmt.Errorf("%w: %s/%s exists, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
 		}
-		if err := partition.RemoveDir(d, partition.Dir(id)); err != nil {
+		if err := segment.RemoveDir(d, segment.Dir(id)); err != nil {
 			note("files of a deleted partition were not removed", "group", id, "err", err)
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/partition"
 	"galgo/internal/shard"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -112,7 +112,7 @@ func TestCutOfSegmentsThatWasNotSynced(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, b := range ahead.Files() {
-		if strings.HasPrefix(name, partition.Dir(1)) && files[name] == nil {
+		if strings.HasPrefix(name, segment.Dir(1)) && files[name] == nil {
 			files[name] = b
 		}
 	}

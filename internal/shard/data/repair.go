@@ -9,6 +9,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -56,7 +57,7 @@ type groupRepair struct {
 // corruptRange is a range of a segment that is, or may be, damaged.
 type corruptRange struct {
 	g         *dataGroup
-	from      partition.Position
+	from      segment.Position
 	until     uint64
 	contested bool // another replica has other batches there
 	disputed  bool
@@ -69,9 +70,9 @@ type corruptRange struct {
 
 // attempt is one way through a wound.
 type attempt struct {
-	at         *partition.Position // nil: not begun
-	open       *partition.Position // the first batch that stays undecided
-	incomplete bool                // a replica has not answered
+	at         *segment.Position // nil: not begun
+	open       *segment.Position // the first batch that stays undecided
+	incomplete bool              // a replica has not answered
 }
 
 type waitingPoll struct {
@@ -82,13 +83,13 @@ type waitingPoll struct {
 // corruptSegment is a segment that waits in Findings.
 type corruptSegment struct {
 	g  *dataGroup
-	at partition.Position
+	at segment.Position
 	corruption.Finding
 }
 
 // Repair is for a poll that has failed at a spot. done runs on the loop when a new plan can read the batch there, or
 // with false if that cannot be had now.
-func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(repaired bool)) {
+func (d *Shard) Repair(id vsr.GroupID, at segment.Position, done func(repaired bool)) {
 	w := d.repairer.suspect(d.groups.byID[id], at)
 	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.incomplete {
 		done(false)
@@ -98,7 +99,7 @@ func (d *Shard) Repair(id vsr.GroupID, at partition.Position, done func(repaired
 }
 
 // suspect returns the wound that has a spot, a new one if need be; nil if there can be none.
-func (m *repairer) suspect(g *dataGroup, at partition.Position) *corruptRange {
+func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 	m.due = true
 	for _, w := range m.ranges {
 		if w.g == g && w.from.SameSegment(at) && w.from.Pos <= at.Pos && at.Pos < w.until {
@@ -115,7 +116,7 @@ func (m *repairer) suspect(g *dataGroup, at partition.Position) *corruptRange {
 }
 
 // contest is suspect for a range in which another replica has other batches.
-func (m *repairer) contest(g *dataGroup, from partition.Position, until uint64) *corruptRange {
+func (m *repairer) contest(g *dataGroup, from segment.Position, until uint64) *corruptRange {
 	w := m.suspect(g, from)
 	if w != nil {
 		w.contested, w.until = true, max(w.until, until)
@@ -124,7 +125,7 @@ func (m *repairer) contest(g *dataGroup, from partition.Position, until uint64) 
 }
 
 // hasRange reports whether the segment of a spot has a wound.
-func (m *repairer) hasRange(g *dataGroup, at partition.Position) bool {
+func (m *repairer) hasRange(g *dataGroup, at segment.Position) bool {
 	return slices.ContainsFunc(m.ranges, func(w *corruptRange) bool { return w.g == g && w.from.SameSegment(at) })
 }
 
@@ -158,7 +159,7 @@ func (m *repairer) turn() {
 func (m *repairer) next() (next *corruptRange) {
 	patched := 0
 	m.patching = slices.DeleteFunc(m.patching, func(g *dataGroup) bool {
-		size := g.machine.Patched()
+		size := g.machine.Store().Patched()
 		patched, g.repair.patching = patched+size, size > 0
 		return size == 0
 	})
@@ -191,7 +192,7 @@ func (m *repairer) resolveFile(s corruptSegment) bool {
 }
 
 // runJob runs a job on the segment of a wound, and goes on with then.
-func (m *repairer) runJob(w *corruptRange, job func(*partition.Scanner) error, then func(*partition.Scanner)) {
+func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, then func(*segment.Scanner)) {
 	x, machine := w.g.scan(w.from), w.g.machine
 	if x == nil {
 		m.postpone(w)
@@ -213,11 +214,11 @@ func (m *repairer) runJob(w *corruptRange, job func(*partition.Scanner) error, t
 // runRound is one round: it asks for copies, and judges.
 func (m *repairer) runRound(w *corruptRange) {
 	if w.at == nil {
-		pos, at := w.from.Pos, new(partition.Position)
-		m.runJob(w, func(x *partition.Scanner) (err error) {
+		pos, at := w.from.Pos, new(segment.Position)
+		m.runJob(w, func(x *segment.Scanner) (err error) {
 			*at, err = x.BatchStart(pos)
 			return err
-		}, func(*partition.Scanner) {
+		}, func(*segment.Scanner) {
 			w.attempt = attempt{at: at}
 			m.runRound(w)
 		})
@@ -231,27 +232,27 @@ func (m *repairer) runRound(w *corruptRange) {
 }
 
 func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
-	h := partition.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Count}
+	h := segment.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Count}
 	for i := range responses {
 		if a := &responses[i]; len(a.Data) > 0 && positionOf(a.Range).SameSegment(h.From) {
-			h.Copies = append(h.Copies, partition.Copy{Replica: a.From, From: positionOf(a.Range), Batches: a.Data})
+			h.Copies = append(h.Copies, segment.Copy{Replica: a.From, From: positionOf(a.Range), Batches: a.Data})
 		}
 	}
 	if w.incomplete = w.incomplete || !all; w.contested && !all {
 		h.Contested = w.until
 	}
-	var j partition.VoteResult
-	m.runJob(w, func(x *partition.Scanner) (err error) {
+	var j segment.VoteResult
+	m.runJob(w, func(x *segment.Scanner) (err error) {
 		j, err = x.Vote(h)
 		return err
-	}, func(x *partition.Scanner) {
+	}, func(x *segment.Scanner) {
 		m.notifyDissenters(w, x, &j)
 		m.applyVote(w, x, &j)
 		m.advance(w, x, &j)
 	})
 }
 
-func (m *repairer) notifyDissenters(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
+func (m *repairer) notifyDissenters(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	for _, replica := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
 			m.note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
@@ -261,7 +262,7 @@ func (m *repairer) notifyDissenters(w *corruptRange, x *partition.Scanner, j *pa
 }
 
 // applyVote gives the patches to the machine, and tells operator and polls.
-func (m *repairer) applyVote(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
+func (m *repairer) applyVote(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	m.patch(w.g, j.Patches)
 	switch {
 	case j.Disputed:
@@ -281,7 +282,7 @@ func (m *repairer) applyVote(w *corruptRange, x *partition.Scanner, j *partition
 	w.resumePolls(j.Next.Pos, w.open == nil)
 }
 
-func (m *repairer) advance(w *corruptRange, x *partition.Scanner, j *partition.VoteResult) {
+func (m *repairer) advance(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	switch {
 	case !j.Disputed && j.Next.Pos > w.at.Pos && j.Next.Pos < x.End() && (j.More || j.Next.Pos < w.until):
 		w.at = new(j.Next)
@@ -299,7 +300,7 @@ func (m *repairer) advance(w *corruptRange, x *partition.Scanner, j *partition.V
 }
 
 // report has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
-func (m *repairer) report(w *corruptRange, x *partition.Scanner, fault, advice string) {
+func (m *repairer) report(w *corruptRange, x *segment.Scanner, fault, advice string) {
 	f := corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
 	known := slices.ContainsFunc(m.files, func(s corruptSegment) bool { return s.Same(f) })
 	if !known {
@@ -366,11 +367,11 @@ func (w *corruptRange) endDispute() {
 	}
 }
 
-func (m *repairer) patch(g *dataGroup, patches []partition.Patch) {
+func (m *repairer) patch(g *dataGroup, patches []segment.Patch) {
 	if len(patches) == 0 {
 		return
 	}
-	g.machine.Patch(patches)
+	g.machine.Store().Patch(patches)
 	if !g.repair.patching {
 		g.repair.patching, m.patching = true, append(m.patching, g)
 	}
@@ -382,12 +383,12 @@ func (m *repairer) writePatches(g *dataGroup) {
 	if !g.repair.patching || g.repair.paused || g.gone || g.install.active {
 		return
 	}
-	j := g.machine.NextRepair()
+	j := g.machine.Store().NextRepair()
 	if j == nil {
 		return
 	}
 	m.exec.Go(sched.QueueSegments, j.Run, func(err error) {
-		g.machine.RepairDone(j, err)
+		g.machine.Store().RepairDone(j, err)
 		m.patchesWritten(g, j, err)
 		if m.due = true; g.gone {
 			g.removeFiles(m.env)
@@ -397,9 +398,9 @@ func (m *repairer) writePatches(g *dataGroup) {
 	})
 }
 
-func (m *repairer) patchesWritten(g *dataGroup, j *partition.RepairJob, err error) {
+func (m *repairer) patchesWritten(g *dataGroup, j *segment.RepairJob, err error) {
 	switch k := &g.repair; {
-	case errors.Is(err, partition.ErrSync):
+	case errors.Is(err, segment.ErrSync):
 		m.fail(err)
 	case err != nil:
 		if k.paused, k.failures = true, k.failures+1; sched.ShouldLog(k.failures) {

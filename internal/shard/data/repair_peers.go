@@ -3,9 +3,9 @@ package data
 import (
 	"slices"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -47,12 +47,12 @@ type rangeClient struct {
 	}
 }
 
-func rangeOf(at partition.Position, end uint64) vsr.Range {
+func rangeOf(at segment.Position, end uint64) vsr.Range {
 	return vsr.Range{Generation: at.Generation, Base: at.Base, Pos: at.Pos, Offset: at.Offset, End: end}
 }
 
-func positionOf(r vsr.Range) partition.Position {
-	return partition.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
+func positionOf(r vsr.Range) segment.Position {
+	return segment.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
 }
 
 func (s *rangeClient) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {
@@ -169,7 +169,7 @@ func (m *repairer) serveRange(g *dataGroup, req *vsr.Message) {
 		return
 	}
 	m.serving++
-	var corrupt *partition.Position
+	var corrupt *segment.Position
 	m.exec.Go(sched.QueueScrub, func() (err error) {
 		*response.Rest, corrupt, err = read(x, req.Range)
 		return err
@@ -185,7 +185,7 @@ func (m *repairer) serveRange(g *dataGroup, req *vsr.Message) {
 	})
 }
 
-func readCopy(x *partition.Scanner, r vsr.Range) (vsr.Rest, *partition.Position, error) {
+func readCopy(x *segment.Scanner, r vsr.Range) (vsr.Rest, *segment.Position, error) {
 	c, corrupt, err := x.Copy(positionOf(r))
 	response := vsr.Rest{Range: rangeOf(c.From, 0), Data: c.Batches}
 	if corrupt != nil {
@@ -194,7 +194,7 @@ func readCopy(x *partition.Scanner, r vsr.Range) (vsr.Rest, *partition.Position,
 	return response, corrupt, err
 }
 
-func readSum(x *partition.Scanner, r vsr.Range) (response vsr.Rest, corrupt *partition.Position, err error) {
+func readSum(x *segment.Scanner, r vsr.Range) (response vsr.Rest, corrupt *segment.Position, err error) {
 	s, err := x.Check(positionOf(r), min(r.End, r.Pos+fullScanBytes))
 	if n := len(s.Sums); n > 0 {
 		response.Range.End, response.Range.Sum = s.Sums[n-1].End, s.Sums[n-1].Sum
@@ -203,9 +203,9 @@ func readSum(x *partition.Scanner, r vsr.Range) (response vsr.Rest, corrupt *par
 }
 
 // scan returns nil if the group or the segment is not here.
-func (g *dataGroup) scan(at partition.Position) *partition.Scanner {
+func (g *dataGroup) scan(at segment.Position) *segment.Scanner {
 	if g == nil || g.gone {
 		return nil
 	}
-	return g.machine.Scan(at)
+	return g.machine.Store().Scan(at)
 }

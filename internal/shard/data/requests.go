@@ -61,10 +61,10 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 // stamp gives a batch its offsets, and makes the op that stores it.
 func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
-	r.Offset = g.machine.Stamp(req.Batch, ts)
+	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
 	if req.Idempotent {
 		r.RequestSum = idempotentSum
-		g.machine.NoteInFlight(req.Client, req.Request)
+		g.machine.Frontier().NoteInFlight(req.Client, req.Request)
 	}
 	return r
 }
@@ -105,7 +105,7 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 
 // purgedSince reports whether the offset of a request is that of a message which a purge in the log deletes.
 func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
-	return req.HasGeneration && req.Generation < g.machine.StampedGeneration()
+	return req.HasGeneration && req.Generation < g.machine.Frontier().Generation()
 }
 
 // DeleteOffset removes a consumer's offset through the group's log.
@@ -149,7 +149,7 @@ func (d *Shard) writeOffset(
 				return vsr.Request{}, false
 			}
 			if op == partition.OpStoreOffset {
-				g.machine.NoteStore(req.Offset)
+				g.machine.Frontier().NoteStore(req.Offset)
 			}
 			return vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: op, Timestamp: ts, Body: body}, true
 		},
@@ -184,7 +184,7 @@ func (g *dataGroup) takeOver() {
 	}
 	g.ledView, g.purged, g.truncated, g.offsetDeletions = view, 0, 0, 0
 	g.machine.ResetFrontier()
-	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Inherit(entryOf(p)) })
+	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Frontier().Inherit(entryOf(p)) })
 }
 
 // propose moves waiting requests into the pipeline while there is room.

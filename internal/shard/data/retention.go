@@ -146,12 +146,12 @@ func (rt *retention) sealEarly(g *dataGroup, r partition.Retention) {
 }
 
 func (g *dataGroup) seal(base, ts uint64) vsr.Request {
-	g.machine.NoteSeal(base)
+	g.machine.Frontier().NoteSeal(base)
 	return vsr.Request{Operation: partition.OpSeal, Timestamp: ts, Body: partition.AppendSeal(nil, base)}
 }
 
 func (g *dataGroup) raise(ts uint64) vsr.Request {
-	g.machine.NoteRaise()
+	g.machine.Frontier().NoteRaise()
 	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
 }
 

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -35,7 +36,7 @@ func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
 	p.store(1, bulk)
 	retainAt(p.Shard, 10)
 	p.drive()
-	if s := p.groups.byID[1].machine.Segments(); len(s) != 1 || !s[0].Sealed || s[0].Last != 1 {
+	if s := p.groups.byID[1].machine.Store().Manifest().Segments; len(s) != 1 || !s[0].Sealed || s[0].Last != 1 {
 		t.Errorf("segments %+v, want a sealed one with both messages", s)
 	}
 }
@@ -43,7 +44,7 @@ func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
 func TestManySealsKeepTheBoundOfOpenFiles(t *testing.T) {
 	const groups, most = 200, 4
 	disk := memdisk.New(memdisk.Options{})
-	files := partition.NewFileCache(disk, most)
+	files := segment.NewFileCache(disk, most)
 	exec := &holding{}
 	d, _ := newData(t, disk, func(c *Config) { c.Files, c.UnsyncedMax, c.Executor = files, most, exec })
 	for id := vsr.GroupID(1); id <= groups; id++ {

@@ -62,7 +62,7 @@ func (s *scrubber) pace(step shard.ScrubStep) {
 	}
 	total := uint64(0)
 	for _, g := range s.groups.sorted {
-		segments, size := g.machine.Size()
+		segments, size := g.machine.Store().Len(), g.machine.Store().Bytes()
 		total += size + uint64(segments)*fileCost
 	}
 	if s.group == 0 {
@@ -106,7 +106,7 @@ func (s *scrubber) load() {
 		}
 	}
 	for _, g := range s.groups.sorted {
-		for _, at := range g.machine.Missing() {
+		for _, at := range g.machine.Store().Missing() {
 			s.repairer.suspect(g, at)
 		}
 	}

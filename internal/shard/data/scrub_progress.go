@@ -7,9 +7,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -25,7 +25,7 @@ type scrubProgress struct {
 
 type savedRange struct {
 	group    vsr.GroupID
-	at       partition.Position
+	at       segment.Position
 	disputed bool
 }
 
@@ -37,7 +37,7 @@ const (
 
 func (p *scrubProgress) append(b []byte) []byte {
 	le, start := binary.LittleEndian, len(b)
-	row := func(group vsr.GroupID, at partition.Position, more uint64) {
+	row := func(group vsr.GroupID, at segment.Position, more uint64) {
 		for _, v := range [...]uint64{uint64(group), at.Generation, at.Base, at.Pos, at.Offset, more} {
 			b = le.AppendUint64(b, v)
 		}
@@ -60,9 +60,9 @@ func decodeScrubProgress(b []byte) (p scrubProgress) {
 	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
 		return p
 	}
-	row := func(at int) (vsr.GroupID, partition.Position, uint64) {
+	row := func(at int) (vsr.GroupID, segment.Position, uint64) {
 		n := func(i int) uint64 { return le.Uint64(b[at+8*i:]) }
-		return vsr.GroupID(n(0)), partition.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
+		return vsr.GroupID(n(0)), segment.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
 	}
 	p.began, p.ended = le.Uint64(b[8:]), le.Uint64(b[16:])
 	p.group, p.cursor.Position, p.cursor.below = row(scrubHead)

@@ -8,13 +8,13 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/partition"
+	"galgo/internal/storage/segment"
 )
 
 func summed(b []byte) []byte { return binary.LittleEndian.AppendUint64(bytes.Clone(b), xxh3.Hash(b)) }
 
 func TestScrubPlaceBytes(t *testing.T) {
-	at := partition.Position{Generation: 4, Base: 5, Pos: 6, Offset: 7}
+	at := segment.Position{Generation: 4, Base: 5, Pos: 6, Offset: 7}
 	p := scrubProgress{began: 1, ended: 2, group: 3, cursor: cursor{at, 8}, ranges: []savedRange{{9, at, true}}}
 	want, _ := binary.Append([]byte("GALGOSC1"), binary.LittleEndian, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 4, 5, 6, 7, 1})
 	b := p.append(nil)

@@ -3,9 +3,9 @@ package data
 import (
 	"errors"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
 )
 
 // segmentRetryTicks is the pause of a group after a failed write of a segment. The log still
@@ -36,8 +36,8 @@ func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 	if g.gone || g.pause > 0 || g.install.active {
 		return
 	}
-	if j := g.machine.NextRemove(); j != nil {
-		sw.run(g, j.Run, func(err error) { g.machine.RemoveDone(j, err) })
+	if j := g.machine.Store().NextRemove(); j != nil {
+		sw.run(g, j.Run, func(err error) { g.machine.Store().RemoveDone(j, err) })
 	}
 	sw.write(g, force)
 }
@@ -47,12 +47,12 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	if g.replica.Verdict().NeedsReplacement() { // it may be wrong about where batches belong
 		return
 	}
-	j := g.machine.NextWrite(force)
+	j := g.machine.Store().NextWrite(force)
 	if j == nil {
 		return
 	}
 	sw.countUnsynced(g, true)
-	sw.runAnchored(g, j.Run, func(err error) { g.machine.WriteDone(j, err) })
+	sw.runAnchored(g, j.Run, func(err error) { g.machine.Store().WriteDone(j, err) })
 }
 
 // countUnsynced counts the groups whose segment files stay open until they are synced.
@@ -102,7 +102,7 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 	switch {
 	case err == nil:
 		g.failures = 0
-	case errors.Is(err, partition.ErrSync):
+	case errors.Is(err, segment.ErrSync):
 		sw.fail(err)
 	default:
 		if g.pause == 0 {

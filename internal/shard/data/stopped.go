@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/overlay"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -44,7 +44,7 @@ type stoppedLog struct {
 }
 
 func (s Stopped) openLog(d disk.Disk, shard uint32) (*stoppedLog, error) {
-	cfg := &Config{Disk: d, Vault: s.Vault, Files: partition.NewFileCache(d, 1)}
+	cfg := &Config{Disk: d, Vault: s.Vault, Files: segment.NewFileCache(d, 1)}
 	bodies, found, err := openBodyStore(cfg, datadir.LogDir(shard), wal.Options{
 		Vault: s.Vault, Cluster: s.Identity.Cluster, Replica: s.Identity.Replica, Shard: shard, Repairable: true,
 	})
@@ -70,7 +70,7 @@ func (l *stoppedLog) holes() []wal.Hole {
 	holes := l.found.Holes
 	for _, g := range l.found.Groups {
 		for _, p := range l.log.DirectOpsAbove(g.Group, 0) {
-			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, partition.ErrCorrupt) {
+			if _, err := l.log.Read(g.Group, p.Op); errors.Is(err, segment.ErrCorrupt) {
 				id, _ := l.log.Identity(g.Group, p.Op)
 				holes = append(holes, wal.Hole{File: corruptFile(err), Group: g.Group, Op: p.Op, Identity: id})
 			}

@@ -57,7 +57,7 @@ func (u *tailCache) evict() {
 		if g.pause == 0 {
 			u.segments.write(g, true)
 		}
-		g.machine.Evict(0)
+		g.machine.Store().Evict(0)
 		u.measure(g)
 		if g.pause == 0 {
 			leaving += g.memory.bytes

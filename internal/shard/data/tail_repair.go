@@ -19,7 +19,7 @@ func (u *tailCache) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return
 	}
-	dropped, ops := g.machine.CheckTail()
+	dropped, ops := g.machine.Store().CheckTail()
 	if dropped > 0 {
 		u.repaired(g, fmt.Sprintf("batches that had changed are read from their segments again: %d", dropped))
 		u.measure(g)
@@ -50,7 +50,7 @@ func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
 				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
 			}
 		default:
-			g.machine.Refresh(entryOf(&p))
+			g.machine.Store().Refresh(entryOf(&p).Batch())
 			g.rereading.failures = 0
 			u.repaired(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
 		}

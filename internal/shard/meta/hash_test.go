@@ -11,6 +11,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 )
 
 // If this fails, nodes of two releases take each other for damaged. Where only the encoding has
@@ -41,7 +42,7 @@ func TestHashesOfThisVersion(t *testing.T) {
 
 // partitionWithProducers has 70 numbered sends of each, and a stored offset.
 func partitionWithProducers(t testing.TB, producers uint64) *partition.Machine {
-	m, err := partition.New(partition.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})})
+	m, err := partition.New(partition.Config{Config: segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func partitionWithProducers(t testing.TB, producers uint64) *partition.Machine {
 			t.Fatal(err)
 		}
 		client := galgo.ClientID{byte(op % producers), byte(op % producers >> 8), 1}
-		m.Apply(partition.Entry{Op: op, Timestamp: op, Operation: partition.OpSend, Client: client, Request: op, Idempotent: true, Offset: m.Stamp(body, op), Body: body})
+		m.Apply(partition.Entry{Op: op, Timestamp: op, Operation: partition.OpSend, Client: client, Request: op, Idempotent: true, Offset: m.Frontier().Stamp(body, op), Body: body})
 	}
 	m.Apply(partition.Entry{Op: m.Op() + 1, Operation: partition.OpStoreOffset, Body: partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: 1, Offset: 3, OwnerEpoch: 2}.Append(nil)})
 	return m
