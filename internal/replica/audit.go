@@ -7,16 +7,16 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Audit is a group of a node that was opened to be looked at, and is never driven.
+// Audit gives offline tools access to the log and the state of one group of a stopped node.
 type Audit struct {
 	Group       vsr.GroupID
 	Incarnation uint64
-	State       vsr.State  // what the replica has promised
-	Base        vsr.Header // of the op that the checkpoint covers; op 0: there is none
-	Applied     vsr.Header // of the last op that is in the state
+	State       vsr.State  // the durable view state
+	Base        vsr.Header // last op that the checkpoint covers; op 0 if there is no checkpoint
+	Applied     vsr.Header // last op that the state contains
 
 	log    *wal.Log
-	rest   []*vsr.Prepare // above Applied, in order
+	rest   []*vsr.Prepare // the ops after Applied, in order
 	redo   func(*vsr.Prepare)
 	encode func() []byte
 }
@@ -32,8 +32,8 @@ func (g *Group[R]) Audit(base vsr.Header, encode func() []byte) *Audit {
 	return a
 }
 
-// headOf finds the header of an op at or above the checkpoint; only op and identity of
-// one that cannot be read any more.
+// headOf returns the header of an op at or after the checkpoint. If the header cannot be read, only
+// its op is reliable.
 func (a *Audit) headOf(op vsr.Op) vsr.Header {
 	if op == a.Base.Op {
 		return a.Base
@@ -45,7 +45,7 @@ func (a *Audit) headOf(op vsr.Op) vsr.Header {
 	return h
 }
 
-// First is the lowest op whose identity is known.
+// First returns the lowest op whose identity is known.
 func (a *Audit) First() vsr.Op {
 	first := a.log.First(a.Group)
 	if a.Base.Op > 0 {
@@ -54,13 +54,13 @@ func (a *Audit) First() vsr.Op {
 	return first
 }
 
-// Head is the last op of the log, committed or not.
+// Head returns the last op of the log, committed or not.
 func (a *Audit) Head() vsr.Op {
 	last, _ := a.log.Last(a.Group)
 	return max(last, a.Base.Op)
 }
 
-// Identity is that of an op from First to Head.
+// Identity returns the identity of an op between First and Head.
 func (a *Audit) Identity(op vsr.Op) (vsr.Identity, bool) {
 	if op == a.Base.Op && op > 0 {
 		return a.Base.Identity, true
@@ -68,8 +68,9 @@ func (a *Audit) Identity(op vsr.Op) (vsr.Identity, bool) {
 	return a.log.Identity(a.Group, op)
 }
 
-// Advance applies the next op of the log, which somebody else knows to be committed under
-// this identity; false if the log does not hold it.
+// Advance applies the next op of the log. The caller must know, for example from another replica,
+// that the op is committed with this identity. Advance returns false if the log does not hold that
+// op.
 func (a *Audit) Advance(op vsr.Op, identity vsr.Identity) (bool, error) {
 	if len(a.rest) == 0 || a.rest[0].Op != op || a.rest[0].Identity != identity {
 		return false, nil
@@ -83,5 +84,5 @@ func (a *Audit) Advance(op vsr.Op, identity vsr.Identity) (bool, error) {
 	return true, nil
 }
 
-// Encode gives the state in the form in which it is equal on all replicas at equal op.
+// Encode serializes the state. Replicas that have applied the same ops return the same bytes.
 func (a *Audit) Encode() []byte { return a.encode() }

@@ -8,22 +8,23 @@ import (
 	"galgo/internal/vsr"
 )
 
-// HashVersion names how ops become the hash of a state. A release in which the same ops give
-// other bytes must raise it: see "Comparing states" in docs/protocol.md.
+// HashVersion identifies the way in which a state is hashed. Replicas ignore hashes of other
+// versions. A release in which the same ops lead to a different hash must raise it; see "Comparing
+// states" in docs/protocol.md.
 const HashVersion = 1
 
 const (
-	roundsKept = 4 // a replica that lags by more takes part again when it has caught up
-	hashingMax = 2 // hashes of a group that are computed, or wait for it
+	roundsKept = 4 // a replica that lags by more rounds takes part again once it has caught up
+	hashingMax = 2 // hashes of one group that may be queued or running
 )
 
-// compareEnv is what the comparers of one loop share.
+// compareEnv holds what the comparers of one event loop share.
 type compareEnv struct {
-	now      *uint64 // ticks
-	interval uint64  // ticks between rounds that nothing else causes; 0: nothing is compared
-	timeout  uint64  // ticks for which answers are awaited
+	now      *uint64 // the host's tick counter
+	interval uint64  // ticks between periodic rounds; 0 disables the comparison
+	timeout  uint64  // ticks to wait for the hashes of peers
 	files    verdictFiles
-	found    map[vsr.GroupID]Verdict // at the start
+	found    map[vsr.GroupID]Verdict // the verdicts on disk at startup
 	exec     sched.Executor
 	retries  *sched.RetryQueue
 	findings *corruption.Tracker
@@ -45,9 +46,11 @@ type hashable interface {
 	ProposeNoop()
 }
 
-// comparer compares the state of a group with that of the other replicas. This file has the
-// exchange of hashes, compare_verdict.go what follows from them. The zero value, which a single
-// replica has, does nothing and is sound.
+// comparer detects replicas whose state differs although they have applied the same ops. In a
+// round, each replica hashes its state at the same op and sends the hash to the others. The votes
+// of a round lead to a Verdict.
+//
+// A group of one keeps the zero value, which does nothing and counts as sound.
 type comparer struct {
 	*compareEnv
 	id      vsr.GroupID
@@ -56,22 +59,22 @@ type comparer struct {
 	members Members
 
 	rounds  []*round // oldest first
-	awaited vsr.Op   // no round is of a later op
-	hashes  int      // under way
-	began   uint64   // tick at which this replica last asked
-	next    uint64   // tick at which it asks again
-	pause   uint64   // ticks before that; they double while rounds have no result
+	awaited vsr.Op   // highest op of any round
+	hashes  int      // hashes being computed
+	began   uint64   // tick at which this replica last started a round
+	next    uint64   // tick at which it starts the next one
+	pause   uint64   // ticks between the two; doubles while rounds end without a result
 
 	verdictState
 }
 
-// start begins to compare, once the group has its core.
+// start enables the comparison. The group must have its core.
 func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members Members, of owner, machine hashable) {
 	if members.Single() {
 		return
 	}
 	c.compareEnv, c.id, c.members, c.of, c.machine = shared, id, members, of, machine
-	// By a multiplicative hash, so that thousands of groups do not ask at the same tick.
+	// A multiplicative hash of the id staggers the first rounds of thousands of groups.
 	c.next = *c.now + c.timeout + uint64(id)*0x9e3779b1%max(c.interval, 1)
 	c.resume(c.found[id])
 }
@@ -81,7 +84,7 @@ func (c *comparer) active() bool {
 	return c.compareEnv != nil && c.interval > 0 && c.verdict&Corrupt == 0 && !c.ended
 }
 
-// needsTicks reports whether the group must not sleep through ticks.
+// needsTicks reports whether a timeout is running, so that the group must not sleep.
 func (c *comparer) needsTicks() bool {
 	return c.compareEnv != nil && (!c.sound() || c.contested != nil || c.offer.done != nil)
 }
@@ -97,7 +100,7 @@ func (c *comparer) tick() {
 	}
 }
 
-// startRoundSoon begins a round, now unless one has just begun.
+// startRoundSoon starts a round now, or shortly if one has just started.
 func (c *comparer) startRoundSoon() {
 	if !c.active() {
 		return
@@ -108,7 +111,8 @@ func (c *comparer) startRoundSoon() {
 	}
 }
 
-// startRound begins a round at the head of the log, which no replica is likely to have passed.
+// startRound requests hashes at the head of the log, because no replica is likely to have applied a
+// later op.
 func (c *comparer) startRound() {
 	c.pause = max(c.timeout, min(2*c.pause, c.interval))
 	if !c.sound() {
@@ -125,7 +129,8 @@ func (c *comparer) startRound() {
 	}
 }
 
-// deferNextRound puts off the next round after one with a result. Backups leave it to the primary.
+// deferNextRound schedules the next periodic round after a round has had a result. Backups wait
+// longer, so that the primary normally starts it.
 func (c *comparer) deferNextRound() {
 	c.pause, c.next = 0, *c.now+c.interval
 	if !c.of.Core().IsPrimary() {
@@ -133,7 +138,8 @@ func (c *comparer) deferNextRound() {
 	}
 }
 
-// roundAt returns the round of an op, a new one if this replica can still take part; else nil.
+// roundAt returns the round for an op. It creates the round if this replica has not passed the op
+// yet, and otherwise returns nil.
 func (c *comparer) roundAt(op vsr.Op) *round {
 	for _, r := range c.rounds {
 		if r.op == op {
@@ -151,7 +157,7 @@ func (c *comparer) roundAt(op vsr.Op) *round {
 	return r
 }
 
-// applied is called for each op, when the state is that of exactly this op.
+// applied must be called after each op, before the next op is applied.
 func (c *comparer) applied(op vsr.Op) {
 	if op > c.awaited {
 		return
@@ -161,8 +167,8 @@ func (c *comparer) applied(op vsr.Op) {
 	}
 }
 
-// hashIfAt hashes the state if it is at the op of the round, and tells all. It does so anew each
-// time: memory also rots while nothing happens.
+// hashIfAt hashes the state if the last applied op is that of the round, and broadcasts the hash.
+// It never reuses an earlier hash, because memory can become corrupt while the group is idle.
 func (c *comparer) hashIfAt(r *round) {
 	if r.op != c.of.Core().CommitMin() || r.hashing || c.hashes >= hashingMax {
 		return
@@ -172,7 +178,7 @@ func (c *comparer) hashIfAt(r *round) {
 	c.machine.Hash(func(h stateHash) {
 		r.hashing = false
 		c.hashes--
-		if !slices.Contains(c.rounds, r) { // it may be of a state that was replaced since
+		if !slices.Contains(c.rounds, r) { // the hashed state may have been replaced meanwhile
 			return
 		}
 		r.votes[c.members.Self] = vote{h, c.verdict}
@@ -193,7 +199,7 @@ func (c *comparer) send(to uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) 
 	c.of.Touch()
 }
 
-// step takes a message if it is one of the comparison, and reports whether it is.
+// step handles a message of the state comparison. It returns false for any other message.
 func (c *comparer) step(m *vsr.Message) bool {
 	if m.Kind != vsr.MessageRequestHash && m.Kind != vsr.MessageHash {
 		return false
@@ -236,7 +242,7 @@ func (c *comparer) onHash(from uint8, op vsr.Op, w vote) {
 	}
 	r.votes[from] = w
 	if r.votes[c.members.Self].hash.IsZero() {
-		c.hashIfAt(r) // the request may be lost
+		c.hashIfAt(r) // the request for this round may have been lost
 		return
 	}
 	c.evaluate(r)

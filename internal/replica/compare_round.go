@@ -7,10 +7,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// stateHash is that of a group's state at an op. Zero stands for none.
+// stateHash is the hash of a group's state at one op. Zero means no hash.
 type stateHash = vsr.Identity
 
-// vote is what a replica has last said of its state at an op.
+// vote is the latest hash that a replica has reported in a round, and its verdict at that time.
 type vote struct {
 	hash    stateHash
 	verdict Verdict
@@ -19,12 +19,12 @@ type vote struct {
 // round collects the hashes of the replicas at one op.
 type round struct {
 	op      vsr.Op
-	votes   []vote    // by replica
-	agreed  stateHash // of the first majority: the state at an op cannot change
-	hashing bool      // this replica is at it
+	votes   []vote    // indexed by replica
+	agreed  stateHash // hash of the first majority; it is final, because the state at an op cannot change
+	hashing bool      // this replica is computing its hash
 }
 
-// count returns how many replicas have told a hash and meet a condition.
+// count returns the number of votes that meet a condition.
 func (r *round) count(meets func(vote) bool) (n int) {
 	for _, w := range r.votes {
 		if !w.hash.IsZero() && meets(w) {
@@ -40,8 +40,8 @@ func (r *round) complete() bool {
 	return r.count(func(vote) bool { return true }) == len(r.votes)
 }
 
-// majority returns the hash of most replicas; zero if there is none. A copy is no second
-// witness, unless there is nobody left who could contradict it.
+// majority returns the hash that a majority of the replicas has, or zero. An Unconfirmed replica
+// has only copied its state from a peer, so its vote counts only if all replicas agree.
 func (r *round) majority() stateHash {
 	for i := 0; i < len(r.votes) && r.agreed.IsZero(); i++ {
 		h := r.votes[i].hash
@@ -54,7 +54,8 @@ func (r *round) majority() stateHash {
 	return r.agreed
 }
 
-// trusted returns the hash that an operator has chosen; zero if there is none, or several.
+// trusted returns the hash of the replica that an operator has marked as Trusted. It returns zero
+// if there is no such replica, or if several disagree.
 func (r *round) trusted() (h stateHash) {
 	for _, w := range r.votes {
 		if w.verdict&Trusted == 0 || w.hash.IsZero() {
@@ -68,15 +69,15 @@ func (r *round) trusted() (h stateHash) {
 	return h
 }
 
-// contradicts reports whether others have another hash. A minority that knows itself to be
-// wrong does not count.
+// contradicts reports whether any replica has voted for a hash other than h. It ignores a minority
+// of replicas that already know that their state must be replaced.
 func (r *round) contradicts(h stateHash) bool {
 	others := r.count(func(w vote) bool { return w.hash != h })
 	outvoted := r.count(func(w vote) bool { return w.hash != h && w.verdict.NeedsReplacement() })
 	return others > outvoted || r.isMajority(outvoted)
 }
 
-// String says who has what, for an operator.
+// String lists the votes for the operator.
 func (r *round) String() string {
 	parts := make([]string, len(r.votes))
 	for i, w := range r.votes {

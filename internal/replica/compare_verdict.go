@@ -6,45 +6,45 @@ import (
 	"galgo/internal/vsr"
 )
 
-// frozenTimeouts is for how many unanswered questions a wrong replica stays frozen. Then it
-// applies again: after restarts all replicas may be right, and can see that only at one op.
+// frozenTimeouts is the number of timeouts for which an outvoted replica applies no ops while it
+// waits for a checkpoint. After that it resumes: restarts may have made all replicas correct again,
+// and they can only find that out by comparing at a common op.
 const frozenTimeouts = 4
 
-// verdictState is what a comparer has concluded.
+// verdictState holds the conclusions of a comparer.
 type verdictState struct {
 	verdict   Verdict
-	evaluated vsr.Op // rounds of earlier ops are out of date
-	logged    uint32 // bit i: the log has said that replica i differs
+	evaluated vsr.Op // rounds for earlier ops are obsolete
+	logged    uint32 // bit i is set once the dissent of replica i has been logged
 	ended     bool   // the group was removed
 
-	contested      *round // shows a difference, and may still get a majority
-	contestedUntil uint64 // tick
-	frozenUntil    uint64 // tick at which a frozen replica applies again; 0: never
+	contested      *round // a round that shows a difference and may still reach a majority
+	contestedUntil uint64 // tick at which the wait for that majority ends
+	frozenUntil    uint64 // tick at which a frozen replica resumes applying; 0 if none is set
 
 	offer       awaitedOffer
-	unconfirmed int // offers of this life that no majority had confirmed
+	unconfirmed int // checkpoints offered since startup without a majority's confirmation
 
-	saved     Verdict // on disk, unless saving
+	saved     Verdict // the verdict on disk, unless saving is set
 	saving    bool
-	failures  int    // in a row, of saving
-	whenSaved func() // waits for the standing to be durable
+	failures  int    // consecutive failures to save
+	whenSaved func() // called once the verdict is durable
 }
 
-// awaitedOffer is a checkpoint that waits for a verdict on the state at op, or at a later one.
+// awaitedOffer is a checkpoint offer that waits for a verdict on the state at op or later.
 type awaitedOffer struct {
 	op    vsr.Op
-	until uint64 // tick
+	until uint64 // tick at which the wait ends
 	done  func(ok bool)
 }
 
-// sound reports whether the state here may be used.
 func (c *comparer) sound() bool { return c.verdict.Sound() }
 
-// resume goes on with the standing that a start has found.
+// resume restores the verdict that was on disk at startup.
 func (c *comparer) resume(found Verdict) {
 	c.saved = found
 	if c.interval == 0 {
-		found &= Corrupt | Unconfirmed // nothing would ever end the others
+		found &= Corrupt | Unconfirmed // without comparisons, nothing would ever clear the other flags
 	}
 	c.setVerdict(found, "it was in question before the start; this replica does not serve until a majority confirms or replaces it")
 }
@@ -62,7 +62,7 @@ func (c *comparer) tickVerdicts() {
 	}
 }
 
-// evaluate draws the conclusion from a round that has the hash of this replica.
+// evaluate updates the verdict from a round in which this replica has voted.
 func (c *comparer) evaluate(r *round) {
 	if r.op < c.evaluated {
 		return
@@ -85,7 +85,8 @@ func (c *comparer) evaluate(r *round) {
 	}
 }
 
-// noteAgreement tells an operator of a dispute that lasts only because copies do not count.
+// noteAgreement reports a dispute that only continues because the votes of Unconfirmed replicas do
+// not count.
 func (c *comparer) noteAgreement(r *round, own stateHash) {
 	if c.verdict&Disputed != 0 && r.isMajority(r.count(func(w vote) bool { return w.hash == own })) {
 		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the replicas that answer agree now, but some have only copies; " +
@@ -96,19 +97,20 @@ func (c *comparer) noteAgreement(r *round, own stateHash) {
 func (c *comparer) evaluateWithoutMajority(r *round) {
 	c.evaluated, c.contested = r.op, nil
 	own := r.votes[c.members.Self].hash
-	if own.IsZero() { // the round was dropped while it was hashed anew
+	if own.IsZero() { // the round was dropped while this replica was hashing again
 		return
 	}
 	switch right := r.trusted(); {
 	case !right.IsZero():
 		c.decide(r, right, Unconfirmed|Trusted)
-	case c.sound() && r.contradicts(own): // the other may have learnt meanwhile that it is wrong
+	case c.sound() && r.contradicts(own): // the dissenter may have learned meanwhile that it is outvoted
 		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the replicas differ, and no majority has shown: "+r.String()+
 			"; this one does not serve until one does. Start the nodes that are away, or see galgo trust --help")
 	}
 }
 
-// decide acts on the right hash. A state that has it keeps only the marks of keep.
+// decide sets the verdict once the correct hash is known. If this replica has that hash, it clears
+// all flags except those in keep.
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	c.evaluated, c.contested = r.op, nil
 	if r.votes[c.members.Self].hash != right {
@@ -116,7 +118,7 @@ func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 		return
 	}
 	if c.of.Core().Transferring() {
-		keep |= Unconfirmed // the mark may be for the state that is about to come
+		keep |= Unconfirmed // the flag may be meant for the state that is being received
 	}
 	c.setVerdict(c.verdict&keep, "it is confirmed: "+r.String())
 	c.deferNextRound()
@@ -125,7 +127,7 @@ func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	}
 }
 
-// logDissenters tells the log, once, of each other replica that differs from the majority.
+// logDissenters logs each other replica that differs from the majority, once per dissent.
 func (c *comparer) logDissenters(r *round, right stateHash) {
 	for i, w := range r.votes {
 		switch bit := uint32(1) << i; {
@@ -138,9 +140,7 @@ func (c *comparer) logDissenters(r *round, right stateHash) {
 	}
 }
 
-// markCorrupt says that the state here is bad, whatever its hash is. The replica stops serving and
-// applying, also after a restart, until it has the checkpoint of a peer. A single replica has no
-// peer, and nothing happens.
+// markCorrupt implements Group.MarkCorrupt.
 func (c *comparer) markCorrupt(reason string) {
 	if c.compareEnv != nil && !c.ended {
 		c.rounds, c.contested = nil, nil
@@ -148,7 +148,8 @@ func (c *comparer) markCorrupt(reason string) {
 	}
 }
 
-// setVerdict is the only way in which the standing changes. why is for the operator.
+// setVerdict changes the verdict, saves it, and stops or resumes serving. why explains the change
+// to the operator.
 func (c *comparer) setVerdict(s Verdict, why string) {
 	was := c.verdict
 	c.verdict = s
@@ -175,7 +176,8 @@ func (c *comparer) unfreeze() {
 	c.of.Touch()
 }
 
-// save brings the disk up to the standing.
+// save writes the verdict to disk if it has changed, and calls whenSaved once the disk is up to
+// date.
 func (c *comparer) save() {
 	switch {
 	case c.saving:
@@ -206,7 +208,9 @@ func (c *comparer) written(s Verdict, err error) {
 	c.retries.Add(again)
 }
 
-// assistReplacement tells a replica that needs a state how far this one is. It needs one above its own.
+// assistReplacement reports the last applied op to a peer whose state must be replaced. The peer
+// can only install a checkpoint that is ahead of its own state, so an idle primary first proposes a
+// no-op.
 func (c *comparer) assistReplacement(peer uint8, applied vsr.Op) {
 	if core := c.of.Core(); core.Serving() && applied == core.Head() {
 		c.machine.ProposeNoop()
@@ -214,7 +218,8 @@ func (c *comparer) assistReplacement(peer uint8, applied vsr.Op) {
 	c.send(peer, vsr.MessageHash, 0, stateHash{})
 }
 
-// replaceFrom does the next step towards the state of a sound replica.
+// replaceFrom takes the next step towards installing the state of a sound peer. A primary steps
+// down first. A backup stops applying, and requests a checkpoint once the peer is ahead of it.
 func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 	core := c.of.Core()
 	if applied < core.CommitMin() {
@@ -223,21 +228,22 @@ func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 	c.frozenUntil = *c.now + frozenTimeouts*c.timeout
 	core.Freeze(true)
 	if core.IsPrimary() {
-		_ = core.StepDown(peer) // if it cannot take over yet, it answers again
+		_ = core.StepDown(peer) // if the peer cannot take over yet, its next message retries this
 	} else if applied > core.CommitMin() {
 		core.TakeCheckpoint(peer)
 	}
 	c.of.Touch()
 }
 
-// replaceWithoutResponse is replaceFrom beside peers of a release that answers no request for a hash.
+// replaceWithoutResponse does the work of replaceFrom if the peers run an older release, which
+// ignores hash requests.
 func (c *comparer) replaceWithoutResponse() {
 	core := c.of.Core()
 	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout {
 		return
 	}
 	for peer := range uint8(c.members.Count) {
-		_ = core.StepDown(peer) // only a primary does, for the first that can take over
+		_ = core.StepDown(peer) // only a primary steps down, to the first peer that can take over
 	}
 	if core.CommitMax() > core.CommitMin() {
 		core.TakeCheckpoint(core.Primary())
@@ -245,13 +251,14 @@ func (c *comparer) replaceWithoutResponse() {
 	c.of.Touch()
 }
 
-// markDiverged calls done when it is durable that this node must not start again.
+// markDiverged implements Group.MarkDiverged.
 func (c *comparer) markDiverged(reason string, done func()) {
 	c.ended, c.rounds, c.contested, c.whenSaved = true, nil, nil, done
 	c.setVerdict(c.verdict|Outvoted|Diverged, reason)
 }
 
-// beforeOffer compares, and then says whether a checkpoint may be offered. One call at a time.
+// beforeOffer runs a round and then reports to done whether a checkpoint may be offered. Calls must
+// not overlap.
 func (c *comparer) beforeOffer(done func(ok bool)) {
 	if !c.active() || !c.sound() {
 		done(c.sound())
@@ -268,7 +275,8 @@ func (c *comparer) endOffer(ok bool) {
 	}
 }
 
-// beforeInstall calls done when it is durable that the state is a copy.
+// beforeInstall marks the state as Unconfirmed, and calls done once that is durable. Otherwise a
+// crash after the installation would let the copied state count as an independent vote.
 func (c *comparer) beforeInstall(done func()) {
 	if c.compareEnv == nil {
 		done()
@@ -278,7 +286,8 @@ func (c *comparer) beforeInstall(done func()) {
 	c.setVerdict(c.verdict&^Trusted|Unconfirmed, "")
 }
 
-// installed says that the state is that of a peer now. This ends no dispute.
+// installed records that a peer's checkpoint has replaced the state. A dispute continues until a
+// round settles it.
 func (c *comparer) installed() {
 	if c.compareEnv == nil {
 		return
@@ -287,7 +296,7 @@ func (c *comparer) installed() {
 	c.setVerdict(c.verdict&Disputed|Unconfirmed, "it was replaced by the checkpoint of another replica")
 }
 
-// end forgets a group that was removed.
+// end stops comparing and deletes the verdict files, because the group was removed.
 func (c *comparer) end() {
 	if c.compareEnv == nil {
 		return

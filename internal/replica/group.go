@@ -124,8 +124,7 @@ func (g *Group[R]) Members() Members { return g.members }
 // Transfer returns the part of the group that sends and receives checkpoints.
 func (g *Group[R]) Transfer() *Transfer { return &g.transfer }
 
-// waiter is told the outcome of an op: done if it was applied, else lost, with the
-// code for the client.
+// waiter holds the callbacks of a proposal; see Propose.
 type waiter[R any] struct {
 	op       vsr.Op
 	identity vsr.Identity
@@ -133,7 +132,7 @@ type waiter[R any] struct {
 	lost     func(galgo.Code)
 }
 
-// Applied is an applied op; done is nil where nobody here waits for it.
+// Applied is an op that Turn has applied, with its result.
 type Applied[R any] struct {
 	done    func(*vsr.Prepare, R)
 	Prepare *vsr.Prepare
@@ -147,9 +146,9 @@ func (a Applied[R]) Respond() {
 	}
 }
 
-// Propose puts the request into the log. done runs on the loop once it is committed
-// and applied; lost, if that will not be seen here. The errors are those of
-// Core.Propose.
+// Propose appends a request to the log. done runs on the loop once the op is committed and applied.
+// If this replica will not see that happen, lost runs instead, with the error code for the client.
+// Propose returns the errors of vsr.Core.Propose.
 func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(galgo.Code)) error {
 	op, identity, err := g.Core().Propose(r)
 	if err != nil {
@@ -160,16 +159,19 @@ func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(
 	return nil
 }
 
-// Lagging reports whether other replicas may have applied ops that this primary has not, as
-// its own disk is slower. It must not refuse for good what depends on those.
+// Lagging reports whether other replicas may have applied ops that this primary has not, because
+// its own disk is slower. A lagging primary must not give a final refusal that those ops could
+// invalidate.
 func (g *Group[R]) Lagging() bool {
 	return g.host.cfg.Network != nil && g.Core().CommitMin() < g.Core().CommitMax()
 }
 
-// begin starts a group that this disk has no record of. The primary of the first view writes
-// down that it has begun before it sends anything. An op that it sends need not be on its own
-// disk: without that record it would begin again after a crash, and give another op the same
-// place in the same view. A backup needs no record, as the first op in its log is one.
+// begin starts a group of which this disk has no record. The primary of the first view persists its
+// view state before it sends anything.
+//
+// A primary sends a prepare before the prepare is on its own disk. Without the record, it could
+// send op 1, crash, start the group afresh, and send a different op 1 in the same view. A backup
+// needs no such record, because the first op in its log shows that it took part.
 func (g *Group[R]) begin() {
 	if g.host.cfg.Network == nil || g.Core().Primary() != g.members.Self {
 		return
@@ -199,8 +201,8 @@ func (g *Group[R]) LinkDown(replica uint8) {
 	g.Touch()
 }
 
-// Step takes a message from another replica. Before the group has begun it drops messages:
-// the answers could not leave, and would pile up for as long as the disk is full.
+// Step handles a message from another replica. It drops messages while begin waits for the disk:
+// the responses could not be sent, and would pile up for as long as the disk is full.
 func (g *Group[R]) Step(m vsr.Message) {
 	if !g.beginning && !g.comparer.step(&m) {
 		g.Core().Step(m)
@@ -208,8 +210,8 @@ func (g *Group[R]) Step(m vsr.Message) {
 	}
 }
 
-// Core is the consensus of the group as of now. A group that sleeps is not told of ticks:
-// those that it missed are applied here, on the next use.
+// Core returns the consensus core, after passing it the ticks and pauses that it has missed while
+// the group slept. Call Touch after giving it input.
 func (g *Group[R]) Core() *vsr.Core {
 	if now := g.host.now; now != g.coreTick {
 		if !g.beginning {
@@ -221,8 +223,8 @@ func (g *Group[R]) Core() *vsr.Core {
 	return g.rawCore
 }
 
-// Tick has the group take a turn if something in its core is due. It need not be called for
-// the ticks that the core sleeps through.
+// Tick requests a turn if a timeout of the core has expired. The driver may skip ticks; see
+// SleepUntil.
 func (g *Group[R]) Tick() {
 	g.comparer.tick()
 	if g.Core().Due() {
@@ -240,16 +242,17 @@ func (g *Group[R]) SleepUntil() uint64 {
 	return g.coreTick + uint64(idle) + 1
 }
 
-// Touch notes that the core has had input, and asks the owner for a turn.
+// Touch records that the core has had input, and requests a turn from the driver.
 func (g *Group[R]) Touch() {
 	g.dirty = true
 	g.wake()
 }
 
-// Turn does what the core wants done, and returns the ops that were applied. The caller makes
-// the new state visible, then answers them, and calls turn again until there are none.
+// Turn carries out the work that the core has produced, and returns the ops that it applied. The
+// caller publishes the new state, calls Respond on each op, and repeats Turn until it returns none.
+// The next Turn reuses the slice.
 func (g *Group[R]) Turn() []Applied[R] {
-	clear(g.applied) // so that an idle group keeps no batch in memory
+	clear(g.applied) // an idle group must not keep batches in memory
 	g.applied = g.applied[:0]
 	for g.dirty && !g.gone && !g.beginning {
 		g.dirty = false
@@ -274,8 +277,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 	return g.applied
 }
 
-// store gives the log what has to be durable, in the order that the core asks for. The log
-// keeps that order.
+// store passes the core's repairs, truncation, prepares and view state to the log, in that order.
 func (g *Group[R]) store(r *vsr.Ready) {
 	for _, p := range r.Repair {
 		g.fillHole(p)
@@ -322,8 +324,8 @@ func (g *Group[R]) Append(rec wal.Record, sync bool, done func()) {
 // Writing reports whether the log has yet to complete a record of the group.
 func (g *Group[R]) Writing() bool { return g.writing > 0 }
 
-// refuseAbove answers whoever waits for an op above op, which was dropped here. The answer
-// leaves the outcome open: a later view may still find the op at another replica.
+// refuseAbove fails the proposals after op, which the log has dropped. Their outcome is unknown,
+// because a later view may still find them on another replica.
 func (g *Group[R]) refuseAbove(op vsr.Op) {
 	for len(g.recovered) > 0 && g.recovered[len(g.recovered)-1].Op > op {
 		g.recovered = g.recovered[:len(g.recovered)-1]
@@ -335,7 +337,7 @@ func (g *Group[R]) refuseAbove(op vsr.Op) {
 	g.refuseWaiters(kept, len(g.waiting), galgo.CodeTransientNotCommitted)
 }
 
-// refuseWaiters removes the waiters from..to and answers them with code.
+// refuseWaiters removes waiting[from:to] and fails those proposals with code.
 func (g *Group[R]) refuseWaiters(from, to int, code galgo.Code) {
 	lost := append([]waiter[R](nil), g.waiting[from:to]...)
 	rest := append(g.waiting[:from], g.waiting[to:]...)
@@ -361,13 +363,13 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 	}
 	result := g.machine.Apply(p)
 	g.Core().Applied(c.Op)
-	g.dirty = g.dirty || g.host.cfg.Network != nil // an applied op makes room for the repair of others
+	g.dirty = g.dirty || g.host.cfg.Network != nil // applying frees a slot, which lets the core repair more ops
 	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
 	g.comparer.applied(c.Op)
 }
 
-// waiterOf removes and returns who waits for the op. A waiter for another prepare in its
-// place was answered when that one was dropped.
+// waiterOf removes the proposal of an op and returns its done callback, or nil. If another prepare
+// had the same op number earlier, its proposal failed when the log dropped it.
 func (g *Group[R]) waiterOf(p *vsr.Prepare) func(*vsr.Prepare, R) {
 	if len(g.waiting) == 0 || g.waiting[0].op > p.Op {
 		return nil
@@ -397,7 +399,7 @@ func (g *Group[R]) Installed(o vsr.Offer, reset bool) {
 
 func (g *Group[R]) removed() bool { return g.gone }
 
-// Uncommitted shows the prepares that the log holds above the last applied op.
+// Uncommitted visits the prepares after the last applied op, in order.
 func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 	g.Core().Uncommitted(func(h *vsr.Header, p *vsr.Prepare) {
 		if p == nil {
@@ -407,8 +409,7 @@ func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 	})
 }
 
-// Remove ends the group: it applies nothing any more, and whoever waits is answered with
-// code.
+// Remove stops the group for good and fails all proposals in flight with code.
 func (g *Group[R]) Remove(code galgo.Code) {
 	g.gone = true
 	g.reportHoles()
@@ -416,15 +417,16 @@ func (g *Group[R]) Remove(code galgo.Code) {
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 
-// notePauses tells the core of pauses that it does not know of. A group that is made after one is told
-// too: the frames that it gets may be as old as the op that made it.
+// notePauses passes new process pauses to the core. That includes pauses from before the group was
+// created, because the messages that it receives may be as old as the op that created it.
 func (g *Group[R]) notePauses() {
 	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) {
 		g.Touch()
 	}
 }
 
-// Revalidating reports whether the group may lack what was committed during a pause.
+// Revalidating reports whether the group may lack ops that were committed while the process was
+// paused.
 func (g *Group[R]) Revalidating() bool { return g.host.pauses.Overdue() || g.Core().Revalidating() }
 
 func (g *Group[R]) refuseWaiting() {

@@ -10,16 +10,16 @@ import (
 	"galgo/internal/vsr"
 )
 
-// logHoles is the host's part in mending the ops of a group whose bodies the start has found damaged. The
-// core fetches them.
+// logHoles tracks the repair of a group's holes: ops whose bodies were corrupt at startup. The core
+// fetches the bodies from peers, and the group writes them.
 type logHoles struct {
-	files    map[vsr.Op]string  // where each lies
-	reported corruption.Finding // what findings has
+	files    map[vsr.Op]string  // the file that holds each hole
+	reported corruption.Finding // the finding that was reported last
 	filled   int
-	failures int // writes that have failed
+	failures int // failed writes
 }
 
-// fillHole writes a prepare that another replica has supplied.
+// fillHole writes the body of a hole that another replica has supplied.
 func (g *Group[R]) fillHole(p *vsr.Prepare) {
 	h := g.holes
 	g.writing++
@@ -42,7 +42,7 @@ func (g *Group[R]) fillHole(p *vsr.Prepare) {
 	})
 }
 
-// reportHoles keeps the findings in step with the core.
+// reportHoles updates the corruption findings from the holes that the core still has.
 func (g *Group[R]) reportHoles() {
 	h := g.holes
 	if h == nil {

@@ -8,26 +8,27 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Network takes messages to other replicas. It may lose, delay, repeat and re-order
-// them. Send does not block and is called on a loop; what the message refers to does
-// not change any more.
+// Network sends messages to other replicas. It may lose, delay, duplicate and reorder them. Send is
+// called on an event loop and must not block. The memory that a message refers to is immutable.
 type Network interface{ Send(m vsr.Message) }
 
-// Replication is what the groups of a node know of the other replicas.
+// Replication holds the replication settings that all groups of a node share.
 type Replication struct {
 	Replica  uint8
 	Replicas int
-	// Boot numbers the lives of this replica; see vsr.Config.
+	// Boot is the boot number of this node; see vsr.Config.
 	Boot    uint64
 	Network Network // nil for a single replica
 	Rand    vsr.Random
 	Timing  vsr.Timing
 	Pauses  sched.PauseLimits
-	// Refused is told of each message that no sane replica sends; nil where nobody asks.
+	// Refused is called for each invalid message. It may be nil.
 	Refused func(from uint8, err error)
-	// RepairLogs: a start goes on behind damage in a log that other replicas can mend.
+	// RepairLogs lets a node start with corrupt ops in a log, which it then fetches from other
+	// replicas.
 	RepairLogs bool
-	// CompareTicks is the longest time between two comparisons of a group's states; 0: there are none.
+	// CompareTicks is the longest interval between two state comparisons of a group. 0 disables
+	// them.
 	CompareTicks uint64
 }
 

@@ -10,53 +10,52 @@ import (
 	"galgo/internal/vsr"
 )
 
-// batchBytesMax bounds one write of the log, in bytes of bodies. What is above it waits for
-// the next write; a single larger body goes alone. One large write is faster than pieces
-// of 1 MiB that are all under way at once.
+// batchBytesMax limits the body bytes of one log write. A single larger body is written alone. One
+// large write is faster than several concurrent writes of 1 MiB.
 const batchBytesMax = 16 << 20
 
-// RetryTicksMax bounds the wait between attempts to write to a full disk.
+// RetryTicksMax is the longest wait between attempts to write to a full disk.
 const RetryTicksMax = 100
 
-// failuresMax is how often in a row the next file of the log may fail to be made before the
-// node stops: for about a minute. A full disk does not count, as it may stay full.
+// failuresMax is the number of consecutive failures to create the next log file after which the
+// node stops. They take about a minute. A full disk never stops the node.
 const failuresMax = 60
 
-// syncApartFrom is the size of a write, in bytes of bodies, from which its sync is a job of
-// its own, so that the next write is made meanwhile. For less, the change to another
-// goroutine takes longer than the copying that it saves.
+// syncApartFrom is the number of body bytes from which a write is synced by a separate job, so that
+// the next write overlaps the sync. For smaller writes, the switch to another goroutine costs more
+// than the overlap saves.
 const syncApartFrom = 256 << 10
 
-// LogWriter is group commit: everything that the groups of a shard want durable while one
-// write is under way goes into the next, with one sync for all. There is no timer; batches
-// grow with the time that the disk takes. The completions of a group come in the order of the log.
+// LogWriter implements group commit for the groups of a shard. Records that arrive during a write
+// go into the next write, which has one sync for all of them. There is no timer: batches grow with
+// the latency of the disk. The records of one group complete in log order.
 type LogWriter struct {
 	log  *wal.Log
 	exec sched.Executor
-	fail func(error) // the log is beyond use: the node must stop
+	fail func(error) // stops the node, because the log is unusable
 	note func(msg string, args ...any)
 
 	waiting          []appendJob
-	urgentJobs       []appendJob  // they go before all that wait
-	busy             bool         // a write is under way
-	pending          []pendingJob // written and not complete, in the order of the log
-	syncing          bool         // a sync beside the writes is under way
-	syncTicks        int          // for so many ticks
-	apart            int          // replaces syncApartFrom if not 0
-	fileSize         int64        // of the log's files, in bytes
-	sinceSpare       int64        // bytes of bodies written or placed since a spare file was last looked for
-	writesSinceSpare int64        // and in how many writes
+	urgentJobs       []appendJob  // written before the jobs in waiting
+	busy             bool         // a write is running
+	pending          []pendingJob // written but not yet completed, in log order
+	syncing          bool         // a background sync is running
+	syncTicks        int          // age of that sync
+	apart            int          // overrides syncApartFrom unless 0
+	fileSize         int64        // size of a log file in bytes
+	sinceSpare       int64        // body bytes, including direct writes, since the last check for a spare file
+	writesSinceSpare int64        // writes since that check
 	makingSpare      bool
-	lacksSpare       bool      // there was no room for another file: a checkpoint would free some
-	unsynced         bool      // something was written that no sync covers
-	unsyncedTicks    int       // for how many ticks
-	unsyncedBytes    int64     // and how many bytes of bodies
-	asyncSyncTicks   int       // ticks for which no sync may hold up writes, as somebody writes who waits for none
-	unmarked         bool      // something was written that no later record witnesses
+	lacksSpare       bool      // see LacksSpare
+	unsynced         bool      // a write is not covered by any sync
+	unsyncedTicks    int       // age of that write
+	unsyncedBytes    int64     // body bytes that were written without a request for a sync
+	asyncSyncTicks   int       // while positive, all syncs run in the background, so that they do not delay memory topics
+	unmarked         bool      // no sync marker or later record follows the last write
 	idleTicks        int       // ticks since the last write
-	failures         int       // writes in a row that failed, and are tried again
-	diskFull         bool      // the last of them failed for want of room
-	unfinished       batchSize // of a write that the log has begun and kept; zero if there is none
+	failures         int       // consecutive failed writes
+	diskFull         bool      // see DiskFull
+	unfinished       batchSize // the batch of a write that failed with wal.ErrUnfinished, or zero
 	pause            int       // ticks until the next attempt
 }
 
@@ -75,7 +74,7 @@ func NewLogWriter(log *wal.Log, cfg LogWriterConfig) *LogWriter {
 	return &LogWriter{log: log, exec: cfg.Executor, fileSize: cfg.FileSize, apart: cfg.SyncApart, note: cfg.Note, fail: cfg.Fail}
 }
 
-// batchSize says how many of the first urgent jobs, and of the first others, are in a write.
+// batchSize says how many jobs from the front of urgentJobs and of waiting belong to a write.
 type batchSize struct{ urgent, n int }
 
 type appendJob struct {
@@ -84,42 +83,44 @@ type appendJob struct {
 	done func()
 }
 
-// onlySyncs reports whether the job has no record: see WhenSynced.
+// onlySyncs reports whether the job comes from WhenSynced and has no record.
 func (j appendJob) onlySyncs() bool { return j.rec.Kind == 0 }
 
 type pendingJob struct {
 	group   vsr.GroupID
-	sync    bool // it waits for one
-	covered bool // by the sync that is under way
+	sync    bool // the job still needs a sync
+	covered bool // the running sync covers it
 	done    func()
 }
 
-// AppendPrepare queues a prepare of a group; done runs on the loop when the log has written
-// it, or, with sync, synced it.
+// AppendPrepare queues a prepare; see Append.
 func (w *LogWriter) AppendPrepare(p *vsr.Prepare, sync bool, done func()) {
 	w.Append(PrepareRecord(p), sync, done)
 }
 
+// PrepareRecord returns the log record of a prepare. It shares the prepare's memory.
 func PrepareRecord(p *vsr.Prepare) wal.Record {
 	return wal.Record{Kind: wal.KindPrepare, Group: p.Group, Header: &p.Header, Body: p.Body}
 }
 
+// Append queues a record for the next Flush. done, if not nil, runs on the loop once the record is
+// written or, with sync, durable.
 func (w *LogWriter) Append(rec wal.Record, sync bool, done func()) {
 	w.waiting = append(w.waiting, appendJob{rec: rec, sync: sync, done: done})
 }
 
-// AppendUrgent queues a synced record before all that wait. It is for records that make room, and
-// that do not depend on the order of the groups' records.
+// AppendUrgent queues a synced record ahead of all waiting records. It is meant for records that
+// free disk space and do not depend on the order of the groups' records.
 func (w *LogWriter) AppendUrgent(rec wal.Record, done func()) {
 	w.urgentJobs = append(w.urgentJobs, appendJob{rec: rec, sync: true, done: done})
 }
 
-// WhenSynced calls done when all that is written by now is on stable storage. It is urgent,
-// as it needs no room, and what makes room may wait for it.
+// WhenSynced calls done once everything written so far is durable. It overtakes waiting records: it
+// needs no disk space, and the work that frees disk space may depend on it.
 func (w *LogWriter) WhenSynced(done func()) { w.AppendUrgent(wal.Record{}, done) }
 
-// Full reports whether the log takes nothing, mostly on a full disk. No request
-// should get an op then.
+// Full reports whether writes to the log are failing, usually because the disk is full. The driver
+// should propose no ops meanwhile.
 func (w *LogWriter) Full() bool { return w.failures > 0 }
 
 // DiskFull reports whether the last write failed for lack of disk space.
@@ -128,15 +129,17 @@ func (w *LogWriter) DiskFull() bool { return w.diskFull }
 // LacksSpare reports whether there was no disk space for a spare log file. A checkpoint would free some.
 func (w *LogWriter) LacksSpare() bool { return w.lacksSpare }
 
-// SyncOverdue reports whether a sync takes so long that memory topics must not be answered for more.
+// SyncOverdue reports whether the running sync has taken longer than SyncAfterTicks. Memory topics
+// must then stop acknowledging writes.
 func (w *LogWriter) SyncOverdue() bool { return w.syncing && w.syncTicks > SyncAfterTicks }
 
-// isIdle reports whether nothing waits for the disk and nothing is under way.
+// isIdle reports whether no job is queued or running.
 func (w *LogWriter) isIdle() bool {
 	return !w.busy && !w.syncing && len(w.pending) == 0 && len(w.waiting) == 0 && len(w.urgentJobs) == 0
 }
 
-// Flush starts a write if something waits and none is under way.
+// Flush starts a write if records are queued and no write is running. The driver calls it at the
+// end of each turn.
 func (w *LogWriter) Flush() {
 	if w.busy || w.pause > 0 || len(w.waiting) == 0 && len(w.urgentJobs) == 0 {
 		return
@@ -162,13 +165,13 @@ func (w *LogWriter) Flush() {
 		}
 	}
 	w.busy, w.idleTicks = true, 0
-	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.asyncSyncTicks == 0 // else the next sync beside the writes covers it
+	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.asyncSyncTicks == 0 // otherwise a background sync follows
 	w.exec.Go(sched.QueueLog, func() error { return w.log.Write(recs, sync) }, func(err error) { w.writeDone(urgent, n, sync, err) })
 }
 
-// batch says how many of the waiting records go into the next write behind the urgent ones,
-// how many bytes of bodies they have, and whether one of them needs a sync. On a full disk
-// the urgent ones go alone: the others may need a file that cannot be made.
+// batch chooses the waiting records that follow the urgent ones in the next write. It returns their
+// number, their body bytes, and whether the write needs a sync. On a full disk the urgent records
+// are written alone, because the others may need a new file.
 func (w *LogWriter) batch() (n, bytes int, sync bool) {
 	if sync = len(w.urgentJobs) > 0; sync && w.Full() {
 		return 0, 0, true
@@ -181,9 +184,9 @@ func (w *LogWriter) batch() (n, bytes int, sync bool) {
 	return n, bytes, sync
 }
 
-// writeDone takes the outcome of a write of so many urgent and n other records. The write is
-// tried again only if the next file could not be made, or the disk had no room for it. Any other
-// failure stops the node: no later sync could prove that what failed is on the disk.
+// writeDone handles the result of a write of urgent plus n records. It retries only if the next
+// file could not be created or the disk was full. Any other failure stops the node, because no
+// later sync could prove that the failed write is on disk.
 func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
 	w.busy = false
 	switch {
@@ -214,7 +217,7 @@ func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
 	w.completeOrSync()
 }
 
-// moveToPending moves the first n jobs, which are written, to those that wait for completion.
+// moveToPending moves the first n jobs, which have been written, to pending.
 func (w *LogWriter) moveToPending(jobs []appendJob, n int) (rest []appendJob) {
 	for _, job := range jobs[:n] {
 		w.pending = append(w.pending, pendingJob{group: job.rec.Group, sync: job.sync, done: job.done})
@@ -224,11 +227,11 @@ func (w *LogWriter) moveToPending(jobs []appendJob, n int) (rest []appendJob) {
 	return jobs[:kept]
 }
 
-// complete ends the pending jobs that wait neither for a sync, nor behind a job of their group
-// that does.
+// complete calls done for each pending job that needs no sync and is not behind a job of its own
+// group that does.
 func (w *LogWriter) complete() {
 	done := make([]func(), 0, len(w.pending))
-	var held map[vsr.GroupID]bool // groups of the first seen jobs that stay
+	var held map[vsr.GroupID]bool // the groups of kept[:seen]
 	kept, seen := w.pending[:0], 0
 	for _, job := range w.pending {
 		for ; !job.sync && seen < len(kept); seen++ {
@@ -250,11 +253,11 @@ func (w *LogWriter) complete() {
 	}
 }
 
-// syncsPerFile is how often a file of the log is synced at least while it fills. Writes wait
-// for its last sync, before the next file is begun: little should be left for that one.
+// syncsPerFile is the minimum number of syncs while a log file fills up. Writes block during the
+// last sync of a file, so that sync should have little left to do.
 const syncsPerFile = 16
 
-// completeOrSync completes what can be, and starts a sync if the rest needs one.
+// completeOrSync completes the jobs that are ready, and starts a sync if the others need one.
 func (w *LogWriter) completeOrSync() {
 	w.complete()
 	if !w.syncing && (len(w.pending) > 0 || w.unsyncedBytes > w.fileSize/syncsPerFile) {
@@ -262,8 +265,7 @@ func (w *LogWriter) completeOrSync() {
 	}
 }
 
-// sync syncs all that is written by now, beside the writes. It does not cover what is written
-// meanwhile.
+// sync starts a background sync. It covers only the writes that have finished by now.
 func (w *LogWriter) sync() {
 	for i := range w.pending {
 		w.pending[i].covered = true
@@ -283,7 +285,7 @@ func (w *LogWriter) sync() {
 	})
 }
 
-// retryWrite has the same records tried again after a pause.
+// retryWrite schedules another attempt at a failed write, with exponential backoff.
 func (w *LogWriter) retryWrite(err error) {
 	w.diskFull = wal.Full(err)
 	if w.failures++; w.failures > failuresMax && !w.diskFull {
@@ -297,9 +299,10 @@ func (w *LogWriter) retryWrite(err error) {
 	w.syncAhead()
 }
 
-// syncAhead lets the callers of WhenSynced pass a write that waits for room. Their jobs stay, without
-// a completion, where the unfinished write counts them. So does the first: only a further attempt
-// finds out that the log is no longer full.
+// syncAhead lets the callers of WhenSynced overtake a write that waits for disk space. It moves
+// their callbacks to pending, and removes their jobs with two exceptions. Jobs that the unfinished
+// write counts must keep their positions. The first job also stays, because only another write
+// attempt can find out that the disk has space again.
 func (w *LogWriter) syncAhead() {
 	for i := range w.urgentJobs {
 		if job := &w.urgentJobs[i]; job.onlySyncs() && job.done != nil {
@@ -314,10 +317,13 @@ func (w *LogWriter) syncAhead() {
 	w.completeOrSync()
 }
 
-// makeSpare has the next file of the log made before it is needed, beside the writes. After
-// the first checkpoints it finds one that can be written again. Large writes would fill the
-// current file before the zeros of the next are written, and are not slowed by their lack.
-// Placed batches count too: they fill the disk, and a start on a full one needs the spare.
+// makeSpare prepares the next log file in the background after a write of n records. Once
+// checkpoints have freed files, it finds one to reuse.
+//
+// If the writes are large, the file is reserved but not filled with zeros: they would fill the
+// current file before the zeros were written, and they gain nothing from them. Direct writes count
+// towards the threshold too, because they fill the disk, and a node needs the spare file to start
+// on a full disk.
 func (w *LogWriter) makeSpare(n int) {
 	for i := range n {
 		r := &w.waiting[i].rec
@@ -342,15 +348,15 @@ func (w *LogWriter) makeSpare(n int) {
 	})
 }
 
-// SyncAfterTicks bounds how long something stays written and not synced where nobody waits
-// for the sync: in topics whose durability is memory.
+// SyncAfterTicks is the longest time for which a write of a memory topic stays unsynced.
 const SyncAfterTicks = 100
 
-// markAfterTicks is how long the log stays idle before it gets a mark, which witnesses the
-// last write. Until then damage to that write looks like a torn tail.
+// markAfterTicks is the idle time after which the log gets a sync marker. Until a marker or a later
+// record follows the last write, recovery cannot distinguish corruption of that write from a torn
+// tail.
 const markAfterTicks = 2
 
-// Tick passes one unit of time.
+// Tick advances the writer's timers by one tick.
 func (w *LogWriter) Tick() {
 	if w.pause > 0 {
 		w.pause--
@@ -379,8 +385,8 @@ func (w *LogWriter) Ticking() bool {
 	return w.pause > 0 || w.asyncSyncTicks > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
 }
 
-// writeSyncMarker has the last write witnessed. Both syncs, that of the write and that of the mark, run
-// beside the writes: who comes now need not wait for them.
+// writeSyncMarker syncs the last write if necessary, and otherwise appends a sync marker. Both
+// syncs run in the background, so that new writes do not wait for them.
 func (w *LogWriter) writeSyncMarker() {
 	if w.unsynced {
 		w.sync()
@@ -397,16 +403,16 @@ func (w *LogWriter) writeSyncMarker() {
 	})
 }
 
-// CheckPoisoned takes the outcome of work beside the writes. Only a poisoned log stops the
-// node; any other failure does no harm there, and comes up again with the next write.
+// CheckPoisoned stops the node if background work on the log failed with wal.ErrPoisoned. Other
+// failures of such work are harmless, and the next write meets them again if they last.
 func (w *LogWriter) CheckPoisoned(err error) {
 	if errors.Is(err, wal.ErrPoisoned) {
 		w.fail(err)
 	}
 }
 
-// Reclaim frees the files of the log that checkpoints have made superfluous. A failed sync
-// there stops the node at once, and not with the next write.
+// Reclaim frees the log files that checkpoints have made obsolete. If a sync fails on the way, it
+// stops the node immediately.
 func (w *LogWriter) Reclaim(done func(error)) {
 	end := func(err error) {
 		w.CheckPoisoned(err)
@@ -417,6 +423,6 @@ func (w *LogWriter) Reclaim(done func(error)) {
 			end(err)
 			return
 		}
-		w.exec.Go(sched.QueueCheckpoint, w.log.Free, end) // three syncs a file, for which no write should wait
+		w.exec.Go(sched.QueueCheckpoint, w.log.Free, end) // takes three syncs per file, so it stays off the queue of the writes
 	})
 }

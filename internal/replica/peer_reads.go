@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// read answers a question of another replica from the log. An op that does not verify counts
-// as missing.
+// read serves a peer's request for a prepare or for headers from the log. An op that fails
+// verification counts as missing.
 func (g *Group[R]) read(r vsr.Read) {
 	var found []*vsr.Prepare
 	g.host.cfg.Executor.Go(sched.QueueTransfer, func() (err error) {
@@ -27,15 +27,15 @@ func (g *Group[R]) read(r vsr.Read) {
 	})
 }
 
-// readFor finds the prepare that a peer asks for, or the headers from Low up to it.
+// readFor returns the requested prepare or, if r.Low is set, the headers from r.Low to r.Op.
 func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read) ([]*vsr.Prepare, error) {
-	first := log.First(group) // read before the identities: the loop may free ops meanwhile
+	first := log.First(group) // read this before the identities, because the loop may free ops meanwhile
 	if id, ok := log.Identity(group, r.Op); !ok || id != r.Identity {
 		return nil, nil
 	}
 	if r.Low == 0 {
 		if r.Op < first {
-			return nil, nil // of the op below the first there is the header alone
+			return nil, nil // the log keeps only the header of the op before first
 		}
 		p, err := log.Read(group, r.Op)
 		if err != nil || p.Identity != r.Identity {
@@ -55,7 +55,7 @@ func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read) ([]*vsr.Prepare, error
 	return found, nil
 }
 
-// ignoreNotFound drops the error of an op that the log has freed, which is no fault.
+// ignoreNotFound drops the error for an op that the log has already freed, which is normal.
 func ignoreNotFound(err error) error {
 	if errors.Is(err, wal.ErrNotFound) {
 		return nil

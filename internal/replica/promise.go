@@ -8,16 +8,16 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Promise is what a replica of a group may not forget, as its log keeps it in a
+// Promise is the durable view state of a replica, like Raft's HardState. The log stores it in a
 // state record.
 //
 //	off  size  field
 //	  0     4  view
 //	  4     4  log view
 //	  8     8  doubt      see vsr.State
-//	 16     8  replaced   of the metadata group: groups that were created up to this op
-//	                      may have been promised something by the disk before; 0: none
-//	 24     8  revision   the first after that op; 0 if it is not applied yet
+//	 16     8  replaced   metadata group only: the node's previous disk may have voted in
+//	                      groups created up to this op; 0 if the disk was not replaced
+//	 24     8  revision   first metadata revision after that op; 0 until the op is applied
 type Promise struct {
 	vsr.State
 	Replaced vsr.Op
@@ -26,8 +26,8 @@ type Promise struct {
 
 const promiseSize = 32
 
-// Doubts reports whether the disk that this replica had before may have promised something in
-// a group of this revision.
+// Doubts reports whether the node's previous disk may have voted in a group that was created at
+// this metadata revision.
 func (p *Promise) Doubts(created uint64) bool {
 	switch {
 	case p.Doubt == vsr.DoubtAll:
@@ -35,7 +35,7 @@ func (p *Promise) Doubts(created uint64) bool {
 	case p.Replaced == 0:
 		return false
 	}
-	return p.Revision == 0 || created < p.Revision // not applied yet: all there are
+	return p.Revision == 0 || created < p.Revision // until Replaced is applied, all existing groups are affected
 }
 
 func (p Promise) append(b []byte) []byte {
@@ -62,7 +62,7 @@ func DecodePromise(b []byte) (Promise, error) {
 	return p, nil
 }
 
-// Record is the promise as its log takes it.
+// Record returns the promise as a state record of a group.
 func (p Promise) Record(group vsr.GroupID) wal.Record {
 	return wal.Record{Kind: wal.KindState, Group: group, State: p.append(nil)}
 }

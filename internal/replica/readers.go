@@ -2,27 +2,27 @@ package replica
 
 import "galgo/internal/vsr"
 
-// ReaderTicksMax bounds how long a reader waits for an op that another node has decided.
+// ReaderTicksMax is the longest time for which a read waits for an op to be applied on this node.
 const ReaderTicksMax = 100
 
-// reader waits until an op has been applied here.
 type reader struct {
 	op    vsr.Op
 	ticks int
 	run   func(found bool)
 }
 
-// Readers wait for ops, each for a bounded time.
+// Readers is a queue of reads, each of which waits until its op has been applied on this node.
 type Readers []reader
 
+// Add queues a read. run gets true once op is applied, or false after ReaderTicksMax.
 func (r *Readers) Add(op vsr.Op, run func(bool)) { *r = append(*r, reader{op, ReaderTicksMax, run}) }
 
-// RunApplied runs the readers whose op is applied.
+// RunApplied runs the reads whose op has been applied.
 func (r *Readers) RunApplied(applied vsr.Op) {
 	r.runWhere(func(w *reader) (found, over bool) { return w.op <= applied, w.op <= applied })
 }
 
-// Tick passes time: readers that have waited long enough run with false.
+// Tick runs the reads that have timed out.
 func (r *Readers) Tick() {
 	r.runWhere(func(w *reader) (found, over bool) {
 		w.ticks--
@@ -30,7 +30,7 @@ func (r *Readers) Tick() {
 	})
 }
 
-// runWhere removes the readers that judge calls over, and runs them in order.
+// runWhere removes the reads for which evaluate returns over, and then runs them in order.
 func (r *Readers) runWhere(evaluate func(*reader) (found, over bool)) {
 	if len(*r) == 0 {
 		return

@@ -10,15 +10,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Replay is what a start found in the log of a group.
+// Replay is the result of ReplayLog.
 type Replay struct {
-	Applied vsr.Header // of the last op that was applied, or of the checkpoint
-	Head    vsr.Header // of the last op
+	Applied vsr.Header // last applied op, or the checkpoint's op
+	Head    vsr.Header // last op of the log
 	rest    []*vsr.Prepare
-	holes   map[vsr.Op]string // ops of rest without a body, and the files in which that is damaged
+	holes   map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
 }
 
-// recovered adds to what the core is told of a start: it goes on from the last op of the log.
+// recovered completes the core's initial state with the ops of the log.
 func (r *Replay) recovered(to vsr.Recovered) vsr.Recovered {
 	to.Head, to.HeadIdentity, to.HeadTimestamp, to.Commit = r.Head.Op, r.Head.Identity, r.Head.Timestamp, r.Applied.Op
 	for _, p := range r.rest {
@@ -54,10 +54,10 @@ func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
 	return p, err
 }
 
-// ReplayLog applies the prepares of a group above its checkpoint, in order, after checking
-// that log and checkpoint belong together. A single replica is its own quorum: all that its
-// log holds is committed. Among several, an op is applied only if a prepare names it as
-// committed, or the caller knows it to be; the core decides on the rest.
+// ReplayLog checks that a group's log continues its checkpoint, and applies the committed ops after
+// the checkpoint in order. A single replica is its own quorum, so its whole log is committed. With
+// several replicas, an op counts as committed only if the last prepare or the caller says so. The
+// core decides about the remaining ops later.
 func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 	log, dir, group, base, known := cfg.Log, cfg.Dir, cfg.Group, cfg.Checkpoint, cfg.Committed
 	r := Replay{Applied: base, Head: base, holes: map[vsr.Op]string{}}
@@ -79,7 +79,7 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 		if err != nil {
 			return r, err
 		}
-		// An assertion: opening the log has compared each parent, and reading each identity.
+		// This should be impossible: wal.Open has checked each parent, and Read each identity.
 		if p.Parent != r.Head.Identity {
 			return r, fmt.Errorf("%w: %s: group %d op %d follows %v, but op %d is %v", ErrLogForks, dir, group, op, p.Parent, r.Head.Op, r.Head.Identity)
 		}
@@ -96,8 +96,8 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 	return r, nil
 }
 
-// checkReach refuses a log that does not go on where the checkpoint ends, and returns its
-// last op; 0 if it has none.
+// checkReach returns an error unless the log continues the checkpoint. It returns the group's last
+// op, or 0 if the log has none.
 func checkReach(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header) (vsr.Op, error) {
 	last, _ := log.Last(group)
 	first := log.First(group)
@@ -115,9 +115,9 @@ func checkReach(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header) (v
 	return last, nil
 }
 
-// redo applies a committed operation at start. A machine panics on a body that it cannot
-// read. As the checksums match, another version of galgo wrote it: at start, where nothing
-// has been served yet, that is a refusal for a person to read.
+// redo applies a committed op during recovery. A state machine panics on a body that it cannot
+// decode. The checksums were correct, so another release must have written the op, and redo turns
+// the panic into an error for the operator.
 func redo(p *vsr.Prepare, apply func(*vsr.Prepare)) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -128,7 +128,8 @@ func redo(p *vsr.Prepare, apply func(*vsr.Prepare)) (err error) {
 	return nil
 }
 
-// RecoveredGroup is what the log held of one group; empty if it did not know the group.
+// RecoveredGroup returns what wal.Open found for one group. The result is empty if the log does not
+// know the group.
 func RecoveredGroup(r *wal.Recovered, id vsr.GroupID) wal.RecoveredGroup {
 	at, ok := slices.BinarySearchFunc(r.Groups, id, func(g wal.RecoveredGroup, id vsr.GroupID) int { return cmp.Compare(g.Group, id) })
 	if !ok {

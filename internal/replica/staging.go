@@ -14,24 +14,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Staging is where the bytes of a checkpoint are collected that comes from another replica.
-// One file names the offer, one takes the bytes, and a third, with the offer again, says that
-// the bytes are complete, verified and synced. What a crash leaves of them serves the next
-// attempt, if that is for the same offer.
+// Staging collects a checkpoint from a peer on disk. It uses three files: one names the offer, one
+// holds the data, and a third repeats the offer once the data is complete, verified and synced.
+// After a crash, a transfer of the same offer resumes from these files.
 //
-// The file of the offer:
+// The offer file:
 //
 //	off  size  field
 //	  0     8  magic      "GPOFFER1"
 //	  8     8  op
 //	 16    16  identity   of the prepare at op
-//	 32     8  timestamp  of it, µs
-//	 40    16  sum        XXH3-128 of all bytes
-//	 56     8  size       bytes
-//	 64     8  checksum   XXH3-64 of all before
+//	 32     8  timestamp  of that prepare, µs
+//	 40    16  sum        XXH3-128 of the data
+//	 56     8  size       of the data, bytes
+//	 64     8  checksum   XXH3-64 of the preceding bytes
 //
-// With a vault this file is sealed whole, and the bytes are in pieces of ChunkSize, each
-// sealed by itself. They travel in the clear. A piece that does not open counts as missing.
+// With a vault, the offer file is encrypted as a whole, and the data in separate chunks of
+// ChunkSize. Peers send the data without this encryption. A chunk that cannot be decrypted counts
+// as missing.
 type Staging struct {
 	disk  disk.Disk
 	dir   string
@@ -44,13 +44,14 @@ const (
 	offerMagic = "GPOFFER1"
 	offerSize  = 72
 
-	// ChunkSize is what is asked for at a time, but for the end.
+	// ChunkSize is the number of bytes that a replica requests at a time. Only the last chunk is
+	// shorter.
 	ChunkSize          = vsr.ChunkMax
 	encryptedChunkSize = ChunkSize + cipher.Overhead
 )
 
-// ErrStaged: the staged bytes are not what was offered. They are removed, and asked for
-// again.
+// ErrStaged means that the staged data does not match the offer. The replica discards it and
+// requests a checkpoint again.
 var ErrStaged = errors.New("shard: the checkpoint that came from a peer is not the one it offered")
 
 func NewStaging(d disk.Disk, dir string, group vsr.GroupID, vault *cipher.Vault) Staging {
@@ -84,7 +85,7 @@ func decodeOffer(b []byte) (o vsr.Offer, ok bool) {
 	return o, true
 }
 
-// offer reads which offer is being staged; false if there is none that can be read.
+// offer returns the offer that is being staged, or false if there is no valid offer file.
 func (s Staging) offer() (vsr.Offer, bool, error) { return s.offerIn(s.OfferFile()) }
 
 func (s Staging) offerIn(name string) (vsr.Offer, bool, error) {
@@ -123,7 +124,8 @@ func (s Staging) encryptOffer(o vsr.Offer) []byte {
 	return b
 }
 
-// Begin prepares for an offer, and returns how many bytes of it are there already.
+// Begin prepares the files for an offer, and returns how many of its bytes an earlier attempt has
+// already stored.
 func (s Staging) Begin(o vsr.Offer) (stored uint64, err error) {
 	if err := s.disk.MkdirAll(s.dir); err != nil {
 		return 0, err
@@ -139,15 +141,15 @@ func (s Staging) Begin(o vsr.Offer) (stored uint64, err error) {
 		return 0, err
 	}
 	defer f.Close()
-	if err := s.disk.SyncDir(s.dir); err != nil { // no offer names the file yet, so the next attempt makes it anew
+	if err := s.disk.SyncDir(s.dir); err != nil { // no offer file exists yet, so the next attempt creates the file again
 		return 0, err
 	}
 	return 0, s.record(s.OfferFile(), o)
 }
 
-// resume returns how many bytes of an offer are there already, and whether there is anything
-// to go on from. The offer is written anew, as the sync of its name may have failed before.
-// So may the sync of the bytes: if all are there, they count only if they were finished.
+// resume checks whether the files belong to this offer, and returns how many bytes they hold. It
+// rewrites the offer file, because the earlier sync of its directory may have failed. The sync of
+// the data may have failed too, so complete data counts only if Finish has succeeded for it.
 func (s Staging) resume(o vsr.Offer) (stored uint64, found bool, err error) {
 	if found, ok, err := s.offer(); err != nil || !ok || found != o {
 		return 0, false, nil
@@ -168,13 +170,13 @@ func (s Staging) resume(o vsr.Offer) (stored uint64, found bool, err error) {
 	return stored, true, s.record(s.OfferFile(), o)
 }
 
-// record writes an offer to a file, durably.
+// record durably writes an offer to a file.
 func (s Staging) record(file string, o vsr.Offer) error {
 	return disk.Replace(s.disk, file, [][]byte{s.encryptOffer(o)})
 }
 
-// stored is how much of an offer a file of size bytes has: whole pieces only, if they are
-// sealed.
+// stored returns how many bytes of an offer a data file of this size holds. With encryption, only
+// whole chunks count.
 func (s Staging) stored(o vsr.Offer, size uint64) uint64 {
 	switch {
 	case s.vault == nil:
@@ -185,7 +187,7 @@ func (s Staging) stored(o vsr.Offer, size uint64) uint64 {
 	return min(size/encryptedChunkSize*ChunkSize, o.Size)
 }
 
-// sizeOf is the size of the file that has all of an offer.
+// sizeOf returns the size of the complete data file of an offer.
 func (s Staging) sizeOf(o vsr.Offer) uint64 {
 	const never = 1 << 62
 	if s.vault == nil || o.Size > never {
@@ -194,13 +196,13 @@ func (s Staging) sizeOf(o vsr.Offer) uint64 {
 	return o.Size + (o.Size+ChunkSize-1)/ChunkSize*cipher.Overhead
 }
 
-// fits reports whether data at off can be written: whole pieces only, if they are sealed. A
-// peer that sends less is asked again.
+// fits reports whether data can be written at off. With encryption, it must be a whole chunk;
+// otherwise the chunk is requested again.
 func (s Staging) fits(o vsr.Offer, off uint64, data []byte) bool {
 	return s.vault == nil || off%ChunkSize == 0 && (len(data) == ChunkSize || off+uint64(len(data)) == o.Size && len(data) < ChunkSize)
 }
 
-// Write adds data at off. Nothing need be durable before finish.
+// Write stores data at off. It does not sync; Finish does.
 func (s Staging) Write(o vsr.Offer, off uint64, data []byte) error {
 	f, err := s.disk.Open(s.DataFile())
 	if err != nil {
@@ -214,8 +216,7 @@ func (s Staging) Write(o vsr.Offer, off uint64, data []byte) error {
 	return f.WriteAt(data, int64(off))
 }
 
-// Finish checks that the staged bytes are what was offered, syncs them, and writes down that
-// they are complete.
+// Finish verifies the staged data against the offer, syncs it, and records that it is complete.
 func (s Staging) Finish(o vsr.Offer) error {
 	f, err := s.disk.Open(s.DataFile())
 	if err != nil {
@@ -240,8 +241,9 @@ func (s Staging) Finish(o vsr.Offer) error {
 	return s.record(s.finishedName(), o)
 }
 
-// Finished reports whether a crash has left a whole checkpoint, and which. Only one that was
-// finished before counts: of any other the sync may have failed, and no later sync tells.
+// Finished returns the offer of a complete checkpoint that was staged before a crash. It counts
+// only if Finish had succeeded. Otherwise the sync of the data may have failed, and a later sync
+// would not reveal that.
 func (s Staging) Finished() (o vsr.Offer, ok bool, err error) {
 	if o, ok, err = s.offer(); err != nil || !ok {
 		return o, false, err
@@ -256,7 +258,7 @@ func (s Staging) Finished() (o vsr.Offer, ok bool, err error) {
 	return o, err == nil, err
 }
 
-// Discard removes the staged bytes.
+// Discard removes the staged files.
 func (s Staging) Discard() error {
 	for _, name := range []string{s.finishedName(), s.OfferFile(), s.DataFile()} {
 		if err := s.disk.Remove(name); err != nil && !errors.Is(err, disk.ErrNotExist) {
@@ -266,12 +268,12 @@ func (s Staging) Discard() error {
 	return nil
 }
 
-// Covers reports whether a checkpoint up to this prepare is the one of the offer.
+// Covers reports whether head is the header of the op that the offer names.
 func Covers(head *vsr.Header, o vsr.Offer) bool {
 	return head.Op == o.Op && head.Identity == o.Identity && head.Timestamp == o.Timestamp
 }
 
-// Open makes the staged bytes readable; the caller closes the reader.
+// Open returns a reader of the staged data. The caller must close it.
 func (s Staging) Open(o vsr.Offer) *PartsReader {
 	p := Part{Name: s.DataFile(), Size: int64(o.Size)}
 	if s.vault != nil {
@@ -280,16 +282,16 @@ func (s Staging) Open(o vsr.Offer) *PartsReader {
 	return Parts{p}.Open(s.disk)
 }
 
-// chunkReader opens sealed pieces. It keeps the last one open, as reads are seldom of whole
-// pieces.
+// chunkReader decrypts staged chunks. It caches the last chunk, because most reads are smaller than
+// a chunk.
 type chunkReader struct {
 	staging Staging
 	offer   vsr.Offer
-	at      int64  // of the last piece
-	chunk   []byte // nil: none
+	at      int64  // offset of the cached chunk
+	chunk   []byte // nil if no chunk is cached
 }
 
-// ReadAt implements io.ReaderAt; it is not for use by several at a time.
+// ReadAt implements io.ReaderAt. It is not safe for concurrent use.
 func (r *chunkReader) ReadAt(b []byte, off int64) (n int, err error) {
 	f, err := r.staging.disk.Open(r.staging.DataFile())
 	if err != nil {

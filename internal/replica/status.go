@@ -2,29 +2,29 @@ package replica
 
 import "galgo/internal/vsr"
 
-// Status is what a replica says of one of its groups.
+// Status describes this node's replica of one group.
 type Status struct {
 	Group        vsr.GroupID
 	Incarnation  uint64
 	Status       vsr.Status
-	State        vsr.State // of memory: it may be ahead of the disk
+	State        vsr.State // in memory; it may be ahead of the disk
 	Head         vsr.Op
 	HeadIdentity vsr.Identity
 	CommitMin    vsr.Op
 	CommitMax    vsr.Op
-	Primary      bool // it may propose now
-	Transferring bool // it takes a checkpoint from another replica
-	Holes        int  // ops of its log whose bodies are damaged
+	Primary      bool // this replica may propose ops now
+	Transferring bool // it is receiving a checkpoint
+	Holes        int  // ops in its log whose bodies are corrupt
 	Nacked       int  // see vsr.Core.Nacked
 	Leader       uint8
-	Led          bool   // Leader leads, as far as is known here
-	Readable     bool   // what is applied here is not of the past
-	Barrier      vsr.Op // that reads wait for after a start; 0: none
-	Saved        vsr.Op // of a partition: the checkpoint that a start would open
-	DiskFull     bool   // writes to the group are refused for want of room
+	Led          bool   // Leader is the primary, and has been heard from recently
+	Readable     bool   // the applied state is recent enough for reads
+	Barrier      vsr.Op // op that reads wait for after a start, or 0
+	Saved        vsr.Op // partitions only: op of the checkpoint from which a restart would recover
+	DiskFull     bool   // writes are refused because the disk is full
 
-	Verdict           Verdict // of the state here, among those of the other replicas
-	UnconfirmedOffers int     // checkpoints that it has offered while no majority could be asked
+	Verdict           Verdict // result of the state comparison
+	UnconfirmedOffers int     // checkpoints offered without a majority's confirmation
 }
 
 // Status describes the group. The driver adds Saved and DiskFull.

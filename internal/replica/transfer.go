@@ -8,9 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Transfer sends checkpoints of one group to other replicas and receives theirs,
-// off the loop, step by step as the core asks (vsr.TransferAction). Its owner supplies the
-// functions that know what a checkpoint of the group consists of.
+// Transfer sends the checkpoints of one group to peers and receives theirs. The core requests each
+// step as a vsr.Transfer, and the I/O runs off the loop. The StateMachine supplies and installs the
+// checkpoints.
 type Transfer struct {
 	host     *Host
 	of       owner
@@ -19,17 +19,18 @@ type Transfer struct {
 	staging  Staging
 	comparer *comparer
 
-	offered vsr.Offer // the last one, and what it consists of
+	offered vsr.Offer // the last offer; parts holds its content
 	parts   Parts
-	used    bool // something may be staged
-	// receiving is the offer that is being staged; resumed: a part of it was there before.
-	// If all of it was collected now and it still is not what was offered, what this replica
-	// has itself may be the cause: the next offer then comes from the peer alone (peerOnly).
+	used    bool // staged files may exist
+	// receiving is the offer that is being staged, and resumed says that an earlier attempt had
+	// stored some of it. If a checkpoint that was not resumed fails verification, the bytes from
+	// CopyLocal may be the cause. peerOnly is then set, and the next checkpoint is fetched entirely
+	// from the peer.
 	receiving         vsr.Offer
 	resumed, peerOnly bool
-	failures          int // in a row, of what is tried again
-	// summing: a checkpoint is being compared, or read for its checksum. askers are the replicas that
-	// wait for the offer.
+	failures          int // consecutive failures; see Retry
+	// summing is set while an offer is being prepared, which takes a state comparison and a
+	// checksum. requesters lists the replicas that wait for that offer.
 	summing    bool
 	requesters []uint8
 }
@@ -75,11 +76,12 @@ func (c *Transfer) do(t vsr.Transfer) {
 	case vsr.TransferInstall:
 		c.comparer.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
 	case vsr.TransferAbandon:
-		// The staged bytes may serve the next attempt.
+		// Keep the staged data, because the next attempt may resume from it.
 	}
 }
 
-// Run does a job for the core, and tells it the outcome unless the group is gone.
+// Run runs a job on the transfer queue. Unless the group has been removed meanwhile, it then calls
+// done and requests a turn.
 func (c *Transfer) Run(job func() error, done func(error)) {
 	c.host.cfg.Executor.Go(sched.QueueTransfer, job, func(err error) {
 		if !c.of.removed() {
@@ -110,7 +112,7 @@ func (c *Transfer) offer(t vsr.Transfer) {
 	})
 }
 
-// compareAndOffer offers a checkpoint unless other replicas contradict the state here.
+// compareAndOffer offers a checkpoint unless other replicas contradict this replica's state.
 func (c *Transfer) compareAndOffer(head vsr.Header, p Parts) {
 	c.summing = true
 	c.comparer.beforeOffer(func(ok bool) {
@@ -131,8 +133,8 @@ func (c *Transfer) respondToRequesters(o vsr.Offer) {
 	}
 }
 
-// readAndOffer reads a whole checkpoint for its checksum, which may take long, and offers it
-// to all replicas that have asked meanwhile.
+// readAndOffer computes the checksum of a checkpoint, which may take long, and then offers it to
+// all replicas that have requested one meanwhile.
 func (c *Transfer) readAndOffer(head vsr.Header, p Parts) {
 	o := vsr.Offer{Op: head.Op, Identity: head.Identity, Timestamp: head.Timestamp, Size: p.Size()}
 	c.Run(func() (err error) {
@@ -151,8 +153,8 @@ func (c *Transfer) readAndOffer(head vsr.Header, p Parts) {
 	})
 }
 
-// read serves a piece of the last offer. A peer that asks for a piece of another one gets
-// nothing, and starts over.
+// read serves a chunk of the last offer. A peer that requests a chunk of another offer gets no data
+// and starts over.
 func (c *Transfer) read(t vsr.Transfer) {
 	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.comparer.sound() {
 		c.of.Core().ChunkRead(t, nil)
@@ -176,7 +178,7 @@ func (c *Transfer) read(t vsr.Transfer) {
 }
 
 func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
-	if !errors.Is(err, disk.ErrNotExist) { // mostly removed since by a purge
+	if !errors.Is(err, disk.ErrNotExist) { // a missing file usually means a purge since the offer
 		c.host.cfg.Note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
 	}
 	if c.hooks.Unreadable != nil {
@@ -204,8 +206,8 @@ func (c *Transfer) begin(o vsr.Offer) {
 	})
 }
 
-// continueFrom goes on from the first stored bytes with what this replica has itself, and
-// then has the core ask the peer for what follows.
+// continueFrom extends the first stored bytes of an offer from local files as far as possible. It
+// then lets the core request the next chunk from the peer.
 func (c *Transfer) continueFrom(o vsr.Offer, stored uint64) {
 	if c.hooks.CopyLocal == nil || c.peerOnly || o != c.receiving || stored >= o.Size {
 		c.of.Core().TransferStored(o, stored)
@@ -244,7 +246,7 @@ func (c *Transfer) write(t vsr.Transfer) {
 	})
 }
 
-// Retry runs f again after a pause, and notes the failure.
+// Retry logs a failed step, described by what, and runs f after a pause.
 func (c *Transfer) Retry(what string, err error, f func()) {
 	if c.failures++; sched.ShouldLog(c.failures) {
 		c.host.cfg.Note(what+"; it will be tried again", "group", c.staging.name, "attempt", c.failures, "err", err)
@@ -252,7 +254,7 @@ func (c *Transfer) Retry(what string, err error, f func()) {
 	c.postpone(f)
 }
 
-// postpone runs f after a pause, unless the group is gone by then.
+// postpone runs f after a pause, unless the group has been removed by then.
 func (c *Transfer) postpone(f func()) {
 	c.host.retries.Add(func() {
 		if !c.of.removed() {
@@ -261,7 +263,7 @@ func (c *Transfer) postpone(f func()) {
 	})
 }
 
-// finishAndInstall verifies the staged bytes and has them installed.
+// finishAndInstall verifies the staged data and passes it to the state machine.
 func (c *Transfer) finishAndInstall(o vsr.Offer, reset bool) {
 	c.Run(func() error { return c.staging.Finish(o) }, func(err error) {
 		if err != nil {
@@ -272,7 +274,7 @@ func (c *Transfer) finishAndInstall(o vsr.Offer, reset bool) {
 	})
 }
 
-// DiscardStaged removes the staged bytes of a group that is gone.
+// DiscardStaged deletes the staged files of a removed group.
 func (c *Transfer) DiscardStaged() {
 	if !c.used {
 		return
@@ -284,7 +286,8 @@ func (c *Transfer) DiscardStaged() {
 	})
 }
 
-// Reject removes staged bytes that cannot be used. Nothing else was changed yet.
+// Reject discards a staged checkpoint that failed verification, so that the core requests another.
+// The caller must not have changed the log or the state yet.
 func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.host.cfg.Note("a checkpoint from a peer cannot be used; another will be asked for", "group", c.staging.name, "op", o.Op, "err", why)
 	c.peerOnly = !c.resumed
@@ -294,7 +297,7 @@ func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.Run(c.staging.Discard, func(error) { c.of.Core().TransferDone(o, false) })
 }
 
-// installed tells the core that the checkpoint is the state.
+// installed reports a completed installation to the core and the comparer.
 func (c *Transfer) installed(o vsr.Offer) {
 	c.failures, c.peerOnly = 0, false
 	c.of.Core().TransferDone(o, true)

@@ -11,12 +11,14 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Parts is what a checkpoint consists of as it travels, in order.
+// Parts is the content of a checkpoint, in the order in which it is sent.
 type Parts []Part
 
+// Part is a run of Size bytes. They come from the first source that is set: Bytes, Reader, or the
+// start of the file Name.
 type Part struct {
-	Bytes  []byte      // the part itself; if nil,
-	Reader io.ReaderAt // where it is read; if that is nil too, it is the first size bytes of the file name
+	Bytes  []byte
+	Reader io.ReaderAt
 	Name   string
 	Size   int64
 }
@@ -28,18 +30,18 @@ func (p Parts) Size() (n uint64) {
 	return n
 }
 
-// Open makes the parts readable; the caller closes the reader.
+// Open returns a reader of the concatenated parts. The caller must close it.
 func (p Parts) Open(d disk.Disk) *PartsReader { return &PartsReader{disk: d, parts: p} }
 
-// PartsReader reads parts back to back, with one file open at a time.
+// PartsReader reads concatenated parts. It keeps at most one file open.
 type PartsReader struct {
 	disk  disk.Disk
 	parts Parts
-	at    int // of the open file
+	at    int // index of the part whose file is open
 	file  disk.File
 }
 
-// ReadAt implements io.ReaderAt; it is not for use by several at a time.
+// ReadAt implements io.ReaderAt. It is not safe for concurrent use.
 func (r *PartsReader) ReadAt(b []byte, off int64) (n int, err error) {
 	for i := range r.parts {
 		p := &r.parts[i]
@@ -92,7 +94,7 @@ func (r *PartsReader) readPart(i int, b []byte, off int64) error {
 	return nil
 }
 
-// Close closes what is open.
+// Close closes the open file, if there is one.
 func (r *PartsReader) Close() {
 	if r.file != nil {
 		r.file.Close()
@@ -100,7 +102,7 @@ func (r *PartsReader) Close() {
 	}
 }
 
-// Checksum is the checksum of the first size bytes.
+// Checksum returns the XXH3-128 of the first size bytes of r.
 func Checksum(r io.ReaderAt, size uint64) (sum [16]byte, err error) {
 	h := xxh3.New()
 	n, err := io.CopyBuffer(writerOnly{h}, io.NewSectionReader(r, 0, int64(size)), make([]byte, min(size, 1<<20)+1))
@@ -110,5 +112,6 @@ func Checksum(r io.ReaderAt, size uint64) (sum [16]byte, err error) {
 	return h.Sum128().Bytes(), err
 }
 
-// writerOnly hides the other methods of a writer, so that the buffer given is used.
+// writerOnly hides a writer's other methods, so that io.CopyBuffer uses the buffer that it is
+// given.
 type writerOnly struct{ io.Writer }

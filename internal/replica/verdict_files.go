@@ -11,33 +11,33 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Verdict is what a replica knows of its state of a group, as a set of marks. Usually it has
-// none. The numbers travel.
+// Verdict is the result of the state comparison for one replica, as a set of flags. It is normally
+// 0. The values are sent to peers, so they must not change.
 type Verdict uint8
 
-// The marks.
+// The flags of a Verdict.
 const (
-	Disputed    Verdict = 1 << iota // another replica has another state, and no majority has shown
-	Outvoted                        // a majority has another state
-	Corrupt                         // the replica itself has found it damaged, whatever its hash is
-	Unconfirmed                     // it is a copy of a peer's, which nobody else has confirmed
-	Trusted                         // an operator has said that it is the right one
-	Diverged                        // of the metadata: see ErrPartitionsDiverged
+	Disputed    Verdict = 1 << iota // another replica has a different state, and there is no majority yet
+	Outvoted                        // a majority has a different state
+	Corrupt                         // the replica has found its own state corrupt, whatever its hash is
+	Unconfirmed                     // the state is a copy of a peer's, and no majority has confirmed it yet
+	Trusted                         // an operator has declared this state correct
+	Diverged                        // metadata only: the wrong state has already changed the node's partitions
 
 	allVerdictFlags = Disputed | Outvoted | Corrupt | Unconfirmed | Trusted | Diverged
 )
 
-// verdictNames are the endings of their files, by bit.
+// verdictNames holds the file name extension of each flag, by bit.
 var verdictNames = [...]string{"disputed", "wrong", "condemned", "borrowed", "trusted", "astray"}
 
-// Sound reports whether the state may be used.
+// Sound reports whether the state may be served and acted on.
 func (s Verdict) Sound() bool { return s&(Disputed|Outvoted|Corrupt) == 0 }
 
-// NeedsReplacement reports whether the state is to be replaced by that of a peer.
+// NeedsReplacement reports whether the replica must install a peer's checkpoint.
 func (s Verdict) NeedsReplacement() bool { return s&(Outvoted|Corrupt) != 0 }
 
-// verdictFiles keeps standings as empty files <group>.<mark>. They have no content that could rot,
-// and releases that do not compare never look at them.
+// verdictFiles stores verdicts as empty files named <group>.<flag>. Empty files have no content
+// that could become corrupt, and releases without the state comparison ignore them.
 type verdictFiles struct {
 	disk disk.Disk
 	dir  string
@@ -53,7 +53,7 @@ func (f verdictFiles) name(group vsr.GroupID, mark string) string {
 	return fmt.Sprintf("%s/%020d.%s", f.dir, group, mark)
 }
 
-// read returns the standings of the groups that have marks.
+// read returns the verdicts of all groups that have a flag set.
 func (f verdictFiles) read() (map[vsr.GroupID]Verdict, error) {
 	names, err := disk.Names(f.disk, f.dir)
 	found := make(map[vsr.GroupID]Verdict)
@@ -69,11 +69,11 @@ func (f verdictFiles) read() (map[vsr.GroupID]Verdict, error) {
 	return found, err
 }
 
-// write makes a standing durable. The new marks are before the old ones go, so that a crash in
-// between leaves both.
+// write makes a verdict durable. It creates the new flag files before it removes the old ones, so a
+// crash in between leaves both.
 func (f verdictFiles) write(group vsr.GroupID, s Verdict) error {
 	if err := f.disk.MkdirAll(f.dir); err != nil {
-		_ = f.disk.Remove(f.dir) // if it is new its name may not be durable, and no later sync would tell
+		_ = f.disk.Remove(f.dir) // a new directory may not be durable, and a later sync would not reveal that
 		return err
 	}
 	var gone []string
@@ -92,16 +92,17 @@ func (f verdictFiles) write(group vsr.GroupID, s Verdict) error {
 	return f.disk.SyncDir(f.dir)
 }
 
-// ErrNotDisputed: there is nothing for an operator to decide.
+// ErrNotDisputed means that Trust was called for a group whose state is not in question.
 var ErrNotDisputed = errors.New("its state is neither disputed nor wrong on this node")
 
-// ReadVerdict reads the standing of a group from the disk of a node.
+// ReadVerdict reads the verdict of a group from a data directory.
 func ReadVerdict(d disk.Disk, group vsr.GroupID) (Verdict, error) {
 	_, s, err := findVerdict(d, group)
 	return s, err
 }
 
-// Trust writes to the disk of a stopped node that its state of a group is the right one.
+// Trust records in the data directory of a stopped node that its state of a group is the correct
+// one.
 func Trust(d disk.Disk, group vsr.GroupID) error {
 	files, s, err := findVerdict(d, group)
 	switch {

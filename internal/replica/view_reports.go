@@ -3,15 +3,16 @@ package replica
 import "galgo/internal/vsr"
 
 const (
-	// reportsMax bounds the records that the groups of a loop write in reportTicks: when a
-	// node stops, the views of many groups change at once.
+	// reportsMax limits the log lines that the groups of one loop write in reportTicks. When a node
+	// stops, many groups change their view at once.
 	reportsMax  = 20
 	reportTicks = 100
-	// repairMin is how many missing ops are worth a record: a few are repaired all the time.
+	// repairMin is the number of missing ops from which a repair is logged. Small repairs happen
+	// all the time.
 	repairMin = 32
 )
 
-// reportLimit bounds how many records the groups of a loop write.
+// reportLimit limits the rate at which the groups of one loop log replication events.
 type reportLimit struct{ written, omitted, ticks int }
 
 func (l *reportLimit) allow() bool {
@@ -23,7 +24,8 @@ func (l *reportLimit) allow() bool {
 	return true
 }
 
-// tick passes time. The records that were left out are counted in one record.
+// tick starts a new period every reportTicks, and logs how many events the last period has
+// suppressed.
 func (l *reportLimit) tick(note func(string, ...any)) {
 	if l.ticks++; l.ticks < reportTicks {
 		return
@@ -34,25 +36,24 @@ func (l *reportLimit) tick(note func(string, ...any)) {
 	*l = reportLimit{}
 }
 
-// viewReporter writes records for an operator when the view of a group changes, and why, and
-// when the group repairs its log or takes a checkpoint.
+// viewReporter logs and counts the view changes, log repairs and checkpoint transfers of one group.
 type viewReporter struct {
 	replica uint8
 	note    func(string, ...any)
 	limit   *reportLimit
-	events  *Events // also of what gets no record
+	events  *Events // also counts the events that are not logged
 
-	view         vsr.View // the last that was reported
-	begun        bool     // it was reported that this view has begun
-	missing      bool     // ops are missing, however few
+	view         vsr.View // last reported view
+	begun        bool     // the start of that view has been reported
+	missing      bool     // at least one op is missing
 	repairing    bool
 	transferring bool
 }
 
-// startFrom sets the view that needs no record: the replica was in it when it stopped.
+// startFrom sets the view that the replica had when it stopped, which is not reported again.
 func (r *viewReporter) startFrom(s vsr.State) { r.view, r.begun = s.View, s.View == s.LogView }
 
-// report compares the core with what was reported last.
+// report logs how the core has changed since the last call.
 func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	s := c.View()
 	if s.View != r.view {
@@ -108,10 +109,11 @@ func (r *viewReporter) write(msg string, args ...any) {
 	}
 }
 
-// Events counts what has happened to the replicas of a shard since the start, also to those that were deleted since.
+// Events counts the replication events of a shard since startup, including those of groups that
+// have been removed.
 type Events struct {
-	ViewChanges  uint64 // a view was left
-	ElectionsWon uint64 // a view began with its primary here
-	Repairs      uint64 // missing ops were asked for
-	Transfers    uint64 // a checkpoint of another replica was asked for
+	ViewChanges  uint64 // a replica left a view
+	ElectionsWon uint64 // a view started with this node as its primary
+	Repairs      uint64 // a replica requested missing ops
+	Transfers    uint64 // a replica requested a checkpoint
 }

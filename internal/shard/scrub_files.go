@@ -13,23 +13,25 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// repairPauseMax bounds the steps between two attempts to write a damaged file anew.
+// repairPauseMax is the maximum number of steps between two attempts to rewrite a corrupt file.
 const repairPauseMax = 64
 
-// FileScrubber reads the log and the small files of a shard again. The running node has in memory all that they say, so
-// the remedy is to write that anew. It keeps no place over a restart: a start reads all of them.
+// FileScrubber periodically verifies the log of a shard and its small files, such as checkpoints
+// and the superblock. A running node has their content in memory, so it repairs them by writing
+// them again. The scrubber does not save its progress, because every start reads all of these
+// files.
 type FileScrubber struct {
 	cfg FileScrubConfig
 
 	idle    time.Duration // since the last round began
-	soon    bool          // a round is due, as the start has met damage
+	soon    bool          // a round is due, because the start found corruption
 	checker *wal.Checker  // nil between rounds
 	budget  ScrubBudget
-	jobs    int // under way
+	jobs    int // running jobs
 
 	logs            []wal.Damage
 	small           []corruption.Finding
-	attempts, pause int // at a remedy; steps until the next
+	attempts, pause int // repair attempts so far; steps until the next one
 }
 
 // FileScrubConfig connects a FileScrubber to its shard.
@@ -123,7 +125,9 @@ func (s *FileScrubber) renewSpares() {
 	})
 }
 
-// CheckSmallFiles runs on the lane that writes these files. What is still damaged afterwards is written anew.
+// CheckSmallFiles verifies the small files and repairs them from their second copies. It has the
+// shard rewrite those that remain corrupt. It runs on the queue that writes these files, so it
+// never sees a partial write.
 func (s *FileScrubber) CheckSmallFiles() {
 	var repaired, corrupt []corruption.Finding
 	needed := s.cfg.Required()
@@ -145,7 +149,8 @@ func (s *FileScrubber) CheckSmallFiles() {
 	})
 }
 
-// retryRepairs tries, ever more rarely, to get rid of the damaged files. An op that is not committed keeps its log file.
+// retryRepairs retries the repair of corrupt files at growing intervals. A corrupt log file can
+// only be freed once all of its ops are committed.
 func (s *FileScrubber) retryRepairs() {
 	s.logs = slices.DeleteFunc(s.logs, func(d wal.Damage) bool {
 		freed := s.cfg.Log.Freed(d.Sequence)

@@ -7,8 +7,8 @@ import (
 	"galgo/internal/replica"
 )
 
-// ErrCheckpointsFailing: checkpoints have failed for so long that the node
-// stops rather than let its log grow.
+// ErrCheckpointsFailing means that checkpoints have failed for so long that the node stops instead
+// of letting its log grow.
 var ErrCheckpointsFailing = errors.New("checkpoints keep failing")
 
 // Audit is a group of a stopped node, opened for inspection.

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// GroupSpec is what the metadata says of a partition group.
+// GroupSpec describes a partition group as the metadata defines it.
 type GroupSpec struct {
 	ID          vsr.GroupID
 	Incarnation uint64
@@ -19,21 +19,20 @@ type GroupSpec struct {
 	MessagesToSave uint32
 	BytesToSave    uint64
 	Preallocate    bool
-	// Sync: an op counts as held when it is on stable storage. Without it an
-	// acknowledged message survives a crash of the process, not of the machine.
+	// Sync makes an op count towards the quorum only once it is synced. Without it, an acknowledged
+	// message survives a crash of the process, but not a power loss.
 	Sync bool
-	// PurgeGeneration counts the purges that the metadata has decided.
+	// PurgeGeneration is the number of purges that the metadata has committed for the partition.
 	PurgeGeneration uint64
-	// Deleted names the segments that were asked to go since the last purge.
+	// Deleted covers the segments whose deletion has been requested since the last purge.
 	Deleted partition.Bound
-	// Doubtful: the disk that this replica had before may have promised something in the
-	// group. Where this disk has no record of the group, the replica starts in doubt.
+	// Doubtful means that the node's previous disk may have voted in the group. Unless this disk
+	// has a view state for the group, the replica starts without the right to vote; see vsr.State.
 	Doubtful bool
 }
 
-// SpecOf says what the metadata knows of a group, and the options of its topic; false if
-// it has none of that id. How it is synced, and what a disk before this one may have
-// promised in it, is for the caller to add.
+// SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
+// such group. The caller sets Sync and Doubtful.
 func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bool) {
 	p, ok := v.PartitionOf(group)
 	if !ok {

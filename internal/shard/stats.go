@@ -5,20 +5,20 @@ import (
 	"galgo/internal/replica/corruption"
 )
 
-// Stats describe a shard, for monitoring.
+// Stats holds the statistics of a shard.
 type Stats struct {
 	replica.Events
 	Findings           corruption.Findings
-	Scrub              ScrubStats // the metadata have none
+	Scrub              ScrubStats // zero for the metadata shard
 	Groups             []replica.Status
 	LogBytes, LogLive  int64 // see wal.Log.Usage
-	Tails, TailsLimit  int64 // bytes of batches in memory; the metadata have none
-	CheckpointFailures int   // in a row
+	Tails, TailsLimit  int64 // bytes of batches in memory, and their limit; zero for the metadata shard
+	CheckpointFailures int   // consecutive failures
 }
 
-// ScrubStats describe the scrub of a shard's segments.
+// ScrubStats holds the statistics of the scrub of a shard's segments.
 type ScrubStats struct {
-	Begun bool   // the shard has had something to read
-	Ended uint64 // µs since the epoch at which the last round ended, also in an earlier life; 0: none has
-	Bytes uint64 // read since the start
+	Begun bool   // the first round has started
+	Ended uint64 // end of the last round in µs since the epoch, even if before a restart; 0 if none has ended
+	Bytes uint64 // read since startup
 }

@@ -9,28 +9,28 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Kind says what was found damaged. Operators read the words, and figures have them as labels.
+// Kind says where corruption was found. The values appear in logs and as labels of metrics.
 type Kind string
 
-// Kinds of damage.
+// The kinds of corruption.
 const (
 	InSegment    Kind = "segment"
 	InIndex      Kind = "index"
 	InLog        Kind = "log"
-	InCheckpoint Kind = "checkpoint" // a table, or a snapshot of the metadata
+	InCheckpoint Kind = "checkpoint" // a checkpoint table or a metadata snapshot
 	InSuperblock Kind = "superblock" // also FORMAT and LIFE
-	InState      Kind = "state"      // in memory: it differs from that of other replicas
+	InState      Kind = "state"      // the state in memory, for example if it differs from that of other replicas
 )
 
-// Kinds lists them all.
+// Kinds lists all kinds.
 var Kinds = [...]Kind{InSegment, InIndex, InLog, InCheckpoint, InSuperblock, InState}
 
-// Finding is one damaged thing. Kind, Group and File tell it from others.
+// Finding describes one corrupt file or state. Kind, Group and File identify it.
 type Finding struct {
 	Kind   Kind
-	Group  vsr.GroupID // 0: the metadata, or a file that groups share
-	File   string      // "" if it is in none
-	Detail string      // what is wrong, or how it was mended
+	Group  vsr.GroupID // 0 for the metadata and for files that groups share
+	File   string      // empty if the corruption is not in a file
+	Detail string      // what is wrong, or how it was repaired
 }
 
 func (f Finding) Same(o Finding) bool {
@@ -41,17 +41,17 @@ func (f Finding) log(note func(string, ...any), msg string) {
 	note(msg, "kind", string(f.Kind), "group", f.Group, "file", f.File, "detail", f.Detail)
 }
 
-// Bounds of the lists of Findings.
+// Maximum lengths of the lists in Findings.
 const (
 	unrepairedMax = 1024
 	recentMax     = 16
 )
 
-// Findings is the damage that a shard has met since the start. The zero value has none.
+// Findings summarizes the corruption that a shard has found since startup.
 type Findings struct {
-	Unrepaired []Finding          // not mended yet, oldest first
-	Recent     []Finding          // the last that were mended, oldest first
-	Repaired   [len(Kinds)]uint64 // how many, in the order of Kinds
+	Unrepaired []Finding          // oldest first
+	Recent     []Finding          // the latest repairs, oldest first
+	Repaired   [len(Kinds)]uint64 // number of repairs, in the order of Kinds
 }
 
 // Tracker records the findings of one shard and logs them. Only the shard's event loop may use it.

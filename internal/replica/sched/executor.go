@@ -1,43 +1,44 @@
 package sched
 
-// Queue names a queue of jobs that run one at a time, in order.
+// Queue identifies an I/O queue. The jobs of one queue run one at a time, in order.
 type Queue uint8
 
-// Lanes of an Executor. Jobs of different lanes may run at the same time.
+// The queues of an Executor. Jobs of different queues may run concurrently.
 const (
-	// QueueLog owns the write-ahead log: appends, witness marks, reclaiming.
+	// QueueLog writes the write-ahead log: appends, sync markers and the retirement of files.
 	QueueLog Queue = iota
-	// QueueSync syncs the write-ahead log beside that.
+	// QueueSync syncs the write-ahead log while QueueLog keeps writing.
 	QueueSync
 	// QueueSegments owns the segment files of all groups of the shard.
 	QueueSegments
 	// QueueCheckpoint owns the superblock and the checkpoint files.
 	QueueCheckpoint
-	// QueueTransfer serves other replicas from this disk, and takes checkpoints from them.
+	// QueueTransfer reads ops and checkpoints for peers, and stages the checkpoints that peers
+	// send.
 	QueueTransfer
-	// QueueScrub reads files again, and looks at damage.
+	// QueueScrub verifies files and examines corrupt ranges.
 	QueueScrub
-	// QueueDirectWrite is the first of DirectQueues lanes that write large batches to their segments.
+	// QueueDirectWrite is the first of DirectQueues queues that write large batches directly to
+	// their segments.
 	QueueDirectWrite
-	// QueueDirectSync is the first of as many that sync them.
+	// QueueDirectSync is the first of DirectQueues queues that sync those writes.
 	QueueDirectSync = QueueDirectWrite + DirectQueues
 	queueCount      = QueueDirectSync + DirectQueues
 )
 
-// DirectQueues is how many groups of a shard write, and how many sync, at the same time. A disk
-// takes more from several syncs at once than from one after the other.
+// DirectQueues is the number of direct writes, and of their syncs, that a shard runs concurrently.
+// A disk has a higher throughput with concurrent syncs than with sequential ones.
 const DirectQueues = 4
 
-// Queues is the number of lanes an Executor has to serve.
+// Queues is the number of queues that an Executor must serve.
 const Queues = int(queueCount)
 
-// Executor runs jobs off the loop and brings their completions back to it.
+// Executor runs jobs off the event loop and delivers their results back to it.
 type Executor interface {
-	// Go queues job on the lane. When it has run, done is called on the loop
-	// with its error, later and never from within Go. Neither may be nil.
+	// Go adds a job to a queue. After the job has run, done is called on the loop with its error,
+	// never from within Go. Neither function may be nil.
 	Go(queue Queue, job func() error, done func(error))
 }
 
-// Clock tells the time in µs since the Unix epoch. It may stand still or go
-// back; whoever needs growing times makes them so.
+// Clock returns the time in µs since the Unix epoch. It is not monotonic.
 type Clock interface{ Now() uint64 }

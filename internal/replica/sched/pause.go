@@ -5,26 +5,29 @@ import (
 	"time"
 )
 
-// Clocks reads the wall clock and the monotonic clock, in µs. The monotonic one runs on while a
-// process is stopped, but not while its machine is suspended. The wall clock does, but may be set
-// back. Any goroutine may call it.
+// Clocks reads the wall clock and the monotonic clock, in µs. Detecting a pause takes both: the
+// monotonic clock stops while the machine is suspended, and the wall clock may be set back. It must
+// be safe for concurrent use.
 type Clocks func() (wall, monotonic int64)
 
-// PauseLimits say when a loop has stood still: when it has fallen behind either clock by Lag, at
-// Tick for each of its ticks. So many short stops in a row are a pause too. Both are in µs.
+// PauseLimits define a pause. Each tick of the loop accounts for Tick µs, and the loop was paused
+// if it has fallen more than Lag µs behind either clock. Many short stalls in a row therefore
+// count as a pause too.
 type PauseLimits struct {
-	Clocks    Clocks // nil: no pause is noticed
+	Clocks    Clocks // nil disables the detection
 	Lag, Tick int64
 }
 
-// PauseDetector notices that a loop has stood still. docs/protocol.md has the rules.
+// PauseDetector detects that an event loop was paused, for example by SIGSTOP or a suspended
+// machine. The other replicas may have elected a new primary meanwhile. See "Pauses" in
+// docs/protocol.md.
 type PauseDetector struct {
 	limits PauseLimits
-	count  uint64 // of pauses in this life
+	count  uint64 // pauses since startup
 
-	wallDue, monotonicDue atomic.Int64 // when it is a pause
+	wallDue, monotonicDue atomic.Int64 // clock readings after which the loop counts as paused
 	begun                 atomic.Bool
-	revalidating          atomic.Bool // from a pause until the loop has published what that means for its groups
+	revalidating          atomic.Bool // see Pending
 }
 
 // NewPauseDetector returns a detector that starts with the first call of Observe.
@@ -39,17 +42,20 @@ func (w *PauseDetector) Pending() bool { return w.revalidating.Load() }
 // Revalidated records that the loop has published the effect of the last pause on its groups.
 func (w *PauseDetector) Revalidated() { w.revalidating.Store(false) }
 
-// Overdue reports whether the loop has stood still and has not told its groups yet.
+// Overdue reports whether the loop was paused and Observe has not seen the pause yet.
 func (w *PauseDetector) Overdue() bool { return w.begun.Load() && w.lateBy(w.limits.Clocks()) > 0 }
 
 func (w *PauseDetector) lateBy(wall, monotonic int64) int64 {
 	return max(wall-w.wallDue.Load(), monotonic-w.monotonicDue.Load())
 }
 
-// Revalidating may be called by any goroutine. It reads in the opposite order of that in which look writes.
+// Revalidating reports whether the loop was paused and has not published the effect yet. It is safe
+// for concurrent use. It reads the deadlines before the flag, and Observe writes the flag before
+// the deadlines, so it cannot miss a pause.
 func (w *PauseDetector) Revalidating() bool { return w.Overdue() || w.revalidating.Load() }
 
-// Observe reads the clocks after so many ticks. It returns how long a pause took, or 0.
+// Observe reads the clocks; ticks is the number of ticks since the last call. It returns the length
+// of a pause that it detects, or 0.
 func (w *PauseDetector) Observe(ticks int64) (pause time.Duration) {
 	l := &w.limits
 	if l.Clocks == nil {

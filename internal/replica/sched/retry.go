@@ -6,10 +6,11 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// retryPauseTicks is the pause of a RetryQueue.
+// retryPauseTicks is the delay of a RetryQueue.
 const retryPauseTicks = 50
 
-// RetryQueue runs what failed again, after a pause.
+// RetryQueue runs functions after a fixed delay, to retry failed work. The zero value is ready for
+// use.
 type RetryQueue struct{ waiting []pendingRetry }
 
 type pendingRetry struct {
@@ -30,23 +31,23 @@ func (l *RetryQueue) Tick() {
 	}
 }
 
-// The longest pause after a failed checkpoint, in ticks; and the number of failures in a row
-// after which the node stops. A full disk does not count: the log does not grow on it
-// either, what is there can be read, and checkpoints go on when there is room.
+// BackoffTicksMax is the longest wait of a Backoff, and BackoffFailuresMax the number of
+// consecutive failures after which it gives up. A full disk does not count towards that: the log
+// cannot grow either, reads still work, and checkpoints resume once there is space.
 const (
 	BackoffTicksMax    = 100
 	BackoffFailuresMax = 120
 )
 
-// Backoff counts the failures of a checkpoint, or of a write of the superblock, since the
-// last success. Pauses between attempts grow with it.
+// Backoff spaces out the attempts at a checkpoint or a superblock write exponentially. The zero
+// value has had no failure.
 type Backoff struct {
-	failures int // of all kinds
-	faults   int // without those of a full disk
+	failures int // since the last success
+	faults   int // the same, without failures caused by a full disk
 	pause    int // ticks until the next attempt
 }
 
-// Failed takes note of a failure and reports whether to give up.
+// Failed records a failure, and reports whether the node should give up and stop.
 func (s *Backoff) Failed(err error) (giveUp bool) {
 	s.failures++
 	s.pause = min(1<<min(s.failures, 7), BackoffTicksMax)
@@ -71,6 +72,6 @@ func (s *Backoff) Failures() int { return s.failures }
 // Waiting reports whether it is too early for the next attempt.
 func (s *Backoff) Waiting() bool { return s.pause > 0 }
 
-// ShouldLog reports whether the n-th failure in a row is worth a line in the log: the
-// first, and then ever fewer.
+// ShouldLog reports whether the n-th consecutive failure should be logged, which it is if n is a
+// power of two.
 func ShouldLog(n int) bool { return n&(n-1) == 0 }

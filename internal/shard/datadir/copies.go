@@ -13,18 +13,21 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// No peer knows what a node has in FORMAT, LIFE, superblock and checkpoint files. So a node of a
-// cluster keeps a second copy of each. A write counts only when both are durable, so a copy has
-// the last content that counted, or one that a crash could have left as well.
+// No peer can supply a node's FORMAT, LIFE, superblock and checkpoint files, so a node of a cluster
+// keeps a second copy of each. A write succeeds only when both are durable. A copy therefore holds
+// either the last successful write, or a later one that a crash could have left in the file as
+// well.
 //
-// That holds unless a galgo without copies has written since. Such a galgo writes LIFE before it
-// takes part, and removes the witness for that. No copy is used without the witness.
+// That is no longer true once a release without copies has run on the directory. Such a release
+// writes LIFE before it joins the cluster, and in doing so removes the "copies valid" marker, whose
+// name is that of LIFE's temporary file. Copies are only used while the marker exists.
 
-// markerText is the content of layout.Witness. Only its length counts, which no unfinished LIFE
-// has, so that flipped bits in it do no harm.
+// markerText is the content of the "copies valid" marker. Only its length is checked, so flipped
+// bits do no harm. No half-written LIFE file has that length.
 const markerText = "Keep this file. It says that the *.copy files are up to date; a galgo that does not write them removes it.\n"
 
-// WithCopies returns the disk through which a node writes the files that have copies.
+// WithCopies returns the disk through which to write the files that have second copies. A single
+// node keeps no copies.
 func WithCopies(d disk.Disk, replicas int) disk.Disk {
 	if replicas > 1 {
 		return disk.WithCopies(d)
@@ -46,9 +49,10 @@ func writeMarker(d disk.Disk) error {
 	return disk.Replace(d, layout.Witness, [][]byte{[]byte(markerText)})
 }
 
-// RepairFromCopies is the first step of a start: it replaces damaged files by their copies, and
-// tells the log. What it cannot mend it leaves to the steps that refuse it. It changes nothing
-// in the directory of another node or key. Of cfg it uses Identity and Ring.
+// RepairFromCopies is the first step of a start. It replaces corrupt files by their second copies
+// and logs each repair. Files that it cannot repair are refused by the later steps. It changes
+// nothing in a directory that belongs to another node or key. It uses only Identity and Ring of
+// cfg.
 func RepairFromCopies(d disk.Disk, cfg Config, note func(string, ...any)) ([]corruption.Finding, error) {
 	if cfg.Identity.ReplicaCount == 1 {
 		return nil, nil
@@ -67,7 +71,7 @@ func RepairFromCopies(d disk.Disk, cfg Config, note func(string, ...any)) ([]cor
 	return repaired, err
 }
 
-// owns reports whether FORMAT, as it will be when it is mended, fits the configuration.
+// owns reports whether FORMAT, or the copy that would repair it, matches the configuration.
 func owns(d disk.Disk, cfg Config) (bool, error) {
 	file := readCopied(d, layout.Identity)
 	if second := readCopied(d, layout.Identity+disk.CopySuffix); second.canReplace(file) {
@@ -86,10 +90,10 @@ func owns(d disk.Disk, cfg Config) (bool, error) {
 	return err == nil, err
 }
 
-// RepairCopies mends the named files from their copies and the copies from the files; without
-// names, all of the directory. It returns what it has mended. A file that cannot be mended is left
-// alone; that is an error only for an empty slot of the superblock. Nobody may
-// write the files meanwhile.
+// RepairCopies repairs the named files from their copies, and the copies from the files. Without
+// names it covers the whole directory. It returns the repairs. A file that cannot be repaired is
+// left alone, which is an error only for an empty superblock slot. The files must not be written
+// concurrently.
 func RepairCopies(d disk.Disk, names ...string) ([]corruption.Finding, error) {
 	if valid, err := copiesValid(d); !valid {
 		return nil, err
@@ -107,7 +111,8 @@ func RepairCopies(d disk.Disk, names ...string) ([]corruption.Finding, error) {
 	return append(files, copies...), err
 }
 
-// CorruptCopies names the copies that do not verify, and the witness if it is not as written.
+// CorruptCopies lists the copies that fail verification, and the "copies valid" marker if its
+// content has changed.
 func CorruptCopies(d disk.Disk) (corrupt []string, err error) {
 	if valid, err := copiesValid(d); !valid {
 		return nil, err
@@ -124,7 +129,7 @@ func CorruptCopies(d disk.Disk) (corrupt []string, err error) {
 	return corrupt, err
 }
 
-// repairEach calls mend for the named files, or for all.
+// repairEach calls repair for the named files, or for all files with copies if names is empty.
 func repairEach(d disk.Disk, names []string, repair func(disk.Disk, string) ([]corruption.Finding, error)) (repaired []corruption.Finding, err error) {
 	if len(names) == 0 {
 		if names, err = copiedNames(d); err != nil {
@@ -151,13 +156,15 @@ func repairFile(d disk.Disk, name string) ([]corruption.Finding, error) {
 	case second.canReplace(file):
 		return []corruption.Finding{file.repairedFrom(second)}, disk.ReplaceBesideCopy(d, name, [][]byte{second.bytes})
 	case file.isSlot() && len(file.bytes) == 0 && !second.missing():
-		// It would pass for a slot that was never written, and the older one would count.
+		// The empty file would look like a slot that was never written, and the node would use the
+		// older slot.
 		return nil, fmt.Errorf("%w: neither has a record (%w); check the device, and rebuild this replica from its peers", superblock.ErrUnreadable, second.err)
 	}
 	return nil, nil
 }
 
-// repairCopy leaves a copy that verifies, also if it differs: then the file may be the wrong one.
+// repairCopy rewrites a corrupt copy from its file. It keeps a valid copy that differs from the
+// file, because the file may be the wrong one.
 func repairCopy(d disk.Disk, name string) ([]corruption.Finding, error) {
 	second := readCopied(d, name+disk.CopySuffix)
 	if second.err == nil {
@@ -198,13 +205,14 @@ func renewCopies(d disk.Disk, findings *corruption.Tracker) error {
 	if err != nil {
 		return err
 	}
-	// Also if it is there: the sync of its name may have failed.
+	// Write the marker even if it exists, because the earlier sync of its directory may have
+	// failed.
 	return writeMarker(d)
 }
 
 func renewCopy(d disk.Disk, name string, valid bool) ([]corruption.Finding, error) {
 	if name == layout.Life {
-		return nil, nil // this life has written both, and may do so again at any moment
+		return nil, nil // this process has written both files, and may write them again at any moment
 	}
 	file := readCopied(d, name)
 	switch {
@@ -212,13 +220,13 @@ func renewCopy(d disk.Disk, name string, valid bool) ([]corruption.Finding, erro
 		return nil, nil
 	case file.err != nil:
 		return nil, fmt.Errorf("%w: %w", errNotCopied, file.err)
-	case !valid: // also over an equal one: the sync of its name may have failed
+	case !valid: // even if the copy is equal, because the earlier sync of its directory may have failed
 		return nil, WriteCopy(d, name, file.bytes)
 	}
 	switch second := readCopied(d, name+disk.CopySuffix); {
 	case second.err != nil && !second.missing():
 		return []corruption.Finding{second.repairedFrom(file)}, WriteCopy(d, name, file.bytes)
-	case !bytes.Equal(second.bytes, file.bytes): // a write or a removal was cut short
+	case !bytes.Equal(second.bytes, file.bytes): // a write or a removal was interrupted
 		return nil, WriteCopy(d, name, file.bytes)
 	}
 	return nil, nil
@@ -230,7 +238,7 @@ func CheckCopied(d disk.Disk, owns func(string) bool, needed []string) (repaired
 	names, err := copiedNames(d)
 	names = append(slices.DeleteFunc(names, func(name string) bool { return !owns(name) || slices.Contains(needed, name) }), needed...)
 	for _, name := range names {
-		found, _ := RepairCopies(d, name) // what it leaves shows below
+		found, _ := RepairCopies(d, name) // the read below finds what could not be repaired
 		repaired = append(repaired, found...)
 		f := readCopied(d, name)
 		if f.err != nil && (f.bytes != nil || errors.Is(f.err, syscall.EIO) || f.missing() && slices.Contains(needed, name)) {

@@ -16,7 +16,8 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// copiedNames lists the files that have copies. Those with fixed names need not exist.
+// copiedNames lists the files that have second copies. It includes the files with fixed names even
+// if they do not exist.
 func copiedNames(d disk.Disk) ([]string, error) {
 	shards, err := disk.Names(d, layout.Shards)
 	if err != nil {
@@ -43,18 +44,18 @@ func copiedNames(d disk.Disk) ([]string, error) {
 	return all, nil
 }
 
-// copiedFile is what was read of a file that has a copy, or of that copy.
+// copiedFile is the result of reading a file that has a second copy, or of reading that copy.
 type copiedFile struct {
 	name         string
 	kind         corruption.Kind
 	bytes        []byte
-	err          error // why it cannot be used
-	newerVersion bool  // it says that a later galgo wrote it
+	err          error // why the file is unusable
+	newerVersion bool  // its header claims a newer format version
 
 	verify func(name string, b []byte) (newerVersion bool, err error)
 }
 
-// readCopied reads and verifies a file. That needs no key.
+// readCopied reads and verifies a file. Verification needs no encryption key.
 func readCopied(d disk.Disk, name string) copiedFile {
 	f := copiedFile{name: name, kind: corruption.InSuperblock, verify: superblock.Verify}
 	limit := int64(superblock.FileMax)
@@ -62,7 +63,7 @@ func readCopied(d disk.Disk, name string) copiedFile {
 	if snapshot.IsName(path.Base(original)) {
 		f.kind, f.verify, limit = corruption.InCheckpoint, snapshot.Verify, snapshot.SizeMax
 	}
-	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // one more tells a longer file
+	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // the extra byte reveals a file that is too long
 		f.newerVersion, f.err = f.verify(original, f.bytes)
 	}
 	return f
@@ -90,9 +91,9 @@ func (f copiedFile) missing() bool { return errors.Is(f.err, disk.ErrNotExist) }
 
 func (f copiedFile) isSlot() bool { return path.Dir(f.name) == layout.Metadata }
 
-// canReplace reports whether f may take the place of the other one. A missing file is not brought
-// back: somebody has removed it, or it never got its name. Only a slot is, as no start would
-// miss it.
+// canReplace reports whether f may overwrite other. A missing file is not restored, because it was
+// either deleted or never committed by a rename. The exception is a superblock slot, whose loss a
+// start would not notice.
 func (f copiedFile) canReplace(other copiedFile) bool {
 	if f.err != nil || other.err == nil || other.missing() && !other.isSlot() {
 		return false
@@ -100,11 +101,13 @@ func (f copiedFile) canReplace(other copiedFile) bool {
 	return !other.newerVersion || other.verifiesWithVersionOf(f)
 }
 
-// versionEnd is the byte up to which each of these files has had its magic and its version.
+// versionEnd is the offset within which every version of these files has its magic and its version
+// number.
 const versionEnd = 12
 
-// verifiesWithVersionOf tells a damaged version from a later one: the checksum covers it. The
-// two files may differ right behind the version, so the bytes are taken over one by one.
+// verifiesWithVersionOf distinguishes a corrupt version number from a really newer file: if the
+// checksum matches with the version of the intact copy, the number was corrupt. The two files may
+// differ right after the version, so it copies one byte at a time.
 func (f copiedFile) verifiesWithVersionOf(intact copiedFile) bool {
 	b := bytes.Clone(f.bytes)
 	for i := range min(len(b), versionEnd) {

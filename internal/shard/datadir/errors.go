@@ -5,18 +5,20 @@ import "errors"
 // Errors with which a node refuses to start. Each is wrapped with the file, the op and the next step for the
 // operator. Nothing on disk has been changed.
 var (
-	// ErrFormatLost: there is data, but no FORMAT file to say whose it is.
+	// ErrFormatLost means that the directory holds data, but no FORMAT file that identifies its
+	// node.
 	ErrFormatLost = errors.New("the data directory holds data but no FORMAT file")
-	// ErrSuperblockLost: the directory was formatted, but its superblock is empty.
+	// ErrSuperblockLost means that the directory is formatted, but its superblock is empty.
 	ErrSuperblockLost = errors.New("the superblock is empty in a formatted data directory")
-	// ErrLogLost: the directory was formatted, but a log has no files.
+	// ErrLogLost means that the directory is formatted, but one of its logs has no files.
 	ErrLogLost = errors.New("a write-ahead log is missing")
-	// ErrShardsChanged: the number of shards is fixed when a directory is made.
+	// ErrShardsChanged means that the configured number of shards differs from the one that the
+	// directory was formatted with.
 	ErrShardsChanged = errors.New("the number of shards cannot change")
-	// ErrCheckpointLost: the log names a checkpoint of the partitions that is
-	// not there or is another.
+	// ErrCheckpointLost means that the checkpoint table that a log names is missing or has another
+	// checksum.
 	ErrCheckpointLost = errors.New("the checkpoint of the partitions is missing or another")
-	// ErrMetadataLost: a log or a directory names a group that this node's
-	// metadata has never given out.
+	// ErrMetadataLost means that a log or a directory belongs to a group that this node's metadata
+	// has never created.
 	ErrMetadataLost = errors.New("partition data is newer than the metadata")
 )

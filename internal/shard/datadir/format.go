@@ -16,23 +16,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Config says whose a data directory is to be and how its logs are made.
+// Config identifies the node that owns a data directory, and says how to create its logs.
 type Config struct {
 	Identity    superblock.Identity
 	Shards      int
 	WALFileSize int64
 	Salt        uint64
-	// Ring has the keys that the directory is sealed under; nil: it is in the clear.
+	// Ring holds the encryption keys of the directory. It is nil if the directory is not encrypted.
 	Ring *cipher.Ring
-	// Replace: the disk of this replica is lost, and this one takes its place.
+	// Replace says that this directory replaces a lost disk of the replica.
 	Replace bool
 }
 
-// Format makes an empty data directory one of this node, or checks that it is one. FORMAT is
-// written last. Where it exists, the superblock and the logs were durable before it, so one
-// that is missing was lost. Where it does not exist nothing was ever acknowledged, and
-// formatting begins or goes on; but not where the directory holds anything that a node has
-// done.
+// Format formats an empty data directory for this node, or checks that a formatted one belongs to
+// it.
+//
+// The FORMAT file is written last. If it exists, the superblock and the logs were durable before
+// it, so their absence means data loss. If it does not exist, nothing was ever acknowledged, and
+// formatting starts or resumes, unless the directory shows that a node has run on it.
 func Format(d disk.Disk, cfg Config) error {
 	id, err := superblock.ReadIdentity(d)
 	switch {
@@ -50,7 +51,7 @@ func Format(d disk.Disk, cfg Config) error {
 	return writeCurrentKey(d, cfg, id)
 }
 
-// VaultOf returns what seals the data of a formatted directory; nil for one in the clear.
+// VaultOf returns the vault that encrypts a formatted directory, or nil if ring is nil.
 func VaultOf(d disk.Disk, ring *cipher.Ring) (*cipher.Vault, error) {
 	if ring == nil {
 		return nil, nil
@@ -59,7 +60,7 @@ func VaultOf(d disk.Disk, ring *cipher.Ring) (*cipher.Vault, error) {
 	return ring.Vault(id.Node), err
 }
 
-// checkOwner refuses the directory of another node, or of other keys.
+// checkOwner refuses a directory that belongs to another node or needs other keys.
 func checkOwner(cfg Config, id *superblock.Identity) error {
 	if err := id.Check(cfg.Identity.Cluster, cfg.Identity.Replica, cfg.Identity.ReplicaCount); err != nil {
 		return err
@@ -67,7 +68,7 @@ func checkOwner(cfg Config, id *superblock.Identity) error {
 	return checkKey(cfg.Ring, id)
 }
 
-// checkKey refuses a directory that the configured keys are not for.
+// checkKey refuses a directory that does not match the configured encryption keys.
 func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 	err := ring.Admit(cipher.ID(id.Key))
 	next := ""
@@ -84,11 +85,13 @@ func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 	return fmt.Errorf("%s: %w; %s", superblock.IdentityName, err, next)
 }
 
-// writeCurrentKey has FORMAT name the key that is used from now on. FORMAT is written in any
-// case: if the sync of the directory failed in the process before, its name may be gone after
-// a power loss, and no later sync tells. Where there is no room the next start writes it, as
-// the key that FORMAT names is still in the ring. That holds only for a directory that a node
-// has used: of any other, no FORMAT is known to be durable.
+// writeCurrentKey records the current encryption key in FORMAT. It rewrites the file even if the
+// key is unchanged: the previous process may have failed to sync the directory, a power loss could
+// then remove the file, and a later sync would not reveal that.
+//
+// On a full disk the write is left to the next start, because the old key is still in the ring.
+// That is only safe if a node has already run on the directory. Otherwise no FORMAT file is known
+// to be durable.
 func writeCurrentKey(d disk.Disk, cfg Config, id superblock.Identity) error {
 	id.Key = cfg.Ring.Current()
 	err := superblock.ReplaceIdentity(d, id)
@@ -101,8 +104,8 @@ func writeCurrentKey(d disk.Disk, cfg Config, id superblock.Identity) error {
 	return err
 }
 
-// format lays out the directory. An attempt that was cut short may have done any of the
-// steps.
+// format creates the layout of the directory. An interrupted attempt may already have done any of
+// the steps.
 func format(d disk.Disk, cfg Config) error {
 	if err := checkUnused(d, cfg); err != nil {
 		return err
@@ -140,8 +143,8 @@ func format(d disk.Disk, cfg Config) error {
 	return nil
 }
 
-// writeDoubt has the metadata log say that this disk does not know what the replica has
-// promised before.
+// writeDoubt records in the metadata log that this disk does not know how the replica has voted
+// before.
 func writeDoubt(d disk.Disk, cfg Config) error {
 	log, _, err := wal.Open(d, layout.MetadataLog, wal.Options{
 		FileSize: cfg.WALFileSize, Salt: cfg.Salt, Cluster: cfg.Identity.Cluster, Replica: cfg.Identity.Replica, Shard: MetadataShard,
@@ -168,12 +171,13 @@ func writeFirstSuperblock(d disk.Disk, id superblock.Identity) error {
 	if outcome := store.Latest(); outcome.Kind == superblock.Unreadable {
 		return outcome.Err(layout.Metadata)
 	}
-	// Also over one that an earlier attempt has left: the sync of its name may have failed.
+	// Overwrite the record of an earlier attempt too, because the sync of its directory may have
+	// failed.
 	first := superblock.State{Cluster: id.Cluster, Replica: id.Replica, ReplicaCount: id.ReplicaCount}
 	return store.Write(first.Append(nil))
 }
 
-// createLog makes the first file of a log, so that a log without files is known to be lost.
+// createLog creates the first file of a log. From then on, a log without files is known to be lost.
 func createLog(d disk.Disk, cfg Config, shard uint32) error {
 	log, _, err := wal.Open(d, LogDir(shard), wal.Options{
 		FileSize: cfg.WALFileSize, Salt: cfg.Salt, Cluster: cfg.Identity.Cluster, Replica: cfg.Identity.Replica, Shard: shard,
@@ -184,8 +188,8 @@ func createLog(d disk.Disk, cfg Config, shard uint32) error {
 	return log.Close()
 }
 
-// Unused reports whether a directory holds nothing that a node has done: formatted or
-// not, its replica has promised nothing.
+// Unused reports whether no node has run on a directory, formatted or not. Its replica has then
+// never voted or acknowledged an op.
 func Unused(d disk.Disk, cfg Config) (bool, error) {
 	err := checkUnused(d, cfg)
 	if errors.Is(err, ErrFormatLost) {
@@ -194,7 +198,7 @@ func Unused(d disk.Disk, cfg Config) (bool, error) {
 	return err == nil, err
 }
 
-// checkUnused refuses to format a directory that holds what a node has done.
+// checkUnused returns ErrFormatLost if a node has run on the directory.
 func checkUnused(d disk.Disk, cfg Config) error {
 	lost := func(what string) error {
 		return fmt.Errorf("%w: %s; restore FORMAT from a copy of this directory, or use an empty directory", ErrFormatLost, what)
@@ -214,8 +218,7 @@ func checkUnused(d disk.Disk, cfg Config) error {
 	return checkUnusedLogs(d, cfg, lost)
 }
 
-// checkUnusedSuperblock refuses a superblock other than the first one: a node has run with
-// it.
+// checkUnusedSuperblock refuses any superblock record other than the one that formatting writes.
 func checkUnusedSuperblock(d disk.Disk, id superblock.Identity, lost func(string) error) error {
 	if _, err := d.List(layout.Metadata); errors.Is(err, disk.ErrNotExist) {
 		return nil
@@ -236,7 +239,7 @@ func checkUnusedSuperblock(d disk.Disk, id superblock.Identity, lost func(string
 	return outcome.Err(layout.Metadata)
 }
 
-// checkUnusedLogs refuses logs with records: a node has run with them.
+// checkUnusedLogs refuses logs with records other than those that formatting writes.
 func checkUnusedLogs(d disk.Disk, cfg Config, lost func(string) error) error {
 	dirs, err := logDirs(d)
 	if err != nil {
@@ -276,7 +279,7 @@ func logDirs(d disk.Disk) ([]string, error) {
 	return dirs, err
 }
 
-// checkFormatted refuses a formatted directory from which something is missing.
+// checkFormatted refuses a formatted directory that has another number of shards or lacks a log.
 func checkFormatted(d disk.Disk, cfg Config) error {
 	names, err := disk.Names(d, layout.Shards)
 	if err != nil {
@@ -307,14 +310,14 @@ func checkFormatted(d disk.Disk, cfg Config) error {
 	return nil
 }
 
-// isLogFile tells a file of a log from one that was being made when the node stopped.
+// isLogFile distinguishes a log file from a temporary file that a stop has left behind.
 func isLogFile(name string) bool { return strings.HasSuffix(name, ".wal") }
 
-// MetadataShard is the number that the files of the metadata log carry.
+// MetadataShard is the shard number in the files of the metadata log.
 const MetadataShard = ^uint32(0)
 
-// OpenSuperblock opens the superblock and reads what the node has promised. An empty one is
-// refused: formatting writes the first record before it writes FORMAT.
+// OpenSuperblock opens the superblock and returns its state. It refuses an empty superblock,
+// because formatting writes the first record before FORMAT.
 func OpenSuperblock(d disk.Disk, cluster [16]byte, replica uint8, replicas int) (superblock.Store, superblock.State, error) {
 	store, err := superblock.Open(WithCopies(d, replicas), layout.Metadata)
 	if err != nil {

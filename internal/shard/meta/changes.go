@@ -7,19 +7,19 @@ import (
 	"galgo/internal/vsr"
 )
 
-// groupChanges are changes of groups that this node has still to make. It begins when it is
-// durable that their op is committed.
+// groupChanges holds the changes to partition groups that an op requires. The node makes them once
+// it has durably recorded that the op is committed.
 type groupChanges struct {
 	op      vsr.Op
 	changes []metadata.Change
 	done    func()
 }
 
-// respond tells the client the outcome of an applied op, once this node has made the groups
-// that the op asks for: a client that reads "created" may use them at once.
+// respond sends the result of an applied op once this node has made the op's changes to its
+// partition groups. A client can therefore use a partition as soon as its creation is acknowledged.
 func (m *Shard) respond(a replica.Applied[metadata.Output]) {
 	done := a.Respond
-	if len(a.Result.Changes) == 0 || a.Prepare.Op <= m.groupsAt { // the recovery of the partitions makes those
+	if len(a.Result.Changes) == 0 || a.Prepare.Op <= m.groupsAt { // the recovery of the partitions covers ops up to groupsAt
 		done()
 		return
 	}
@@ -34,11 +34,11 @@ func (m *Shard) respond(a replica.Applied[metadata.Output]) {
 	m.announceChanges()
 }
 
-// announceChanges has the node change its groups once the superblock knows the op of the
-// change as committed. So at any start the metadata is at least as new as the groups on disk,
-// although no other replica may have said yet what else of the log is committed.
+// announceChanges passes changes to Config.Changed once the superblock records their op as
+// committed. A restart can then apply the op without hearing from a peer, so the metadata is always
+// at least as new as the groups on disk.
 func (m *Shard) announceChanges() {
-	if !m.group.Verdict().Sound() { // they may be changes that no other replica makes
+	if !m.group.Verdict().Sound() { // a wrong state may contain changes that no other replica makes
 		return
 	}
 	for len(m.unannounced) > 0 && uint64(m.unannounced[0].op) <= m.super.state.CommitMax {
@@ -47,7 +47,7 @@ func (m *Shard) announceChanges() {
 		m.cfg.Changed(o.changes, o.done)
 	}
 	if len(m.unannounced) == 0 || m.super.busy || m.super.backoff.Waiting() {
-		return // the next tick comes back here
+		return // the next tick retries
 	}
 	op := uint64(m.group.Core().CommitMin())
 	m.super.update(func(s *superblock.State) { s.CommitMax = max(s.CommitMax, op) }, func(err error) {
@@ -57,11 +57,12 @@ func (m *Shard) announceChanges() {
 	})
 }
 
-// BehindGroups reports whether a hole in the log keeps the metadata older than the groups on this disk may
-// be. They cannot be recovered from it then. Neither Changed nor Installed is called before CaughtUp.
+// BehindGroups reports whether a hole in the log keeps the metadata older than the groups on this
+// disk may be. The partitions cannot be recovered until that ends. Config.CaughtUp is called then,
+// and neither Changed nor Installed is called earlier.
 func (m *Shard) BehindGroups() bool { return m.behindGroups }
 
-// catchUp is told each op that the machine reaches.
+// catchUp calls Config.CaughtUp once the applied op has reached the groups on disk.
 func (m *Shard) catchUp(applied vsr.Op) {
 	if m.behindGroups && applied >= m.groupsAt {
 		m.behindGroups = false
@@ -70,7 +71,7 @@ func (m *Shard) catchUp(applied vsr.Op) {
 	}
 }
 
-// fitGroups has the node make its groups fit a snapshot from a peer.
+// fitGroups has the node adjust its partition groups to a snapshot from a peer.
 func (m *Shard) fitGroups(op vsr.Op, done func()) {
 	if m.catchUp(op); m.behindGroups {
 		done()

@@ -11,31 +11,30 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A snapshot of the metadata fits into a file, with room for what else is in it.
+// This does not compile unless the largest metadata snapshot fits into a file with 1 MiB to spare.
 const _ = uint(snapshot.SizeMax - 1<<20 - metadata.SnapshotMax)
 
-// checkpointState keeps the state of the machine in a file, so that the log below it can
-// go. Its phases have one order:
+// checkpointState tracks the checkpoints of the metadata. A checkpoint has three phases:
 //
-//  1. the snapshot is written and synced
-//  2. the superblock names it
-//  3. the log below it is released, and older snapshots are removed
+//  1. The snapshot is written and synced.
+//  2. The superblock is updated to name it.
+//  3. The log up to the snapshot is released, and older snapshots are removed.
 //
-// A crash or a failure in between leaves the log longer than it need be, and does no other
-// harm. Commits go on meanwhile, as the view that is encoded never changes.
+// A crash or a failure between the phases only leaves the log longer than necessary. Commits
+// continue meanwhile, because the view being encoded is immutable.
 type checkpointState struct {
-	head vsr.Header // of the last applied op: the commit point
+	head vsr.Header // header of the last applied op
 
-	// written is the last durable snapshot, if it is sealed. It is not written again for the
-	// same op: it would get another checksum, and the superblock may name this one even if
-	// its write has failed.
+	// written is the last durable snapshot, if snapshots are encrypted. It must not be written
+	// again for the same op. The new file would have another checksum, and the superblock may name
+	// the old one even though its write reported a failure.
 	written writtenSnapshot
 
-	op      vsr.Op // of the last complete checkpoint
-	bytes   int64  // of log since then
+	op      vsr.Op // op of the last completed checkpoint
+	bytes   int64  // log bytes since that checkpoint
 	running bool
-	joined  []func(error) // wait for the one that is running
-	lost    bool          // its snapshot is damaged: one is due at the same op
+	joined  []func(error) // callers that wait for the running checkpoint
+	lost    bool          // the snapshot at op is corrupt and must be written again
 	backoff sched.Backoff
 }
 
@@ -49,7 +48,8 @@ func (k *checkpointState) note(p *vsr.Prepare) {
 	k.bytes += int64(len(p.Body)) + vsr.HeaderSize
 }
 
-// maybeCheckpoint starts one if it is due by ops or by bytes.
+// maybeCheckpoint starts a checkpoint if enough ops or bytes have accumulated, or if the log needs
+// disk space.
 func (m *Shard) maybeCheckpoint() {
 	k := &m.ckpt
 	ops := uint64(m.group.Core().CommitMin() - k.op)
@@ -60,8 +60,9 @@ func (m *Shard) maybeCheckpoint() {
 	}
 }
 
-// Checkpoint takes one now, or joins the one under way. It takes none if nothing has changed, a snapshot from
-// a peer is being installed, or the state is in question. done is called on the loop.
+// Checkpoint starts a checkpoint or joins the running one, and calls done on the loop. It does
+// nothing if no op was applied since the last one, if a peer's snapshot is being installed, or if
+// the state is not sound.
 func (m *Shard) Checkpoint(done func(error)) {
 	k := &m.ckpt
 	m.group.CompareSoon()
@@ -74,7 +75,7 @@ func (m *Shard) Checkpoint(done func(error)) {
 		return
 	}
 	k.running = true
-	// All three are of one moment, as commits go on meanwhile.
+	// Capture all three together, because commits continue during the checkpoint.
 	head, view, bytes := k.head, m.machine.View(), k.bytes
 	if k.written.op == head.Op {
 		m.pair(head, k.written.sum, bytes, done)
@@ -96,12 +97,13 @@ func (m *Shard) Checkpoint(done func(error)) {
 	})
 }
 
-// Checkpointed reports whether the checkpoint that a start would open covers every op of the log.
+// Checkpointed reports whether the checkpoint from which a restart would recover covers every op of
+// the log.
 func (m *Shard) Checkpointed() bool {
 	return !m.install.active && m.group.Core().Head() <= m.ckpt.op
 }
 
-// pair is phase 2.
+// pair records the snapshot in the superblock (phase 2).
 func (m *Shard) pair(head vsr.Header, sum [16]byte, bytes int64, done func(error)) {
 	k, commit := &m.ckpt, uint64(m.group.Core().CommitMin())
 	m.super.update(func(s *superblock.State) {
@@ -119,7 +121,7 @@ func (m *Shard) pair(head vsr.Header, sum [16]byte, bytes int64, done func(error
 	})
 }
 
-// release is phase 3.
+// release frees the log up to op and removes older snapshots (phase 3).
 func (m *Shard) release(op vsr.Op, done func(error)) {
 	m.log.Release(vsr.MetadataGroup, op)
 	m.writer.Reclaim(func(err error) {

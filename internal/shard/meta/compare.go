@@ -10,7 +10,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// hashOfMetadata hashes the sections of a snapshot, so that it follows what they hold.
+// hashOfMetadata hashes the sections of a snapshot, so that the hash covers everything that a
+// snapshot stores.
 func hashOfMetadata(view *metadata.View) vsr.Identity {
 	var h xxh3.Hasher
 	for _, section := range snapshotSections(vsr.Header{}, view) {
@@ -21,14 +22,17 @@ func hashOfMetadata(view *metadata.View) vsr.Identity {
 	return h.Sum128().Bytes()
 }
 
-// Sound reports whether the metadata here may be acted on. Any goroutine may call it.
+// Sound reports whether this node may act on its metadata; see replica.Verdict.Sound. It is safe
+// for concurrent use.
 func (m *Shard) Sound() bool { return !m.unsound.Load() }
 
-// ErrPartitionsDiverged: wrong metadata has changed the partitions of this node.
+// ErrPartitionsDiverged means that the node has changed its partitions on the basis of wrong
+// metadata.
 var ErrPartitionsDiverged = errors.New("shard: the metadata of this node was wrong about its partitions; move its data directory away and start it with --replace")
 
-// checkPartitions refuses later metadata that the partitions of the former cannot have led to. A
-// group that was removed in error would begin anew, and have forgotten what it acknowledged.
+// checkPartitions checks that the partitions of this node's outvoted metadata, former, can be
+// carried over to the correct metadata, later. Otherwise a group that was removed by mistake would
+// restart empty, and forget what it had acknowledged.
 func checkPartitions(former, later *metadata.View) error {
 	if former.GroupsIssued() > later.GroupsIssued() {
 		return fmt.Errorf("%w: it has made %d groups, the others %d", ErrPartitionsDiverged, former.GroupsIssued(), later.GroupsIssued())

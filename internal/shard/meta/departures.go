@@ -8,28 +8,29 @@ import (
 	"galgo/internal/vsr"
 )
 
-// departureTicks is how often the primary looks for sessions whose node is gone.
+// departureTicks is the interval at which the primary looks for sessions of nodes that have
+// stopped.
 const departureTicks = 50
 
-// liveness is what this replica knows of whether the others are there, by their messages in
-// the metadata group. A life of a node is over when a later one was heard of, or when nothing
-// was heard for long enough. Only the primary decides by it, and what it decides is in the
-// log.
+// liveness is a failure detector that is fed by the messages of the metadata group. A boot of a
+// node has ended if a message with a higher boot number has arrived, or if the node has been silent
+// for too long. Only the primary acts on it, by proposing an op.
 type liveness struct {
 	nodes      [vsr.ReplicasMax]lastHeard
 	ticks      uint64
 	leads      bool
-	leadsSince uint64 // tick since which this replica leads
-	proposing  bool   // a departure is under way
+	leadsSince uint64 // tick at which this replica became the primary
+	proposing  bool   // a departure is in flight
 }
 
-// lastHeard is the last message that was heard of a replica.
+// lastHeard describes the last message from a replica.
 type lastHeard struct {
 	tick uint64
-	boot uint64 // the latest; 0: none was heard of
+	boot uint64 // highest boot number seen, or 0
 }
 
-// heard notes a message; a late one of an earlier life is no sign of the present one.
+// heard records a message. It ignores a delayed message from an earlier boot, which says nothing
+// about the current one.
 func (a *liveness) heard(from uint8, boot uint64) {
 	if int(from) >= len(a.nodes) || boot < a.nodes[from].boot {
 		return
@@ -37,8 +38,9 @@ func (a *liveness) heard(from uint8, boot uint64) {
 	a.nodes[from] = lastHeard{a.ticks, boot}
 }
 
-// endedBoot is the latest life of a replica that is over; 0: none. Silence counts only from
-// when this replica began to lead: a new primary has had no time to hear of anybody.
+// endedBoot returns the highest boot number of a replica that has ended, or 0. Silence counts only
+// from the moment at which this replica became the primary, because a backup does not hear from the
+// other backups.
 func (a *liveness) endedBoot(replica uint8, timeout uint64) uint64 {
 	s := &a.nodes[replica]
 	if timeout > 0 && a.ticks-max(s.tick, a.leadsSince) >= timeout {
@@ -47,9 +49,9 @@ func (a *liveness) endedBoot(replica uint8, timeout uint64) uint64 {
 	return s.boot - min(s.boot, 1)
 }
 
-// proposeDeparture has the sessions detached whose connections went down with a node. Members
-// of consumer groups that do not come back then keep their partitions from nobody. One
-// departure at a time is under way; the next look finds what is left.
+// proposeDeparture detaches the sessions whose connections were on a node that has stopped.
+// Consumer group members that do not reconnect then release their partitions. Only one departure is
+// in flight at a time, and the next check handles the rest.
 func (m *Shard) proposeDeparture() {
 	a := &m.liveness
 	a.ticks++
@@ -70,7 +72,7 @@ func (m *Shard) proposeDeparture() {
 	}
 }
 
-// departureOf is the departure to propose for a replica, if there is any.
+// departureOf returns the departure to propose for a replica, or false if none is needed.
 func (m *Shard) departureOf(replica uint8) (metadata.Departure, bool) {
 	over := m.liveness.endedBoot(replica, m.cfg.AbsenceTicks)
 	if replica == m.cfg.Replica {

@@ -8,16 +8,18 @@ import (
 	"galgo/internal/vsr"
 )
 
-// heldResponses says which answers the client table must not repeat yet, as this node has still to do what they tell of.
-// It holds back no more than that: a deletion waits for its partition, which may be stopped for long.
+// heldResponses lists the responses that the client table must not repeat to a retry yet, because
+// this node has not finished the changes that they report. It holds back as little as possible: a
+// deletion waits for its partition, which may be unavailable for a long time.
 type heldResponses struct {
-	ops []vsr.Op // whose changes of groups are under way
-	// Metadata that came whole, from the disk or a peer, does not tell which ops are undone here. These count the shards
-	// that have still to make their groups, and to purge and truncate them.
+	ops []vsr.Op // ops whose changes to groups are in progress
+	// After loading a snapshot from disk or from a peer, the node does not know which ops are
+	// unfinished. making counts the data shards that have yet to create their groups, and deleting
+	// those that have yet to purge and truncate them.
 	making, deleting int
 }
 
-// op holds back the answer to an op until finished is called.
+// op holds back the response to an op until finished is called.
 func (h *heldResponses) op(op vsr.Op) (finished func()) {
 	h.ops = append(h.ops, op)
 	return func() { h.ops = slices.DeleteFunc(h.ops, func(o vsr.Op) bool { return o == op }) }
@@ -33,8 +35,8 @@ func (h *heldResponses) has(a *metadata.Response) bool {
 	return h.making > 0 || slices.Contains(h.ops, vsr.Op(a.Op))
 }
 
-// Hold notes that a shard has still to make its groups fit the metadata. Call made, on the loop, when the groups exist,
-// and deleted when they are purged and truncated too.
+// Hold holds back repeated responses while a data shard adjusts its groups to the metadata. Call
+// made on the loop once the groups exist, and deleted once they are also purged and truncated.
 func (m *Shard) Hold() (made, deleted func()) {
 	h := &m.held
 	h.making++

@@ -19,19 +19,18 @@ import (
 // stagingDir is where a snapshot from a peer is staged.
 const stagingDir = layout.Metadata + "/transfer"
 
-// installState is the installation of a snapshot that came from a peer. Its steps have one
-// order:
+// installState tracks the installation of a snapshot from a peer, which has four steps:
 //
-//  1. the staged bytes are complete, verified and synced
-//  2. the log begins anew behind the snapshot, unless it holds what follows
-//  3. the staged file gets the name of a snapshot
-//  4. the superblock names it
+//  1. The staged data is complete, verified and synced.
+//  2. The log restarts after the snapshot, unless it already holds the snapshot's op.
+//  3. The staged file is renamed to a snapshot.
+//  4. The superblock is updated to name it.
 //
-// From step 2 on it can only go forward. A start in between sees where the log begins, and
-// goes on (resumeInstall).
+// From step 2 on, the installation cannot be undone. After a crash, resumeInstall sees where the
+// log starts and completes it.
 type installState struct {
 	active bool
-	ready  bool // can begin, once no checkpoint is under way
+	ready  bool // it starts as soon as no checkpoint is running
 	offer  vsr.Offer
 	reset  bool
 
@@ -40,12 +39,11 @@ type installState struct {
 	sum     [16]byte
 }
 
-// newestSnapshot finds the snapshot to offer a peer, making a new one if there is none above
-// op.
+// newestSnapshot implements replica.StateMachine.Checkpoint.
 func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	checkpoint := m.Checkpoint
 	if m.ckpt.op > above {
-		checkpoint = func(done func(error)) { done(nil) } // a new one would be another offer
+		checkpoint = func(done func(error)) { done(nil) } // a new snapshot would invalidate the current offer
 	}
 	checkpoint(func(error) {
 		var head vsr.Header
@@ -73,8 +71,8 @@ func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts
 	})
 }
 
-// partsOfSnapshot is a snapshot as it travels: in the clear. One that is sealed on this
-// disk stays in memory while it is offered.
+// partsOfSnapshot returns a snapshot as it is sent to a peer, without the encryption of the disk. A
+// decrypted snapshot stays in memory while it is offered.
 func partsOfSnapshot(cfg *Config, g snapshot.Generation, s *snapshot.Snapshot) (replica.Parts, error) {
 	if cfg.Vault == nil {
 		return replica.Parts{{Name: g.Name, Size: g.Size}}, nil
@@ -83,14 +81,13 @@ func partsOfSnapshot(cfg *Config, g snapshot.Generation, s *snapshot.Snapshot) (
 	return replica.Parts{{Bytes: b, Size: int64(len(b))}}, err
 }
 
-// beginInstall installs the staged snapshot, as soon as no checkpoint of this replica is
-// under way.
+// beginInstall installs the staged snapshot as soon as no local checkpoint is running.
 func (m *Shard) beginInstall(o vsr.Offer, reset bool) {
 	m.install = installState{active: true, ready: true, offer: o, reset: reset}
 	m.verifyStaged()
 }
 
-// verifyStaged does steps 1 and 2 of an installation that can begin.
+// verifyStaged does steps 1 and 2 of the installation, if it is ready to start.
 func (m *Shard) verifyStaged() {
 	k := &m.install
 	if !k.ready || m.ckpt.running {
@@ -134,7 +131,7 @@ func (m *Shard) verifyStaged() {
 	})
 }
 
-// nameSnapshot is step 3.
+// nameSnapshot does step 3 of the installation.
 func (m *Shard) nameSnapshot() {
 	k := &m.install
 	m.transfer.Run(func() (err error) {
@@ -152,12 +149,12 @@ func (m *Shard) nameSnapshot() {
 	})
 }
 
-// errNameUnsynced: a power loss may take the new name of a file away. No second sync would
-// prove the contrary; the next start finds out.
+// errNameUnsynced means that a directory sync failed after a rename, so a power loss may undo the
+// rename. A second sync would prove nothing. The node stops, and the next start finds out.
 var errNameUnsynced = errors.New("shard: the name of a snapshot from a peer was not synced; start the node again")
 
-// nameStaged makes the staged bytes, whose checksum is sum, a snapshot like any other,
-// durably. It returns the checksum of the snapshot's file.
+// nameStaged durably turns the staged data, whose checksum is sum, into a regular snapshot. It
+// returns the checksum of the snapshot file.
 func nameStaged(cfg Config, staging replica.Staging, o vsr.Offer, sum snapshot.Sum) (snapshot.Sum, error) {
 	if cfg.Vault != nil {
 		return encryptStaged(cfg, staging, o)
@@ -174,7 +171,8 @@ func nameStaged(cfg Config, staging replica.Staging, o vsr.Offer, sum snapshot.S
 	return sum, nil
 }
 
-// copyStaged writes the second copy of a snapshot, before the staged file gets its name.
+// copyStaged writes the second copy of a snapshot. That must happen before the staged file is
+// renamed.
 func copyStaged(cfg Config, staging replica.Staging, o vsr.Offer) error {
 	b, err := staging.Bytes(o)
 	if err != nil {
@@ -183,7 +181,8 @@ func copyStaged(cfg Config, staging replica.Staging, o vsr.Offer) error {
 	return markUnsynced(datadir.WriteCopy(cfg.Disk, snapshotsOf(&cfg).Name(uint64(o.Op)), b))
 }
 
-// markUnsynced adds errNameUnsynced to the error of a write whose directory was not synced.
+// markUnsynced adds errNameUnsynced to the error of a write that failed while syncing its
+// directory.
 func markUnsynced(err error) error {
 	if e, ok := errors.AsType[*disk.ReplaceError](err); ok && e.Stage == disk.StageSyncDir {
 		return fmt.Errorf("%w: %w", errNameUnsynced, err)
@@ -191,8 +190,8 @@ func markUnsynced(err error) error {
 	return err
 }
 
-// encryptStaged writes the snapshot anew where the disk is sealed: a snapshot is sealed in other
-// pieces than staged bytes.
+// encryptStaged rewrites the staged snapshot on an encrypted disk. A rename is not enough, because
+// staged data is encrypted in other units than a snapshot.
 func encryptStaged(cfg Config, staging replica.Staging, o vsr.Offer) (snapshot.Sum, error) {
 	s, err := stagedSnapshot(staging, o)
 	if err != nil {
@@ -200,12 +199,12 @@ func encryptStaged(cfg Config, staging replica.Staging, o vsr.Offer) (snapshot.S
 	}
 	sum, err := snapshotsOf(&cfg).Write(uint64(o.Op), s.Header, s.Sections)
 	if err == nil {
-		_ = staging.Discard() // what is left is removed before the next transfer
+		_ = staging.Discard() // the next transfer removes any leftovers
 	}
 	return sum, markUnsynced(err)
 }
 
-// pairSnapshot is step 4.
+// pairSnapshot does step 4 of the installation.
 func (m *Shard) pairSnapshot() {
 	k := &m.install
 	m.super.update(func(s *superblock.State) {
@@ -220,8 +219,8 @@ func (m *Shard) pairSnapshot() {
 	})
 }
 
-// useSnapshot ends the installation: the metadata is that of the snapshot. Answers that
-// waited for changes of groups go out when the node has made the groups of the snapshot.
+// useSnapshot ends the installation by switching to the snapshot's metadata. Responses that were
+// waiting for changes to groups are sent once the node has adjusted its groups to the snapshot.
 func (m *Shard) useSnapshot() {
 	k := m.install
 	m.install = installState{}
@@ -241,8 +240,8 @@ func (m *Shard) useSnapshot() {
 	m.writer.Reclaim(func(error) {})
 }
 
-// resumeInstall completes, at start, an installation that was cut short after the log had
-// begun anew behind the snapshot. It reports whether there is a newer snapshot now.
+// resumeInstall completes an installation that a crash interrupted after step 2. It reports whether
+// that has produced a newer snapshot.
 func (m *Shard) resumeInstall(base vsr.Op, log wal.RecoveredGroup) (bool, error) {
 	if !log.HasFloor || log.Base <= base {
 		return false, nil
@@ -259,10 +258,9 @@ func (m *Shard) resumeInstall(base vsr.Op, log wal.RecoveredGroup) (bool, error)
 	return true, err
 }
 
-// renewUnpairedSnapshot writes a snapshot from a peer anew if it has its name already, the
-// log begins behind it, and no superblock names it yet. If the sync of its directory failed
-// in the process before, the file can be read, but may be gone after a power loss, and no
-// later sync tells.
+// renewUnpairedSnapshot rewrites a peer's snapshot if a crash interrupted its installation between
+// steps 3 and 4. The previous process may have failed to sync the directory. The file would then be
+// readable but could vanish in a power loss, and a later sync would not reveal that.
 func (m *Shard) renewUnpairedSnapshot(base vsr.Op, state superblock.State, log wal.RecoveredGroup) error {
 	if paired := vsr.Op(state.CheckpointOp); base <= paired || !log.HasFloor || log.Base <= paired {
 		return nil
@@ -270,7 +268,7 @@ func (m *Shard) renewUnpairedSnapshot(base vsr.Op, state superblock.State, log w
 	return snapshotsOf(&m.cfg).Renew(uint64(base))
 }
 
-// stagedSnapshot reads the staged bytes as a snapshot. They travel in the clear.
+// stagedSnapshot decodes the staged data as an unencrypted snapshot.
 func stagedSnapshot(s replica.Staging, o vsr.Offer) (*snapshot.Snapshot, error) {
 	b, err := s.Bytes(o)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// unsavedPromise is a promise that the log has and the superblock still lacks.
+// unsavedPromise is a view state that is in the log, but not yet in the superblock.
 type unsavedPromise struct {
 	state vsr.State
 	done  func()
@@ -22,13 +22,13 @@ type promiseKeeper struct {
 	unsaved []unsavedPromise
 }
 
-// persist makes the promises of the replica durable: first in the log, which keeps them in
-// order with its other records, then in the superblock. An operator reads the superblock, and
-// a start compares it with the log to notice that the end of the log is lost.
+// persist makes a view state durable. It writes the log first, which orders the state with the
+// other records, and then the superblock. Operators read the superblock, and recovery compares it
+// with the log to detect a lost end of the log.
 func (k *promiseKeeper) persist(s vsr.State, core *vsr.Core, done func()) {
 	if k.promise.Doubt == vsr.DoubtAll && s.Doubt != vsr.DoubtAll {
-		// This disk now has the log of a view: the disk before it took part in no group
-		// that is created from here on.
+		// This replacement disk has caught up with a view. The previous disk cannot have voted in
+		// any group that is created after the current head.
 		k.promise.Replaced = core.Head()
 		k.updateReplaced(core.CommitMin())
 	}
@@ -39,16 +39,15 @@ func (k *promiseKeeper) persist(s vsr.State, core *vsr.Core, done func()) {
 	})
 }
 
-// persistReplaced records, as soon as it is known, the revision below which groups may have
-// promises of the disk before this one.
+// persistReplaced writes Promise.Revision to the log as soon as it is known.
 func (k *promiseKeeper) persistReplaced(applied vsr.Op) {
 	if k.updateReplaced(applied) {
 		k.writer.Append(k.promise.Record(vsr.MetadataGroup), true, nil)
 	}
 }
 
-// updateReplaced puts that revision into the promise; false if it is not known yet, or there
-// already.
+// updateReplaced sets Promise.Revision once the op Promise.Replaced has been applied. It reports
+// whether it changed the promise.
 func (k *promiseKeeper) updateReplaced(applied vsr.Op) (changed bool) {
 	if k.promise.Replaced == 0 || k.promise.Revision != 0 || applied < k.promise.Replaced {
 		return false
@@ -57,8 +56,8 @@ func (k *promiseKeeper) updateReplaced(applied vsr.Op) (changed bool) {
 	return true
 }
 
-// savePromise writes to the superblock what the log has of promises. After a failure the next
-// ticks try again.
+// savePromise copies view states from the log to the superblock. After a failure, a later tick
+// retries.
 func (k *promiseKeeper) savePromise() {
 	if len(k.unsaved) == 0 || k.super.backoff.Waiting() {
 		return
@@ -75,8 +74,8 @@ func (k *promiseKeeper) savePromise() {
 	})
 }
 
-// Doubts reports whether the disk that this replica had before may have promised something in
-// a group that this revision created.
+// Doubts reports whether the node's previous disk may have voted in a group that was created at
+// this metadata revision.
 func (m *Shard) Doubts(created uint64) bool {
 	return m.promises.promise.Doubts(created)
 }

@@ -5,12 +5,12 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Bounds of the requests that wait for room in the pipeline. A client has one at a time, so
-// the queue has room for thousands of clients at once. A client that is refused comes again
-// after a pause, which costs more than its place in the queue.
+// Limits of the request queue. Each client has at most one request in it, so it can hold thousands
+// of clients. A refused client retries after a pause, which costs more than keeping it in the
+// queue.
 const (
 	queueRequestsMax = 4096
-	queueBytesMax    = 16 << 20 // of bodies
+	queueBytesMax    = 16 << 20 // of request bodies
 )
 
 type queuedRequest struct {

@@ -6,11 +6,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Revalidating reports whether the loop stood still, and the metadata may lack what was committed
-// meanwhile. Any goroutine may call it.
+// Revalidating reports whether the loop was paused, so that the metadata may lack ops that were
+// committed meanwhile. It is safe for concurrent use.
 func (m *Shard) Revalidating() bool { return m.pauses.Revalidating() }
 
-// watchPauses is called before each turn and tick.
+// watchPauses checks for a process pause before each turn and tick.
 func (m *Shard) watchPauses(ticks int64) {
 	if pause := m.pauses.Observe(ticks); pause > 0 {
 		m.cfg.Note("this node stood still, or its clock has jumped; it answers again when it has heard the others", "for", pause.Round(time.Millisecond))
@@ -18,14 +18,15 @@ func (m *Shard) watchPauses(ticks int64) {
 	}
 }
 
-// endRevalidation is called when the node was told whether the metadata may be read.
+// endRevalidation ends a pause once the core has heard from a quorum. It must run after
+// Config.Leads has published whether the metadata is readable.
 func (m *Shard) endRevalidation() {
 	if m.pauses.Pending() && !m.group.Core().Revalidating() {
 		m.pauses.Revalidated()
 	}
 }
 
-// When runs f on the loop once op is applied, or after some time with false.
+// When calls f on the loop with true once op is applied, or with false after a timeout.
 func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	if op <= m.group.Core().CommitMin() {
 		f(true)
@@ -34,10 +35,9 @@ func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	m.readers.Add(op, f)
 }
 
-// Primary tells which replica leads the metadata group, as far as this one knows: false
-// if it has not heard of one lately.
+// Primary returns the primary of the metadata group, and whether this replica has heard from it
+// recently.
 func (m *Shard) Primary() (uint8, bool) { return m.group.Primary() }
 
-// Readable reports whether the metadata here is recent enough to be read: see
-// dataGroup.readable.
+// Readable reports whether this node's metadata is recent enough to serve reads.
 func (m *Shard) Readable() bool { return m.group.Readable() }

@@ -13,9 +13,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Open recovers the metadata group: the newest snapshot, after it was verified and
-// compared with the superblock, then the log above it, through the same code as live commits.
-// What does not fit together is refused by name.
+// Open recovers the metadata group. It verifies the newest snapshot against the superblock, loads
+// it, and replays the log after it through the same code as live commits. If the files do not
+// belong together, the error names them.
 func Open(cfg Config) (*Shard, error) {
 	host := replica.NewHost(replica.HostConfig{
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
@@ -71,13 +71,13 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 	return m.startGroup(&replay, vsr.Recovered{Fresh: recovered.State == nil && replay.Head.Op == 0, State: promised.State, Checkpoint: base.Op})
 }
 
-// noteCommitted has the superblock know which ops the start has applied, as groups are about
-// to be made of them. The start knows them as committed from a later prepare, and a view may
-// drop that one (see announceChanges).
+// noteCommitted records in the superblock which ops recovery has applied, because the node is about
+// to create groups from them. Recovery knows that they are committed only from a later prepare,
+// which a view change may drop. See announceChanges.
 //
-// The superblock is written in any case. If the sync of its directory failed in the process
-// before, its newest record can be read, but may be gone after a power loss, and no later
-// sync tells.
+// It writes the superblock even if nothing has changed. The previous process may have failed to
+// sync the directory. The newest record would then be readable but could vanish in a power loss,
+// and a later sync would not reveal that.
 func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, replicas int) (superblock.State, error) {
 	if replicas == 1 {
 		return state, nil
@@ -89,8 +89,8 @@ func noteCommitted(store superblock.Store, state superblock.State, applied vsr.O
 	return state, nil
 }
 
-// recoverPromise reads what this replica has promised. The log has each promise first: if the
-// superblock knows a later one, the end of the log is lost.
+// recoverPromise reads the view state from the log. The log is always written before the
+// superblock, so a later view in the superblock means that the end of the log is lost.
 func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (replica.Promise, error) {
 	var p replica.Promise
 	if recovered.State != nil {
@@ -106,9 +106,9 @@ func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (repli
 	return p, nil
 }
 
-// loadSnapshot makes the machine from the newest snapshot, if there is one, and returns the
-// header of the op that it covers. The snapshot must be the one that the superblock names, or
-// a newer one.
+// loadSnapshot creates the state machine from the newest snapshot, if there is one, and returns the
+// header of the snapshot's op. The snapshot must be the one that the superblock names, or a newer
+// one.
 func (m *Shard) loadSnapshot(state superblock.State) (vsr.Header, error) {
 	generations, err := snapshotsOf(&m.cfg).List()
 	if err != nil {
@@ -154,7 +154,7 @@ func (m *Shard) openLog() (wal.RecoveredGroup, error) {
 	return replica.RecoveredGroup(recovered, vsr.MetadataGroup), nil
 }
 
-// replay applies what the log holds above the snapshot and is known to be committed.
+// replay applies the ops after the snapshot that are known to be committed.
 func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay, error) {
 	m.ckpt.head = base
 	known := vsr.Op(state.CommitMax)

@@ -7,17 +7,21 @@ import (
 	"galgo/internal/vsr"
 )
 
-// refusedMax bounds the refusals of one generation of refusedRequests.
+// refusedMax is the size of one generation of refusedRequests.
 const refusedMax = 4096
 
-// refusedRequests are the latest requests that the log has refused. The client table keeps few answers
-// and then says code 59, which stock clients read as a success. This is no replicated state: each replica
-// notes what it applies, and code 59 stays for what it does not know.
+// refusedRequests remembers the errors of recently committed requests. The client table keeps only
+// a few responses per client. It responds to an older retry with code 59 (already applied), which
+// Iggy's clients take for success.
+//
+// This is a cache, and not replicated state. Each replica records the ops that it applies, and
+// still returns code 59 for a request that it does not find.
 type refusedRequests struct {
 	recent, old map[requestKey]refusedRequest
 }
 
-// requestKey has the op that made the client's entry, as numbers begin anew with each entry.
+// requestKey identifies a request. It includes the op that created the client's table entry,
+// because request numbers restart with each entry.
 type requestKey struct{ entry, number uint64 }
 
 type refusedRequest struct {
@@ -27,7 +31,7 @@ type refusedRequest struct {
 	operation     schema.Operation
 }
 
-// note notes an op that was applied, if it is a request that was refused for good.
+// note records an applied op if it was a client's request and failed with a final error.
 func (rs *refusedRequests) note(view *metadata.View, p *vsr.Prepare, out *metadata.Output) {
 	operation := schema.Operation(p.Operation)
 	if p.Request == 0 || out.Verdict.Kind != metadata.VerdictNew {
@@ -38,7 +42,7 @@ func (rs *refusedRequests) note(view *metadata.View, p *vsr.Prepare, out *metada
 		return
 	}
 	c, ok := view.Client(p.Client)
-	if !ok || c.LatestCommit != uint64(p.Op) { // the table has not recorded it, so it may run again
+	if !ok || c.LatestCommit != uint64(p.Op) { // the client table has not recorded the request, so it may run again
 		return
 	}
 	if rs.recent == nil || len(rs.recent) >= refusedMax {
@@ -47,12 +51,12 @@ func (rs *refusedRequests) note(view *metadata.View, p *vsr.Prepare, out *metada
 	rs.recent[requestKey{c.Born, p.Request}] = refusedRequest{p.RequestSum, uint64(p.Op), p.Timestamp, code, operation}
 }
 
-// recall replaces the answer to a request that the client table has forgotten by its refusal.
+// recall replaces the response "already applied" by the request's original error, if that is known.
 func (rs *refusedRequests) recall(view *metadata.View, req *metadata.Request, response metadata.Response) metadata.Response {
 	if response.Code != galgo.CodeRequestAlreadyApplied {
 		return response
 	}
-	c, _ := view.Client(req.Client) // without an entry the answer is an eviction
+	c, _ := view.Client(req.Client) // the entry exists, or the response would be an eviction
 	name := requestKey{c.Born, req.Request}
 	r, ok := rs.recent[name]
 	if !ok {

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Submit runs a request. done is called once, on the loop.
+// Submit proposes a request. It calls done exactly once, on the loop.
 func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 	if m.pauses.Overdue() || !m.group.Core().Serving() {
 		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
@@ -17,7 +17,8 @@ func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 	}
 	req, refusal, refused := m.preflight(req)
 	busy := m.queue.isBusy(req.Client)
-	// The table may repeat the answer to an op whose changes this node has still to make.
+	// The client table has the response to this retry, but this node has not finished the op's
+	// changes yet.
 	if refused && refusal.Outcome == metadata.OutcomeReply && m.held.has(&refusal) {
 		done(resultOf(req.Operation, galgo.CodeTransientNotCommitted))
 		return
@@ -37,10 +38,10 @@ func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 	m.queue.push(queuedRequest{req, done})
 }
 
-// refusal is the answer that the present state gives, unless the client may know a later
-// state: others have applied more than this replica, or the op of the client's login, or of
-// what it signs in with, is not applied here. The client is then told to try again. A primary
-// that was deposed and has not noticed yet refuses nobody for good.
+// refusal returns r, or a retriable error if the client may have seen a later state than this
+// replica. That is the case if other replicas have applied more ops, or if the op of the client's
+// login or credential is not applied here. A deposed primary that has not noticed yet thus gives no
+// final refusal.
 func (m *Shard) refusal(req metadata.Request, r metadata.Response) metadata.Response {
 	behind := m.group.Lagging() || seenOp(&req) > uint64(m.group.Core().CommitMin()) && m.cfg.Replicas > 1
 	if behind && r.Outcome != metadata.OutcomeReply {
@@ -49,7 +50,7 @@ func (m *Shard) refusal(req metadata.Request, r metadata.Response) metadata.Resp
 	return r
 }
 
-// seenOp is the last op of which the client is known to have seen the outcome.
+// seenOp returns the latest op whose result the client is known to have seen.
 func seenOp(req *metadata.Request) uint64 {
 	if req.Operation == schema.OperationRegister {
 		if by, err := metadata.DecodeCredential(req.Body); err == nil {
@@ -59,8 +60,8 @@ func seenOp(req *metadata.Request) uint64 {
 	return req.Session
 }
 
-// preflight makes the checks that come before the log: first the bounds of the request
-// itself, then the client table, which knows requests that were run before.
+// preflight validates a request before it is queued, and then looks it up in the client table,
+// which recognizes retries. It returns the request to propose, or a response and true.
 func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Response, bool) {
 	view := m.machine.View()
 	switch req.Operation {
@@ -78,7 +79,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationRaiseLevel:
-		// A node of a later release may pass on a level that this one would stop at.
+		// A node of a newer release may forward a level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
@@ -96,7 +97,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	return req, m.refused.recall(view, &req, reply), final
 }
 
-// responseOfLogin turns what the client table says of a login into its refusal.
+// responseOfLogin returns the response for a refused login, or false if the login was accepted.
 func responseOfLogin(l metadata.Login) (metadata.Response, bool) {
 	switch l {
 	case metadata.LoginAccepted:
@@ -119,7 +120,8 @@ func codeOf(err error) galgo.Code {
 	return galgo.CodeInvalidCommand
 }
 
-// responseOf turns what the client table says into the answer; false: the request is to be run.
+// responseOf turns a verdict of the client table into a response. It returns false if the request
+// is new and must run.
 func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, bool) {
 	switch v.Kind {
 	case metadata.VerdictNew:
@@ -132,12 +134,12 @@ func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, boo
 		return metadata.Response{Outcome: metadata.OutcomeReply, Body: v.Reply.Body(), Operation: v.Reply.Operation, Op: v.Reply.Op, Timestamp: v.Reply.Timestamp}, true
 	case metadata.VerdictAlreadyApplied:
 		return resultOf(op, galgo.CodeRequestAlreadyApplied), true
-	default: // EpochAhead, ChecksumMismatch: no honest client gets here
+	default: // EpochAhead and ChecksumMismatch, which a correct client never causes
 		return metadata.Response{Outcome: metadata.OutcomeDrop}, true
 	}
 }
 
-// propose moves waiting requests into the pipeline while there is room.
+// propose moves queued requests into the pipeline while it has capacity.
 func (m *Shard) propose() {
 	for len(m.queue.calls) > 0 && (m.group.Core().Room() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() {
 		call := m.queue.pop()
@@ -145,7 +147,7 @@ func (m *Shard) propose() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
 		}
-		// Checked again, as a request before it in the queue may have changed the state.
+		// Check again, because an earlier request in the queue may have changed the state.
 		if reply, final := m.recheck(call.req); final {
 			m.queue.finish(call, m.refusal(call.req, reply))
 			continue
@@ -169,7 +171,8 @@ func (m *Shard) propose() {
 	}
 }
 
-// admitPartitions comes after the client table, so that a request that has run gets its first answer again.
+// admitPartitions enforces Config.PartitionsMax. It runs after the lookup in the client table, so
+// that a retry gets its original response.
 func (m *Shard) admitPartitions(req *metadata.Request) (ok bool) {
 	if m.cfg.PartitionsMax == 0 {
 		return true

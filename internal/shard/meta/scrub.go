@@ -14,15 +14,17 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// checkSnapshot has the scrub look at the small files now. It writes a snapshot anew only if file and copy are
-// proven damaged: a sealed one gets another checksum, which a crash could keep from the superblock.
+// checkSnapshot verifies the small files immediately. The snapshot is rewritten only if both the
+// file and its copy prove corrupt. Rewriting an encrypted snapshot changes its checksum, and a
+// crash could strike before the superblock has the new one.
 func (m *Shard) checkSnapshot() {
-	if m.scrub.Idle() { // else the peer asks again
+	if m.scrub.Idle() { // otherwise the peer's next request triggers the check
 		m.scrub.CheckSmallFiles()
 	}
 }
 
-// Scrub is as Data.Scrub.
+// Scrub advances the scrub of the metadata's files. Call it about once a second, even if the scrub
+// is disabled.
 func (m *Shard) Scrub(step shard.ScrubStep) {
 	s := m.scrub
 	if m.identity == nil && s.Idle() {
@@ -43,7 +45,8 @@ func (m *Shard) Scrub(step shard.ScrubStep) {
 
 func (m *Shard) snapshotName() string { return snapshotsOf(&m.cfg).Name(uint64(m.ckpt.op)) }
 
-// renew ignores errors: the scrub looks at the file again.
+// renew rewrites a corrupt file from memory. It ignores errors, because the scrub checks the file
+// again.
 func (m *Shard) renew(f corruption.Finding) {
 	ignore := func(error) {}
 	switch k := &m.ckpt; {
@@ -62,7 +65,7 @@ func (m *Shard) renew(f corruption.Finding) {
 		m.release(k.op, ignore)
 	case f.Kind == corruption.InLog:
 		m.Checkpoint(ignore)
-	case f.File < m.snapshotName(): // of an earlier generation
+	case f.File < m.snapshotName(): // an older snapshot, which is no longer needed
 		m.cfg.Executor.Go(sched.QueueCheckpoint, func() error {
 			return errors.Join(m.cfg.Disk.Remove(f.File), m.cfg.Disk.Remove(f.File+disk.CopySuffix))
 		}, ignore)
@@ -73,7 +76,7 @@ func (m *Shard) renew(f corruption.Finding) {
 	}
 }
 
-// NoteRepaired adds what the node has mended outside of the shards.
+// NoteRepaired records a repair that the node has made outside of the shards.
 func (m *Shard) NoteRepaired(f corruption.Finding) { m.findings.Repaired(f) }
 
 // KeepCopies is the last step of a start; see datadir.RenewCopies. repaired is the result of

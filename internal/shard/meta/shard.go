@@ -16,63 +16,61 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Config is what the driver of the metadata group needs to know.
+// Config configures the metadata shard. Its callbacks run on the shard's event loop, or within
+// Open.
 type Config struct {
 	Disk     disk.Disk
 	Clock    sched.Clock
 	Executor sched.Executor
 	Cluster  [16]byte
 	replica.Replication
-	Pipeline int // ops that wait for their quorum
-	// PartitionsMax bounds the partitions of all topics together; 0: no limit. Ops in the pipeline may exceed it.
+	Pipeline int // maximum number of uncommitted ops
+	// PartitionsMax limits the total number of partitions; 0 means no limit. Ops that are already
+	// in the pipeline may exceed it.
 	PartitionsMax int
 
 	WALFileSize int64
 	WALSpare    int
 	Salt        uint64 // unguessable; see wal.Options
-	SyncApart   int    // as in DataConfig
+	SyncApart   int    // see replica.LogWriterConfig
 	Vault       *cipher.Vault
 
-	// A checkpoint is due when CheckpointSlots - CheckpointMargin ops, or
-	// CheckpointBytes of log, have come since the last.
+	// A checkpoint is due after CheckpointSlots - CheckpointMargin ops, or after CheckpointBytes of
+	// log.
 	CheckpointSlots  uint64
 	CheckpointMargin uint64
 	CheckpointBytes  int64
 
-	// Publish makes a new view visible. It is called before the answers that
-	// depend on it are given.
+	// Publish makes a new view of the metadata visible. It is called before any response that
+	// depends on the view.
 	Publish func(*metadata.View, vsr.Op)
-	// Changed tells the node which groups have to be made, removed or purged.
-	// done is to be called on the loop when that has happened: the client's
-	// answer waits for it.
+	// Changed has the node create, remove or purge partition groups. The node calls done on the
+	// loop afterwards, and only then does the client get its response.
 	Changed func(changes []metadata.Change, done func())
-	// Busy lists the partitions of a consumer group whose owners may have messages that
-	// they have not committed, as of now; nil: none ever is.
+	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
+	// have not committed yet. It may be nil.
 	Busy func(*metadata.ConsumerGroup) []uint32
-	// HandOvers lists the partitions on their way to other members that may be handed
-	// over; nil: none ever may.
+	// HandOvers lists the revoked partitions that may now pass to their new owners. It may be nil.
 	HandOvers func(v *metadata.View, now uint64) []metadata.Completion
-	// AbsenceTicks is after how long without a sign of a node the sessions of its connections
-	// are detached; 0: not before it comes back in another life.
+	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.
+	// With 0, they are detached only when the node restarts.
 	AbsenceTicks uint64
-	// Installed tells the node that the metadata was replaced by a later state,
-	// which came from a peer and is published: the groups have to be made to fit it.
+	// Installed reports that a peer's snapshot has replaced the metadata and has been published.
+	// The node adjusts its groups to it, and then calls done.
 	Installed func(done func())
-	// CaughtUp tells the node to recover its partitions from the published view: see BehindGroups.
+	// CaughtUp has the node recover its partitions from the published view; see Shard.BehindGroups.
 	CaughtUp func()
-	// Leads is told after each turn who leads the group, as far as is known here, and
-	// whether the metadata here is recent enough to be read; nil where nobody asks.
+	// Leads gets the results of Shard.Primary and Shard.Readable after each turn. It may be nil.
 	Leads func(primary uint8, known, readable bool)
-	// Observe is told of each operation before it is applied, live and when the log is
-	// replayed; nil where nobody watches.
+	// Observe is called before each op is applied, including during recovery. It may be nil.
 	Observe func(*vsr.Prepare)
-	// Fail reports that the node must stop, with the reason.
+	// Fail stops the node.
 	Fail func(error)
-	// Note reports what an operator may want to read.
+	// Note logs an event for the operator.
 	Note func(msg string, args ...any)
 }
 
-// Shard drives the metadata group. Every method runs on its loop.
+// Shard drives the metadata group. Unless stated otherwise, its methods must run on its event loop.
 type Shard struct {
 	cfg     Config
 	machine *metadata.Machine
@@ -88,23 +86,23 @@ type Shard struct {
 	super            superblockWriter
 	promises         promiseKeeper
 	unannounced      []groupChanges
-	groupsAt         vsr.Op // the groups on this disk are those of this op at the latest, as of the start
+	groupsAt         vsr.Op // at startup, the groups on disk reflected no op after this one
 	behindGroups     bool
 	held             heldResponses
 	transfer         *replica.Transfer
 	install          installState
 	retries          *sched.RetryQueue
 	scrub            *shard.FileScrubber
-	identity         *superblock.Identity // for the scrub; nil until that has read it
+	identity         *superblock.Identity // content of FORMAT, from which the scrub rewrites it; nil until read
 	findings         *corruption.Tracker
-	handOversPending int // hand-overs under way
+	handOversPending int // proposed and not yet committed
 	liveness         liveness
 	readers          replica.Readers
 	unsound          atomic.Bool // see Sound
 }
 
-// Turn does what the inputs since the last turn made due. The owner of the loop
-// calls it after each batch of inputs.
+// Turn does the work that has become due since the last turn. The loop calls it after each batch of
+// inputs.
 func (m *Shard) Turn() {
 	m.watchPauses(0)
 	for {
@@ -130,8 +128,7 @@ func (m *Shard) Turn() {
 	m.writer.Flush()
 }
 
-// apply runs a committed operation: the only way in which metadata changes, live
-// and when the log is replayed.
+// apply applies a committed op, both in normal operation and during recovery.
 func (m *Shard) apply(p *vsr.Prepare) metadata.Output {
 	if m.cfg.Observe != nil {
 		m.cfg.Observe(p)
@@ -147,7 +144,7 @@ func (m *Shard) apply(p *vsr.Prepare) metadata.Output {
 	return out
 }
 
-// Tick passes one unit of time, some 10 ms.
+// Tick advances the shard's timers by one tick, which is about 10 ms.
 func (m *Shard) Tick() {
 	m.watchPauses(1)
 	m.writer.Tick()
@@ -166,15 +163,13 @@ func (m *Shard) Tick() {
 	m.group.Tick()
 }
 
-// Ticking reports whether the driver waits for time to pass: an idle one need not
-// be woken.
+// Ticking reports whether the shard needs ticks. If not, the loop may sleep until the next input.
 func (m *Shard) Ticking() bool {
 	return m.cfg.Replicas > 1 || m.writer.Ticking() || m.ckpt.backoff.Waiting() || m.machine.View().IsRevoking()
 }
 
-// handOver completes the hand-over of partitions whose owners are done with them, or were
-// given time enough. Only the primary decides this by its clock; what it decides is in the
-// log.
+// handOver passes revoked partitions to their new owners once the old owners have finished or timed
+// out. Only the primary consults its clock for that, and it proposes the decision as an op.
 func (m *Shard) handOver() {
 	if m.handOversPending > 0 || m.cfg.HandOvers == nil || !m.machine.View().IsRevoking() || !m.group.Core().Serving() {
 		return
@@ -185,7 +180,8 @@ func (m *Shard) handOver() {
 	}
 }
 
-// AnnounceCommit has a primary tell its commit point now, and not with the next tick.
+// AnnounceCommit makes a primary send its commit point to the backups now, instead of with the next
+// tick.
 func (m *Shard) AnnounceCommit() {
 	m.group.Core().AnnounceCommit()
 	m.group.Touch()
@@ -197,13 +193,13 @@ func (m *Shard) View() *metadata.View { return m.machine.View() }
 // CommitMin returns the last applied op.
 func (m *Shard) CommitMin() vsr.Op { return m.group.Core().CommitMin() }
 
-// Close marks and closes the log. Nothing may be under way.
+// Close marks the end of the log and closes it. No job may be running.
 func (m *Shard) Close() error { return m.log.Close() }
 
 // LogFirst returns the lowest op that the log still holds.
 func (m *Shard) LogFirst() vsr.Op { return m.log.First(vsr.MetadataGroup) }
 
-// Deliver hands the metadata group a message from another replica.
+// Deliver handles a message from another replica.
 func (m *Shard) Deliver(msg vsr.Message) {
 	if !m.group.Valid(&msg) {
 		return
@@ -212,7 +208,7 @@ func (m *Shard) Deliver(msg vsr.Message) {
 	m.group.Step(msg)
 }
 
-// LinkDown says that the connection to a replica broke.
+// LinkDown reports that the connection to a replica broke.
 func (m *Shard) LinkDown(replica uint8) {
 	m.group.LinkDown(replica)
 }

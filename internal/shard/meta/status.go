@@ -5,15 +5,14 @@ import (
 	"galgo/internal/shard"
 )
 
-// Stats describes the metadata as they are now. Call it on the loop.
+// Stats returns the current statistics of the shard.
 func (m *Shard) Stats() shard.Stats {
 	f := shard.Stats{Events: m.host.Events(), Findings: m.findings.Snapshot(), Groups: []replica.Status{m.Status()}, CheckpointFailures: m.ckpt.backoff.Failures()}
 	f.LogBytes, f.LogLive = m.log.Usage()
 	return f
 }
 
-// StepDown gives up the primaryship of the metadata group, to the replica that is
-// returned. Call it on the loop. The errors are vsr.ErrNotPrimary and vsr.ErrNoSuccessor.
+// StepDown hands the role of primary to another replica; see replica.Group.StepDown.
 func (m *Shard) StepDown() (uint8, error) {
 	to, err := m.group.StepDown()
 	if err == nil {

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// superblockWriter writes the node's superblock, one write at a time. Updates that come while
-// a write is under way go into the next one, together.
+// superblockWriter writes the node's superblock, one write at a time. Updates that arrive during a
+// write are batched into the next one.
 type superblockWriter struct {
 	store superblock.Store
 	exec  sched.Executor
@@ -27,8 +27,8 @@ type superblockUpdate struct {
 	done   func(error)
 }
 
-// update makes a change durable; done is called on the loop. After an error the superblock is
-// as it was, without any of the updates that were written together.
+// update makes a change durable and calls done on the loop. If the write fails, none of the updates
+// in its batch takes effect.
 func (w *superblockWriter) update(change func(*superblock.State), done func(error)) {
 	w.waiting = append(w.waiting, superblockUpdate{change, done})
 	w.flush()
@@ -56,9 +56,9 @@ func (w *superblockWriter) flush() {
 	})
 }
 
-// noteResult takes the outcome of a write of the superblock that is not a
-// checkpoint's. If such writes keep failing the node stops, as other replicas wait for its
-// vote.
+// noteResult handles the result of a superblock write other than a checkpoint's, and reports
+// whether it succeeded. If such writes keep failing, it stops the node, because other replicas are
+// waiting for its vote.
 func (w *superblockWriter) noteResult(err error) bool {
 	if err == nil {
 		w.backoff.Reset()
