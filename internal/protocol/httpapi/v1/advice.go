@@ -20,7 +20,7 @@ var advices = []advice{
 	{"free disk space, or check the device; the node recovers by itself", true,
 		[]string{"checkpoint failed", "segment not written", "the log takes nothing", "the superblock was not written"}},
 	{"stored data may be corrupt: stop this node and run galgo verify on its directory", true,
-		[]string{"poll could not be read", "a peer asked for an op that cannot be read"}},
+		[]string{"cannot read messages for a poll", "a peer asked for an op that cannot be read"}},
 	{"galgo cluster status shows whether everything is repaired; check the node's disk and memory", false,
 		[]string{"damage found", "damage mended", "a damaged file was not written", "another replica has other messages"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability memory"}},
