@@ -116,7 +116,7 @@ func TestMCPPrefersItsVariablesToARememberedLogin(t *testing.T) {
 	wantExit(t, environ, "user create ann secret", ExitOK)
 	wantExit(t, environ, "login", ExitOK)
 	assist(t, "", environ...)("get_overview", "{}", "problems")
-	assist(t, "", append(environ, "GALGO_USERNAME=ann", "GALGO_PASSWORD=secret")...)("get_overview", "{}", "no right")
+	assist(t, "", append(environ, "GALGO_USERNAME=ann", "GALGO_PASSWORD=secret")...)("get_overview", "{}", "lacks the permission")
 	wantExit(t, environ, "mcp", ExitOK) // stdin ends
 }
 

@@ -49,7 +49,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var warnings atomic.Int32
 		log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {
-			if strings.Contains(msg, "ends soon") {
+			if strings.Contains(msg, "expires soon") {
 				warnings.Add(1)
 			}
 		}})

@@ -87,22 +87,22 @@ test('buttons follow rights, and a missing right is explained and signs nobody o
   const rights = (list) => ['-s', `${stream_id}#${id}:${list}`];
   await node.galgo('user', 'create', 'reader', 'secret', ...rights('read_topic,poll_messages'));
   const tab = await visit(t, '#/', { user: 'reader', password: 'secret' });
-  await tab.sees('the right read_servers');
+  await tab.sees('the permission read_servers');
   await tab.seesRows(['open']);
   await tab.go(closed.address);
-  await tab.sees(/no right.*galgo user grant/);
+  await tab.sees(/lacks the permission.*galgo user grant/);
   await tab.go(`${topic.address}/details`);
   assert.ok(await tab.button('Delete…').isDisabled());
   await tab.follow('Messages');
   await tab.sees('hello');
   await tab.button('Send…').press('Enter');
-  await tab.sees('the right send_messages');
+  await tab.sees('the permission send_messages');
 
   await node.galgo('user', 'permissions', 'reader', ...rights('read_topic,poll_messages,send_messages'));
   await tab.click('Send…');
   await node.galgo('user', 'permissions', 'reader', ...rights('read_topic,poll_messages'));
   await tab.click('Send');
-  await tab.sees('no right', tab.dialog);
+  await tab.sees('lacks the permission', tab.dialog);
   await node.galgo('user', 'delete', 'reader');
   await tab.sees('You were signed out');
 });

@@ -85,7 +85,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidPersonalAccessToken: signIn,
 	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "make a new one: galgo pat create"},
 	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
-	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user has no right to do this", next: "have the permission granted: galgo user grant"},
+	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "have the permission granted: galgo user grant"},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),

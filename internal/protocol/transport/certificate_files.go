@@ -145,7 +145,7 @@ func (f *reloadable[T]) warnIfExpiring() {
 		return
 	}
 	f.warned = time.Now()
-	f.log.Warn("the "+f.what+" ends soon or has ended; renew it, or new connections will be refused", certificateAttrs(f.setting, f.files[0], c)...)
+	f.log.Warn("the "+f.what+" expires soon or has expired; renew it, or new connections will be refused", certificateAttrs(f.setting, f.files[0], c)...)
 }
 
 func certificateAttrs(setting, file string, c *x509.Certificate) []any {

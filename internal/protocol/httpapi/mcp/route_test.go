@@ -130,8 +130,8 @@ func TestSendingTakesTheWishAndTheRight(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann, root := connect(t, maySend, n.SignIn("ann", "secret")), connect(t, maySend, n)
-	ann.refused("send_messages", one, "no right", "idempotency_key")
-	ann.refused("read_messages", topic, "no right")
+	ann.refused("send_messages", one, "lacks the permission", "idempotency_key")
+	ann.refused("read_messages", topic, "lacks the permission")
 	root.want("send_messages", one, `"offset":0`)
 	root.want("send_messages", one, `"offset":1`)
 }
