@@ -8,26 +8,24 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Admit turns a client's metadata request into what enters the log, or refuses it
-// with a *galgo.Error whose code is the status of the reply. It is run by the
-// primary, before the request costs an op: whatever does not decode, is out of
-// static bounds or has an unknown option goes no further, so that Apply never
-// meets it. What is checked here depends on the request alone, with one exception:
-// the size limit of an updated topic is compared with its segment size.
+// Admit turns a client's metadata request into the operation and body for the log. It rejects an
+// invalid request with a *galgo.Error, whose code is the status of the reply. The primary runs it
+// before proposing, so that Apply never sees a body that does not decode, exceeds a static limit or
+// has an unknown option. The checks depend only on the request, with one exception: the size limit
+// of an updated topic is compared with its segment size.
 //
-// CreateTopic and CreatePartitions become the operations 64 and 65. Bytes behind
-// the last field of a request, which clients may send, stay out of the log.
+// CreateTopic and CreatePartitions become the operations 64 and 65. Trailing bytes after the last
+// field, which clients may send, are dropped.
 //
-// Some requests have been rewritten before they come here:
+// Some requests are rewritten before they reach Admit:
 //
-//   - those with a secret by the broker, which keeps it out of the log: Register is a Credential,
-//     and what makes a password or a token is a NewUser, NewPassword or NewToken;
-//   - a change of permissions by the broker too, as NewPermissions;
-//   - DeleteSegments by the primary, which has looked up the segments: see Truncation.
+//   - The broker keeps secrets out of the log. Register becomes a Credential, and a request that
+//     sets a password or creates a token becomes a NewUser, NewPassword or NewToken.
+//   - The broker turns a change of permissions into NewPermissions.
+//   - The primary looks up the segments for DeleteSegments; see Truncation.
 //
-// What Admit returns for a JoinConsumerGroup is completed by JoinWithBusy. Logout enters the log
-// without a body. Operations that galgo proposes itself do not pass through Admit: a client that
-// names one is refused.
+// JoinWithBusy completes the body that Admit returns for JoinConsumerGroup. Logout has no body in
+// the log. Operations that galgo proposes itself bypass Admit, which rejects them from a client.
 func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, logBody []byte, err error) {
 	switch op {
 	case schema.OperationLogout:
@@ -80,10 +78,10 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	if op.IsChange() {
 		return 0, nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v is not available in this release", op)
 	}
-	return 0, nil, galgo.Errorf(galgo.CodeInvalidCommand, "operation %d is none of the metadata group", op)
+	return 0, nil, galgo.Errorf(galgo.CodeInvalidCommand, "operation %d is not a metadata operation", op)
 }
 
-// admitted decodes a body, lets check judge it, and returns the body for the log.
+// admitted decodes a body, validates it with check, and returns the body for the log.
 func admitted[T any](
 	op schema.Operation, body []byte, decode func([]byte) (T, error), check func(T) ([]byte, error),
 ) (schema.Operation, []byte, error) {
@@ -98,7 +96,7 @@ func admitted[T any](
 	return op, logBody, nil
 }
 
-// canonical encodes a request again, without the bytes that the client wrote behind it.
+// canonical re-encodes a request, which drops any trailing bytes.
 func canonical[T schema.Body](req T) ([]byte, error) { return req.Append(nil), nil }
 
 func admitUpdateUser(req schema.UpdateUserRequest) ([]byte, error) {
@@ -155,7 +153,7 @@ func (v *View) admitUpdateTopic(req schema.UpdateTopicRequest) ([]byte, error) {
 	return canonical(req)
 }
 
-// codeOf returns the code of an error about a request. An error without a code is about a body that
+// codeOf returns the code of an error about a request. An error without a code means that the body
 // does not decode.
 func codeOf(err error) galgo.Code {
 	if code, ok := galgo.CodeOf(err); ok {

@@ -6,16 +6,16 @@ import (
 	"galgo"
 )
 
-// Which member has which partition of a consumer group. The functions below change a copy of a group
-// before it is stored. Their result depends on the group and on their arguments alone, so it is the
-// same on every replica.
+// This file is the partition assignor of consumer groups. Its functions modify a copy of a group
+// before it is stored. They are deterministic, so every replica computes the same assignment.
 //
 //   - Every partition has one owner as long as the group has members.
-//   - A member that joins gets what others have above their fair share (share).
-//   - A partition is busy if its owner may have messages of it that it has not committed. It is not
-//     moved at once but revoked: the owner may commit and not poll, until a primary proposes to hand
-//     it over (handOver).
-//   - When a member leaves, or the number of partitions changes, all partitions are dealt anew (deal).
+//   - A new member gets the partitions that other members have above an even split (rebalance).
+//   - A partition is busy if its owner may have polled messages that it has not committed. Moving it
+//     at once would deliver them twice, so it is revoked instead: the owner may commit but not poll,
+//     until the primary proposes to hand it over (handOver).
+//   - When a member leaves, or the partition count changes, all partitions are reassigned
+//     (assignRoundRobin).
 
 // copied returns a copy of the group that may be changed.
 func (g *ConsumerGroup) copied() *ConsumerGroup {
@@ -43,8 +43,9 @@ func (g *ConsumerGroup) revoking() bool {
 	return slices.ContainsFunc(g.Members, func(m Member) bool { return len(m.Revoked) > 0 })
 }
 
-// assignRoundRobin assigns all partitions from scratch, in turn. Busy partitions may move too, and revocations are
-// dropped: the group does not wait for a member that has left, since it cannot commit any more.
+// assignRoundRobin assigns all partitions from scratch. Busy partitions may move too, and pending
+// revocations are dropped: a member that has left can no longer commit, so there is nothing to wait
+// for.
 func (g *ConsumerGroup) assignRoundRobin(partitions uint32) {
 	g.Generation++
 	for i := range g.Members {
@@ -59,8 +60,8 @@ func (g *ConsumerGroup) assignRoundRobin(partitions uint32) {
 	}
 }
 
-// rebalance gives members without partitions, such as a new one, what others have above their fair share.
-// A busy partition stays with its owner for now, as a revocation.
+// rebalance moves partitions from members that have more than an even split to members that have
+// none, such as a new one. A busy partition is only revoked, and stays with its owner for now.
 func (g *ConsumerGroup) rebalance(partitions uint32, now uint64, busy func(uint32) bool) {
 	g.Generation++
 	g.assignUnowned(partitions)
@@ -75,8 +76,8 @@ func (g *ConsumerGroup) rebalance(partitions uint32, now uint64, busy func(uint3
 	}
 }
 
-// release takes the partitions in excess that are not busy from their owners. It does so in one pass,
-// since a group may have a million partitions.
+// release removes the excess partitions that are not busy from their owners. It makes a single
+// pass, because a group may have a million partitions.
 func (g *ConsumerGroup) release(excess []holding, busy func(uint32) bool) {
 	free := make(map[uint32]bool, len(excess))
 	for _, e := range excess {
@@ -118,7 +119,7 @@ func (g *ConsumerGroup) assignUnowned(partitions uint32) {
 	}
 }
 
-// idle returns the members, by index, that have no partition and will be handed none.
+// idle returns the indexes of the members that have no partition and are not waiting for one.
 func (g *ConsumerGroup) idle() (idle []int) {
 	expects := map[uint32]bool{}
 	for i := range g.Members {
@@ -140,9 +141,9 @@ type holding struct {
 	partition uint32
 }
 
-// excess returns the partitions that members have above their fair share, without those already
-// revoked. Of each member it takes the last ones. If the partitions do not divide evenly, the first
-// members with more than the share keep one more.
+// excess returns the partitions that members have above an even split, not counting revoked ones.
+// It picks each member's last partitions. If the partitions do not divide evenly, the first members
+// above the split keep one extra.
 func (g *ConsumerGroup) excess(partitions uint32) (excess []holding) {
 	fair, spare := int(partitions)/len(g.Members), int(partitions)%len(g.Members)
 	for i := range g.Members {
@@ -167,8 +168,8 @@ func (g *ConsumerGroup) excess(partitions uint32) (excess []holding) {
 	return excess
 }
 
-// give makes another member the owner of a partition that release has taken away. One that is busy
-// still has its owner: it is revoked instead.
+// give assigns a released partition to another member. A busy partition has not been released, so
+// it is revoked instead.
 func (g *ConsumerGroup) give(e holding, to int, now uint64, busy bool) {
 	from, target := &g.Members[e.member], &g.Members[to]
 	if busy {
@@ -178,8 +179,8 @@ func (g *ConsumerGroup) give(e holding, to int, now uint64, busy bool) {
 	target.Partitions = append(target.Partitions, e.partition)
 }
 
-// handOver moves revoked partitions to the members that they are for. Each one makes a new generation.
-// Revocations that do not exist any more are skipped.
+// handOver moves revoked partitions to their new owners, and increments the generation for each. It
+// skips revocations that no longer exist.
 func (g *ConsumerGroup) handOver(list []HandOver) {
 	revoked := g.revocations()
 	received := map[uint32][]uint32{} // partitions, by the id of the member
@@ -226,9 +227,9 @@ func (g *ConsumerGroup) revocations() map[uint32]revocation {
 	return all
 }
 
-// evenOut revokes partitions until shares will differ by one at most. It does nothing while there are
-// other revocations. It is needed because share skips members that wait for a partition: after
-// several joins in a row one of them may have too many or too few.
+// evenOut revokes partitions so that the members' counts will differ by at most one. It does
+// nothing while other revocations are pending. It is needed because rebalance skips members that
+// are waiting for a partition, so several joins in a row can leave the assignment uneven.
 func (g *ConsumerGroup) evenOut(partitions uint32, now uint64) {
 	if g.revoking() {
 		return
@@ -244,8 +245,8 @@ func (g *ConsumerGroup) evenOut(partitions uint32, now uint64) {
 	}
 }
 
-// receivers lists who gets n partitions: the members below their fair share, each as often as it
-// lacks partitions, then those at their share until the list has n entries.
+// receivers returns the members that get n partitions: first each member below the even split, once
+// for each partition that it lacks, and then members at the split.
 func (g *ConsumerGroup) receivers(partitions uint32, n int) (list []int) {
 	fair := int(partitions) / len(g.Members)
 	for i := range g.Members {

@@ -34,7 +34,7 @@ func checkGroup(g *ConsumerGroup, partitions uint32) error {
 	for _, m := range g.Members {
 		for _, r := range m.Revoked {
 			if o, owned := owner[r.Partition]; !owned || o != m.ID || !ids[r.To] || r.To == m.ID {
-				return fmt.Errorf("partition %d is on its way from member %d to %d", r.Partition, m.ID, r.To)
+				return fmt.Errorf("partition %d has an invalid revocation from member %d to %d", r.Partition, m.ID, r.To)
 			}
 		}
 	}

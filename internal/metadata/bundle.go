@@ -5,19 +5,22 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// A bundle runs its changes in order, each as if it came alone, and ends early at one of these bounds. Its answer
-// tells how far it came; the client sends the rest again under a new number. Neither bound may ever change.
+// A bundle runs its changes in order, each as if it were a separate request, and stops early at one
+// of these limits. Its response shows how far it got, and the client sends the rest under a new
+// request number. The limits affect the result of Apply, so they must never change.
 const (
-	// bundleResponseMax is more than the answer to one change takes, in bytes. A bundle goes on only while the client
-	// table has that much left for its reply: a repeated bundle must learn the outcome of each change.
+	// bundleResponseMax exceeds the size of the response to any one change, in bytes. A bundle
+	// continues only while its reply can grow by that much and still be cached, because a retry
+	// must learn the result of each change.
 	bundleResponseMax = 1 << 10
-	// bundleChangesMax is from how many entries of Output.Changes on a bundle ends. That bounds the groups that an op makes and
-	// removes, and keeps the reply with its new partitions within the smallest frame.
+	// bundleChangesMax stops a bundle once Output.Changes has this many entries. That limits the
+	// consensus groups that one op creates or removes, and keeps the reply with its new partitions
+	// within the smallest frame size.
 	bundleChangesMax = 256
 )
 
-// loggedBundle is the body of schema.OperationBundle in the log. A part with a code was refused by Admit, and
-// that code is its answer.
+// loggedBundle is the body of schema.OperationBundle in the log. A part with a code was rejected by
+// Admit, and that code is its response.
 //
 //	off  size  field
 //	  0     1  version  1
@@ -30,18 +33,20 @@ func (parts loggedBundle) encode() []byte {
 
 func decodeLoggedBundle(body []byte) (loggedBundle, error) {
 	r := reader{part: "bundle body", b: body}
-	if r.version(internalVersion); r.err != nil {
+	r.version(internalVersion)
+	if r.err != nil {
 		return nil, r.err
 	}
 	parts, err := schema.DecodeBundle(body[r.off:])
 	return loggedBundle(parts), err
 }
 
-// noState is what the changes of a bundle are admitted against: those before a change may alter what it is about.
+// noState is the empty view that the changes of a bundle are admitted against. The current view
+// would be wrong, because earlier changes of the bundle may alter what a later one refers to.
 var noState = New().View()
 
-// admitBundle admits each change. One that is refused stays in the bundle with its code: were the whole request refused
-// for it, a repeated bundle could be refused although the first has run.
+// admitBundle admits each change. A rejected change stays in the bundle with its code. If it failed
+// the whole request, a retry could be rejected although the first attempt has run.
 func admitBundle(parts schema.Bundle) ([]byte, error) {
 	for i, p := range parts {
 		if !p.Operation.Bundles() || p.Code != galgo.CodeOK {

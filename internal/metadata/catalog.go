@@ -158,12 +158,12 @@ func (c *catalog) TopicOfGroup(g *ConsumerGroup) *Topic {
 	return t
 }
 
-// lowestFreeTopic returns the smallest id that no topic of the stream has. The stream must have room for
-// one more.
+// lowestFreeTopic returns the smallest unused topic id of a stream. The stream must be below its
+// topic limit.
 func (c *catalog) lowestFreeTopic(stream *Stream) uint32 {
 	from, _ := topicsOf(stream.ID)
 	first := sort.Search(c.topics.len(), func(i int) bool { key, _, _ := c.topics.at(i); return key >= from })
-	// The i-th topic of the stream has the id i exactly as long as no id below it is free.
+	// The stream's i-th topic has the id i if and only if no lower id is free.
 	return uint32(sort.Search(int(stream.Topics), func(i int) bool { key, _, _ := c.topics.at(first + i); return key.topic() != uint32(i) }))
 }
 
@@ -244,8 +244,8 @@ func (c *catalog) TopicOf(p *Partition) (*Topic, bool) {
 	return c.topics.get(keyOfTopic(p.Stream, p.Topic))
 }
 
-// GroupsIssued is the highest consensus group id that was ever given to a partition, 0 if none was. A
-// file or message with a higher one does not belong to this metadata.
+// GroupsIssued returns the highest consensus group id ever assigned to a partition, or 0. A file or
+// message with a higher id does not belong to this metadata.
 func (c *catalog) GroupsIssued() uint64 { return c.nextGroup - 1 }
 
 // Streams yields all streams, by id.

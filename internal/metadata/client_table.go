@@ -47,8 +47,9 @@ func (ct *clientTable) Client(id galgo.ClientID) (*Client, bool) {
 	return ct.get(slot)
 }
 
-// CheckRequest looks a request of a client up: its session first, then its number, then its checksum. A
-// checksum of zero, in the request or in the table, matches any other.
+// CheckRequest looks up a request in the client table: first its session, then its number, then its
+// checksum. A zero checksum, in the request or in the table, matches any other. Apply reaches the
+// same verdict unless another op is committed first.
 func (ct *clientTable) CheckRequest(id galgo.ClientID, session, request uint64, sum [16]byte) Verdict {
 	c, ok := ct.Client(id)
 	switch {
@@ -75,8 +76,8 @@ func (ct *clientTable) put(c *Client) {
 	}
 }
 
-// commitReply records the answer to a request that was just run. Its verdict was VerdictNew, so the
-// session exists and the number is above the watermark.
+// commitReply caches the reply to a request that has just run. Its verdict was VerdictNew, so the
+// session exists and the request number is above the watermark.
 func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 	old, ok := ct.Client(id)
 	if !ok || r.Request <= old.Watermark {
@@ -93,11 +94,11 @@ func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 	ct.put(&c)
 }
 
-// attachedAt yields the sessions that have their connections at a replica, in its lives up to the
-// given one. Life 0 is that of a node without a cluster: it is yielded only if it is asked for.
-func (ct *clientTable) attachedAt(replica uint8, life uint64, f func(*Client) bool) {
-	to := Home{replica, life}.key() + "\xff\xff\xff\xff\xff"
-	ct.attached.between(Home{replica, min(life, 1)}.key(), to, func(_ string, slot uint32) bool {
+// attachedAt yields the sessions that are connected to a replica, with boot numbers up to the given
+// one. Boot number 0 means a node without a cluster; its sessions are yielded only if boot is 0.
+func (ct *clientTable) attachedAt(replica uint8, boot uint64, f func(*Client) bool) {
+	to := Home{replica, boot}.key() + "\xff\xff\xff\xff\xff"
+	ct.attached.between(Home{replica, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
 		c, _ := ct.get(slot)
 		return f(c)
 	})
@@ -114,8 +115,9 @@ func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 	return table[:n]
 }
 
-// fairVictim chooses the entry that makes room for a new session. From Level3 on, a session that has a
-// connection is taken from a user with the most sessions, so that such a user ends only its own.
+// fairVictim chooses the session to evict for a new one. From Level3 on, if all sessions are
+// connected, it picks one of a user with the most sessions, so that a user who opens too many
+// evicts only their own.
 func (ct *clientTable) fairVictim(level schema.Level) *Client {
 	if level < schema.Level3 || ct.attached.len() < ct.len() {
 		return ct.victim(func(*Client) bool { return true })
@@ -141,7 +143,7 @@ func (ct *clientTable) victim(eligible func(*Client) bool) *Client {
 	return v
 }
 
-// IsAt reports whether the client's session has its connection at home.
+// IsAt reports whether the client's session is connected at home.
 func (ct *clientTable) IsAt(id galgo.ClientID, home Home) bool {
 	c, ok := ct.Client(id)
 	return ok && !c.Detached && c.Home == home

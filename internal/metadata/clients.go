@@ -9,24 +9,24 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Client is an entry of the client table: a session and what is needed to run each of its requests
-// at most once. The entry outlives the connection, so that a client that comes back under its id
-// still gets its answers. It ends with a logout, by eviction from a full table, or when the user is
-// deleted, made inactive or given another password.
+// Client is an entry of the client table: a session and the state that lets each of its requests
+// run at most once. The entry outlives the connection, so that a client that reconnects with the
+// same id still gets its cached replies. It is removed by a logout, by eviction from a full table,
+// or when the user is deleted, deactivated or gets a new password.
 type Client struct {
 	ID galgo.ClientID
-	// Slot is its place in the table. Of two entries that are otherwise equal, the one in the lower
-	// slot is evicted first.
+	// Slot is the entry's index in the table. It breaks ties in eviction: the lower slot is evicted
+	// first.
 	Slot uint32
-	// Epoch is the op of its newest Register. Clients see it as the number of their session.
+	// Epoch is the op of the client's latest Register. Clients see it as their session number.
 	Epoch uint64
 	User  uint32
 	// Watermark is the highest request number that was committed, 0 after the first Register.
 	// WatermarkSum is the checksum of that request.
 	Watermark    uint64
 	WatermarkSum [16]byte
-	// Born is the op of the Register that made the entry. A client that signs in again sees from it
-	// whether the table still remembers its former requests.
+	// Born is the op of the Register that created the entry. A client that signs in again can see
+	// from it whether the table still remembers its earlier requests.
 	Born uint64
 	// LatestCommit is the op of its newest committed request or Register.
 	LatestCommit uint64
@@ -34,24 +34,24 @@ type Client struct {
 	Detached bool
 	// Home is the node that has the connection, or had it.
 	Home Home
-	// Replies are the newest RepliesMax answers, the oldest first.
+	// Replies are the latest RepliesMax replies, oldest first.
 	Replies []Reply
 }
 
-// Reply is a committed answer, kept to be given again.
+// Reply is a committed reply that is cached for retries.
 type Reply struct {
-	// Request is the number of the request it answers; 0 for a Register.
+	// Request is the request number, or 0 for a Register.
 	Request    uint64
 	RequestSum [16]byte
 	Op         uint64
 	Timestamp  uint64 // µs, of the prepare
-	// Operation is what the header of the reply names. For a new topic that is 64
-	// (CreateTopicWithAssignments), where the request said 132 (CreateTopic).
+	// Operation is the operation in the reply's header. For a new topic that is 64
+	// (CreateTopicWithAssignments), although the request had 132 (CreateTopic).
 	Operation schema.Operation
 
 	body []byte
-	// partitions is how many records of new partitions follow body. They are made up when the reply
-	// is sent, since they differ in their number only: a thousand would take 40 kB here.
+	// partitions is the number of partition records that follow body. They differ only in their
+	// ids, so they are generated when the reply is sent: a thousand would take 40 kB here.
 	partitions uint32
 }
 
@@ -62,12 +62,12 @@ func (r *Reply) Body() []byte {
 		return r.withPartitions(r.body, r.partitions)
 	}
 	return schema.WithNewTopics(r.body, func(topic []byte) []byte {
-		t, _ := schema.DecodeTopicInfo(topic) // the machine has encoded it
+		t, _ := schema.DecodeTopicInfo(topic) // cannot fail: the state machine encoded it
 		return r.withPartitions(topic, t.PartitionsCount)
 	})
 }
 
-// withPartitions appends the records of new partitions to a copy of the answer that made their topic.
+// withPartitions appends the records of new partitions to a copy of a CreateTopic response.
 func (r *Reply) withPartitions(topic []byte, count uint32) []byte {
 	b := slices.Clip(topic)
 	for id := range count {
@@ -79,8 +79,8 @@ func (r *Reply) withPartitions(topic []byte, count uint32) []byte {
 // VerdictKind is the outcome of looking a request up in the client table.
 type VerdictKind uint8
 
-// The outcomes, in the order of the checks. The evictions are what the client is sent, see
-// schema.SessionEnd.
+// The verdicts, in the order of the checks. The eviction numbers are the schema.SessionEnd values
+// that the client receives.
 const (
 	// VerdictNew: the request is to be run.
 	VerdictNew VerdictKind = iota
@@ -88,13 +88,14 @@ const (
 	VerdictNoSession
 	// VerdictFenced: the client has logged in again since (eviction 7).
 	VerdictFenced
-	// VerdictEpochAhead: the session was never given out, which is a fault of the client.
+	// VerdictEpochAhead: the session number was never issued, which is a bug in the client.
 	VerdictEpochAhead
 	// VerdictChecksumMismatch: another request was run under this number.
 	VerdictChecksumMismatch
-	// VerdictDuplicate: the request was run before; Verdict.Reply is its answer.
+	// VerdictDuplicate: the request has already run, and Verdict.Reply is its cached reply.
 	VerdictDuplicate
-	// VerdictAlreadyApplied: the request was run before, and its answer is not kept any more (code 59).
+	// VerdictAlreadyApplied: the request has already run, but its reply is no longer cached (code
+	// 59).
 	VerdictAlreadyApplied
 )
 
@@ -110,10 +111,10 @@ func (k VerdictKind) String() string {
 	return fmt.Sprintf("verdict %d", uint8(k))
 }
 
-// Verdict is what the client table says about a request.
+// Verdict is the result of looking up a request in the client table.
 type Verdict struct {
 	Kind VerdictKind
-	// Reply is the first answer, if Kind is VerdictDuplicate.
+	// Reply is the cached reply, if Kind is VerdictDuplicate.
 	Reply *Reply
 	// User is the owner of the session; set unless Kind is VerdictNoSession.
 	User uint32
@@ -137,8 +138,8 @@ func (c *Client) checkDuplicate(request uint64, sum [16]byte) Verdict {
 	return Verdict{Kind: VerdictDuplicate, Reply: reply, User: c.User}
 }
 
-// reply finds the kept answer to a request. A Register has number 0 and is never answered from the
-// table, since to repeat it is to sign in anew.
+// reply finds the cached reply to a request. A Register has number 0 and is never served from the
+// cache, because repeating it signs in again.
 func (c *Client) reply(request uint64) *Reply {
 	if request == 0 {
 		return nil
@@ -160,7 +161,7 @@ func withReply(replies []Reply, r Reply) []Reply {
 	return append(append(kept, replies...), r)
 }
 
-// withoutRegister returns the replies without that to a former Register.
+// withoutRegister returns the replies without the reply to an earlier Register.
 func withoutRegister(replies []Reply) []Reply {
 	kept := make([]Reply, 0, RepliesMax)
 	for _, r := range replies {

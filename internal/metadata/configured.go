@@ -5,8 +5,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Topics with Kafka's configs have operations of their own. A node of a release before them stops at these, where it
-// would apply an UpdateTopic with another result.
+// Topics with Kafka configs have their own operations. A node of an older release stops at an
+// unknown operation, whereas it would apply an UpdateTopic with a different result and diverge.
 
 // ConfiguredTopic is the body of schema.OperationCreateConfiguredTopic.
 type ConfiguredTopic = newTopic
@@ -19,8 +19,9 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 	return result{code: made.code, changes: made.changes}
 }
 
-// TopicAlteration is the body of schema.OperationAlterTopic. It replaces the options of a topic and adds partitions, if the
-// topic is still as its author saw it. Otherwise the author is asked to come again.
+// TopicAlteration is the body of schema.OperationAlterTopic. It is a compare-and-set: it replaces
+// the options of a topic and adds partitions if the topic is unchanged since the proposer read it.
+// Otherwise it fails with a retriable code.
 //
 //	off  size  field
 //	  0     1  version     1
@@ -38,7 +39,7 @@ type TopicAlteration struct {
 	From, To          schema.TopicOptions
 }
 
-// Altered is the alteration of a topic as it is now.
+// Altered returns an alteration that is conditional on the topic's current state.
 func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
 	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to}
 }
@@ -68,7 +69,8 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	case old.Altered(a.To, a.Added) != a:
 		return outdated()
 	case a.Added > 0:
-		if res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}); res.code != galgo.CodeOK {
+		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added})
+		if res.code != galgo.CodeOK {
 			return res
 		}
 		old, _ = m.s.catalog.topic(stream, topic)

@@ -5,81 +5,90 @@ import (
 	"slices"
 )
 
-// Limits of the groups of Kafka clients. Like those in limits.go they are part of the log's meaning.
+// Limits of coordinated groups. Like those in limits.go, they affect the result of Apply and must
+// not change within a level.
 const (
-	// CoordinatedGroupsMax is how many there can be at a time. The quota refuses them earlier.
+	// CoordinatedGroupsMax limits the number of groups. In practice the quota is reached first.
 	CoordinatedGroupsMax       = quotaBytes / chargeMin
 	coordinatedGroupsMaxLevel2 = 10_000
-	// SubscribersMax bounds the members of one.
+	// SubscribersMax limits the members of a group.
 	SubscribersMax = 4096
-	// CoordinatorStateMax bounds what a coordinator leaves for its successor, in bytes.
+	// CoordinatorStateMax limits Rebalance.CoordinatorState, in bytes.
 	CoordinatorStateMax = 8 << 20
-	// CommitTextMax bounds the text of a commit, in bytes.
+	// CommitTextMax limits the metadata string of a committed offset, in bytes.
 	CommitTextMax = 4096
 	// GroupWriteMax bounds an encoded GroupWrite, in bytes.
 	GroupWriteMax = 32 << 20
-	// coordinatedStateMax is the size beyond which they do not make the state grow: whoever may only
-	// poll must not take the room for topics and users.
+	// coordinatedStateMax is the state size beyond which coordinated groups may not grow. A user
+	// who may only poll must not use up the space for topics and users.
 	coordinatedStateMax = StateMax / 2
-	// coordinatedReserve is beyond that, for groups that exist: they must still end a rebalance.
+	// coordinatedReserve is extra space beyond that for existing groups, which must still be able
+	// to complete a rebalance.
 	coordinatedReserve = StateMax / 8
 
-	// A group without members that nobody has used for so many µs goes when another one is written:
-	// at any time if it has no offsets, else only if there are many or its room is needed.
+	// These are the times, in µs, for which an unused group without members is kept. After that, a
+	// write of another group removes it: always if it has no offsets, and otherwise only if there
+	// are many groups or its space is needed.
 	emptyGroupRetention = 10 * 60 * 1e6
 	offsetsRetention    = 7 * 24 * 60 * 60 * 1e6
 )
 
-// CoordinatedGroup is a group of Kafka clients. It may span topics: in each of them the consumer group of
-// the same name has a Subscription. See docs/decisions/0032-kafka-groups.md.
+// CoordinatedGroup is a consumer group whose membership is managed by a group coordinator outside
+// the log, as in Kafka's protocol. It may span topics: in each of them, the ConsumerGroup of the
+// same name has a Subscription. See docs/decisions/0032-kafka-groups.md.
 type CoordinatedGroup struct {
 	Name string
-	// Version is the op of its last GroupWrite, or of a purge that ended its members.
+	// Version is the op of its last GroupWrite, or of the purge or deletion that removed its
+	// members.
 	Version uint64
-	// Used is when it was last written, µs.
+	// Used is the time of its last write, in µs.
 	Used uint64
 	Rebalance
 
 	account account
 }
 
-// Rebalance is what a coordinator has last said of the members of a group.
+// Rebalance is the result of a group's last rebalance, as its coordinator has stored it.
 type Rebalance struct {
 	Generation       uint32
 	Members          uint32
 	By               Actor  // the user of the oldest member
-	CoordinatorState []byte // only coordinators read it
+	CoordinatorState []byte // opaque; the next coordinator restores the group from it
 }
 
-// Origin says how a consumer group has come to be part of a Kafka group.
+// Origin says how a consumer group became part of a coordinated group.
 type Origin uint8
 
-// The origins. A group never goes back to OriginExisting.
+// The origins. A group never returns to OriginExisting.
 const (
-	// OriginExisting: it was there before, and no Kafka client has committed. The partitions have its offsets.
+	// OriginExisting: the consumer group already existed, and no subscriber has committed. Its
+	// offsets are stored in the partitions.
 	OriginExisting Origin = iota
-	// OriginAdopted: it was there before, and its offsets have moved here.
+	// OriginAdopted: the consumer group already existed, and its offsets have moved to the
+	// metadata.
 	OriginAdopted
-	// OriginCoordinator: Kafka clients made it. It goes when it has neither members nor offsets.
+	// OriginCoordinator: the coordinator created the consumer group. It is removed when it has
+	// neither members nor offsets.
 	OriginCoordinator
 )
 
-// Subscription is what a Kafka group has in one topic.
+// Subscription is a coordinated group's members and committed offsets in one topic.
 type Subscription struct {
 	Origin  Origin
 	Used    uint64 // when it last had a commit or members, µs
 	Members []Subscriber
-	Offsets []CommittedOffset // ascending by partition; see rewoundFrom for those of partitions that are gone
+	Offsets []CommittedOffset // ascending by partition; see rewoundFrom for deleted partitions
 	Owner   Actor             // see MayUseGroup; zero below Level3, and unless the origin is OriginCoordinator
 }
 
-// Subscriber is a Kafka client that reads a topic, as people are shown it.
+// Subscriber is a member of a coordinated group that reads a topic. It is stored for display.
 type Subscriber struct {
 	Client, Address string
 	Partitions      []uint32
 }
 
-// CommittedOffset is a commit.
+// CommittedOffset is a group's position in a partition, with the leader epoch and the metadata
+// string that Kafka clients commit with it.
 type CommittedOffset struct {
 	Partition uint32
 	Next      int64 // the offset to read next; Kafka's clients may commit any number
@@ -87,20 +96,22 @@ type CommittedOffset struct {
 	Text      string
 }
 
-// NoEpoch is the epoch of a commit that no Kafka client has made.
+// NoEpoch is the leader epoch of an offset that was not committed by a Kafka client.
 const NoEpoch = -1
 
-// KeepsOffsets reports whether the metadata has the offsets of the group, and not its partitions.
+// KeepsOffsets reports whether the group's offsets are stored in the metadata instead of in the
+// partitions.
 func (g *ConsumerGroup) KeepsOffsets() bool {
 	return g.Subscription != nil && g.Subscription.Origin != OriginExisting
 }
 
-// isAbandoned reports whether Kafka would have forgotten a share by now. What was adopted never is.
+// isAbandoned reports whether the subscription has been unused for longer than Kafka retains
+// offsets. An adopted one is never abandoned.
 func (g *ConsumerGroup) isAbandoned(now uint64) bool {
 	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
 }
 
-// Subscribers are the Kafka clients in the group.
+// Subscribers returns the members that joined through the coordinator.
 func (g *ConsumerGroup) Subscribers() []Subscriber {
 	if g.Subscription == nil {
 		return nil
@@ -111,7 +122,8 @@ func (g *ConsumerGroup) Subscribers() []Subscriber {
 // MemberCount counts the members of all protocols.
 func (g *ConsumerGroup) MemberCount() int { return len(g.Members) + len(g.Subscribers()) }
 
-// SubscriberID is the number under which the i-th of Subscribers is shown: behind all others.
+// SubscriberID returns the member id that is shown for the i-th subscriber. It is above the ids of
+// all Members.
 func (g *ConsumerGroup) SubscriberID(i int) uint32 {
 	if n := len(g.Members); n > 0 {
 		return g.Members[n-1].ID + 1 + uint32(i)
@@ -119,7 +131,7 @@ func (g *ConsumerGroup) SubscriberID(i int) uint32 {
 	return uint32(i)
 }
 
-// Offset finds the commit in a partition.
+// Offset returns the committed offset of a partition.
 func (k *Subscription) Offset(partition uint32) (CommittedOffset, bool) {
 	if i, ok := k.find(partition); ok {
 		return k.Offsets[i], true
@@ -145,13 +157,14 @@ func (k *Subscription) forget(partition uint32) {
 	}
 }
 
-// copied returns a share whose offsets may be changed.
+// copied returns a copy whose offsets may be modified.
 func (k *Subscription) copied() *Subscription {
 	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
 }
 
-// FirstUnread is the least commit above 0 in a partition, for retention; 0 if there is none. Programs
-// leave commits behind, since Kafka forgets them after a week: those do not count. now is in µs.
+// FirstUnread returns the lowest committed offset above 0 in a partition, for retention, or 0 if
+// there is none. It ignores abandoned groups: applications leave offsets behind because Kafka
+// expires them after a week. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	p, ok := v.s.catalog.PartitionOf(partition)
 	if !ok || v.s.coordinated.len() == 0 {
@@ -169,8 +182,9 @@ func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	return least
 }
 
-// rewindSubscriptions follows a purge, after which offsets begin at 0 again. Commits are not dropped: a
-// client without one may begin at the end, and would pass over what was sent since the purge.
+// rewindSubscriptions resets committed offsets to 0 after a purge, which restarts the topic at
+// offset 0. It does not delete them: a client without an offset may start at the end, and would
+// skip the messages sent since the purge.
 func (s *state) rewindSubscriptions(t *Topic) {
 	for _, g := range slices.Collect(s.groups.ConsumerGroups(t)) {
 		if g.KeepsOffsets() {
@@ -180,14 +194,15 @@ func (s *state) rewindSubscriptions(t *Topic) {
 			}
 			s.groups.setSubscription(g, k)
 		}
-		if len(g.Subscribers()) > 0 { // they would commit their positions among the purged messages
+		if len(g.Subscribers()) > 0 { // they would commit positions from before the purge
 			s.removeSubscribers(g.Name)
 		}
 	}
 }
 
-// rewoundFrom returns the share with the commits of partitions that are gone at 0. They count again when a partition is
-// added, for the same reason as in rewindSubscriptions.
+// rewoundFrom returns the subscription with the offsets of deleted partitions reset to 0. They are
+// kept for the same reason as in rewindSubscriptions, and apply again if such a partition is added
+// again.
 func (k *Subscription) rewoundFrom(partitions uint32) *Subscription {
 	if k == nil {
 		return nil
@@ -203,7 +218,7 @@ func (k *Subscription) rewoundFrom(partitions uint32) *Subscription {
 	return k
 }
 
-// within returns the share without the commits of partitions that are gone.
+// within returns the subscription without the offsets of deleted partitions.
 func (k *Subscription) within(partitions uint32) *Subscription {
 	if k == nil {
 		return nil
@@ -212,13 +227,14 @@ func (k *Subscription) within(partitions uint32) *Subscription {
 	return &Subscription{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
 }
 
-// Abandoned reports whether Kafka would have forgotten the group at a time, in µs.
+// Abandoned reports whether the group has been unused for longer than Kafka retains offsets. now is
+// in µs.
 func (g *ConsumerGroup) Abandoned(now uint64) bool {
 	return g.Subscription != nil && g.isAbandoned(now)
 }
 
-// ChoosesStart reports whether the group's clients decide themselves where they begin in a partition without a
-// commit, as Kafka's do. Other clients begin with the first message.
+// ChoosesStart reports whether the group's clients choose their own start in a partition without a
+// committed offset, as with Kafka's auto.offset.reset. Other clients start at the first message.
 func (g *ConsumerGroup) ChoosesStart() bool {
 	return g.Subscription != nil && len(g.Members) == 0 && (g.Subscription.Origin == OriginCoordinator || len(g.Subscription.Members) > 0)
 }

@@ -7,18 +7,18 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// GroupWrite is the body of schema.OperationGroupWrite: what a coordinator has decided about a
-// group. It names a partition by its consensus group, and a topic by that of its first partition,
-// since those are never reused.
+// GroupWrite is the body of schema.OperationGroupWrite, with which a coordinator stores a rebalance
+// or commits offsets. It identifies a partition by its consensus group id, and a topic by that of
+// its first partition, because those ids are never reused.
 //
 //	size  field
 //	   1  version       1
 //	 1+n  name
 //	   8  after         version of the group; 0: there is none
 //	   1  delete        0 or 1
-//	   1  has_round     1 if a round and readers follow
-//	24+n  round         as appendRebalance says
-//	   4  readers       count; each:
+//	   1  rebalanced    1 if a rebalance and subscribers follow
+//	24+n  rebalance     as appendRebalance says
+//	   4  subscribers   count; each:
 //	   8    topic
 //	 4+n    members     as appendSubscribers says
 //	   4  adoptions     count; each:
@@ -34,11 +34,13 @@ import (
 //	18+n    offset      as appendCommittedOffset says
 type GroupWrite struct {
 	Name string
-	// After is the Version by which the coordinator has decided. With another one nothing is done.
+	// After is the Version of the group that the coordinator based this write on. The write is
+	// rejected if the group has another, which fences a deposed coordinator.
 	After uint64
-	// Delete removes the group and its offsets. The fields below do not count then.
+	// Delete removes the group and its offsets. The fields below are then ignored.
 	Delete bool
-	// Rebalance, unless it is nil, replaces the group's, and Readers replace the members of all shares.
+	// If Rebalance is not nil it replaces the group's, and Subscribers replaces the members of all
+	// its subscriptions.
 	Rebalance   *Rebalance
 	Subscribers []TopicSubscribers
 	Adoptions   []Adoption
@@ -51,8 +53,8 @@ type TopicSubscribers struct {
 	Members []Subscriber
 }
 
-// Adoption moves the offsets of a consumer group out of its partitions. It counts only if
-// nothing has happened since they were read: no member has come, and the topic was not purged.
+// Adoption moves the offsets of a consumer group from its partitions to the metadata. It is ignored
+// if a member has joined or the topic was purged since the offsets were read.
 type Adoption struct {
 	Topic, Purges uint64
 	Group         uint32
@@ -60,26 +62,26 @@ type Adoption struct {
 	Offsets       []CommittedOffset
 }
 
-// Commit stores an offset, or forgets one.
+// Commit stores an offset, or deletes it if Forget is set.
 type Commit struct {
 	Group, Purges uint64 // of the partition
 	Forget        bool
 	CommittedOffset
 }
 
-// CommitIn returns a commit in a partition as it is now.
+// CommitIn returns a Commit for the partition's current purge generation.
 func CommitIn(p *Partition, next int64, epoch int32, text string) Commit {
 	return Commit{Group: p.Group, Purges: p.PurgeGeneration, CommittedOffset: CommittedOffset{p.ID, next, epoch, text}}
 }
 
-// CommitResult is what became of a Commit. The answer to a GroupWrite has one byte for each.
+// CommitResult is the result of a Commit. The response to a GroupWrite has one byte for each.
 type CommitResult uint8
 
-// The outcomes.
+// The results of a Commit.
 const (
 	CommitDone          CommitResult = iota
 	CommitPartitionGone              // the partition was deleted or purged
-	CommitGroupOccupied              // the consumer group has members that are no Kafka clients
+	CommitGroupOccupied              // the consumer group has members that did not join through the coordinator
 	CommitNotAdopted                 // its offsets are still in the partitions
 	CommitTooManyGroups              // the topic has too many consumer groups
 )
@@ -106,7 +108,7 @@ func (w *GroupWrite) Encode() []byte {
 
 // DecodeGroupWrite reads the body of schema.OperationGroupWrite.
 func DecodeGroupWrite(body []byte) (GroupWrite, error) {
-	r := &reader{part: "write of a Kafka group", b: body}
+	r := &reader{part: "write of a coordinated group", b: body}
 	if len(body) > GroupWriteMax {
 		r.fail(ErrCorrupt, "%d bytes, limit %d", len(body), GroupWriteMax)
 	}
@@ -125,8 +127,8 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	return w, r.end()
 }
 
-// MemberCommit is the body of schema.OperationMemberCommit: a member that is no Kafka client stores
-// an offset of a consumer group that keeps its offsets in the metadata.
+// MemberCommit is the body of schema.OperationMemberCommit. It stores an offset for a Member of a
+// consumer group whose offsets are in the metadata.
 //
 //	off  size   field
 //	  0     1   version      1
@@ -161,7 +163,8 @@ func DecodeMemberCommit(body []byte) (MemberCommit, error) {
 	return c, r.end()
 }
 
-// AdmitGroupOperation reports whether Apply can read the body of one of the two operations.
+// AdmitGroupOperation reports whether the body of a GroupWrite or MemberCommit decodes, so that it
+// may be proposed.
 func AdmitGroupOperation(op schema.Operation, body []byte) bool {
 	var err error
 	if op == schema.OperationGroupWrite {

@@ -6,20 +6,21 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// From Level3 on, Kafka groups are bounded by a quota in bytes and not by their number. A program that
-// takes a new group.id at each start would otherwise use up what all users share.
+// From Level3 on, coordinated groups are limited by a per-user quota in bytes instead of by their
+// total number. Otherwise an application that picks a new group.id at each start would exhaust the
+// limit for all users.
 //
-// Each group is charged to the user who last made it grow. A user may make a group while it is charged no more
-// than is still free, so one user gets half of the quota, the next one half of the rest, and a user
-// with few groups is not refused. Groups that exist may grow further.
+// Each group is charged to the user who last made it grow. A user may create a group as long as
+// their total charge is at most the free quota. So one user can take half of the quota, the next
+// half of the rest, and a user with few groups is not rejected. Existing groups may grow further.
 const (
-	// quotaBytes is what all groups together may be charged.
+	// quotaBytes limits the total charge of all groups.
 	quotaBytes = coordinatedStateMax
-	// A group is charged its size in a snapshot, and at least about the memory that it takes. One with
-	// members also takes a goroutine of its coordinator.
+	// A group is charged its size in a snapshot, but at least its approximate memory use. A group
+	// with members also needs a goroutine in its coordinator.
 	chargeMin            = 1 << 10
 	chargeMinWithMembers = 8 << 10
-	// quotaGrowthFactor is how many times the free quota a user may be charged through groups that exist.
+	// Existing groups may grow until their user's charge is quotaGrowthFactor times the free quota.
 	quotaGrowthFactor = 3
 	// sweepMax bounds the groups that one write examines for expiry.
 	sweepMax = 8
@@ -29,17 +30,19 @@ const (
 type expiryKind uint8
 
 const (
-	// expiresNever: it has members, or offsets that other protocols have stored.
+	// expiresNever: the group has members, or offsets that other protocols have stored.
 	expiresNever expiryKind = iota
-	// expiresEmpty: it has no offsets, and goes emptyGroupRetention after its last use.
+	// expiresEmpty: the group has no offsets, and is removed emptyGroupRetention after its last
+	// use.
 	expiresEmpty
-	// expiresWithOffsets: it may go offsetsRetention after its last use, if there are many groups.
+	// expiresWithOffsets: the group may be removed offsetsRetention after its last use, if there
+	// are many groups.
 	expiresWithOffsets
 )
 
-// account is what the quota records of a group at each write. It is zero below Level3.
+// account is a group's entry in the quota, updated at each write. It is zero below Level3.
 type account struct {
-	// Users by their Born; 0 while that is not known of a group that is older than Level3.
+	// Users are identified by User.Born. 0 means unknown, for a group from before Level3.
 	creator uint64 // see MayReclaimGroup
 	payer   uint64
 
@@ -110,13 +113,14 @@ func (q *groupQuota) admits(before, after *CoordinatedGroup) bool {
 
 func (q *groupQuota) free() uint64 { return quotaBytes - min(q.total, quotaBytes) }
 
-// usage is that of the user who is charged most, against the charge at which it would be refused.
+// usage returns the highest charge of any user, and the charge at which that user could create no
+// more groups.
 func (q *groupQuota) usage() (used, most uint64) {
 	q.byUser.all(func(_, charged uint64) bool { used = max(used, charged); return true })
 	return used, (used + q.free()) / 2
 }
 
-// oldest names the group of a kind of expiry that was unused for longest.
+// oldest returns the least recently used group with the given kind of expiry.
 func (q *groupQuota) oldest(expiry expiryKind) (name string, ok bool) {
 	q.expiring.between(string(byte(expiry)), string(byte(expiry+1)), func(key string, _ struct{}) bool {
 		name, ok = key[expiryOrderPrefix:], true
@@ -125,13 +129,13 @@ func (q *groupQuota) oldest(expiry expiryKind) (name string, ok bool) {
 	return name, ok
 }
 
-// putCoordinated stores a group after its shares, and brings its account up to date.
+// putCoordinated stores a group and updates its account. Its subscriptions must be stored first.
 func (s *state) putCoordinated(k *CoordinatedGroup) {
 	s.putCoordinatedAs(k, k.account.payer)
 }
 
-// putCoordinatedAs charges the group to a user if it has grown. Else one user could use up the quota of another
-// through that user's groups.
+// putCoordinatedAs is putCoordinated, and charges the group to writer if it has grown. Otherwise
+// one user could exhaust another's quota by inflating that user's groups.
 func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 	if s.level >= schema.Level3 {
 		charged := k.account.charge
@@ -143,15 +147,16 @@ func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 	s.coordinated.put(k)
 }
 
-// rechargeIfEmpty lets a group expire early that has lost its last topic.
+// rechargeIfEmpty updates the account of a group that has lost its last topic, so that it expires
+// early.
 func (s *state) rechargeIfEmpty(name string) {
 	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
 		s.putCoordinated(new(*k))
 	}
 }
 
-// sweepExpired removes a few groups whose time is over. Offsets stay for ever while there are no more
-// groups than Level2 allowed.
+// sweepExpired removes a few expired groups. Groups with offsets are kept as long as there are no
+// more groups than Level2 allowed.
 func (s *state) sweepExpired() {
 	for range sweepMax {
 		if !s.expire(expiresEmpty) && (s.coordinated.len() <= coordinatedGroupsMaxLevel2 || !s.expire(expiresWithOffsets)) {
@@ -160,7 +165,8 @@ func (s *state) sweepExpired() {
 	}
 }
 
-// expire examines the group of a kind that was unused for longest, and reports whether its time was over.
+// expire checks the least recently used group with the given kind of expiry, and reports whether
+// its retention time had passed.
 func (s *state) expire(expiry expiryKind) bool {
 	name, ok := s.coordinated.quota.oldest(expiry)
 	if !ok {
@@ -176,7 +182,7 @@ func (s *state) expire(expiry expiryKind) bool {
 		return false
 	case s.mayEvict(k):
 		s.removeCoordinated(name)
-	default: // members of another protocol use it, which changes no account
+	default: // members of another protocol use it, and their activity does not update the account
 		used := *k
 		used.Used = s.timestamp
 		s.putCoordinated(&used)
@@ -184,7 +190,8 @@ func (s *state) expire(expiry expiryKind) bool {
 	return true
 }
 
-// upgradeCoordinatedGroups gives the groups of Level2 their owners and accounts.
+// upgradeCoordinatedGroups assigns owners and accounts to the existing groups when the level is
+// raised to Level3.
 func (s *state) upgradeCoordinatedGroups() {
 	var all []CoordinatedGroup
 	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })

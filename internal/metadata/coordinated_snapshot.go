@@ -7,11 +7,12 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// stateVersionCoordinated is that of a state with Kafka groups: version 1, then what appendCoordinatedGroups
-// says. Any other state is written as version 1, which earlier releases read.
+// stateVersionCoordinated is the snapshot version of a state with coordinated groups: version 1,
+// followed by the output of appendCoordinatedGroups. A state without them is written as version 1,
+// which earlier releases can read.
 const stateVersionCoordinated = 2
 
-// Least sizes of records in bytes, with empty names.
+// Minimum sizes of records in bytes, with empty names.
 const (
 	coordinatedSizeMin     = 1 + 8 + 8 + 24 + 4
 	subscriptionSizeMin    = 8 + 1 + 8 + 4 + 4
@@ -19,26 +20,26 @@ const (
 	committedOffsetSizeMin = 4 + 8 + 4 + 2
 )
 
-// subscriptionSizeLevel3 is how many bytes a share has more in version 3.
+// subscriptionSizeLevel3 is the number of bytes that version 3 adds to a subscription.
 const subscriptionSizeLevel3 = 12 - 8 + 12
 
-// appendCoordinatedGroups appends each Kafka group, ascending by name:
+// appendCoordinatedGroups appends the coordinated groups, ascending by name:
 //
 //	size  field
 //	   4  groups     count, in version 2 at least 1; each:
 //	 1+n    name
 //	   8    version  op of its last write
 //	   8    used     µs
-//	24+n    round    as appendRebalance says
+//	24+n    result   of the last rebalance, as appendRebalance says
 //	   8    creator  only in version 3: born of the user who made it
 //	   8    payer    only in version 3: born of the user who is charged for it
 //	   8    charge   only in version 3: bytes
 //	   1    expiry   only in version 3: 0 never, 1 without offsets, 2 with offsets
-//	   4    shares   count; each, ascending:
+//	   4    topics   count of subscriptions; each, ascending:
 //	   8      key      in version 2: stream<<44 | topic<<32 | consumer group
 //	  12      ids      in version 3: stream, topic, consumer group
 //	  12      owner    only in version 3: user, born
-//	   1      origin   0 borrowed, 1 adopted, 2 made
+//	   1      origin   0 existing, 1 adopted, 2 created by the coordinator
 //	   8      used     µs
 //	 4+n      members  as appendSubscribers says
 //	   4      offsets  count; each, ascending, as appendCommittedOffset says
@@ -71,7 +72,7 @@ func (s *state) appendSubscription(b []byte, g *ConsumerGroup) []byte {
 func (s *state) decodeCoordinatedGroups(r *reader) {
 	n, before := r.count(uint64(s.limits().coordinatedGroups), coordinatedSizeMin), ""
 	if n == 0 && s.level < schema.Level3 {
-		r.fail(ErrCorrupt, "version %d without a Kafka group", stateVersionCoordinated)
+		r.fail(ErrCorrupt, "version %d without a coordinated group", stateVersionCoordinated)
 	}
 	for range n {
 		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.rebalance()}
@@ -79,7 +80,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 			k.account = r.account()
 		}
 		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
-			r.fail(ErrCorrupt, "Kafka group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
+			r.fail(ErrCorrupt, "coordinated group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
 			return
 		}
 		s.coordinated.put(k)
@@ -91,7 +92,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 func (r *reader) account() account {
 	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8())}
 	if a.charge < chargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
-		r.fail(ErrCorrupt, "Kafka group with a charge of %d and expiry %d", a.charge, a.expiry)
+		r.fail(ErrCorrupt, "coordinated group with a charge of %d and expiry %d", a.charge, a.expiry)
 	}
 	return a
 }
@@ -109,7 +110,7 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 		}
 		g, ok := s.groups.get(keyOfTopic(stream, topic).group(id))
 		if !ok || g.Topic != topic || g.Name != name || g.key() <= before {
-			r.fail(ErrCorrupt, "Kafka group %q names consumer group %d of topic %d of stream %d, which is not its next", name, id, topic, stream)
+			r.fail(ErrCorrupt, "coordinated group %q names consumer group %d of topic %d of stream %d, which is missing, has another name or is out of order", name, id, topic, stream)
 			return
 		}
 		partitions := uint32(PartitionsMax)
@@ -118,7 +119,7 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 		}
 		k := &Subscription{Origin(r.u8()), r.u64(), r.subscribers(), r.committedOffsets(partitions), owner}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
-			r.fail(ErrCorrupt, "Kafka group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
+			r.fail(ErrCorrupt, "coordinated group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
 		}
 		s.groups.setSubscription(g, k)
 		before = g.key()
@@ -132,7 +133,7 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 //	   4  members     how many there are
 //	   4  user        of the oldest member
 //	   8  born        of that user
-//	 4+n  memo
+//	 4+n  state       the coordinator's state
 func appendRebalance(b []byte, k *Rebalance) []byte {
 	b = le.AppendUint32(le.AppendUint32(b, k.Generation), k.Members)
 	b = le.AppendUint64(le.AppendUint32(b, k.By.User), k.By.Born)
@@ -187,7 +188,7 @@ func (r *reader) committedOffsets(partitions uint32) []CommittedOffset {
 	list := readList(r, uint64(partitions), committedOffsetSizeMin, r.committedOffset)
 	for i, o := range list {
 		if o.Partition >= partitions || i > 0 && o.Partition <= list[i-1].Partition {
-			r.fail(ErrCorrupt, "offset of partition %d of %d is out of place", o.Partition, partitions)
+			r.fail(ErrCorrupt, "offset of partition %d of %d is out of range or out of order", o.Partition, partitions)
 		}
 	}
 	return list
@@ -208,7 +209,8 @@ func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []
 	return list
 }
 
-// coordinatedSize is how many bytes appendCoordinatedGroups adds, without the shares: their consumer groups count those.
+// coordinatedSize is the number of bytes that appendCoordinatedGroups adds, except for the
+// subscriptions, which count towards their consumer groups.
 func (s *state) coordinatedSize() int {
 	if s.version() == stateVersion {
 		return 0

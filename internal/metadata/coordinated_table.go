@@ -36,7 +36,7 @@ func (ct *coordinatedTable) CoordinatedGroup(name string) (*CoordinatedGroup, bo
 	return ct.get(name)
 }
 
-// CoordinatedGroups yields all of them, by name.
+// CoordinatedGroups yields all coordinated groups, by name.
 func (ct *coordinatedTable) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
 	return func(yield func(*CoordinatedGroup) bool) {
 		ct.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })

@@ -8,18 +8,19 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Codes with which a GroupWrite is refused as a whole.
+// The codes with which a whole GroupWrite is rejected.
 const (
-	// GroupOutdated: the group is not the one by which the coordinator has decided.
+	// GroupOutdated: the group has changed since the coordinator read it.
 	GroupOutdated = galgo.CodeStaleClient
-	// GroupStateFull: there is no room in the state.
+	// GroupStateFull: the state or the user's quota is full.
 	GroupStateFull = galgo.CodeTooManyConsumerOffsets
-	// GroupInUse: a group with members is not deleted, and its consumer groups take no members of
-	// another protocol.
+	// GroupInUse: the group has members, so it cannot be deleted, and clients of another protocol
+	// cannot join its consumer groups.
 	GroupInUse = galgo.CodeConsumerGroupPartitionNotOwned
 )
 
-// onGroupWrite and onMemberCommit check no rights: the broker has, as for other offsets.
+// onGroupWrite and onMemberCommit check no permissions. The broker has done that, as for all
+// offsets.
 func (m *Machine) onGroupWrite(in *Input) Output {
 	w := decoded(in, DecodeGroupWrite)
 	bound := coordinatedStateMax
@@ -37,11 +38,12 @@ func (m *Machine) onGroupWrite(in *Input) Output {
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
-	withinQuota := func() bool { return true } // it adds one offset without a text
+	withinQuota := func() bool { return true } // it adds at most one offset, without a metadata string
 	return m.runWithEviction(coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: m.s.commitAsMember(&c)} })
 }
 
-// runWithEviction runs an operation, and undoes it if no room can be made for what it adds.
+// runWithEviction runs an operation, and evicts expired groups until the result fits the limits. If
+// that is impossible, it rolls the operation back.
 func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func() result) Output {
 	s, before := &m.s, m.s.copied()
 	res := run()
@@ -99,7 +101,8 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	return res
 }
 
-// subscriptionEdit changes the shares of a Kafka group. It copies each one once, however many commits it gets.
+// subscriptionEdit batches the changes to the subscriptions of a coordinated group, so that each is
+// copied only once, however many offsets are committed.
 type subscriptionEdit struct {
 	s             *state
 	name          string
@@ -109,7 +112,8 @@ type subscriptionEdit struct {
 func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 	k := e.subscriptions[g.key()]
 	if k == nil {
-		if k = new(Subscription); g.Subscription != nil {
+		k = new(Subscription)
+		if g.Subscription != nil {
 			k = g.Subscription.copied()
 		}
 		e.subscriptions[g.key()], k.Used = k, e.s.timestamp
@@ -117,7 +121,8 @@ func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 	return k
 }
 
-// groupIn finds or makes the consumer group in the topic of a partition; nil if there is no room.
+// groupIn finds or creates the consumer group in a partition's topic. It returns nil if the topic
+// has too many groups.
 func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	t, _ := e.s.catalog.topics.get(keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
@@ -156,7 +161,7 @@ func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	k := e.of(g)
 	k.Origin, k.Offsets = OriginAdopted, a.Offsets
 	*k = *k.within(e.s.catalog.TopicOfGroup(g).Partitions)
-	// What stays in the partitions would hold retention for ever.
+	// The offsets left in the partitions must be dropped, or they would block retention for ever.
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
@@ -196,7 +201,8 @@ func (e *subscriptionEdit) finish() {
 	}
 }
 
-// removeSubscribers empties a group, and fences its coordinator. The members join again, and ask where to go on.
+// removeSubscribers removes all members of a group and fences its coordinator. The members then
+// rejoin and fetch their offsets again.
 func (s *state) removeSubscribers(name string) {
 	k, _ := s.coordinated.get(name)
 	e := subscriptionEdit{s, name, map[groupKey]*Subscription{}}
@@ -205,8 +211,9 @@ func (s *state) removeSubscribers(name string) {
 	s.putCoordinated(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account})
 }
 
-// removeSubscribersWithoutTopic ends the members of a group whose only topic was deleted. They would keep their positions, and
-// pass over as many messages in the next topic of that name. Members that read other topics too are left alone.
+// removeSubscribersWithoutTopic removes the members of a group whose only topic was deleted.
+// Otherwise they would keep their positions, and skip that many messages in the next topic with the
+// same name. Members that also read other topics are kept.
 func (s *state) removeSubscribersWithoutTopic(deleted *ConsumerGroup) {
 	if s.level < schema.Level3 || len(deleted.Subscribers()) == 0 {
 		return
@@ -218,7 +225,8 @@ func (s *state) removeSubscribersWithoutTopic(deleted *ConsumerGroup) {
 	}
 }
 
-// commitAsMember leaves the Version of the Kafka group alone, which may be at work in other topics.
+// commitAsMember stores the offset of a MemberCommit. It does not change the coordinated group's
+// Version, which would fence a coordinator that is active in other topics.
 func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	p, ok := s.catalog.PartitionOf(c.Partition)
 	if !ok || p.PurgeGeneration != c.Purges {
@@ -234,14 +242,15 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	if o, ok := g.Subscription.Offset(p.ID); ok && c.Monotone && o.Next >= c.Next {
 		return galgo.CodeOK
 	}
-	share := g.Subscription.copied()
-	share.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
-	share.Used = s.timestamp
-	s.groups.setSubscription(g, share)
+	sub := g.Subscription.copied()
+	sub.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
+	sub.Used = s.timestamp
+	s.groups.setSubscription(g, sub)
 	return galgo.CodeOK
 }
 
-// removeCoordinated removes a group without members, which has no borrowed share therefore.
+// removeCoordinated removes a group without members, and its consumer groups. None of them has
+// OriginExisting, because such a subscription exists only while it has members.
 func (s *state) removeCoordinated(name string) {
 	for _, g := range s.groups.Subscriptions(name) {
 		s.dropConsumerGroup(g)
@@ -249,7 +258,7 @@ func (s *state) removeCoordinated(name string) {
 	s.coordinated.remove(name)
 }
 
-// removeIfEmpty removes a Kafka group that has nothing left but its generation.
+// removeIfEmpty removes a coordinated group that has neither members nor subscriptions.
 func (s *state) removeIfEmpty(name string) {
 	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
 		s.coordinated.remove(name)
@@ -269,8 +278,8 @@ func (s *state) sweepEmptyGroups() {
 	}
 }
 
-// evictCoordinated removes the group that was unused for longest, of those that may go. It reports
-// whether another call is of any use.
+// evictCoordinated removes the least recently used group that may be evicted. It returns false if
+// there was nothing left to try.
 func (s *state) evictCoordinated() bool {
 	if s.level >= schema.Level3 {
 		return s.expire(expiresEmpty) || s.expire(expiresWithOffsets)

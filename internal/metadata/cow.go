@@ -67,8 +67,8 @@ func (c cow[K, V]) before(bound K) (key K, value V, ok bool) {
 	return key, value, ok
 }
 
-// lowestFree returns the smallest number that is no key of c. It bisects: the key at index i is i
-// exactly as long as no number below it is free.
+// lowestFree returns the smallest number that is not a key of c. It uses binary search: the key at
+// index i is i if and only if no lower number is free.
 func lowestFree[V any](c cow[uint32, V]) uint32 {
 	low, high := 0, c.len()
 	for low < high {

@@ -5,10 +5,10 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Bodies in the log of requests that came with a secret. The broker checks or hashes the secret before
-// the request enters the log: replicas never hash a password, and never see one.
+// This file has the log bodies of requests that carry a secret. The broker verifies or hashes the
+// secret before the request is proposed, so replicas never see or hash a password.
 
-// CredentialKind says how a user proved who it is.
+// CredentialKind says how a user authenticated.
 type CredentialKind uint8
 
 // The kinds of credentials.
@@ -17,23 +17,23 @@ const (
 	CredentialToken
 )
 
-// Credential is the body of Register in the log: which password or token the broker has found right
-// for the user in the header. It is named by the op that made it: if the user has another one by the
-// time the Register is applied, the login is refused.
+// Credential is the body of Register in the log. It identifies the password or token that the
+// broker has verified for the user in the header, by the op that created it. If that credential was
+// replaced or deleted before the Register is applied, the login fails.
 //
 //	off  size  field
 //	  0     1  version  1
 //	  1     1  kind     1 password, 2 token
 //	  2     8  op       that set the password, or made the token
 //	 10     1  replica  where the connection is
-//	 11     8  life     of that replica; 0: of a node alone
+//	 11     8  boot     boot number of that replica; 0 without a cluster
 type Credential struct {
 	Kind CredentialKind
 	Op   uint64
 	Home Home // node that has the connection
 }
 
-// PasswordOf returns the credential that stands for the user's present password.
+// PasswordOf returns the Credential for the user's current password.
 func PasswordOf(u *User) Credential { return Credential{Kind: CredentialPassword, Op: u.PasswordOp} }
 
 // Append appends the body.
@@ -103,8 +103,9 @@ func DecodeNewUser(body []byte) (NewUser, error) {
 //	 13     n   user      identifier as on the wire
 //	        2+n password  encoded argon2id hash; empty with a refusal
 type NewPassword struct {
-	// Refusal is what the broker found: no such user (galgo.CodeResourceNotFound), no right
-	// (galgo.CodeUnauthorized), or a wrong current password (galgo.CodeInvalidCredentials).
+	// Refusal is the result of the broker's check: no such user (galgo.CodeResourceNotFound), no
+	// permission (galgo.CodeUnauthorized), or a wrong current password
+	// (galgo.CodeInvalidCredentials).
 	Refusal      galgo.Code
 	Verified     uint64
 	User         galgo.Identifier
@@ -140,8 +141,9 @@ func DecodeNewPassword(body []byte) (NewPassword, error) {
 //	        1   permitted    1 if permissions follow; 0 with a refusal
 //	      4+n   permissions  as on the wire, streams and topics ascending by id
 type NewPermissions struct {
-	// Refusal is what the broker found: no such user (galgo.CodeResourceNotFound), or no right
-	// (galgo.CodeUnauthorized). Nil permissions without a refusal take all rights away.
+	// Refusal is the result of the broker's check: no such user (galgo.CodeResourceNotFound), or no
+	// permission (galgo.CodeUnauthorized). Nil permissions without a refusal revoke all
+	// permissions.
 	Refusal     galgo.Code
 	User        galgo.Identifier
 	Permissions *galgo.Permissions

@@ -9,9 +9,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Decode makes the machine whose view encodes to exactly these bytes. It refuses bytes that no
-// machine can have written, with an error that wraps one of this package's and names the part and
-// the position.
+// Decode restores a state machine from the two parts of a snapshot. Its view encodes to exactly
+// these bytes. Decode rejects bytes that no state machine can have written, with an error that
+// wraps one of this package's errors and names the part and the position.
 func Decode(state, clients []byte) (*Machine, error) {
 	m := New()
 	if err := m.s.decodeState(state); err != nil {
@@ -23,8 +23,8 @@ func Decode(state, clients []byte) (*Machine, error) {
 	return m, nil
 }
 
-// Least sizes of records in bytes, with names of one byte. With them a count is refused that the rest
-// of the input cannot hold, before memory is allocated for it.
+// Minimum sizes of records in bytes, with one-byte names. They let the decoder reject a count that
+// the remaining input cannot hold, before it allocates memory.
 const (
 	userSizeMin   = 4 + 2 + 8 + 8 + 3 + 8 + 1 + 8 + 8 + 1 + 4
 	tokenSizeMin  = 2 + 32 + 8 + 8
@@ -66,7 +66,8 @@ func (s *state) decodeState(b []byte) error {
 	return r.end()
 }
 
-// ascending checks that the ids of a list grow: id is at index i, and follows before.
+// ascending checks that the ids of a list increase. id is at index i, and before is the previous
+// id.
 func (r *reader) ascending(what string, i, id, before uint32) {
 	if i > 0 && id <= before {
 		r.fail(ErrCorrupt, "%s %d follows %d", what, id, before)
@@ -105,7 +106,7 @@ func (s *state) decodeUsers(r *reader) {
 		before = u.ID
 	}
 	if r.err == nil && s.rooted != s.users.has(RootUser) {
-		r.fail(ErrCorrupt, "bootstrapped is %t, and the root user's existence is not", s.rooted)
+		r.fail(ErrCorrupt, "bootstrapped is %t, which does not match whether the root user exists", s.rooted)
 	}
 }
 
@@ -253,7 +254,7 @@ func (s *state) decodeClients(b []byte) error {
 			r.fail(ErrCorrupt, "client %s committed op %d, and the state ends at %d", c.ID, c.LatestCommit, s.applied)
 		}
 		if u, ok := s.users.get(c.User); !ok || u.Born >= c.Born || !u.holds(c.Epoch) {
-			r.fail(ErrCorrupt, "client %s has a session of user %d, op %d, who is not there or not its owner", c.ID, c.User, c.Epoch)
+			r.fail(ErrCorrupt, "client %s has a session of user %d, op %d, who does not exist or no longer has that session", c.ID, c.User, c.Epoch)
 		}
 		if r.err != nil {
 			return r.err
@@ -311,8 +312,9 @@ func (r *reader) reply() Reply {
 	return p
 }
 
-// checkReplies checks the kept replies of a client: there is at least one, ops and request numbers
-// grow, the last one is of the client's last commit, and a reply to a Register is to the newest.
+// checkReplies validates a client's cached replies: there is at least one, ops and request numbers
+// increase, the last is for the client's latest commit, and a Register reply is for the current
+// session.
 func (c *Client) checkReplies() error {
 	if len(c.Replies) == 0 {
 		return fmt.Errorf("there is none")
@@ -351,8 +353,8 @@ func (r *Reply) check(c *Client) error {
 	return nil
 }
 
-// permissions reads what appendPermissions wrote. It refuses unsorted lists and flags other than 0
-// and 1, so that equal rights always have equal bytes.
+// permissions reads the output of appendPermissions. It rejects unsorted lists and flags other than
+// 0 and 1, so that equal permissions always have equal bytes.
 func (r *reader) permissions() *galgo.Permissions {
 	if !r.bool() {
 		return nil

@@ -7,8 +7,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Home says where the connection of a session is: the node, and its life, which is a new one after
-// each restart. A node without a cluster does not number its lives: its Home is zero.
+// Home identifies the process that holds a session's connection, by replica index and boot number.
+// It is zero on a node without a cluster, which has no boot numbers.
 type Home struct {
 	Replica uint8
 	Boot    uint64
@@ -18,7 +18,7 @@ func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, h.Repli
 
 func (r *reader) home() Home { return Home{Replica: r.u8(), Boot: r.u64()} }
 
-// key orders homes by replica, then life.
+// key orders homes by replica, then boot number.
 func (h Home) key() string {
 	return string(binary.BigEndian.AppendUint64([]byte{h.Replica}, h.Boot))
 }
@@ -28,15 +28,15 @@ func (c *Client) attachedKey() string {
 	return string(binary.BigEndian.AppendUint32([]byte(c.Home.key()), c.Slot))
 }
 
-// Departure is the body of schema.OperationDepart: the lives of a node up to one are over, and with them
-// the connections of their sessions. Seen is the last op that the proposer had applied: a session
-// opened later, there or elsewhere, is not affected. One Departure detaches about
-// SessionsPerDeparture sessions; the next one continues.
+// Departure is the body of schema.OperationDepart. It detaches the sessions that were connected to
+// a node that has restarted or failed, up to a boot number. Seen is the last op that the proposer
+// had applied; sessions opened after it are not affected. One Departure detaches about
+// SessionsPerDeparture sessions, and the next one continues.
 //
 //	off  size  field
 //	  0     1  version  1
 //	  1     1  replica
-//	  2     8  life     the latest one that is over
+//	  2     8  boot     the latest boot number whose process has ended
 //	 10     8  seen     op up to which sessions were opened
 type Departure struct {
 	Home
@@ -56,7 +56,7 @@ func DecodeDeparture(body []byte) (Departure, error) {
 	return d, r.end()
 }
 
-// onDepart detaches sessions whose connections went with their node.
+// onDepart detaches the sessions that lost their connections with their node.
 func (m *Machine) onDepart(in *Input) Output {
 	var gone []galgo.ClientID
 	for _, c := range m.s.departing(decoded(in, DecodeDeparture)) {
@@ -67,7 +67,7 @@ func (m *Machine) onDepart(in *Input) Output {
 	return Output{Body: schema.AppendResultOK(nil)}
 }
 
-// departing returns the sessions that a departure detaches, by life and slot.
+// departing returns the sessions that a departure detaches, by boot number and slot.
 func (s *state) departing(d Departure) (list []*Client) {
 	memberships := 0
 	s.clients.attachedAt(d.Replica, d.Boot, func(c *Client) bool {
@@ -81,9 +81,9 @@ func (s *state) departing(d Departure) (list []*Client) {
 	return list
 }
 
-// DepartureOf returns what to propose when the lives of a replica up to the given one are over. It
-// returns false if no session has its connection there.
-func (v *View) DepartureOf(replica uint8, life uint64) (d Departure, any bool) {
-	v.s.clients.attachedAt(replica, life, func(*Client) bool { any = true; return false })
-	return Departure{Home{replica, life}, v.s.applied}, any
+// DepartureOf returns the Departure to propose when a replica's processes up to the given boot
+// number have ended. It returns false if no session is connected to them.
+func (v *View) DepartureOf(replica uint8, boot uint64) (d Departure, any bool) {
+	v.s.clients.attachedAt(replica, boot, func(*Client) bool { any = true; return false })
+	return Departure{Home{replica, boot}, v.s.applied}, any
 }

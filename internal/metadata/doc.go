@@ -1,28 +1,29 @@
-// Package metadata is the machine of the metadata group: streams, topics,
-// partitions, consumer groups, users, access tokens and the table of client sessions, as a
-// function of the group's log and of nothing else.
+// Package metadata is the replicated state machine of the metadata group. It holds the streams,
+// topics, partitions, consumer groups, users, access tokens and client sessions, as a pure function
+// of the group's log.
 //
 // # Contract with the host
 //
-//  1. [Machine.Apply] takes the committed operations in log order, each once. Its
-//     result depends on the inputs alone: no clock, no randomness, no iteration
-//     order of a Go map. Two machines fed the same inputs have equal bytes.
-//  2. A business rejection (name taken, stream unknown, no permission) is a result:
-//     it changes nothing but the session's watermark, and a retry gets the same
-//     answer. A committed body that does not decode is corruption, and Apply
-//     panics with the op: [Admit] refuses such a body before it enters the log.
-//  3. A request of a client runs only if its session is the one in the client
-//     table and its number is above the watermark. Apply checks this itself, so a
-//     request that was proposed twice runs once whatever the proposer knew.
-//  4. [Machine.View] is O(1) and immutable: any number of goroutines may read it
-//     while the machine goes on. Reads of clients, Admit and the encoding of a snapshot
-//     all work on a View.
-//  5. [View.EncodeState] and [View.EncodeClients] are sorted and hold nothing that differs
-//     between nodes. What [Decode] makes of them encodes to the same bytes.
+//  1. [Machine.Apply] takes each committed operation once, in log order. It is deterministic: it uses
+//     no clock, no randomness and no iteration order of a Go map. Two state machines with the same
+//     inputs encode to the same bytes.
+//  2. A rejection (name taken, unknown stream, no permission) is an ordinary result: it changes only
+//     the session, and a retry gets the same reply. A committed body that does not decode is
+//     corruption, and Apply panics. [Admit] keeps such bodies out of the log.
+//  3. A client's request runs only if its session is current and its request number is above the
+//     session's watermark. Apply checks this itself, so a request that was proposed twice runs once.
+//  4. [Machine.View] returns an immutable copy in O(1), which any number of goroutines may read while
+//     the state machine continues. Client reads, Admit and snapshots all use a View.
+//  5. [View.EncodeState] and [View.EncodeClients] are sorted and contain nothing node-specific. The
+//     result of [Decode] encodes to the same bytes.
 //
-// Values inside the maps (*Stream, *Topic, ...) are never changed once they are
-// in: an update puts a new value in place of the old one.
+// # Structure
 //
-// Start with [Machine.Apply] in machine.go; entities.go says what the state holds. An operation
-// keeps its effect for ever at the level at which it was written: see [schema.Level].
+// The state consists of five tables, each of which maintains its own indexes: users and tokens,
+// client sessions, the catalog of streams, topics and partitions, consumer groups, and coordinated
+// groups. Rules that span several tables belong to the state, and each operation has a handler on
+// [Machine]. Stored values (*Stream, *Topic, ...) are immutable: an update replaces the value.
+//
+// Replicas of different releases must compute the same state, so the effect of an operation never
+// changes within a level; see [schema.Level].
 package metadata

@@ -6,11 +6,11 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Versions of the two parts of a snapshot. A part with another version is refused
-// before anything else of it is looked at.
+// The format versions of the two parts of a snapshot. The decoder checks the version before
+// anything else.
 const (
 	stateVersion = 1
-	// stateVersionLevel is that of a state from schema.Level3 on.
+	// stateVersionLevel is the version from schema.Level3 on.
 	stateVersionLevel = 3
 	clientsVersion    = 1
 )
@@ -20,7 +20,7 @@ const (
 // encode equal bytes. The snapshot file around it has the checksum.
 //
 //	size  field
-//	   1  version        1; 2 with Kafka groups; 3 from level 3 on
+//	   1  version        1; 2 with coordinated groups; 3 from level 3 on
 //	   1  level          only in version 3
 //	  16  cluster_id     only in version 3
 //	   8  applied        op of the last input
@@ -74,7 +74,8 @@ func (v *View) EncodeState() []byte {
 	return b
 }
 
-// version is the lowest that can hold the state, so that earlier releases read it if they can.
+// version returns the lowest format version that can hold the state, so that earlier releases can
+// read it where possible.
 func (s *state) version() uint8 {
 	switch {
 	case s.level >= schema.Level3:
@@ -172,8 +173,8 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	return b
 }
 
-// EncodeClients returns the client table, by slot, under the same rules as EncodeState. It has all
-// kept replies, so that a request repeated after a restart gets its first answer.
+// EncodeClients returns the client table, by slot, under the same rules as EncodeState. It includes
+// all cached replies, so that a retry after a restart still gets the original reply.
 //
 //	size  field
 //	   1  version        1
@@ -188,7 +189,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 //	   8    born         op of the Register that made the entry
 //	   1    detached     0 or 1
 //	   1    replica      where its connection is, or was
-//	   8    life         of that replica; 0: of a node alone
+//	   8    boot         boot number of that replica; 0 without a cluster
 //	   1    replies      count, at most 5; each, oldest first:
 //	   8      request    0 for a Register
 //	  16      request_sum

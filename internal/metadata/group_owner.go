@@ -6,17 +6,19 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The one rule of rights for consumer groups, in all protocols: a user may see, join, move and delete
-// a group if it may see the group's topic. Kafka's clients make a group by using it, and need only the
-// right to poll for that. So the user whose Kafka client made a group may use it too, as its owner.
+// All protocols use one authorization rule for consumer groups: a user may describe, join, seek and
+// delete a group if they may read the group's topic (RuleGetTopic). Kafka clients create a group
+// implicitly, with only the permission to poll. So the user whose client created a group may use it
+// too, as its owner.
 
-// MayUseGroup reports whether a user may see, join, move and delete a consumer group.
+// MayUseGroup reports whether a user may describe, join, seek and delete a consumer group.
 func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
 	return v.s.users.exists(who) && v.s.mayUseGroup(who.User, g)
 }
 
-// MayUseCoordinatedGroup is MayUseGroup for a Kafka client. Below Level3 no owners are recorded, and whoever
-// may poll can use the groups that Kafka's clients have made.
+// MayUseCoordinatedGroup is MayUseGroup for a client of the group coordinator. Below Level3 no
+// owners are recorded, so any user who may poll can use the groups that the coordinator has
+// created.
 func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
 	if v.s.level < schema.Level3 && g.madeByCoordinator() {
 		return v.Allows(who, RulePoll, g.Stream, g.Topic)
@@ -38,8 +40,9 @@ func (g *ConsumerGroup) madeByCoordinator() bool {
 	return g.Subscription != nil && g.Subscription.Origin == OriginCoordinator
 }
 
-// hasOwner reports whether the owner of a group still keeps other users out. It does not once it was
-// deleted or has lost the right to poll, or the group is abandoned: a name is never taken for good.
+// hasOwner reports whether a group's owner still excludes other users. That ends when the owner is
+// deleted or may no longer poll, or the group is abandoned, so that a group name is never blocked
+// for ever.
 func (s *state) hasOwner(g *ConsumerGroup) bool {
 	u, ok := s.users.get(g.Subscription.Owner.User)
 	return ok && u.Born == g.Subscription.Owner.Born && s.users.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
@@ -53,17 +56,18 @@ func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 	}
 }
 
-// takeOwnershipByCommit is claim for a commit. An operator who resets the offsets of an existing group does not
-// become its owner, which would lock the group's own program out.
+// takeOwnershipByCommit is takeOwnership for a commit. An operator who resets the offsets of an
+// existing group must not become its owner, which would lock out the group's own application.
 func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
 	if g.Subscription == nil || !e.s.users.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
 		e.takeOwnership(g, by)
 	}
 }
 
-// MayReclaimGroup reports whether a user may end the members of a group in order to join it. An idle group is open
-// to users of other topics, so that nobody takes a name for good. They must not lock out the user who made the group,
-// whose program may only have been restarting.
+// MayReclaimGroup reports whether a user may remove the current members of a group in order to join
+// it. An idle group is open to users of other topics, so that a name is never blocked for ever. But
+// those users must not lock out the group's creator, whose application may only have been
+// restarting.
 func (v *View) MayReclaimGroup(who Actor, name string) bool {
 	k, ok := v.s.coordinated.get(name)
 	if !ok || v.s.level < schema.Level3 {
@@ -75,7 +79,8 @@ func (v *View) MayReclaimGroup(who Actor, name string) bool {
 	})
 }
 
-// recordCreator notes who makes a group. Of a group that is older than Level3 it is the first user who may use all of it.
+// recordCreator records the user who creates a group. For a group from before Level3, that is the
+// first user who may use all of its consumer groups.
 func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 	if s.level < schema.Level3 || k.account.creator != 0 {
 		return
@@ -85,8 +90,8 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 	}
 }
 
-// isUseOfGroup reports whether a write comes from a program that consumes. A round without members does not, and a
-// commit by a user who may see the topic may be an operator's reset.
+// isUseOfGroup reports whether a write comes from a consuming application. A rebalance without
+// members does not, and a commit by a user with RuleGetTopic may be an operator's offset reset.
 func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
 		p, ok := s.catalog.PartitionOf(c.Group)

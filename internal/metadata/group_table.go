@@ -97,8 +97,8 @@ func (gt *groupTable) Memberships(id galgo.ClientID) iter.Seq[*ConsumerGroup] {
 	}
 }
 
-// reassign assigns the partitions of a topic anew in all its consumer groups, after their number has
-// changed.
+// reassign reassigns the partitions in all consumer groups of a topic, after its partition count
+// has changed.
 func (gt *groupTable) reassign(t *Topic, level schema.Level) {
 	for _, old := range slices.Collect(gt.ConsumerGroups(t)) {
 		g := old.copied()
@@ -176,7 +176,7 @@ func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool)
 	})
 }
 
-// setSubscription gives a consumer group another share, or none.
+// setSubscription replaces the subscription of a consumer group, or removes it if k is nil.
 func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
 	g := *old
 	g.Subscription = k
@@ -218,13 +218,14 @@ func (gt *groupTable) chargeAndExpiry(k *CoordinatedGroup) (charge uint64, _ exp
 	return charge, expiresWithOffsets
 }
 
-// recordOwners gives the groups that have members at the raise to Level3 the user of their oldest member.
+// recordOwners makes the oldest member's user the owner of each consumer group that the coordinator
+// created and that has members. It runs when the level is raised to Level3.
 func (gt *groupTable) recordOwners(k *CoordinatedGroup) {
 	for _, g := range gt.Subscriptions(k.Name) {
 		if g.madeByCoordinator() && len(g.Subscription.Members) > 0 {
-			share := *g.Subscription
-			share.Owner = k.By
-			gt.setSubscription(g, &share)
+			sub := *g.Subscription
+			sub.Owner = k.By
+			gt.setSubscription(g, &sub)
 		}
 	}
 }
@@ -257,7 +258,7 @@ func (gt *groupTable) AllConsumerGroups() iter.Seq[*ConsumerGroup] {
 	}
 }
 
-// IsRevoking reports whether Revoking yields any.
+// IsRevoking reports whether any consumer group has a revoked partition.
 func (gt *groupTable) IsRevoking() bool { return gt.revoking.len() > 0 }
 
 // Revoking yields the consumer groups that have revoked partitions, by stream, topic and id, beginning

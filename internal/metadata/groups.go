@@ -5,7 +5,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers that make and delete consumer groups. group_owner.go has the rule of rights.
+// The handlers that create and delete consumer groups. group_owner.go has the authorization rule.
 
 func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) result {
 	s := &m.s
@@ -50,7 +50,7 @@ func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	}}}
 }
 
-// dropConsumerGroup removes a consumer group from a topic that stays.
+// dropConsumerGroup removes a consumer group and updates its topic.
 func (s *state) dropConsumerGroup(g *ConsumerGroup) {
 	t := *s.catalog.TopicOfGroup(g)
 	t.ConsumerGroups--

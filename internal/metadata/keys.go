@@ -72,7 +72,7 @@ func expiryKey(t *Token) string {
 	return string(binary.BigEndian.AppendUint64(nil, t.ExpiresAt)) + string(t.key())
 }
 
-// resolve returns the number that an identifier stands for.
+// resolve returns the numeric id for an identifier.
 func resolve(id galgo.Identifier, byName func() (uint32, bool)) (uint32, bool) {
 	if id.Kind == galgo.IdentifierNamed {
 		return byName()
@@ -80,7 +80,8 @@ func resolve(id galgo.Identifier, byName func() (uint32, bool)) (uint32, bool) {
 	return id.ID, id.Kind == galgo.IdentifierNumeric
 }
 
-// subscriptionKey orders shares by name, then topic. The first byte behind the name is 0.
+// subscriptionKey groups subscriptions by name, and orders them by topic. The first byte after the
+// name is 0.
 func subscriptionKey(g *ConsumerGroup) string {
 	return string(binary.BigEndian.AppendUint64(appendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
 }

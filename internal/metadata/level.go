@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// ClusterID tells a cluster from all others, also from those of the same name.
+// ClusterID distinguishes a cluster from all others, even those with the same name.
 type ClusterID [16]byte
 
 // String returns the id in the form that Kafka's tools show, or "" for the zero id.
@@ -54,8 +54,8 @@ func (r *reader) level() RaiseLevel {
 	return o
 }
 
-// onRaiseLevel may come before Bootstrap, so that a new cluster never serves a client at a lower
-// level. Several nodes may propose it: one that does not raise the level changes nothing.
+// onRaiseLevel may run before Bootstrap, so that a new cluster never serves a client at a lower
+// level. Several nodes may propose it; an op that does not raise the level changes nothing.
 func (m *Machine) onRaiseLevel(in *Input) Output {
 	o, s := decoded(in, DecodeRaiseLevel), &m.s
 	if o.Level <= s.level {
@@ -78,7 +78,8 @@ func (v *View) Level() schema.Level { return v.s.level }
 // ClusterID is zero below Level3.
 func (v *View) ClusterID() ClusterID { return v.s.id }
 
-// levelSize is how many bytes version 3 of a snapshot has more than version 2.
+// levelSize is the number of bytes that snapshot version 3 adds to version 2, apart from offset
+// epochs.
 func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0

@@ -6,26 +6,28 @@ import (
 )
 
 // Limits of the state. All replicas must apply a log with the same result, so a limit that Apply
-// tests must not change unless a new version of the log says so.
+// checks may change only with a new level.
 const (
 	// StreamsMax is the number of stream ids: 0 .. StreamsMax-1.
 	StreamsMax = 1 << 20
-	// TopicsMax is the number of topic ids of one stream. All Kafka names without a dot share a stream.
+	// TopicsMax is the number of topic ids of one stream. All Kafka topics without a dot in their
+	// name are in one stream.
 	TopicsMax       = 1 << 17
 	topicsMaxLevel2 = 1 << 12
 	// PartitionsMax is the number of partition ids of one topic.
 	PartitionsMax = 1_000_000
 	// PartitionsPerRequestMax bounds one create or delete of partitions.
 	PartitionsPerRequestMax = 1000
-	// ConsumerGroupsMax is how many consumer groups one topic can have in its life: their ids are
+	// ConsumerGroupsMax limits the consumer groups that a topic can ever create: their ids are
 	// never reused, and are u32 on the wire.
 	ConsumerGroupsMax = 1 << 32
-	// ConsumerGroupsAtOnceMax is how many consumer groups one topic can have at a time. It bounds the
-	// work of one operation: when the number of partitions changes, every group is assigned anew.
-	// From Level3 on it leaves out the groups that Kafka clients have made, which have a quota.
+	// ConsumerGroupsAtOnceMax limits the consumer groups that a topic has at one time. It bounds
+	// the work of one operation, because a change of the partition count reassigns every group.
+	// From Level3 on it does not count the groups with OriginCoordinator, which have a quota
+	// instead.
 	ConsumerGroupsAtOnceMax = 1 << 14
-	// MembershipsMax is how many consumer groups one client can be a member of at a time. It bounds
-	// the work of one operation: when the session ends, each of these groups is assigned anew.
+	// MembershipsMax limits the consumer groups that one client is a member of. It bounds the work
+	// of one operation, because the end of a session reassigns each of them.
 	MembershipsMax = 1024
 	// NameMax is the longest name of a stream, topic or group in bytes.
 	NameMax = 255
@@ -51,24 +53,24 @@ const (
 	ClientsMin     = 2
 	ClientsMax     = 1 << 16
 	ClientsDefault = 8192
-	// RepliesMax is how many replies are kept of a session, the newest ones. The reply to its
-	// Register counts as one.
+	// RepliesMax is the number of cached replies of a session, including the reply to its Register.
 	RepliesMax = 5
-	// ReplyMax bounds a kept reply in bytes, without the records of new partitions, which Reply.Body
-	// makes up.
+	// ReplyMax limits a cached reply in bytes, without the records of new partitions, which
+	// Reply.Body generates.
 	ReplyMax = 4096
-	// resultErrorSize is the length of a refusal in bytes.
+	// resultErrorSize is the size of an error reply in bytes.
 	resultErrorSize = 12
-	// StateMax bounds the encoded state without the client table, in bytes: a request that would make
-	// it larger is refused. ClientTableMax bounds the encoded client table: replies for which there is
-	// no room are not kept. Together they fit into a snapshot file. If they did not, every replica
-	// would stop at its next checkpoint.
+	// StateMax limits the encoded state without the client table, in bytes: a request that would
+	// exceed it is rejected. ClientTableMax limits the encoded client table: replies that do not
+	// fit are not cached. Together they fit into a snapshot file. Otherwise every replica would
+	// stop at its next checkpoint.
 	StateMax       = 512 << 20
 	ClientTableMax = 256 << 20
-	// clientTableRest is the size of the largest client table if all its replies are refusals, which
-	// are kept even without room.
+	// clientTableRest is the size of a full client table that holds only error replies, which are
+	// cached even beyond ClientTableMax.
 	clientTableRest = ClientsMax * (clientSizeMin + RepliesMax*(replySizeMin+resultErrorSize))
-	// growthMax is more than one request can add to the state, except for those that growsWith names.
+	// growthMax exceeds what one request can add to the state, except for the operations in
+	// growsWith.
 	growthMax = 1 << 20
 	// SnapshotMax bounds the two parts of a snapshot together.
 	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest

@@ -8,22 +8,22 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Machine applies the log of the metadata group. It is not safe for concurrent
-// use; its views are.
+// Machine is the state machine of the metadata group. It is not safe for concurrent use; its views
+// are.
 type Machine struct {
 	s    state
-	view *View // of s, until the next Apply; nil if none was asked for
+	view *View // cached view of s until the next Apply, or nil
 }
 
-// New returns the machine of an empty log: no user, no session, no stream.
+// New returns the state machine for an empty log.
 func New() *Machine { return &Machine{s: newState()} }
 
 // Input is a committed operation.
 type Input struct {
 	// Op is its position in the log; each Apply takes a higher one.
 	Op uint64
-	// Timestamp is that of the prepare, µs since the Unix epoch: the only clock of
-	// the machine.
+	// Timestamp is the prepare's timestamp, in µs since the Unix epoch. It is the state machine's
+	// only clock.
 	Timestamp uint64
 	Operation schema.Operation
 	// Client, Session, Request and RequestSum are those of the request's header. They are zero in
@@ -33,21 +33,22 @@ type Input struct {
 	Session    uint64
 	Request    uint64
 	RequestSum [16]byte
-	// User is who signs in with a Register. Other requests act as the user of their session.
+	// User is the user who signs in with a Register. Other requests act as the user of their
+	// session.
 	User uint32
 	// Body is what Admit returned. Apply keeps no part of it.
 	Body []byte
 }
 
-// Output is what an operation caused.
+// Output is the result of an operation.
 type Output struct {
-	// Verdict is VerdictNew if the operation ran. Otherwise it changed nothing, and the verdict says
-	// why. Body is the answer with VerdictNew, VerdictDuplicate and VerdictAlreadyApplied.
+	// Verdict is VerdictNew if the operation ran. Otherwise it changed nothing, and the verdict
+	// says why. Body is set for VerdictNew, VerdictDuplicate and VerdictAlreadyApplied.
 	Verdict Verdict
-	// Login is how a Register ended.
+	// Login is the result of a Register.
 	Login Login
-	// Body is the body of the reply, result section included. It is empty for Register and Logout:
-	// the broker makes the answer to a login from Session and User.
+	// Body is the body of the reply, including the result section. It is empty for Register and
+	// Logout: the broker builds the login response from Session and User.
 	Body []byte
 	// Session and User are set by a Register that made or renewed a session.
 	Session uint64
@@ -58,14 +59,15 @@ type Output struct {
 	// logout, or because their user was deleted, made inactive or given another password. Their next
 	// request gets VerdictNoSession.
 	Ended []galgo.ClientID
-	// Changes are what the node has to do besides answering, in order.
+	// Changes are the side effects that the node must perform, in order.
 	Changes []Change
 }
 
-// ChangeKind says what has to change outside this machine.
+// ChangeKind is the type of a side effect outside the state machine.
 type ChangeKind uint8
 
-// The kinds of changes, with the fields of Change they set beside Stream and Topic.
+// The kinds of changes. Each comment lists the fields of Change that are set besides Stream and
+// Topic.
 const (
 	// GroupCreated: start the consensus group of a new partition. Partition, Group, Revision.
 	GroupCreated ChangeKind = 1 + iota
@@ -73,9 +75,8 @@ const (
 	GroupRemoved
 	// GroupPurged: empty the partition. Partition, Group, Revision, Generation.
 	GroupPurged
-	// GroupTruncated: drop the segments of the partition that end below an offset and are no younger
-	// than a time.
-	// Partition, Group, Revision, Generation, Below, Until.
+	// GroupTruncated: drop the partition's segments that end below an offset and are not newer than
+	// a time. Partition, Group, Revision, Generation, Below, Until.
 	GroupTruncated
 	// TopicUpdated: the options of a topic changed; read them from the view.
 	TopicUpdated
@@ -86,8 +87,8 @@ const (
 	SettingsChanged
 )
 
-// Change is something that the node has to do because of an operation. After a restart the log is
-// applied again from the last snapshot, so a change may come a second time: it must then do nothing.
+// Change is a side effect that the node must perform for an operation. It must be idempotent,
+// because the log is replayed from the last snapshot after a restart.
 type Change struct {
 	Kind          ChangeKind
 	Stream, Topic uint32
@@ -101,8 +102,8 @@ type Change struct {
 }
 
 // Apply runs a committed operation. It panics if the op is not above the last one, if this release
-// does not know the operation, or if the body does not decode: the log is damaged then, or of a newer
-// release.
+// does not know the operation, or if the body does not decode: the log is then corrupt, or from a
+// newer release.
 func (m *Machine) Apply(in Input) Output {
 	if in.Op <= m.s.applied {
 		panic(fmt.Sprintf("metadata: op %d applied after op %d", in.Op, m.s.applied))
@@ -136,8 +137,7 @@ func (m *Machine) Apply(in Input) Output {
 	return m.onRequest(&in)
 }
 
-// View returns the present state in O(1). The view does not change with what is applied later, and
-// many goroutines may read it.
+// View returns an immutable copy of the current state in O(1). It is safe for concurrent use.
 func (m *Machine) View() *View {
 	if m.view == nil {
 		m.view = newView(&m.s)
@@ -152,10 +152,11 @@ type result struct {
 	// partitions is how many records of new partitions follow the payload.
 	partitions uint32
 	changes    []Change
-	// secret says that the answer cannot be repeated: the broker adds a secret to it that nobody keeps.
+	// secret means that the reply cannot be cached, because the broker adds a secret to it that is
+	// not stored.
 	secret bool
-	// outdated says that the broker prepared the request from an older state. It did not run and is not
-	// recorded: the client is asked to send it again.
+	// outdated means that the broker prepared the request from a stale state. The request did not
+	// run and is not recorded, and the client gets a retriable code.
 	outdated bool
 	// ended are the clients whose sessions the request ended.
 	ended []galgo.ClientID
@@ -173,20 +174,21 @@ func (r *result) body() []byte {
 	return append(schema.AppendResultOK(nil), r.payload...)
 }
 
-// cached returns what the client table keeps of a body, to answer a repeated request. If the answer
-// cannot be repeated, or there is no room for it, that is a refusal that says so.
-func (r *result) cached(body []byte, room int) []byte {
+// cached returns the body that the client table stores for retries. If the reply has a secret or
+// does not fit, that is an error reply which says that the request has already run.
+func (r *result) cached(body []byte, space int) []byte {
 	switch {
 	case r.secret && r.code == galgo.CodeOK:
 		return schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
-	case len(body) > ReplyMax, len(body) > room && len(body) > resultErrorSize:
+	case len(body) > ReplyMax, len(body) > space && len(body) > resultErrorSize:
 		return schema.AppendResultError(nil, galgo.CodeRequestAlreadyApplied)
 	}
 	return body
 }
 
-// onRequest runs a numbered request of a client, unless the client table says otherwise. The primary
-// has asked the table before it proposed the request, but that was an older table.
+// onRequest runs a client's request, unless the client table shows that it is a duplicate or its
+// session has ended. The primary checked this before it proposed the request, but against an older
+// state.
 func (m *Machine) onRequest(in *Input) Output {
 	run := m.handler(in)
 	verdict := m.s.clients.CheckRequest(in.Client, in.Session, in.Request, in.RequestSum)
@@ -208,14 +210,14 @@ func (m *Machine) onRequest(in *Input) Output {
 		Operation: in.Operation, body: res.body(), partitions: res.partitions,
 	}
 	out := Output{Verdict: verdict, Body: reply.Body(), Ended: res.ended, Changes: res.changes}
-	if !slices.Contains(res.ended, in.Client) { // a user who deletes itself has no session any more
+	if !slices.Contains(res.ended, in.Client) { // a user who deletes their own account has no session left
 		reply.body = res.cached(reply.body, ClientTableMax-m.s.clients.bytes)
 		m.s.clients.commitReply(in.Client, reply)
 	}
 	return out
 }
 
-// call is what a handler knows of a request besides its body.
+// call is the context of a request for its handler.
 type call struct {
 	op        uint64
 	timestamp uint64
@@ -224,8 +226,8 @@ type call struct {
 }
 
 // handler returns the function that runs an operation. It panics if this release does not know the
-// operation, even if the client table says that the request is not to be run: a replica that skips an
-// operation has another state than the one that wrote it.
+// operation, even if the client table would not let the request run, because a replica that skips
+// an operation diverges from the others.
 func (m *Machine) handler(in *Input) func(call) result {
 	switch in.Operation {
 	case schema.OperationCreateUser:

@@ -8,8 +8,8 @@ import (
 // HandOversMax is how many partitions one CompleteGroupRevocation hands over.
 const HandOversMax = 1000
 
-// join is the body of JoinConsumerGroup in the log: the client's request and what the
-// primary knows of the partitions of the group that it names.
+// join is the body of JoinConsumerGroup in the log: the client's request, and the group's busy
+// partitions as the primary knows them.
 //
 //	size  field
 //	   n  request     as on the wire
@@ -24,7 +24,7 @@ type join struct {
 	Busy
 }
 
-// Busy are the partitions of a consumer group whose owners may have messages that they
+// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 // have not committed.
 type Busy struct {
 	Stream, Topic, Group uint32
@@ -32,9 +32,10 @@ type Busy struct {
 	Partitions           []uint32
 }
 
-// busyIn returns which partitions of a group are busy. All of them count as busy if b is about another
-// group, which had the name when the request was admitted, or about another generation: a member that
-// got a partition since then may have polled messages that the primary did not know of.
+// busyIn returns a predicate for the busy partitions of a group. All partitions count as busy if b
+// describes another group, which had the name when the request was admitted, or another generation:
+// a member that got a partition since then may have polled messages that the primary did not know
+// about.
 func (b *Busy) busyIn(g *ConsumerGroup) func(uint32) bool {
 	if b.Stream != g.Stream || b.Topic != g.Topic || b.Group != g.ID || b.Generation != g.Generation {
 		return func(uint32) bool { return true }
@@ -51,7 +52,7 @@ func admitJoin(req schema.GroupRequest) ([]byte, error) {
 	return appendBusy(req.Append(nil), Busy{Stream: busyNowhere}), nil
 }
 
-// busyNowhere is the stream of a Busy that is about no group. No stream has this id.
+// busyNowhere is the stream id in a Busy that describes no group. No stream has this id.
 const busyNowhere = StreamsMax
 
 func appendBusy(b []byte, busy Busy) []byte {
@@ -91,7 +92,7 @@ func decodeJoin(body []byte) (join, error) {
 	return j, r.end()
 }
 
-// numbers reads a count, max at most, and that many u32.
+// numbers reads a count of at most max, and that many u32.
 func (r *reader) numbers(max uint64) (list []uint32) {
 	for range r.count(max, 4) {
 		list = append(list, r.u32())
@@ -99,8 +100,8 @@ func (r *reader) numbers(max uint64) (list []uint32) {
 	return list
 }
 
-// Completion is the body of CompleteGroupRevocation. A primary proposes it when the owners of revoked
-// partitions have committed what they polled, or had time enough to.
+// Completion is the body of CompleteGroupRevocation. The primary proposes it when the owners of
+// revoked partitions have committed the messages that they polled, or the revocation has timed out.
 //
 //	off  size  field
 //	  0     1  version   1
@@ -110,7 +111,7 @@ func (r *reader) numbers(max uint64) (list []uint32) {
 //	 13     4  hand_overs  count, 1..1000; each:
 //	       16    client    that has the partition
 //	        4    partition
-//	        8    since     µs, of the revocation: one of another life has another
+//	        8    since     µs, time of the revocation; distinguishes it from a later one
 type Completion struct {
 	Stream, Topic, Group uint32
 	HandOvers            []HandOver

@@ -67,7 +67,8 @@ func (r *reader) members(t *Topic) (members []Member) {
 	return members
 }
 
-// revocations reads the revocations of a member: each is of one of its partitions, and none comes twice.
+// revocations reads the revocations of a member, and checks that they are for distinct partitions
+// that it owns.
 func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
 	n := r.count(uint64(t.Partitions), revocationSize)
 	if n == 0 {
@@ -80,7 +81,7 @@ func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
 	for range n {
 		v := Revocation{Partition: r.u32(), To: r.u32(), Since: r.u64()}
 		if !left[v.Partition] || v.To == m.ID {
-			r.fail(ErrCorrupt, "partition %d is on its way from member %d to %d", v.Partition, m.ID, v.To)
+			r.fail(ErrCorrupt, "partition %d has an invalid revocation from member %d to %d", v.Partition, m.ID, v.To)
 		}
 		delete(left, v.Partition)
 		list = append(list, v)
@@ -97,14 +98,14 @@ func (r *reader) targets(members []Member) {
 	for i := range members {
 		for _, v := range members[i].Revoked {
 			if !ids[v.To] {
-				r.fail(ErrCorrupt, "partition %d is on its way to %d, which is no member", v.Partition, v.To)
+				r.fail(ErrCorrupt, "partition %d is revoked for member %d, which does not exist", v.Partition, v.To)
 			}
 		}
 	}
 }
 
-// checkMembers checks that every member has a session with a connection: others would never leave the
-// group. It also fills the index of memberships.
+// checkMembers checks that every member has a connected session, because no event would ever remove
+// any other member. It also builds the index of memberships.
 func (s *state) checkMembers(r *reader) {
 	s.groups.all(func(k groupKey, g *ConsumerGroup) bool {
 		for i := range g.Members {

@@ -5,32 +5,33 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Member is a client's place in a consumer group. It lasts as long as the session: a
-// logout, a lost connection, a new login and eviction from the client table end it.
+// Member is a client's membership in a consumer group. It ends with the session: by a logout, a
+// lost connection, a new login or eviction from the client table.
 type Member struct {
 	// ID is the lowest number that was free in the group.
 	ID     uint32
 	Client galgo.ClientID
 	// Partitions are those that the member owns: it alone may store offsets for them.
 	Partitions []uint32
-	// Revoked are those of its partitions that it may not poll any more, because another member is
-	// to get them.
+	// Revoked lists its partitions that it may no longer poll, because they are moving to another
+	// member.
 	Revoked []Revocation
 }
 
-// Revocation is a partition that waits to be handed over to another member. That happens when the owner
-// has committed the messages that it has polled, or had time enough to.
+// Revocation is a partition that is waiting to be handed over to another member. That happens when
+// the owner has committed the messages that it has polled, or after a timeout.
 type Revocation struct {
 	Partition uint32
-	To        uint32 // id of the member that is to get it
+	To        uint32 // id of the next owner
 	Since     uint64 // µs, time of the op that revoked it; with the owner it identifies the revocation
 }
 
-// owner says who has a partition: twice the index of the member, plus 1 if the partition is revoked.
+// owner encodes the owner of a partition: twice the member's index, plus 1 if the partition is
+// revoked.
 type owner uint32
 
-// index fills in owners and tenures. With them a poll is checked in O(1), however large the group. A
-// client that had the partition in old too keeps its tenure.
+// index fills owners and ownerEpochs, with which a poll is checked in O(1) in a group of any size.
+// A client that also owned a partition in old keeps its epoch.
 func (g *ConsumerGroup) index(old *ConsumerGroup) {
 	partitions := 0
 	for i := range g.Members {
@@ -49,7 +50,8 @@ func (g *ConsumerGroup) index(old *ConsumerGroup) {
 	g.ownerEpochs = make([]uint64, partitions)
 	for p := range g.ownerEpochs {
 		client := g.Members[g.owners[p]>>1].Client
-		if g.ownerEpochs[p] = g.Generation; old != nil {
+		g.ownerEpochs[p] = g.Generation
+		if old != nil {
 			if since, owned := old.OwnerEpoch(client, uint32(p)); owned {
 				g.ownerEpochs[p] = since
 			}
@@ -57,9 +59,10 @@ func (g *ConsumerGroup) index(old *ConsumerGroup) {
 	}
 }
 
-// OwnerEpoch returns a generation since which the client has had a partition without a break, or false if
-// it does not have it. A later owner always has a later tenure. The generation may be later than the
-// first one, and differ between replicas, since snapshots do not hold it.
+// OwnerEpoch returns a generation since which the client has continuously owned a partition, or
+// false if it does not own it. A later owner always has a higher epoch, so it can be used for
+// fencing. It may be later than the generation in which ownership began, and differ between
+// replicas, because snapshots do not store it.
 func (g *ConsumerGroup) OwnerEpoch(id galgo.ClientID, partition uint32) (since uint64, owns bool) {
 	if !g.Owns(id, partition) {
 		return 0, false
@@ -99,7 +102,7 @@ func (m *Member) revoked() map[uint32]bool {
 	return set
 }
 
-// Assignment is the answer to consumer_group.sync: the partitions that the member may poll.
+// Assignment returns the response to consumer_group.sync: the partitions that the member may poll.
 func (g *ConsumerGroup) Assignment(m *Member) schema.GroupAssignment {
 	a := schema.GroupAssignment{Generation: g.Generation}
 	revoked := m.revoked()
@@ -122,7 +125,8 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 		return result{}
 	}
 	if session, ok := s.clients.Client(c.client); !ok || session.Detached {
-		// Members leave when their connection is lost. This one has lost it already.
+		// A lost connection ends a client's memberships. This one is already lost, so nothing would
+		// remove the member.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
 	if len(old.Subscribers()) > 0 {
@@ -148,8 +152,8 @@ func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	return result{}
 }
 
-// groupFor finds the consumer group of a request, and checks that the user may use it. Who may not see
-// the topic does not learn whether the group exists.
+// groupFor finds the consumer group of a request, and checks that the user may use it. A user who
+// may not read the topic does not learn whether the group exists.
 func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGroup, galgo.Code) {
 	t, code := s.catalog.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
@@ -164,8 +168,8 @@ func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGrou
 	return nil, nil, galgo.CodeUnauthorized
 }
 
-// leaveAll takes clients out of all their groups. The partitions of a group are assigned anew once,
-// even if several of its members leave.
+// leaveAll removes clients from all their groups. Each group is reassigned once, even if several of
+// its members leave.
 func (s *state) leaveAll(gone ...galgo.ClientID) {
 	var keys []groupKey
 	from := map[groupKey][]galgo.ClientID{}
@@ -186,8 +190,8 @@ func (s *state) leaveAll(gone ...galgo.ClientID) {
 	}
 }
 
-// onCompleteRevocations hands revoked partitions over. Revocations that do not exist any more, because
-// the group was assigned anew meanwhile, are skipped.
+// onCompleteRevocations hands revoked partitions over. It skips revocations that a reassignment has
+// dropped in the meantime.
 func (m *Machine) onCompleteRevocations(in *Input) Output {
 	c := decoded(in, DecodeCompletion)
 	old, ok := m.s.groups.get(keyOfTopic(c.Stream, c.Topic).group(c.Group))

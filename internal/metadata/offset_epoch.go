@@ -6,22 +6,25 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The offsets of a partition begin at 0 again after a purge, and when the partition is removed and added. Kafka's
-// clients do not expect that, and many keep nothing but an offset. So from level 3 on each new beginning has the next
-// offset epoch, and Kafka's clients see the offsets of each epoch in a range of its own, above all earlier ones.
+// A partition's offsets restart at 0 after a purge, and when the partition is deleted and added
+// again. Kafka clients expect offsets to be monotonic, and many store nothing but an offset. So
+// from Level3 on each restart increments the partition's offset epoch, and Kafka clients see the
+// offsets of each epoch in a separate range, above all earlier ones.
 const (
-	// epochOffsets is the distance between the ranges. It is decimal, so that people can read galgo's offset in Kafka's.
+	// epochOffsets is the distance between the ranges. It is a power of ten, so that the stored
+	// offset is readable in the monotonic one.
 	epochOffsets = 1_000_000_000_000
-	// epochsMax keeps Kafka's offsets below 2⁶³. The epoch after it has the first range again.
+	// epochsMax keeps monotonic offsets below 2⁶³. Later epochs wrap around to the first range.
 	epochsMax = 9_000_000
 )
 
 func baseOfEpoch(epoch uint32) uint64 { return uint64(epoch%epochsMax) * epochOffsets }
 
-// EpochBase is what Kafka's clients see in place of offset 0.
+// EpochBase is the monotonic offset that corresponds to offset 0.
 func (p *Partition) EpochBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
 
-// EpochBaseAt is EpochBase as it was in an earlier generation. It reports false if the base has not moved since.
+// EpochBaseAt returns the EpochBase of an earlier purge generation. It returns false if the base
+// has not moved since.
 func (p *Partition) EpochBaseAt(generation uint64) (uint64, bool) {
 	if generation >= p.PurgeGeneration || p.PurgeGeneration-generation > uint64(p.OffsetEpoch) {
 		return 0, false
@@ -29,7 +32,8 @@ func (p *Partition) EpochBaseAt(generation uint64) (uint64, bool) {
 	return baseOfEpoch(p.OffsetEpoch - uint32(p.PurgeGeneration-generation)), true
 }
 
-// MonotonicOffset is a commit as Kafka's clients see it. They may commit negative numbers, which are no offsets.
+// MonotonicOffset converts a committed offset to the monotonic range. Clients may commit negative
+// numbers, which are left unchanged.
 func (p *Partition) MonotonicOffset(next int64) int64 {
 	if next < 0 {
 		return next
@@ -38,7 +42,7 @@ func (p *Partition) MonotonicOffset(next int64) int64 {
 	return min(next, math.MaxInt64-base) + base
 }
 
-// FromMonotonicOffset is the reverse of CommittedOffset. A commit of an earlier epoch has read nothing of this one.
+// FromMonotonicOffset is the inverse of MonotonicOffset. An offset from an earlier epoch becomes 0.
 func (p *Partition) FromMonotonicOffset(next int64) int64 {
 	if next < 0 {
 		return next

@@ -9,8 +9,8 @@ import (
 // memory of the nodes, so the primary checks it before an operation enters the log, and Apply does not.
 const LimitPartitions = "partitions"
 
-// AdmitPartitions checks an operation that Admit has passed against that limit. It returns false if the
-// operation would exceed it. Of a bundle it refuses the parts that would, and returns the new body.
+// AdmitPartitions checks an admitted operation against that limit, and returns false if it would
+// exceed it. For a bundle it rejects only the parts that would, and returns the new body.
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
 	free := limit - v.s.catalog.partitions.len()
 	if op != schema.OperationBundle {
@@ -30,13 +30,15 @@ func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ [
 	return parts.encode(), true
 }
 
-// addedPartitions is 0 for a body that does not decode, which a refused part of a bundle has.
+// addedPartitions returns the number of partitions that an operation adds. It is 0 for a body that
+// does not decode, such as that of a rejected part of a bundle.
 func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 	switch op {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		if req, err := decodeNewTopic(body); err == nil {
-			// Programs create their topics at each start, and expect to hear that they exist. An earlier op may
-			// delete the topic, which frees the partitions that it has.
+			// Applications create their topics at each start and expect "already exists", so
+			// existing partitions are not counted. If an earlier op deletes the topic, it frees
+			// that many.
 			if t, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); code == galgo.CodeOK {
 				return max(0, int(req.Partitions)-int(t.Partitions))
 			}

@@ -7,8 +7,7 @@ import (
 	"galgo"
 )
 
-// Rule is what a request needs a right for. The functions permits... below say which permissions give
-// that right.
+// Rule is an action that needs authorization. permits defines which permissions allow it.
 type Rule uint8
 
 // The rules. A rule on a stream looks at the user's global permissions and at those for the stream. A
@@ -22,12 +21,12 @@ const (
 	RuleCreateStream             //
 	RuleManageStream             // on a stream: update, delete, purge
 	RuleGetTopics                // on a stream: list its topics
-	RuleGetTopic                 // on a topic: see it, and all about consumer groups
+	RuleGetTopic                 // on a topic: describe it, and use its consumer groups
 	RuleCreateTopic              // on a stream
 	RuleManageTopic              // on a topic: update, delete, purge, partitions, segments
-	RulePoll                     // on a topic: poll, and all about consumer offsets
+	RulePoll                     // on a topic: poll, and read and write consumer offsets
 	RuleSend                     // on a topic
-	RuleManageServer             // make a node hand its leadership to others
+	RuleManageServer             // make a node transfer its leadership
 )
 
 // permits reports whether p passes the rule. stream and topic are ignored unless the rule is on one.

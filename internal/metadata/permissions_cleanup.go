@@ -8,11 +8,11 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Permissions name streams and topics by id, and ids are reused. From Level3 on a deletion therefore
-// removes the permissions on what it deletes. Permissions on an id that is not in use can still be
-// granted, as Iggy's clients expect, and then hold for whatever gets the id.
+// Permissions refer to streams and topics by id, and ids are reused. So from Level3 on, deleting a
+// stream or topic also removes the permissions on it. Permissions on an unused id can still be
+// granted, as Iggy's clients expect, and then apply to the next stream or topic with that id.
 
-// anyTopic stands for the stream itself where a topic id is expected.
+// anyTopic is a topic id that means the whole stream.
 const anyTopic = math.MaxUint32
 
 // removePermissionsOn removes the permissions of all users on a topic, or with anyTopic on a stream
@@ -39,8 +39,9 @@ func (s *state) removePermissionsOn(stream, topic uint32) {
 	})
 }
 
-// removeDanglingPermissions removes what deletions below Level3 have left behind. Those permissions
-// cannot be told from ones that were granted ahead, so both go.
+// removeDanglingPermissions removes the permissions that deletions below Level3 have left behind.
+// They are indistinguishable from permissions that were granted in advance, so those are removed
+// too.
 func (s *state) removeDanglingPermissions() { s.users.editPermissions(s.catalog.withoutDangling) }
 
 // UsersWithDanglingPermissions names the users who have permissions on streams or topics that do not exist.

@@ -24,7 +24,7 @@ var (
 	ErrDuplicateSlot = errors.New("slot is in the table twice")
 	// ErrSlotRange: a slot above the largest table.
 	ErrSlotRange = errors.New("slot is out of range")
-	// ErrReply: a kept reply that no request can have had.
+	// ErrReply: an inconsistent cached reply.
 	ErrReply = errors.New("invalid reply")
 )
 

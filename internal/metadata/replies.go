@@ -5,16 +5,16 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// What clients are told of streams, topics, consumer groups and users, as far as the state knows
-// it. Counts and sizes of messages are zero: the broker adds those that its node has.
+// These functions build the responses about streams, topics, consumer groups and users. Message
+// counts and sizes are zero; the broker fills them in from its node.
 
-// StreamInfo is a stream as lists show it, and the answer to its creation.
+// StreamInfo returns a stream's entry in a list, which is also the response to its creation.
 func StreamInfo(s *Stream) schema.StreamInfo {
 	return schema.StreamInfo{ID: s.ID, CreatedAt: s.CreatedAt, TopicsCount: s.Topics, Name: s.Name}
 }
 
-// TopicInfo is a topic as lists show it. The answer to its creation begins with it: that answer is
-// kept in the replicated client table, so its bytes must not change.
+// TopicInfo returns a topic's entry in a list. The response to CreateTopic starts with it and is
+// cached in the replicated client table, so its bytes must not change.
 func TopicInfo(t *Topic) schema.TopicInfo {
 	return schema.TopicInfo{
 		ID: t.ID, CreatedAt: t.CreatedAt, PartitionsCount: t.Partitions,
@@ -24,8 +24,8 @@ func TopicInfo(t *Topic) schema.TopicInfo {
 	}
 }
 
-// GroupDetails is the answer to consumer_group.get. A partition that is being handed over is
-// still listed under its owner.
+// GroupDetails returns the response to consumer_group.get. A revoked partition is still listed
+// under its current owner.
 func (v *View) GroupDetails(t *Topic, g *ConsumerGroup) schema.ConsumerGroupDetails {
 	d := schema.ConsumerGroupDetails{GroupInfo: GroupInfo(t, g)}
 	for i := range g.Members {
@@ -38,15 +38,15 @@ func (v *View) GroupDetails(t *Topic, g *ConsumerGroup) schema.ConsumerGroupDeta
 	return d
 }
 
-// GroupInfo is a consumer group as lists show it.
+// GroupInfo returns a consumer group's entry in a list.
 func GroupInfo(t *Topic, g *ConsumerGroup) schema.GroupInfo {
 	return schema.GroupInfo{ID: g.ID, PartitionsCount: t.Partitions, MembersCount: uint32(g.MemberCount()), Name: g.Name}
 }
 
-// UserInfo is a user in the answer to user.list.
+// UserInfo returns a user's entry in the response to user.list.
 func (v *View) UserInfo(u *User) schema.UserInfo { return userInfo(u) }
 
-// UserDetails is the answer to user.get.
+// UserDetails returns the response to user.get.
 func (v *View) UserDetails(u *User) schema.UserDetails { return userDetails(u) }
 
 func userDetails(u *User) schema.UserDetails {

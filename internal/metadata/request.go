@@ -5,8 +5,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Request asks the metadata group for an operation. Who sends it was checked; the user on whose behalf
-// it is done comes from the client table.
+// Request is a client's request to the metadata group. The sender is already authenticated, and the
+// acting user comes from the client table.
 type Request struct {
 	Operation  schema.Operation
 	Client     galgo.ClientID
@@ -14,33 +14,33 @@ type Request struct {
 	Request    uint64
 	RequestSum [16]byte
 	User       uint32
-	Body       []byte // must not change any more
+	Body       []byte // must not be modified afterwards
 }
 
-// Outcome says which kind of answer a request gets.
+// Outcome is the type of a Response.
 type Outcome uint8
 
-// Outcomes of a request. Nodes send each other these numbers.
+// The outcomes of a request. The values are sent between nodes.
 const (
-	// OutcomeReply: Body is the committed answer, result section included.
+	// OutcomeReply: Body is the committed reply, including the result section.
 	OutcomeReply Outcome = iota
-	// OutcomeStatus: Code refuses the request before the log.
+	// OutcomeStatus: the request was rejected with Code before it was proposed.
 	OutcomeStatus
-	// OutcomeResult: Code is a transient or terminal refusal: 57, 58, 59 or 51.
+	// OutcomeResult: the request failed with Code 57, 58, 59 or 51, which may be transient.
 	OutcomeResult
 	// OutcomeEvict: the session is gone; Reason says why.
 	OutcomeEvict
-	// OutcomeDrop: the request gets no answer. Its session was never given out, or its number belongs
-	// to another request.
+	// OutcomeDrop: the client gets no response. Its session was never issued, or its request number
+	// was used for another request.
 	OutcomeDrop
 )
 
-// Response is what a Request gets.
+// Response is the result of a Request.
 type Response struct {
 	Outcome   Outcome
 	Body      []byte // shared, must not be changed
 	Operation schema.Operation
-	Op        uint64 // position in the log, also of a request that was repeated; session of a Register
+	Op        uint64 // the request's op, also for a duplicate; for a Register, the session number
 	Born      uint64 // of a Register: the op that made the client's entry
 	Timestamp uint64
 	Code      galgo.Code

@@ -7,13 +7,14 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Login is how a Register ends, or would end.
+// Login is the result of a Register.
 type Login uint8
 
-// The ends of a Register.
+// The results of a Register. The eviction numbers are the schema.SessionEnd values that the client
+// receives.
 const (
-	// LoginAccepted: there is a new session. If the client id had one before, that one is over, and
-	// the new one takes its watermark and kept replies over.
+	// LoginAccepted: there is a new session. It replaces any earlier session of the client id, and
+	// inherits its watermark and cached replies.
 	LoginAccepted Login = 1 + iota
 	// LoginOtherUser: the client id has a session of another user (eviction 12).
 	LoginOtherUser
@@ -42,8 +43,9 @@ func (l Login) String() string {
 	return fmt.Sprintf("login %d", uint8(l))
 }
 
-// checkRegister returns how a Register of the user under the client id ends at a time in µs. The
-// credential must be one that the user has now: it may have changed since the broker checked it.
+// checkRegister returns the result of a Register of the user under the client id, at a time in µs.
+// It checks that the credential is still current, because it may have changed since the broker
+// verified it.
 func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now uint64) Login {
 	u, ok := s.users.get(user)
 	switch {
@@ -63,8 +65,8 @@ func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now
 	return LoginAccepted
 }
 
-// onRegister makes or renews a session. The number of the session is the op of the Register, so it is
-// above all former ones.
+// onRegister creates or renews a session. The session number is the op of the Register, so it is
+// above all earlier ones.
 func (m *Machine) onRegister(in *Input) Output {
 	if in.Client.IsZero() {
 		panic(fmt.Sprintf("metadata: op %d registers client id zero", in.Op))
@@ -114,7 +116,7 @@ func (m *Machine) onDetach(in *Input) Output {
 	return Output{}
 }
 
-// onBootstrap makes the root user and the settings. Two nodes may both have proposed it: the second one
+// onBootstrap creates the root user and the settings. If two nodes have proposed it, the second op
 // is rejected.
 func (m *Machine) onBootstrap(in *Input) Output {
 	o := decoded(in, DecodeBootstrap)

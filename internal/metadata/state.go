@@ -2,10 +2,9 @@ package metadata
 
 import "galgo/internal/metadata/schema"
 
-// state is everything that the log of the metadata group has decided. All maps are ordered, and all
-// values in them are immutable, so a state is copied in O(1).
-//
-// Snapshots hold the tables. The cow maps below them are indexes, which follow from the tables.
+// state is the result of applying the metadata log. Its tables are copy-on-write B-trees of
+// immutable values, so it is copied in O(1). Snapshots hold only the records of the tables; Decode
+// rebuilds their indexes.
 type state struct {
 	applied   uint64 // op of the last input; 0 before the first
 	timestamp uint64 // µs, of the last input

@@ -7,9 +7,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers of operations on streams. Each looks its objects up, then checks the right, then the
-// rules, and changes the state only when nothing can be refused any more. Clients see this order in the
-// codes of refusals.
+// The handlers of operations on streams. Each looks up its objects, checks permissions, and then
+// validates the request, and changes the state only when nothing can fail any more. Clients can
+// observe this order in the error codes.
 
 func (m *Machine) createStream(c call, req schema.CreateStreamRequest) result {
 	s := &m.s

@@ -14,7 +14,7 @@ type record interface {
 	size() int
 }
 
-// table is a cow of records that knows how many bytes they take in a snapshot.
+// table is a cow of records that tracks their total size in a snapshot.
 type table[K cmp.Ordered, V record] struct {
 	cow[K, V]
 	bytes int
@@ -81,8 +81,9 @@ func (c *Client) size() int {
 	return n
 }
 
-// runBounded runs a request and undoes it if the state has become larger than StateMax. A request that
-// makes the state smaller always runs. The copy that undoing needs is made only near the limit.
+// runBounded runs a request, and rolls it back if the state has grown beyond StateMax. A request
+// that does not grow the state always succeeds. The copy for the rollback is made only near the
+// limit, or for the operations in growsWith.
 func (m *Machine) runBounded(op schema.Operation, run func(call) result, c call) result {
 	if m.s.size() < StateMax-growthMax && !growsWith(op) {
 		return run(c)
@@ -96,13 +97,13 @@ func (m *Machine) runBounded(op schema.Operation, run func(call) result, c call)
 	return rejected(fullCode(op))
 }
 
-// growsWith reports whether a request can add more than growthMax to the state: a partition takes
-// room in every consumer group that has members.
+// growsWith reports whether an operation can add more than growthMax to the state, because each
+// partition takes space in every consumer group that has members.
 func growsWith(op schema.Operation) bool {
 	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments || op == schema.OperationAlterTopic
 }
 
-// fullCode is the code with which a request is refused for which there is no room.
+// fullCode returns the error code for an operation that exceeds a limit of the state.
 func fullCode(op schema.Operation) galgo.Code {
 	switch op {
 	case schema.OperationCreateUser:

@@ -5,11 +5,11 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers of operations on personal access tokens. Everybody manages their own
-// and nobody else's, so there is no right to check.
+// The handlers of operations on personal access tokens. Users manage only their own tokens, so
+// there is no permission to check.
 
-// createToken stores the hash of a token that the broker has made. The answer with the token itself cannot
-// be given again, since nobody keeps it: a repeated request is told that the name is taken.
+// createToken stores the hash of a token that the broker has generated. The token itself is not
+// stored, so a retry cannot get the same reply; it gets "already exists" instead.
 func (m *Machine) createToken(c call, req NewToken) result {
 	s := &m.s
 	owner, _ := s.users.get(c.user)
@@ -30,13 +30,13 @@ func (m *Machine) createToken(c call, req NewToken) result {
 	return result{secret: true}
 }
 
-// expiryAt returns when a token expires that is made now and lives for so many µs: 0 if it never does,
-// false if the sum overflows.
-func expiryAt(now, life uint64) (at uint64, ok bool) {
-	if life == galgo.ServerDefault || life == galgo.Never {
+// expiryAt returns the expiry time of a token that is created now with the given lifetime in µs,
+// or 0 if it never expires. It returns false if the sum overflows.
+func expiryAt(now, lifetime uint64) (at uint64, ok bool) {
+	if lifetime == galgo.ServerDefault || lifetime == galgo.Never {
 		return 0, true
 	}
-	return now + life, now+life > now
+	return now + lifetime, now+lifetime > now
 }
 
 func (m *Machine) deleteToken(c call, req schema.DeleteTokenRequest) result {

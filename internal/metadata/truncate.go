@@ -5,9 +5,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Truncation is the body of TruncatePartition: the client's DeleteSegments, and which segments of the
-// partition the primary has found for it. If the partition has another group or generation when the
-// operation is applied, it is not the one that the primary looked at, and nothing is deleted.
+// Truncation is the body of TruncatePartition: the client's DeleteSegments, and the segments that
+// the primary has resolved it to. If the partition was replaced or purged before the operation is
+// applied, nothing is deleted.
 //
 //	size  field
 //	   n  request     as on the wire

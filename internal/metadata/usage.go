@@ -2,7 +2,7 @@ package metadata
 
 import "galgo/internal/metadata/schema"
 
-// The names of the limits of the metadata, as metrics and the log have them.
+// The names of the metadata's limits in metrics and log messages.
 const (
 	LimitStreams               = "streams"
 	LimitTopicsPerStream       = "topics_per_stream"
@@ -13,8 +13,8 @@ const (
 	LimitStateBytes            = "metadata_bytes"
 )
 
-// Limit is the usage of something that all clients share. Of a limit that applies to each stream, topic
-// or user it is the highest usage.
+// Limit is the usage of a resource that all clients share. For a limit on each stream, topic or
+// user, it is the highest usage among them.
 type Limit struct {
 	Name      string
 	Used, Max uint64
@@ -47,8 +47,8 @@ func (v *View) Limits() []Limit {
 	}
 }
 
-// IsFull reports whether the state is so near StateMax that a request may find no room.
+// IsFull reports whether the state is so close to StateMax that a request may be rejected.
 func (v *View) IsFull() bool { return v.s.size() >= StateMax-growthMax }
 
-// TopicsMax is how many topics a stream may have at the present level.
+// TopicsMax returns the topic limit of a stream at the current level.
 func (v *View) TopicsMax() uint32 { return v.s.limits().topics }

@@ -78,7 +78,7 @@ func (ut *userTable) User(id galgo.Identifier) (*User, bool) {
 	return ut.get(n)
 }
 
-// actorOf is the zero Actor if there is no such user.
+// actorOf returns the Actor of a user, or the zero Actor if there is no such user.
 func (ut *userTable) actorOf(user uint32) Actor {
 	if u, ok := ut.get(user); ok {
 		return u.Actor()
@@ -94,8 +94,9 @@ func (ut *userTable) exists(who Actor) bool {
 	return ok && u.Born == who.Born && u.Active
 }
 
-// Holds reports whether a session is still valid for the user that opened it. Root counts as there even
-// if this node has not applied the Bootstrap yet.
+// Holds reports whether a session is still valid: its user exists and is active, and no password
+// change or deactivation has ended it. Root's sessions are valid even if this node has not applied
+// the Bootstrap yet.
 func (ut *userTable) Holds(who Actor, session uint64) bool {
 	u, ok := ut.get(who.User)
 	if !ok {
@@ -126,8 +127,8 @@ func (ut *userTable) managed(c call, id galgo.Identifier) (*User, galgo.Code) {
 	return u, galgo.CodeOK
 }
 
-// editPermissions replaces the permissions on streams of each user for whom remove returns fewer.
-// remove must not change its argument, which views share.
+// editPermissions calls remove for each user, and stores the result if it has fewer entries. remove
+// must not modify its argument, which is shared with views.
 func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {
 	var changed []*User
 	ut.all(func(_ uint32, old *User) bool {
@@ -155,7 +156,7 @@ func (ut *userTable) token(hash TokenHash) (*Token, bool) {
 	return ut.tokens.get(key)
 }
 
-// TokenAt finds the token of a user that an op made.
+// TokenAt finds a user's token by the op that created it.
 func (ut *userTable) TokenAt(user uint32, op uint64) (*Token, bool) {
 	for t := range ut.tokens.values(tokensOf(user)) {
 		if t.Op == op {
@@ -255,8 +256,8 @@ func (ut *userTable) AllowsSomewhere(who Actor, rule Rule) bool {
 	})
 }
 
-// OffsetsRule returns the rule by which somebody may ask where the partitions of a topic begin and end. Whoever may
-// poll the topic, send to it or read of it may.
+// OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's
+// partitions. Permission to poll, send to or describe the topic is enough.
 func (ut *userTable) OffsetsRule(who Actor, stream, topic uint32) Rule {
 	for _, rule := range [...]Rule{RuleSend, RuleGetTopic} {
 		if ut.Allows(who, rule, stream, topic) {

@@ -5,8 +5,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers of operations on users. Each looks the user up, then checks the right, then the rules.
-// Passwords were compared and hashed at the broker, before the log (see NewUser and NewPassword).
+// The handlers of operations on users. Each looks up the user, checks permissions, and then
+// validates the request. The broker has already verified and hashed passwords (see NewUser and
+// NewPassword).
 
 func (m *Machine) createUser(c call, req NewUser) result {
 	s := &m.s
@@ -14,7 +15,7 @@ func (m *Machine) createUser(c call, req NewUser) result {
 	case !s.users.allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case req.Refusal != galgo.CodeOK:
-		return outdated() // the user got the right after the broker had looked
+		return outdated() // the permission was granted after the broker's check
 	case !usernameFits(req.Username):
 		return rejected(galgo.CodeInvalidUsername)
 	case s.users.names.has(req.Username):
@@ -81,10 +82,10 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	return result{ended: ended}
 }
 
-// changePassword needs the user's current password, whoever asks. The broker has compared it with the
-// hash that op Verified set. If the password was changed since, the broker has to compare again. All
-// sessions of the user end except the caller's own: somebody who knew the former password may have
-// opened them.
+// changePassword always requires the user's current password, even from an administrator. The
+// broker has verified it against the hash that op Verified set, and must verify it again if the
+// password has changed since. All sessions of the user except the caller's end, because somebody
+// who knew the old password may have opened them.
 func (m *Machine) changePassword(c call, req NewPassword) result {
 	s := &m.s
 	old, ok := s.users.User(req.User)

@@ -32,18 +32,18 @@ func (v *View) Op() uint64 { return v.s.applied }
 // consumer groups. It is never lower than the CreatedRevision of a partition.
 func (v *View) Revision() uint64 { return v.s.revision }
 
-// Bootstrapped reports whether the root user and the settings exist.
+// Bootstrapped reports whether Bootstrap has created the root user and the settings.
 func (v *View) Bootstrapped() bool { return v.s.rooted }
 
 // Settings are the replicated settings; zero before Bootstrap.
 func (v *View) Settings() Settings { return v.s.settings }
 
-// Counts says how many there are of each.
+// Counts holds the number of objects of each type.
 type Counts struct {
 	Users, Streams, Topics, Partitions, ConsumerGroups, Clients uint32
 }
 
-// Counts counts in O(1).
+// Counts returns the counts in O(1).
 func (v *View) Counts() Counts {
 	return Counts{
 		Users:          uint32(v.s.users.len()),
@@ -66,19 +66,19 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 	return t, u, ok
 }
 
-// WasDeleted reports whether a token of an earlier view is gone before its expiry, by the clock of the log.
+// WasDeleted reports whether a token from an earlier view was deleted, and has not merely expired.
 func (v *View) WasDeleted(t *Token) bool {
 	return !v.s.users.tokenHashes.has(string(t.Hash[:])) && !t.expiredAt(v.s.timestamp)
 }
 
-// IsExpired reports whether TokenOwner refuses a token because it has expired, as long as it was not swept.
+// IsExpired reports whether a token has expired and has not been swept yet.
 func (v *View) IsExpired(hash TokenHash) bool {
 	t, ok := v.s.users.token(hash)
 	return ok && t.expiredAt(v.s.timestamp)
 }
 
-// Joining finds the consumer group that a join of the client is for. It returns false if the join would
-// change nothing: the client may not join, or is a member.
+// Joining returns the consumer group that a client's join request refers to. It returns false if
+// the join would change nothing, because the client may not join or is already a member.
 func (v *View) Joining(client galgo.ClientID, req schema.GroupRequest) (*ConsumerGroup, bool) {
 	session, ok := v.s.clients.Client(client)
 	if !ok {
@@ -91,8 +91,8 @@ func (v *View) Joining(client galgo.ClientID, req schema.GroupRequest) (*Consume
 	return g, !v.s.groups.isMember(client, g)
 }
 
-// CheckRegister returns how a Register of the user under the client id would end if it were the next
-// operation. It takes the time of the last op, so a token may expire before the Register.
+// CheckRegister returns the result that a Register would have as the next operation. It uses the
+// timestamp of the last op, so a token may still expire before the Register.
 func (v *View) CheckRegister(client galgo.ClientID, user uint32, by Credential) Login {
 	return v.s.checkRegister(client, user, by, v.s.timestamp)
 }

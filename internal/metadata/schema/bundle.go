@@ -8,8 +8,9 @@ import (
 // BundleMax is how many changes a bundle may have.
 const BundleMax = 128
 
-// Bundles reports whether a bundle may have the change. It may not have those with a secret, which the broker rewrites,
-// those that the state names by their op, those that wait for a partition, and those that deal partitions to members.
+// Bundles reports whether the operation may be part of a bundle. Excluded are operations that carry
+// a secret, which the broker rewrites, that create something identified by its op, that wait for a
+// partition, or that assign partitions to members.
 func (o Operation) Bundles() bool {
 	switch o {
 	case OperationCreateStream, OperationUpdateStream, OperationDeleteStream,
@@ -20,16 +21,17 @@ func (o Operation) Bundles() bool {
 	return false
 }
 
-// Bundle is several changes of a session in one request, or the answers to them. Both are parts back to back:
+// Bundle is a batch of changes in one request, or the responses to them. Both are a sequence of
+// parts:
 //
 //	off  size  field
 //	  0     1  operation
 //	  1     4  code       0 in a request
 //	  5     4  length     of the body
-//	  9     n  body       of the request, or the payload of its answer; empty with a code
+//	  9     n  body       of the request, or the payload of its response; empty with a code
 type Bundle []Part
 
-// Part is a change of a bundle, or its answer.
+// Part is one change of a bundle, or its response.
 type Part struct {
 	Operation Operation
 	Code      galgo.Code
@@ -60,7 +62,7 @@ func DecodeBundle(body []byte) (Bundle, error) {
 		}
 		p := Part{Operation: Operation(c.Uint8("operation")), Code: galgo.Code(c.Uint32("code")), Body: c.Bytes32("body")}
 		if p.Code != galgo.CodeOK && len(p.Body) > 0 {
-			c.Fail("body", "beside a code")
+			c.Fail("body", "not empty although the part has a code")
 		}
 		parts = append(parts, p)
 	}
@@ -70,22 +72,22 @@ func DecodeBundle(body []byte) (Bundle, error) {
 	return parts, nil
 }
 
-// WithNewTopics returns the body of the reply to a bundle, with the answer to each creation of a topic replaced by what
-// rewrite makes of it. A rejection of the whole bundle stays as it is.
+// WithNewTopics returns the body of a bundle's reply with rewrite applied to the response of each
+// created topic. It returns a rejection of the whole bundle unchanged.
 func WithNewTopics(body []byte, rewrite func(payload []byte) []byte) []byte {
 	_, payload, _ := SplitResult(body)
-	answers, err := DecodeBundle(payload)
+	responses, err := DecodeBundle(payload)
 	if err != nil {
 		return body
 	}
 	rewritten := false
-	for i, a := range answers {
+	for i, a := range responses {
 		if a.Operation == OperationCreateTopicWithAssignments && a.Code == galgo.CodeOK {
-			answers[i].Body, rewritten = rewrite(a.Body), true
+			responses[i].Body, rewritten = rewrite(a.Body), true
 		}
 	}
 	if !rewritten {
 		return body
 	}
-	return answers.Append(AppendResultOK(nil))
+	return responses.Append(AppendResultOK(nil))
 }

@@ -1,13 +1,15 @@
 package schema
 
-// Level numbers the sets of operations and formats that releases know. A cluster writes only what
-// its level includes, so that every node can apply it. A level is never lowered.
+// Level is the cluster's feature level, like Kafka's metadata.version: it numbers the sets of
+// operations and formats that releases support. A cluster writes only what its level includes, so
+// that every node can apply it. The level is never lowered.
 //
-// A release that adds an operation or a format, or changes the effect of an operation, adds a level.
+// A release that adds an operation or a format, or changes the effect of an operation, adds a
+// level.
 type Level uint8
 
 const (
-	// Level1 is what the first release knows.
+	// Level1 is the level of the first release.
 	Level1 Level = 1
 	// Level2 adds the operations of Kafka's protocol, early seals of segments, and bundles.
 	Level2 Level = 2

@@ -2,11 +2,12 @@ package schema
 
 import "strconv"
 
-// Operation says what an entry of the metadata log does. Its number is in the log and in snapshots, and
-// travels between nodes, so none ever changes.
+// Operation is the type of an entry in the metadata log. The numbers are stored and sent between
+// nodes, so they must never change.
 type Operation uint8
 
-// The operations that clients ask for. Three of them enter the log as another one: see Logged.
+// The operations that clients request. Three of them enter the log as a different operation; see
+// Logged.
 const (
 	OperationRegister Operation = 1
 	OperationLogout   Operation = 3
@@ -47,24 +48,25 @@ const (
 	OperationBootstrap Operation = 96
 	// OperationConfigure replaces the settings.
 	OperationConfigure Operation = 97
-	// OperationDetach marks a session as one that has lost its connection. Its body is empty. A newer
+	// OperationDetach records that a session has lost its connection. Its body is empty. A newer
 	// session of the client is not affected.
 	OperationDetach Operation = 98
 	// OperationSweepTokens removes personal access tokens that have expired by its timestamp, the
 	// oldest first and a bounded number at most. Its body is empty.
 	OperationSweepTokens Operation = 99
-	// OperationDepart does for the sessions of a node that is gone what OperationDetach does for one.
+	// OperationDepart is OperationDetach for all sessions of a node that has restarted or failed.
 	OperationDepart Operation = 100
 	// OperationRaiseLevel raises the level of the cluster, and gives it its id.
 	OperationRaiseLevel Operation = 101
 
-	// OperationGroupWrite changes a group of Kafka clients.
+	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
-	// OperationMemberCommit stores an offset of such a group for a member of another protocol.
+	// OperationMemberCommit stores an offset of such a group for a member that did not join through
+	// the coordinator.
 	OperationMemberCommit Operation = 111
 )
 
-// The changes that only Kafka's protocol asks for, within a session.
+// The changes that only Kafka's protocol requests, within a session.
 const (
 	OperationCreateConfiguredTopic Operation = 120
 	OperationAlterTopic            Operation = 121
@@ -73,18 +75,18 @@ const (
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
 const OperationBundle Operation = 240
 
-// InSession reports whether the operation is a change of any protocol.
+// InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
 	return o.IsChange() || o == OperationCreateConfiguredTopic || o == OperationAlterTopic
 }
 
-// IsChange reports whether a client asks for the operation within a session.
+// IsChange is InSession without the operations that only Kafka's protocol has.
 func (o Operation) IsChange() bool {
 	return o >= OperationCreateStream && o <= OperationLeaveConsumerGroup || o == OperationBundle
 }
 
-// Logged is the operation as which a request enters the log: its body there has what the primary has
-// decided.
+// Logged returns the operation under which a request enters the log. If it differs, the logged body
+// includes values that the primary has resolved.
 func Logged(request Operation) Operation {
 	switch request {
 	case OperationCreateTopic:
@@ -127,7 +129,7 @@ var operationNames = map[Operation]string{
 	OperationMemberCommit:                    "commit as member",
 }
 
-// String is the operation in words, or its number.
+// String returns the operation's name, or its number if it is unknown.
 func (o Operation) String() string {
 	if name, ok := operationNames[o]; ok {
 		return name

@@ -25,7 +25,7 @@ func DecodeStreamRequest(body []byte) (StreamRequest, error) {
 // CreateStreamRequest makes a stream: [name][options].
 type CreateStreamRequest struct {
 	Name    string
-	Options codec.Options // streams know no key
+	Options codec.Options // streams have no valid options
 }
 
 // Append appends the body of the request.
@@ -47,7 +47,7 @@ func DecodeCreateStreamRequest(body []byte) (CreateStreamRequest, error) {
 type UpdateStreamRequest struct {
 	Stream  galgo.Identifier
 	Name    string
-	Options codec.Options // streams know no key
+	Options codec.Options // streams have no valid options
 }
 
 // Append appends the body of the request.

@@ -21,8 +21,8 @@ func DecodeUserRequest(body []byte) (UserRequest, error) {
 	return r, nil
 }
 
-// UpdateUserRequest changes a user: [ident user][u8 has name, name]
-// [u8 has status, u8 status][options]. Nil leaves a thing as it is.
+// UpdateUserRequest changes a user: [ident user][u8 has name, name][u8 has status, u8
+// status][options]. A nil field is left unchanged.
 type UpdateUserRequest struct {
 	User     galgo.Identifier
 	Username *string
@@ -44,7 +44,7 @@ func (r UpdateUserRequest) Append(b []byte) []byte {
 	return append(b, r.Options...)
 }
 
-// DecodeUpdateUserRequest reads the body. A flag other than 1 is absence.
+// DecodeUpdateUserRequest reads the body. Any flag but 1 means that the field is absent.
 func DecodeUpdateUserRequest(body []byte) (UpdateUserRequest, error) {
 	c := codec.NewReader("update user", body)
 	r := UpdateUserRequest{User: c.Identifier("user")}

@@ -41,8 +41,8 @@ type GroupMember struct {
 	Partitions []uint32
 }
 
-// ConsumerGroupDetails answers consumer_group.get and create: the group, with
-// MembersCount set to their number, and its members.
+// ConsumerGroupDetails is the response to consumer_group.get and create: the group, followed by its
+// members.
 type ConsumerGroupDetails struct {
 	GroupInfo
 	Members []GroupMember
@@ -58,8 +58,8 @@ func (d ConsumerGroupDetails) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeConsumerGroupDetails reads the body. An empty one means that there is no
-// such group; callers look at that first.
+// DecodeConsumerGroupDetails reads the body. An empty body means that there is no such group, which
+// callers must check first.
 func DecodeConsumerGroupDetails(body []byte) (ConsumerGroupDetails, error) {
 	c := codec.NewReader("consumer group", body)
 	const least = 8
@@ -76,8 +76,8 @@ func DecodeConsumerGroupDetails(body []byte) (ConsumerGroupDetails, error) {
 	return d, nil
 }
 
-// GroupAssignment answers consumer_group.sync: [u64 generation][u32 count]
-// [u32 partition]*. An empty body means that the client is not a member.
+// GroupAssignment is the response to consumer_group.sync: [u64 generation][u32 count][u32
+// partition]*. An empty body means that the client is not a member.
 type GroupAssignment struct {
 	Generation uint64
 	Partitions []uint32 // that the member may poll now
@@ -88,7 +88,7 @@ func (a GroupAssignment) Append(b []byte) []byte {
 	return codec.AppendNumbers(le.AppendUint64(b, a.Generation), a.Partitions)
 }
 
-// DecodeGroupAssignment reads the body; callers look first if it is empty.
+// DecodeGroupAssignment reads the body. Callers must check for an empty body first.
 func DecodeGroupAssignment(body []byte) (GroupAssignment, error) {
 	c := codec.NewReader("group assignment", body)
 	a := GroupAssignment{Generation: c.Uint64("generation"), Partitions: c.Numbers("partitions")}

@@ -119,8 +119,7 @@ func readTopics(c *codec.Reader, n int) []TopicInfo {
 	return topics
 }
 
-// StreamDetails answers stream.get: the stream, with TopicsCount set to their
-// number, and its topics.
+// StreamDetails is the response to stream.get: the stream, followed by its topics.
 type StreamDetails struct {
 	StreamInfo
 	Topics []TopicInfo
@@ -136,8 +135,8 @@ func (d StreamDetails) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeStreamDetails reads the body of stream.get and stream.create. An empty one
-// means that there is no such stream; callers look at that first.
+// DecodeStreamDetails reads the body of stream.get and stream.create. An empty body means that
+// there is no such stream, which callers must check first.
 func DecodeStreamDetails(body []byte) (StreamDetails, error) {
 	c := codec.NewReader("stream", body)
 	d := StreamDetails{StreamInfo: readStreamInfo(&c)}
@@ -173,8 +172,8 @@ func (p PartitionInfo) Append(b []byte) []byte {
 	return le.AppendUint64(le.AppendUint64(b, p.Size), p.MessagesCount)
 }
 
-// TopicDetails answers topic.get and topic.create: the topic, with
-// PartitionsCount set to their number, and its partitions.
+// TopicDetails is the response to topic.get and topic.create: the topic, followed by its
+// partitions.
 type TopicDetails struct {
 	TopicInfo
 	Partitions []PartitionInfo
@@ -191,8 +190,8 @@ func (d TopicDetails) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeTopicDetails reads the body. An empty one means that there is no such
-// topic; callers look at that first.
+// DecodeTopicDetails reads the body. An empty body means that there is no such topic, which callers
+// must check first.
 func DecodeTopicDetails(body []byte) (TopicDetails, error) {
 	c := codec.NewReader("topic", body)
 	d := TopicDetails{TopicInfo: readTopicInfo(&c)}

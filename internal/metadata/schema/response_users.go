@@ -40,8 +40,8 @@ func DecodeUsers(body []byte) ([]UserInfo, error) {
 	return codec.All("users", body, readUserInfo)
 }
 
-// UserDetails answers user.get and user.create: the user, then [u8 1]
-// [u32 length, permissions], or four zero bytes for a user without a record.
+// UserDetails is the response to user.get and user.create: the user, then [u8 1][u32 length,
+// permissions], or four zero bytes for a user without permissions.
 type UserDetails struct {
 	UserInfo
 	Permissions *galgo.Permissions
@@ -56,8 +56,8 @@ func (d UserDetails) Append(b []byte) []byte {
 	return codec.AppendFlaggedPermissions(b, d.Permissions)
 }
 
-// DecodeUserDetails reads the body. An empty one means that there is no such user;
-// callers look at that first.
+// DecodeUserDetails reads the body. An empty body means that there is no such user, which callers
+// must check first.
 func DecodeUserDetails(body []byte) (UserDetails, error) {
 	c := codec.NewReader("user", body)
 	d := UserDetails{UserInfo: readUserInfo(&c)}

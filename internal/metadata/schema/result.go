@@ -5,14 +5,14 @@ import (
 	"galgo/internal/codec"
 )
 
-// A result section leads the body of a reply whose operation is result framed.
+// A result section starts the body of the reply to a change.
 //
 //	off  size  field
 //	  0     4  count   0 on success, 1 on a rejection
 //	  4     4  index   of the first entry, 0     (if count is 1)
 //	  8     4  code                              (if count is 1)
 //
-// A rejection has no payload behind it.
+// A rejection has no payload.
 
 // AppendResultOK starts the body of a success; the payload, if any, follows.
 func AppendResultOK(b []byte) []byte { return le.AppendUint32(b, 0) }
@@ -24,9 +24,9 @@ func AppendResultError(b []byte, code galgo.Code) []byte {
 	return le.AppendUint32(b, uint32(code))
 }
 
-// SplitResult takes the result section off a body: the code, CodeOK on success,
-// and the payload, aliased. Of several entries the first counts. A section that is
-// cut short, or claims a rejection with CodeOK, is an ErrUndecodable.
+// SplitResult splits a body into the code of its result section, CodeOK on success, and the
+// payload, which aliases the body. If there are several entries, the first is used. A truncated
+// section, or a rejection with CodeOK, is an ErrUndecodable.
 func SplitResult(body []byte) (code galgo.Code, payload []byte, err error) {
 	c := codec.NewReader("result section", body)
 	count := c.Count("count", 8)

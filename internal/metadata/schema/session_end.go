@@ -1,6 +1,7 @@
 package schema
 
-// SessionEnd says why a client gets no session, or has none any more. Nodes send each other these numbers.
+// SessionEnd is the reason why a login failed or a session ended. The values are sent between
+// nodes.
 type SessionEnd uint8
 
 // The reasons.
@@ -11,5 +12,5 @@ const (
 	EndInvalidToken       SessionEnd = 10 // there is no such token, or it has expired
 	EndUserInactive       SessionEnd = 11
 	EndOtherUser          SessionEnd = 12 // the client id belongs to another user
-	EndSilent             SessionEnd = 13 // the client was silent for too long, or its node was away
+	EndSilent             SessionEnd = 13 // the client missed its heartbeats, or its node was unreachable
 )

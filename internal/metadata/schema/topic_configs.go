@@ -8,13 +8,15 @@ import (
 	"galgo"
 )
 
-// TopicConfigs is what Kafka's clients have set for a topic, as they read it back: lines of name=value, by name.
+// TopicConfigs holds the Kafka topic configs that clients have set, as lines of name=value, sorted
+// by name.
 type TopicConfigs string
 
-// TopicConfigsMax bounds them in bytes.
+// TopicConfigsMax limits the size of TopicConfigs in bytes.
 const TopicConfigsMax = 8 << 10
 
-// NewTopicConfigs takes names without "=", and names and values without line breaks.
+// NewTopicConfigs encodes configs. Names must not contain "=", and neither names nor values may
+// contain line breaks.
 func NewTopicConfigs(values map[string]string) TopicConfigs {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -42,11 +44,11 @@ func (k TopicConfigs) Get(name string) string {
 	return ""
 }
 
-// KeepsAll reports whether the cleanup policy forbids deleting by age and by size. Programs keep their only copy of a table
-// in such a topic.
+// KeepsAll reports whether the cleanup policy forbids deletion by age and by size. Applications
+// keep their only copy of a table in such a compacted topic.
 func (k TopicConfigs) KeepsAll() bool { return k.Get("cleanup.policy") == "compact" }
 
-// checkRetention holds for the changes of every protocol.
+// checkRetention rejects retention limits on a compacted topic, whichever protocol sets them.
 func (o *TopicOptions) checkRetention() error {
 	if o.Configs.KeepsAll() && (o.MessageExpiry != galgo.Never || o.MaxTopicSize != galgo.Never) {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "a topic with Kafka's cleanup.policy=compact has no %s and no %s", galgo.OptionMessageExpiry, galgo.OptionMaxTopicSize)
@@ -74,10 +76,11 @@ var configEffects = map[string]string{
 	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention",
 }
 
-// ConfigEffect says what galgo does with a config. It is empty for one that is only kept for clients.
+// ConfigEffect describes what galgo does with a config. It is empty for a config that is only
+// stored.
 func ConfigEffect(name string) string { return configEffects[name] }
 
-// HasEffect reports whether galgo does what a config of the topic asks for.
+// HasEffect reports whether galgo honors the topic's value of a config.
 func (k TopicConfigs) HasEffect(name string) bool {
 	switch name {
 	case "cleanup.policy":

@@ -8,16 +8,16 @@ import (
 	"galgo/internal/codec"
 )
 
-// What a topic asks of an acknowledgement has two spellings. Clients up to the first stable
-// release say enforce_fsync, later ones durability and consumer_offset_durability. A topic
-// keeps the first alone, so that the log and snapshots are the same whoever asks, and nodes
-// of an earlier release can read them. The others are read into it, and told from it.
+// A topic's durability has two spellings. Iggy clients up to the first stable release use
+// enforce_fsync, and later ones use durability and consumer_offset_durability. A topic stores only
+// the first, so that logs and snapshots do not depend on the client, and nodes of an earlier
+// release can read them. The later spellings are converted in requests and responses.
 //
 //	durability, or consumer_offset_durability = persisted   enforce_fsync = true
-//	both replicated                                         not set: what the server is set to
+//	both replicated                                         not set: the server's default
 //
-// A partition has one log for its messages and its consumers' offsets, so what is persisted
-// of one is persisted of both.
+// A partition has one log for its messages and its consumer offsets, so persisting either persists
+// both.
 
 // laterSpellings are the keys of later clients, in the order of blocks in replies.
 var laterSpellings = [...]string{galgo.OptionConsumerOffsetDurability, galgo.OptionDurability}
@@ -33,7 +33,8 @@ func decodeDurability(v galgo.Value) (persisted bool, err error) {
 	return persisted, nil
 }
 
-// persist has the topic sync before it acknowledges, unless its creator said that it must not.
+// persist sets enforce_fsync, so that the topic syncs before it acknowledges. It fails if the same
+// request has set enforce_fsync=false.
 func (o *TopicOptions) persist() error {
 	if o.Durability() == DurabilityMemory {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s=false and %s=%s contradict each other: leave one out",
@@ -50,7 +51,7 @@ func (o *TopicOptions) persist() error {
 func (t *TopicInfo) AddDurabilityOptions() {
 	explicit, err := t.Options.Entries()
 	if err != nil {
-		return // not written by galgo: told as it is
+		return // not written by galgo: return it unchanged
 	}
 	for _, e := range explicit {
 		if string(e.Key.Data) == galgo.OptionEnforceFsync && string(e.Value.Data) == string(galgo.BoolValue(true).Data) {
@@ -63,7 +64,7 @@ func (t *TopicInfo) AddDurabilityOptions() {
 	}
 }
 
-// withDurability is a block with the later spellings in their places.
+// withDurability encodes the entries and the later spellings, sorted by key.
 func withDurability(entries []galgo.Header, value string) (b codec.Options) {
 	for _, key := range laterSpellings {
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})

@@ -9,8 +9,8 @@ import (
 	"galgo/internal/codec"
 )
 
-// TopicOptions is what holds for a topic: each option as the topic's creator or
-// updater set it, or as the server filled it in. Two are equal if == says so.
+// TopicOptions holds the effective options of a topic, whether a client set them or the server
+// filled them in. It is comparable with ==.
 type TopicOptions struct {
 	Compression                  galgo.CompressionAlgorithm
 	MessageExpiry                uint64 // µs, galgo.Never
@@ -22,9 +22,9 @@ type TopicOptions struct {
 	PreallocateSegments          bool
 	Configs                      TopicConfigs
 
-	// sent holds, in the order of optionSpecs, what clients sent. A kind of zero
-	// means that they did not. It is what the first options block of replies
-	// shows, which after an update can differ from the fields above.
+	// sent holds the values that clients sent, in the order of optionSpecs; a zero kind means not
+	// sent. The first options block of a response shows these, and after an update they can differ
+	// from the fields above.
 	sent [optionCount]sentOption
 }
 
@@ -33,7 +33,7 @@ type sentOption struct {
 	data string
 }
 
-// Durability is what a topic asks of an acknowledgement.
+// Durability says whether a topic syncs before it acknowledges.
 type Durability uint8
 
 // The durabilities: the server's own default, an explicit enforce_fsync=true, and
@@ -44,8 +44,8 @@ const (
 	DurabilityMemory
 )
 
-// Durability tells an explicit enforce_fsync from an absent one, which replies
-// show as false too.
+// Durability distinguishes an explicit enforce_fsync=false from an absent one, which responses also
+// show as false.
 func (o *TopicOptions) Durability() Durability {
 	switch {
 	case !o.Explicit(galgo.OptionEnforceFsync):
@@ -56,7 +56,7 @@ func (o *TopicOptions) Durability() Durability {
 	return DurabilityMemory
 }
 
-// DefaultTopicOptions is what holds for a topic created without options.
+// DefaultTopicOptions returns the options of a topic that is created without any.
 func DefaultTopicOptions() TopicOptions {
 	return TopicOptions{
 		Compression:                  galgo.CompressionNone,
@@ -68,17 +68,16 @@ func DefaultTopicOptions() TopicOptions {
 	}
 }
 
-// Explicit reports whether a client set the option. An option that was created
-// with the value that asks for the default counts as not set.
+// Explicit reports whether a client set the option. An option that was created with the "server
+// default" value counts as not set.
 func (o *TopicOptions) Explicit(key string) bool {
 	i, ok := optionIndex(key)
 	return ok && o.sent[i].kind != 0
 }
 
-// ParseTopicOptions resolves the options of a topic that is created with so many
-// partitions. The error is an Error with CodeUnsupportedOptionKey,
-// CodeInvalidOptionValue, or CodeInvalidTopicSize for a maximum below the segment
-// size; for a block that is not well formed it is an ErrUndecodable.
+// ParseTopicOptions resolves the options of a new topic with the given partition count. The error
+// is an Error with CodeUnsupportedOptionKey, CodeInvalidOptionValue, or CodeInvalidTopicSize for a
+// maximum below the segment size. For a malformed block it is an ErrUndecodable.
 func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, error) {
 	o := DefaultTopicOptions()
 	entries, err := block.Entries()
@@ -118,16 +117,16 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 	return o, nil
 }
 
-// CheckTopicUpdate checks what can be said of an update without the topic: as
-// Update, but for CodeInvalidTopicSize.
+// CheckTopicUpdate validates an update without knowing the topic. It returns the errors of Update,
+// except for CodeInvalidTopicSize.
 func CheckTopicUpdate(block codec.Options) error {
 	o := DefaultTopicOptions()
 	return o.update(block)
 }
 
-// Update returns the options after an update: those in the block replace what was
-// there, and a value that asks for the default leaves the field as it is. The
-// error is as that of ParseTopicOptions; only three keys are allowed.
+// Update returns the options after an update. Options in the block replace the current ones, except
+// that the "server default" value leaves the field unchanged. Only three keys are updatable. The
+// errors are those of ParseTopicOptions.
 func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	if err := o.update(block); err != nil {
 		return TopicOptions{}, err
@@ -151,7 +150,7 @@ func (o *TopicOptions) update(block codec.Options) error {
 		if _, err := optionSpecs[i].set(o, e.Value); err != nil {
 			return invalidValue(e, err)
 		}
-		o.send(i, e.Value) // as sent, not as resolved: clients of the protocol read it back so
+		o.send(i, e.Value) // as sent, not as resolved: clients expect to read back what they sent
 	}
 	return nil
 }
@@ -205,14 +204,14 @@ func invalidValue(e galgo.Header, err error) error {
 	return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q: %v", e.Key.Data, err)
 }
 
-// optionSpec is how an option is read and shown.
+// optionSpec defines how an option is parsed and reported.
 type optionSpec struct {
 	key       string
 	updatable bool
-	// set reads a value into the field. isDefault tells that the value asked for
-	// the server's default, and the field was left alone.
+	// set parses a value into the field. If the value means "server default", it returns isDefault
+	// and leaves the field unchanged.
 	set func(o *TopicOptions, v galgo.Value) (isDefault bool, err error)
-	// get is the field in the option's own kind.
+	// get returns the field as a value of the option's kind.
 	get func(o *TopicOptions) galgo.Value
 }
 
@@ -306,7 +305,7 @@ func setMessagesRequired(o *TopicOptions, v galgo.Value) (bool, error) {
 	return false, nil
 }
 
-// sized reads a uint64, or text by parse.
+// sized reads a uint64 value, or a string value with parse.
 func sized(v galgo.Value, parse func(string) (uint64, error)) (uint64, error) {
 	switch v.Kind {
 	case galgo.KindUint64:
@@ -359,8 +358,8 @@ func setSizeOfMessagesRequired(o *TopicOptions, v galgo.Value) (bool, error) {
 	return false, nil
 }
 
-// ParseExpiry reads a message expiry in words: a duration, or what stands for
-// never and for the server's default. The result is in µs.
+// ParseExpiry parses a message expiry: a duration, or a keyword for never or for the server's
+// default. The result is in µs.
 func ParseExpiry(text string) (µs uint64, err error) {
 	switch strings.ToLower(text) {
 	case "never_expire", "unlimited", "none":
@@ -371,8 +370,8 @@ func ParseExpiry(text string) (µs uint64, err error) {
 	return galgo.ParseDuration(text)
 }
 
-// ParseTopicSize reads a maximal topic size in words: a byte size, or what stands
-// for no limit and for the server's default. The result is in bytes.
+// ParseTopicSize parses a maximum topic size: a byte size, or a keyword for no limit or for the
+// server's default. The result is in bytes.
 func ParseTopicSize(text string) (bytes uint64, err error) {
 	switch strings.ToLower(text) {
 	case "unlimited":

@@ -11,9 +11,9 @@ const topicOptionsStateVersion = 1
 // topicOptionsConfigsVersion is written only for a topic with Kafka's configs.
 const topicOptionsConfigsVersion = 2
 
-// AppendState appends everything the options hold, for a snapshot of the state of
-// a server. It is no part of the client protocol: the two blocks of a reply do not
-// tell the effective value of an option that was updated to its default.
+// AppendState appends the complete options for the log or a snapshot. This encoding is not part of
+// the client protocol, whose two blocks do not show the effective value of an option that was
+// updated to "server default".
 //
 //	off  size  field
 //	  0     1  version      1, or 2 with Kafka's configs
@@ -73,7 +73,8 @@ func DecodeTopicOptionsState(b []byte) (o TopicOptions, rest []byte, err error) 
 	o.SegmentSize, o.SizeOfMessagesRequiredToSave = c.Uint64("segment size"), c.Uint64("size of messages required to save")
 	readExplicitBlock(&c, &o)
 	if version == topicOptionsConfigsVersion {
-		if o.Configs = TopicConfigs(c.Bytes32("Kafka's configs")); o.Configs == "" || len(o.Configs) > TopicConfigsMax {
+		o.Configs = TopicConfigs(c.Bytes32("Kafka's configs"))
+		if o.Configs == "" || len(o.Configs) > TopicConfigsMax {
 			c.Fail("Kafka's configs", "empty or too long")
 		}
 	}

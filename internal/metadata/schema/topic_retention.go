@@ -9,7 +9,7 @@ import (
 	"galgo"
 )
 
-// The Kafka configs that decide what a topic keeps. ConfigKeepUnread is galgo's own.
+// The Kafka configs that control retention. ConfigKeepUnread is galgo's own.
 const (
 	ConfigRetentionMs    = "retention.ms"
 	ConfigRetentionBytes = "retention.bytes"
@@ -18,7 +18,8 @@ const (
 	ConfigKeepUnread     = "keep.unread"
 )
 
-// Scaled returns the number of a config times a factor. What is absent, negative or too large is galgo.Never.
+// Scaled returns the numeric value of a config times a factor. It returns galgo.Never if the value
+// is absent, negative or too large.
 func (k TopicConfigs) Scaled(name string, by uint64) uint64 {
 	text := k.Get(name)
 	if text == "" {
@@ -42,8 +43,9 @@ func (k TopicConfigs) DeletesNothing() bool {
 	return false
 }
 
-// ConfiguredRetention returns the MessageExpiry and the MaxTopicSize that the Kafka configs of a topic stand for. Where an
-// option has another value, a client of another protocol has set it since, and the config does not count.
+// ConfiguredRetention returns the MessageExpiry and MaxTopicSize that the topic's Kafka configs
+// imply. If an option has a different value, a client of another protocol has set it since, and it
+// overrides the config.
 func (o *TopicOptions) ConfiguredRetention(partitions uint32) (expiry, size uint64) {
 	if o.Configs.DeletesNothing() {
 		return galgo.Never, galgo.Never
@@ -51,8 +53,8 @@ func (o *TopicOptions) ConfiguredRetention(partitions uint32) (expiry, size uint
 	return max(o.Configs.Scaled(ConfigRetentionMs, 1000), 1), max(o.Configs.Scaled(ConfigRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)
 }
 
-// Resized returns the options of a topic whose number of partitions changes. retention.bytes holds for each
-// partition, so the size that it stands for changes too.
+// Resized returns the options of a topic whose partition count changes. retention.bytes applies to
+// each partition, so the topic size that it implies changes too.
 func (o TopicOptions) Resized(from, to uint32) TopicOptions {
 	_, before := o.ConfiguredRetention(from)
 	_, after := o.ConfiguredRetention(to)
@@ -64,8 +66,8 @@ func (o TopicOptions) Resized(from, to uint32) TopicOptions {
 	return o
 }
 
-// Overriding returns options that Update has made of old ones, without the Kafka configs that the update has replaced.
-// They would count again if the numbers happened to agree later.
+// Overriding takes the result of old.Update, and removes the Kafka configs that the update has
+// overridden. Otherwise they would take effect again if the values happened to agree later.
 func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
 	configs := maps.Collect(o.Configs.All)
 	if o.MessageExpiry != old.MessageExpiry {
@@ -78,8 +80,8 @@ func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
 	return o
 }
 
-// WithFittingSegments adds a segment size to the options of a new topic if they have none, and a max_topic_size that
-// would be refused as less than a segment of the default size.
+// WithFittingSegments adds a segment size to the options of a new topic if they have none, and
+// their max_topic_size would be rejected for being below the default segment size.
 func WithFittingSegments(options []galgo.Header) []galgo.Header {
 	o := DefaultTopicOptions()
 	for _, h := range options {

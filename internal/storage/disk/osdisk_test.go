@@ -106,7 +106,7 @@ func TestOSRefusedOpenChangesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := disk.OpenOS(dir)
-	if !errors.Is(err, disk.ErrLocked) || !strings.Contains(err.Error(), "left no number") {
+	if !errors.Is(err, disk.ErrLocked) || !strings.Contains(err.Error(), "an unknown process") {
 		t.Fatalf("open: %v", err)
 	}
 	if b, _ := os.ReadFile(lock); string(b) != "no number" {

@@ -160,7 +160,8 @@ func (o *osFile) Sync() error {
 
 func (o *osFile) syncOnce(fd uintptr) {
 	for {
-		if o.syncErr = syncData(int(fd)); o.syncErr != unix.EINTR {
+		o.syncErr = syncData(int(fd))
+		if o.syncErr != unix.EINTR {
 			return
 		}
 	}

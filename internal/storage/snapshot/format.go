@@ -171,7 +171,8 @@ func decodeHeader(name string, b []byte, size int64) (decodedHeader, error) {
 	if len(b) < 12 {
 		return h, &TruncatedError{Name: name, Size: size, Want: sizeMin}
 	}
-	if h.version = le.Uint32(b[8:]); h.version != FormatVersion && h.version != EncryptedVersion {
+	h.version = le.Uint32(b[8:])
+	if h.version != FormatVersion && h.version != EncryptedVersion {
 		return h, &VersionError{Name: name, Part: "container", Found: h.version, Expected: EncryptedVersion}
 	}
 	if len(b) < headerSize || size < sizeMin {
