@@ -13,7 +13,8 @@ import (
 
 var le = binary.LittleEndian
 
-// ErrDamaged marks a batch of messages that is not what it says; it carries CodeInvalidFormat.
+// ErrDamaged is wrapped by every error for a batch that fails validation. Such an error also
+// carries CodeInvalidFormat.
 var ErrDamaged = errors.New("batch: damaged")
 
 var invalidFormat = &galgo.Error{Code: galgo.CodeInvalidFormat}
@@ -25,9 +26,9 @@ const (
 	FrameHeaderSize = 48
 )
 
-// Batch is one batch of messages as it is sent, replicated, stored and polled: a
-// header and message frames. The accessors need a whole header; what a stranger
-// sent is first given to Validate or ValidateProduced.
+// Batch is one batch of messages, in the form in which it is sent, replicated, stored and polled: a
+// header followed by one frame per message. The accessors need a complete header, so untrusted
+// input must pass Validate or ValidateProduced first.
 //
 //	off  size  field
 //	  0     8  partition
@@ -40,7 +41,7 @@ const (
 //	 52   204  reserved
 //	256        frames, see Frame
 //
-// A producer leaves the first three fields zero and the server stamps them.
+// A producer leaves the first three fields zero, and the server stamps them.
 type Batch []byte
 
 const (
@@ -57,29 +58,29 @@ const (
 // PartitionID is the partition the batch is stored in.
 func (b Batch) PartitionID() uint64 { return le.Uint64(b[offBatchPartition:]) }
 
-// BaseOffset is what the frames' offset deltas count from.
+// BaseOffset is the offset to which the frames' offset deltas are added.
 func (b Batch) BaseOffset() uint64 { return le.Uint64(b[offBatchBaseOffset:]) }
 
-// BaseTimestamp is the server's time of every message of the batch, in µs.
+// BaseTimestamp is the server's timestamp for all messages of the batch, in µs.
 func (b Batch) BaseTimestamp() uint64 { return le.Uint64(b[offBatchBaseTimestamp:]) }
 
-// OriginTimestamp is what the frames' timestamp deltas count from, in µs.
+// OriginTimestamp is the time to which the frames' timestamp deltas are added, in µs.
 func (b Batch) OriginTimestamp() uint64 { return le.Uint64(b[offBatchOrigin:]) }
 
-// Length is the length of header and frames that the header claims, in bytes.
+// Length is the length field of the header: the bytes of header and frames.
 func (b Batch) Length() uint64 { return le.Uint64(b[offBatchLength:]) }
 
-// Checksum is the XXH3-64 that the header claims: of its bytes 0..40 and 48..52
-// and the checksums of all frames in order.
+// Checksum is the checksum field of the header: the XXH3-64 of the header's bytes 0..40 and 48..52,
+// followed by the checksums of all frames in order.
 func (b Batch) Checksum() uint64 { return le.Uint64(b[offBatchChecksum:]) }
 
-// MessageCount is the number of frames that the header claims.
+// MessageCount is the count field of the header: the number of frames.
 func (b Batch) MessageCount() uint32 { return le.Uint32(b[offBatchCount:]) }
 
-// Error tells what is wrong with a batch.
+// Error describes why a batch is invalid.
 type Error struct {
 	Reason string
-	Frame  int // index of the frame, or -1 if it is not about one
+	Frame  int // index of the frame, or -1 if the error concerns the whole batch
 	Got    uint64
 	Want   uint64
 }
@@ -99,21 +100,20 @@ func (e *Error) Error() string {
 // faultChecksum is the one reason whose numbers are shown in hexadecimal.
 const faultChecksum = "checksum"
 
-// Unwrap yields ErrDamaged and a CodeInvalidFormat Error.
+// Unwrap returns ErrDamaged and a galgo.Error with CodeInvalidFormat.
 func (e *Error) Unwrap() []error { return []error{ErrDamaged, invalidFormat} }
 
 func headerFault(reason string, got, want uint64) error {
 	return &Error{Reason: reason, Frame: -1, Got: got, Want: want}
 }
 
-// Validate checks a whole batch, sliced or not: what is reserved is zero, the
-// frames fill exactly Length bytes and are MessageCount, at least one, and every
-// checksum fits. The error is a *Error.
+// Validate checks a complete batch, which may be the result of Slice: reserved bytes are zero,
+// there are MessageCount frames and at least one, they fill exactly Length bytes, and every
+// checksum matches. The error is an *Error.
 func (b Batch) Validate() error { return b.validate(false) }
 
-// ValidateProduced checks what a producer sent: as Validate, and that the offset
-// delta of each frame is its index, since offsets would repeat or leave gaps
-// otherwise.
+// ValidateProduced is Validate for a batch from a producer. It also checks that the offset delta of
+// each frame equals its index, because offsets would otherwise repeat or have gaps.
 func (b Batch) ValidateProduced() error { return b.validate(true) }
 
 func (b Batch) validate(dense bool) error {
@@ -139,8 +139,8 @@ func (b Batch) validate(dense bool) error {
 	return nil
 }
 
-// ValidateLayout checks a batch as Validate does, but for the checksums: what is
-// read back from memory that was validated once.
+// ValidateLayout is Validate without the checksums. It is for bytes whose integrity is already
+// established.
 func (b Batch) ValidateLayout() error {
 	if err := b.validateHeader(); err != nil {
 		return err
@@ -170,13 +170,13 @@ func (b Batch) validateHeader() error {
 // checksumChunk is how many frame checksums are gathered before they are hashed.
 const checksumChunk = 128
 
-// checksum computes what Checksum should be. The frames have a valid layout.
+// checksum computes the correct value of Checksum. The frames must have a valid layout.
 func (b Batch) checksum() uint64 {
 	return batchChecksum(b[:HeaderSize], b[HeaderSize:])
 }
 
-// batchChecksum hashes a header with the checksums of frames that may lie
-// elsewhere. It keeps everything on the stack.
+// batchChecksum hashes a header and the checksums of its frames, which need not follow it in
+// memory. It does not allocate.
 func batchChecksum(header, frames []byte) uint64 {
 	var h xxh3.Hasher
 	var chunk [8 * checksumChunk]byte
@@ -194,8 +194,8 @@ func batchChecksum(header, frames []byte) uint64 {
 	return h.Sum64()
 }
 
-// Stamp writes where and when the server stores the batch, and its new checksum.
-// Frames are not touched. The batch was validated.
+// Stamp writes the partition, offset and timestamp that the server assigns, and updates the
+// checksum. It does not modify the frames. The batch must be valid.
 func (b Batch) Stamp(partition, baseOffset, baseTimestamp uint64) {
 	le.PutUint64(b[offBatchPartition:], partition)
 	le.PutUint64(b[offBatchBaseOffset:], baseOffset)
@@ -203,11 +203,10 @@ func (b Batch) Stamp(partition, baseOffset, baseTimestamp uint64) {
 	le.PutUint64(b[offBatchChecksum:], b.checksum())
 }
 
-// Slice cuts the frames with index from..to-1 out of a validated batch. It writes
-// the header of the cut into header, which has HeaderSize bytes, and returns
-// the frames, aliased: together they are the record that a poll serves. Offsets
-// still count from the base offset of the whole batch. The range must hold at
-// least one frame and lie in the batch.
+// Slice selects the frames from..to-1 of a valid batch, without copying them. It writes a header
+// for these frames into header, which must have HeaderSize bytes. Together, header and frames form
+// the batch that a poll returns. Offset deltas still refer to the base offset of the whole batch.
+// The range must be within the batch, and not empty.
 func (b Batch) Slice(from, to uint32, header []byte) (frames []byte) {
 	count := b.MessageCount()
 	if from >= to || to > count {
@@ -224,7 +223,7 @@ func (b Batch) Slice(from, to uint32, header []byte) (frames []byte) {
 	return frames
 }
 
-// skipFrames is the length of the first n frames.
+// skipFrames returns the length in bytes of the first n frames.
 func skipFrames(frames []byte, n uint32) int {
 	it := FrameIterator{rest: frames}
 	for range n {
@@ -235,9 +234,8 @@ func skipFrames(frames []byte, n uint32) int {
 	return len(frames) - len(it.rest)
 }
 
-// Split takes the first record off records that lie back to back, as in a
-// poll or in a segment, by the length in its header. The record is not validated
-// otherwise. The error is a *Error.
+// Split returns the first of several concatenated batches, as in a poll response or a segment, and
+// the remaining bytes. It validates only the length in the header. The error is an *Error.
 func Split(records []byte) (b Batch, rest []byte, err error) {
 	if len(records) < HeaderSize {
 		return nil, nil, headerFault("bytes of the header", uint64(len(records)), HeaderSize)

@@ -10,7 +10,7 @@ import (
 	"galgo/internal/codec"
 )
 
-// Size is the length in bytes of the batch that Append would make.
+// Size returns the length in bytes of the batch that Append would encode.
 func Size(messages []galgo.Message) int {
 	size := HeaderSize
 	for i := range messages {
@@ -19,11 +19,11 @@ func Size(messages []galgo.Message) int {
 	return size
 }
 
-// Append appends the batch of a producer's messages, in their order. Of each
-// it takes ID, Payload, UserHeaders and Timestamp. It returns an Error with
-// CodeInvalidMessagesCount for no message, CodeInvalidMessageTimestampDelta when
-// the timestamps are more than 2^32-1 µs apart, CodeTooBigMessagePayload and
-// CodeTooBigUserHeaders for what does not fit.
+// Append encodes a producer's messages as one batch, in order, and appends it to b. It uses the ID,
+// Payload, UserHeaders and Timestamp of each message. The error is a galgo.Error:
+// CodeInvalidMessagesCount if there are no messages, CodeInvalidMessageTimestampDelta if the
+// timestamps are more than 2^32-1 µs apart, and CodeTooBigMessagePayload or CodeTooBigUserHeaders
+// for an oversized message.
 func Append(b []byte, messages []galgo.Message) ([]byte, error) {
 	origin, err := checkMessages(messages)
 	if err != nil {
@@ -38,8 +38,8 @@ func Append(b []byte, messages []galgo.Message) ([]byte, error) {
 	return b, nil
 }
 
-// checkMessages finds the smallest timestamp, from which all others must be
-// reached in 32 bits.
+// checkMessages checks the limits of the format, and returns the smallest timestamp. The difference
+// between it and every other timestamp must fit into 32 bits.
 func checkMessages(messages []galgo.Message) (origin uint64, err error) {
 	if len(messages) == 0 || uint64(len(messages)) > math.MaxUint32 {
 		return 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "batch of %d messages", len(messages))
@@ -69,8 +69,8 @@ func appendFrame(b []byte, m *galgo.Message, offsetDelta, timestampDelta uint32)
 	return b
 }
 
-// Seal writes the header of a frame, with its checksum. Payload and user headers are
-// in their place already; the last userHeaders bytes are the latter.
+// Seal writes the header of a frame, including its checksum. f must already hold the payload and,
+// in its last userHeaders bytes, the user headers.
 func (f Frame) Seal(id [16]byte, offsetDelta, timestampDelta, userHeaders uint32) {
 	copy(f[8:], id[:])
 	le.PutUint32(f[24:], offsetDelta)
@@ -81,8 +81,8 @@ func (f Frame) Seal(id [16]byte, offsetDelta, timestampDelta, userHeaders uint32
 	le.PutUint64(f, xxh3.Hash(f[8:]))
 }
 
-// Seal writes the header of a batch as a producer does. The sealed frames are in their
-// place already, and origin is what their timestamp deltas count from.
+// Seal writes the header of a batch as a producer does. b must already hold the finished frames.
+// origin is the time to which their timestamp deltas refer.
 func (b Batch) Seal(origin uint64, messages uint32) {
 	clear(b[:HeaderSize])
 	le.PutUint64(b[offBatchOrigin:], origin)
@@ -91,8 +91,8 @@ func (b Batch) Seal(origin uint64, messages uint32) {
 	le.PutUint64(b[offBatchChecksum:], b.checksum())
 }
 
-// AppendMessages appends the messages of one record of a poll. The batch was
-// validated; payloads and user headers alias it.
+// AppendMessages decodes a valid batch and appends its messages. Their payloads and user headers
+// alias b.
 func AppendMessages(messages []galgo.Message, b Batch) []galgo.Message {
 	it := b.Frames()
 	for it.Next() {

@@ -1,7 +1,7 @@
 package batch
 
-// CutChunks takes the first batch off the chunks of a poll. A batch is one chunk, or two: the
-// header and the frames that Batch.Slice has made of it.
+// CutChunks returns the first batch in the chunks of a poll response, and the remaining chunks. A
+// batch is either one chunk, or the two that Batch.Slice produces: header and frames.
 func CutChunks(chunks [][]byte) (header Batch, frames []byte, rest [][]byte) {
 	first := chunks[0]
 	if len(first) > HeaderSize {

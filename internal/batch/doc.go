@@ -1,7 +1,4 @@
-// Package batch is the format of messages: one batch is received, logged, kept, stored and polled in the same
-// bytes. It is in the logs and segments of released servers, so it never changes.
-//
-//	batch.go  the record: header, checks, stamping, cutting
-//	frame.go  a message in it
-//	build.go  making a batch, and reading its messages
+// Package batch defines the format of a batch of messages, and encodes, validates and slices
+// batches. A batch has the same bytes on the wire, in the write-ahead log, in memory, in a segment
+// and in a poll response. Released servers have stored this format, so it never changes.
 package batch

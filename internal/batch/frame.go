@@ -1,30 +1,29 @@
 package batch
 
-// Frame is one message of a batch: a header, the payload, and the user headers.
-// One that a FrameIterator yields is as long as its header says.
+// Frame is one message of a batch: a header, the payload and the user headers. A frame from a
+// FrameIterator has exactly the length that its header gives.
 //
 //	off  size  field
 //	  0     8  checksum         XXH3-64 of the frame from byte 8
 //	  8    16  id
 //	 24     4  offset delta     index in the batch
-//	 28     4  timestamp delta  µs behind the batch's origin timestamp
+//	 28     4  timestamp delta  µs after the batch's origin timestamp
 //	 32     4  user headers length
 //	 36     4  payload length
 //	 40     8  reserved
 //	 48        payload, user headers
 type Frame []byte
 
-// Checksum is the checksum that the frame claims.
+// Checksum is the checksum field of the frame.
 func (f Frame) Checksum() uint64 { return le.Uint64(f) }
 
 // ID is the producer's id of the message.
 func (f Frame) ID() [16]byte { return [16]byte(f[8:24]) }
 
-// OffsetDelta is how far the message is behind the batch's base offset.
+// OffsetDelta is the offset of the message, relative to the batch's base offset.
 func (f Frame) OffsetDelta() uint32 { return le.Uint32(f[24:]) }
 
-// TimestampDelta is how far the message is behind the batch's origin timestamp, in
-// µs.
+// TimestampDelta is the timestamp of the message in µs, relative to the batch's origin timestamp.
 func (f Frame) TimestampDelta() uint32 { return le.Uint32(f[28:]) }
 
 func (f Frame) headersLength() uint32 { return le.Uint32(f[32:]) }
@@ -54,18 +53,18 @@ type FrameIterator struct {
 	rest  []byte
 	frame Frame
 	index int    // of frame, plus one: 0 before the first
-	want  uint32 // frames that the header claims
+	want  uint32 // number of frames according to the header
 	bad   string // why Next stopped early
 }
 
-// Frames starts before the first frame. The batch has a whole header. In a batch
-// that was not validated Next may end early.
+// Frames returns an iterator positioned before the first frame. The batch must have a complete
+// header. If it is not valid, Next may stop early.
 func (b Batch) Frames() FrameIterator {
 	return FrameIterator{rest: b[HeaderSize:], want: b.MessageCount()}
 }
 
-// FramesIn starts before the first of frames that lie apart from their header, as
-// Batch.Slice leaves them. They were validated.
+// FramesIn returns an iterator over valid frames without their batch header, as Batch.Slice returns
+// them.
 func FramesIn(frames []byte) FrameIterator { return FrameIterator{rest: frames} }
 
 // Next moves to the next frame and reports whether there is one.
@@ -100,7 +99,8 @@ func (it *FrameIterator) Frame() Frame { return it.frame }
 // a batch it differs from the offset delta.
 func (it *FrameIterator) Index() int { return it.index - 1 }
 
-// fault tells, after the last Next, why the frames are not what the header says.
+// fault returns an error if the frames do not match the batch header. Call it after Next has
+// returned false.
 func (it *FrameIterator) fault() error {
 	if it.bad != "" {
 		return &Error{Reason: it.bad, Frame: it.index, Got: uint64(len(it.rest)), Want: FrameHeaderSize}

@@ -2,7 +2,7 @@ package batch
 
 import "github.com/zeebo/xxh3"
 
-// ValidatePart checks a batch as Validate does, but the content of the frames from..to-1 only.
+// ValidatePart is Validate, except that it verifies the checksums of the frames from..to-1 only.
 func (b Batch) ValidatePart(from, to uint32) error {
 	if err := b.ValidateLayout(); err != nil {
 		return err

@@ -2,13 +2,13 @@ package partition
 
 import "galgo/internal/storage/segment"
 
-// age is what this replica has seen of a segment while it ran. Timestamps are only as good as the
-// clocks that gave them, so expiry counts on the node's monotonic clock wherever it can. An age is
-// no part of the replicated state: it only decides what a primary proposes.
+// age records when this replica saw a segment grow. Batch timestamps are only as good as the wall
+// clocks that assigned them, so expiry uses the node's monotonic clock wherever it can. Ages are
+// not replicated: they only decide what a primary proposes.
 type age struct {
-	inherited    bool   // the segment began before this start, or came with a peer's checkpoint
-	appendedHere bool   // its last batch was applied since then
-	size         uint64 // of the segment at the last Observe; 0: there was none
+	inherited    bool   // the segment started before this process did, or came with a state transfer
+	appendedHere bool   // its last batch was applied after that
+	size         uint64 // size of the segment at the last Observe; 0 before the first
 	begun        uint64 // uptime in µs at which it was first observed
 	grown        uint64 // uptime in µs at which it was first observed with this size
 }
@@ -19,16 +19,16 @@ type agedSegment struct {
 	age age
 }
 
-// Recovered says that the batches so far are of an earlier life: only their timestamps tell when
-// they came. The host calls it when it has replayed the log.
+// Recovered marks all current segments as inherited, so that only their timestamps determine their
+// age. The shard calls it after replaying the write-ahead log.
 func (m *Machine) Recovered() {
 	for i := range m.log.ages {
 		m.log.ages[i] = age{inherited: true}
 	}
 }
 
-// Observe notes that all applied batches were here at an uptime, in µs. The host calls it in each
-// pass of retention, also on backups: any of them may be the next primary.
+// Observe records that all applied batches existed at the given uptime, in µs. The shard calls it
+// in every retention pass, on backups too, because any of them may become the primary.
 func (m *Machine) Observe(uptime uint64) {
 	for i := len(m.log.ages) - 1; i >= 0; i-- {
 		a, size := &m.log.ages[i], m.log.store.At(i).Size
@@ -59,12 +59,13 @@ func (s agedSegment) mayHaveExpired(r Retention) bool {
 	case r.Expiry == 0 || s.age.size == 0:
 		return false
 	case s.age.inherited && s.age.appendedHere && r.Now > 0:
-		// No checkpoint says when it began. To count from the start would keep it open for
-		// ever on a node that restarts more often than its messages expire.
+		// The checkpoint does not record when the segment started. Counting from the process start
+		// would keep the segment open for ever on a node that restarts more often than its messages
+		// expire.
 		return true
 	}
 	return r.passed(s.age.begun, r.Uptime) || s.expired(r)
 }
 
-// directBytes reports whether the expiry has passed between two readings of a clock.
+// passed reports whether at least Expiry has elapsed between two readings of a clock.
 func (r Retention) passed(from, to uint64) bool { return from <= to && to-from >= r.Expiry }

@@ -7,9 +7,9 @@ import (
 	"galgo"
 )
 
-// This file is for internal/verify, which compares the partitions of stopped nodes.
+// This file serves package verify, which compares the partitions of stopped nodes.
 
-// Difference says in words what differs between two states; "" if they are equal.
+// Difference describes the first difference between two states. It returns "" if they are equal.
 func (c *Checkpoint) Difference(o *Checkpoint) string {
 	switch {
 	case c.Generation != o.Generation:
@@ -30,11 +30,12 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 	return ""
 }
 
-// DuplicateChecker checks that a partition has stored no numbered send twice. It keeps the same table
-// of producers as the machine.
+// DuplicateChecker checks that a partition has stored no idempotent send twice. It keeps the same
+// producer table as the machine.
 type DuplicateChecker struct{ table producers }
 
-// DuplicateChecker starts with the producers of a checkpoint, or with none if c is nil.
+// DuplicateChecker returns a checker that starts with the producers of a checkpoint, or with none
+// if c is nil.
 func (m *Machine) DuplicateChecker(c *Checkpoint) *DuplicateChecker {
 	s := &DuplicateChecker{newProducers(m.producers.limit, m.producers.ring)}
 	if c != nil {
@@ -43,8 +44,8 @@ func (m *Machine) DuplicateChecker(c *Checkpoint) *DuplicateChecker {
 	return s
 }
 
-// Sent adds the next numbered send. It returns an error if the machine should have recognised
-// it as stored before.
+// Sent adds the next idempotent send. It returns an error if the partition should have rejected the
+// send as a duplicate.
 func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base uint64) error {
 	verdict, first := s.table.check(client, number)
 	s.table.record(op, client, number, base)
@@ -57,5 +58,5 @@ func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base u
 	return nil
 }
 
-// Purged forgets all numbered sends, as a purge does.
+// Purged forgets all sends, as a purge does.
 func (s *DuplicateChecker) Purged() { s.table.clear() }

@@ -30,40 +30,39 @@ type Checkpoint struct {
 	retired     *retiredState // nil before OpRaise
 }
 
-// Format of a checkpoint. The counts are bounded by the limits in config.go.
+// Format of a checkpoint. The limits in config.go bound the counts.
 //
 //	off  size  field
-//	  0     4  magic        "GPCK"
-//	  4     4  version      1; 2 if messages are hidden; 3 after OpRaise
-//	  8     8  length       of the whole, bytes
+//	  0     4  magic         "GPCK"
+//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise
+//	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
 //	 32     8  op
-//	 40     8  next         offset of the next message
-//	 48     8  low          first retained offset
-//	 56     8  time         of the last batch, µs
-//	 64     8  generation   of the last purge
-//	 72     4  segments     count
-//	 76     4  consumers    count
-//	 80     4  producers    count
-//	 84     4  tenures      count
+//	 40     8  next          offset of the next message
+//	 48     8  low           first retained offset
+//	 56     8  time          of the last batch, µs
+//	 64     8  generation    of the last purge
+//	 72     4  segments      count
+//	 76     4  consumers     count
+//	 80     4  producers     count
+//	 84     4  owner epochs  count
 //	 88        segments, oldest first, 48 bytes each:
 //	             base u64, size u64, last offset u64, time of last batch u64,
 //	             indexed position u64, index entries u32, sealed u8, zero 3 bytes
 //	           consumers, ascending, 16 bytes each:
 //	             kind u8, zero 3 bytes, key u32, offset u64
-//	           producers, by last op, 40 bytes each and their numbers:
+//	           producers, by last op, 40 bytes each and their request numbers:
 //	             client 16 bytes, last op u64, floor u64, numbers u32,
 //	             floor is known u8, zero 3 bytes, then oldest first
 //	             { number u64, base offset u64 }
-//	           tenures, ascending, 12 bytes each:
-//	             key of a consumer group u32, generation since when its member has
-//	             the partition u64
-//	           versions 2 and 3: hidden u64, messages from low on that are trimmed
+//	           owner epochs, ascending, 12 bytes each:
+//	             key of a consumer group u32, owner epoch u64
+//	           versions 2 and 3: deleted u64, messages from low on that are deleted
 //	           version 3: for each consumer, when its offset was stored, µs, u64;
-//	             then the retired producers, first the clients and then the guests:
+//	             then two tables of retired producers, the sessionless ones second:
 //	             count u32, and each as a producer with its time of retirement, µs, u64
-//	end-8   8  checksum     XXH3-64 of all before
+//	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic     = 0x4b435047 // "GPCK"
 	checkpointVersion   = 1
@@ -173,8 +172,8 @@ func boolByte(v bool) byte {
 	return 0
 }
 
-// DecodeCheckpoint reads and verifies a checkpoint; the error wraps ErrCheckpoint. A
-// checkpoint that it accepts encodes to the same bytes.
+// DecodeCheckpoint decodes and validates a checkpoint. The error wraps ErrCheckpoint. Every
+// checkpoint that it accepts encodes back to the same bytes.
 func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	if err := checkFrame(b); err != nil {
 		return nil, err
@@ -230,15 +229,15 @@ func checkFrame(b []byte) error {
 	return nil
 }
 
-// decoder takes pieces of fixed size off a slice. It sets bad if bytes are missing or
-// reserved bytes are not zero.
+// decoder consumes fixed-size fields from a slice. It sets bad if bytes are missing, or if reserved
+// bytes are not zero.
 type decoder struct {
 	rest []byte
 	bad  bool
 }
 
-// fits reports whether rest has n pieces of size bytes. It must be called before anything
-// of length n is allocated.
+// fits reports whether rest holds n items of the given size. Call it before allocating anything of
+// length n.
 func (d *decoder) fits(n uint32, size int) bool {
 	if uint64(n)*uint64(size) > uint64(len(d.rest)) {
 		d.bad = true
@@ -252,7 +251,7 @@ func (d *decoder) take(n int) []byte {
 	return b
 }
 
-// flag reads a byte that is 0 or 1 and three that are zero.
+// flag decodes a boolean byte that is followed by three zero bytes.
 func (d *decoder) flag(b []byte) bool {
 	if b[0] > 1 || b[1] != 0 || b[2] != 0 || b[3] != 0 {
 		d.bad = true
@@ -305,7 +304,7 @@ func (d *decoder) ownerEpochs(n uint32) []ownerEpoch {
 }
 
 func (d *decoder) producers(n uint32) []producerState {
-	// This only spares an allocation: producer checks again that each one fits.
+	// This check only avoids a large allocation; producer checks each entry again.
 	if !d.fits(n, producerStateSize) {
 		return nil
 	}
@@ -336,7 +335,7 @@ func (d *decoder) producer() producerState {
 	return p
 }
 
-// Validate refuses a state that no machine reaches.
+// Validate returns an error if no sequence of operations can lead to this state.
 func (c *Checkpoint) Validate() error {
 	if err := c.Manifest.Validate(); err != nil {
 		return err
@@ -368,7 +367,8 @@ func (c *Checkpoint) validateTables() error {
 	return c.validateRetired(clients)
 }
 
-// validateProducers checks one table of producers, and adds its clients to those that were seen.
+// validateProducers checks one producer table, and adds its ids to clients, the set of ids seen so
+// far.
 func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.ClientID]struct{}) error {
 	for i, p := range table {
 		if p.lastOp > c.Op || i > 0 && p.lastOp <= table[i-1].lastOp {
@@ -390,7 +390,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 	return nil
 }
 
-// version is the lowest that can hold the checkpoint, so that earlier releases read all that they can.
+// version returns the lowest format version that can hold the checkpoint, so that earlier releases
+// can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
 	case c.retired != nil:

@@ -8,12 +8,12 @@ import (
 	"galgo"
 )
 
-// storedOffset is the last message a consumer has processed.
+// storedOffset is the offset of the last message that a consumer has processed.
 type storedOffset struct {
 	kind   galgo.ConsumerKind
 	key    uint32
 	offset uint64
-	stored uint64 // µs, when it was last stored; 0 before OpRaise
+	stored uint64 // time of the last store, in µs; 0 before OpRaise
 }
 
 // consumers holds the stored offsets, sorted by kind and key, so that checkpoints of
@@ -42,7 +42,8 @@ func (c *consumers) get(kind galgo.ConsumerKind, key uint32) (uint64, bool) {
 	return c.sorted[i].offset, true
 }
 
-// store sets an offset, and reports false when there is no room for a new one. now is in µs.
+// store sets an offset. It returns false if the consumer is new and the table is full. now is in
+// µs.
 func (c *consumers) store(s StoreOffset, now uint64) bool {
 	i, ok := c.find(s.Kind, s.Key)
 	if ok {
@@ -59,7 +60,7 @@ func (c *consumers) store(s StoreOffset, now uint64) bool {
 	return true
 }
 
-// remove forgets an offset, and reports false when there is none.
+// remove deletes an offset. It returns false if the consumer has none.
 func (c *consumers) remove(kind galgo.ConsumerKind, key uint32) bool {
 	i, ok := c.find(kind, key)
 	if ok {

@@ -8,13 +8,14 @@ import (
 	"galgo"
 )
 
-// DeleteAllRecords is the offset of a trim that takes all messages.
+// DeleteAllRecords is the offset with which OpDeleteRecords deletes all messages.
 const DeleteAllRecords = math.MaxUint64
 
 const deleteRecordsSize = 8
 
-// AppendDeleteRecords appends the body of OpDeleteRecords: an offset, u64. Messages below it are no longer served, whoever has still
-// to read them. Their bytes go with their segment.
+// AppendDeleteRecords appends the body of OpDeleteRecords: an offset, u64. Polls no longer return
+// the messages below it, even to consumers that have not read them. Their disk space is freed when
+// their segment is dropped.
 func AppendDeleteRecords(b []byte, below uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, below)
 }

@@ -1,19 +1,22 @@
 package partition
 
-// Retention drops only sealed segments, and a quiet partition may never fill one. So the primary
-// seals the open segment early, with OpSeal: when its oldest message has expired, when all its messages are
-// trimmed, and when the limits of the topic ask for smaller segments than it was made with.
+// Retention drops only sealed segments, and a quiet partition may never fill one. The primary
+// therefore seals the active segment early, with OpSeal: when its oldest message has expired, when
+// all its messages are deleted, or when the topic's limits call for smaller segments than the
+// configured size.
 
-// rollFraction keeps early seals from making very many segments: in a partition that consumers hold, or that has
-// no limit, a segment takes at least this fraction of the partition's bytes.
+// rollFraction keeps early seals from creating too many segments in a partition that keeps growing,
+// because consumers hold back retention or because it has no limit. A segment that is sealed by
+// size has at least 1/rollFraction of the partition's bytes.
 const rollFraction = 1024
 
-// rollSegmentsMax does the same for seals by age: a partition with so many segments gets none.
+// rollSegmentsMax is the number of segments from which a partition no longer seals by
+// Retention.RollAge.
 const rollSegmentsMax = 1 << 14
 
-// Sealable returns the base offset of the open segment if it is due to be sealed. By expiry that is so only
-// when all segments before it can go: short segments do not pile up behind a consumer that holds
-// them.
+// Sealable returns the base offset of the active segment, and whether to seal it now. Expiry seals
+// it only when all older segments can be dropped, so that short segments do not pile up while a
+// consumer holds back retention.
 func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	s, ok := m.log.active()
 	switch {
@@ -30,9 +33,9 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	return s.Base, max(m.log.store.Low(), below) == s.Base
 }
 
-// Roll returns the base offset of the segment that would take the next batch, if that segment is to be sealed
-// first. It counts the batches in flight, so that segments keep their size however fast producers are. The caller
-// puts the seal into the log.
+// Roll returns the base offset of the segment that would take the next batch, and whether to seal
+// that segment first. It counts the batches in flight, so that segments keep their size however
+// fast producers send. The caller appends the OpSeal to the log.
 func (m *Machine) Roll(r *Retention) (base uint64, due bool) {
 	open := m.frontier.open
 	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, m.log.store.Bytes()/rollFraction)

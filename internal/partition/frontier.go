@@ -31,7 +31,8 @@ type Frontier struct {
 // Frontier returns the frontier, to which the primary reports the operations that it appends to the log.
 func (m *Machine) Frontier() *Frontier { return &m.frontier }
 
-// openSegment is a segment that is not sealed. Without one the size is 0.
+// openSegment is the active segment, including the batches in flight. Its size is 0 if there is
+// none.
 type openSegment struct{ base, size uint64 }
 
 // add counts a batch. The batch that fills a segment seals it.
@@ -45,15 +46,15 @@ func (s *openSegment) add(base, size, segmentSize uint64) {
 	}
 }
 
-// sendID identifies a numbered send.
+// sendID identifies an idempotent send.
 type sendID struct {
 	client galgo.ClientID
 	number uint64
 }
 
-// applied takes an applied operation out of what is in flight. It also moves the
-// frontier to the applied state where that is ahead: on a backup and at start,
-// batches are applied that were not stamped here.
+// applied removes an applied operation from those in flight. It also advances the frontier if the
+// applied state is ahead of it, as on a backup or during replay, where the batches were stamped
+// elsewhere.
 func (f *Frontier) applied(e *Entry, store *segment.Store) {
 	if e.Operation == OpSend && e.Idempotent {
 		delete(f.inFlight, sendOf(e.Client, e.Request))
@@ -70,11 +71,10 @@ func (f *Frontier) applied(e *Entry, store *segment.Store) {
 	}
 }
 
-// Stamp fills in partition, base offset, base timestamp and checksum of a
-// verified batch and returns the base offset, which goes into the prepare as
-// well. The bytes are final after this. The primary calls it in the order of the
-// log; offsets continue behind the batches that are in flight. ts is the
-// timestamp of the prepare in µs and must be above that of the batch before.
+// Stamp writes the partition, base offset, base timestamp and checksum into a validated batch, and
+// returns the base offset, which also goes into the prepare. The bytes of the batch are then final.
+// The primary calls Stamp in log order, so offsets continue after the batches in flight. ts is the
+// timestamp of the prepare in µs, and must be greater than that of the previous batch.
 func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 	if len(b) < batch.HeaderSize {
 		panic(fmt.Sprintf("partition: group %d: cannot stamp %d bytes: not a batch", f.group, len(b)))
@@ -94,7 +94,7 @@ func (f *Frontier) advance(b batch.Batch) {
 	f.open.add(b.BaseOffset(), b.Length(), f.segmentSize)
 }
 
-// NoteInFlight says that a numbered send was given a place in the log.
+// NoteInFlight records that an idempotent send was appended to the log.
 func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
 	f.inFlight[sendOf(client, number)] = struct{}{}
 	if ProducerOf(client).Sequenced() {
@@ -102,34 +102,33 @@ func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
 	}
 }
 
-// NoteStore says that an offset of a consumer was given a place in the log.
+// NoteStore records that an OpStoreOffset was appended to the log.
 func (f *Frontier) NoteStore(offset uint64) { f.stores = append(f.stores, offset) }
 
-// NotePurge says that a purge was given a place in the log: batches stamped
-// after it start at offset 0.
+// NotePurge records that an OpPurge was appended to the log. Batches that are stamped after it
+// start at offset 0.
 func (f *Frontier) NotePurge(generation uint64) {
 	if generation > f.generation {
 		f.generation, f.next, f.open = generation, 0, openSegment{}
 	}
 }
 
-// NoteSeal says that a seal of the segment at an offset was given a place in the log.
+// NoteSeal records that an OpSeal for the segment at offset base was appended to the log.
 func (f *Frontier) NoteSeal(base uint64) {
 	if f.open.base == base {
 		f.open = openSegment{}
 	}
 }
 
-// NoteRaise says that OpRaise was given a place in the log.
+// NoteRaise records that an OpRaise was appended to the log.
 func (f *Frontier) NoteRaise() { f.raised = true }
 
-// Generation returns the generation of the last purge that was applied or given
-// a place in the log.
+// Generation returns the generation of the last purge that was applied or appended to the log.
 func (f *Frontier) Generation() uint64 { return f.generation }
 
-// Inherit moves the frontier behind an uncommitted operation that an earlier
-// primary has put into the log. A new primary calls it for each of them, in the
-// order of the log, before it stamps anything. Their bytes do not change.
+// Inherit advances the frontier past an uncommitted operation that an earlier primary appended to
+// the log. A new primary calls it for each such operation, in log order, before it stamps any
+// batch. Inherit does not modify the operation.
 func (f *Frontier) Inherit(e Entry) {
 	switch e.Operation {
 	case OpSend:
@@ -177,8 +176,8 @@ func (m *Machine) ResetFrontier() {
 	}
 }
 
-// CheckIdempotent says whether a numbered send was stored before; base is the offset
-// of its first message if the verdict is Stored.
+// CheckIdempotent reports whether an idempotent send is new or a retry. With the verdict Duplicate,
+// base is the offset of its first message.
 func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
 	if _, ok := m.frontier.inFlight[sendOf(client, number)]; ok {
 		return InFlight, 0
@@ -186,10 +185,9 @@ func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdi
 	return m.producers.check(client, number)
 }
 
-// CheckStore says whether an offset may be stored now. The code is
-// CodeInvalidOffset if the offset is above the last committed message or there is
-// none, and CodeTooManyConsumerOffsets if the table of consumers is full: it stays
-// full until an offset is deleted.
+// CheckStore reports whether an offset may be stored now. It returns CodeInvalidOffset if no
+// committed message has that offset or a higher one. It returns CodeTooManyConsumerOffsets if the
+// consumer is new and the table is full; the table stays full until an offset is deleted.
 func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset uint64) galgo.Code {
 	if offset >= m.NextOffset() {
 		return galgo.CodeInvalidOffset

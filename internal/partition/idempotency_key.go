@@ -2,29 +2,33 @@ package partition
 
 import "galgo"
 
-// The client id of a guest covers its idempotency key and all that it sends, so that only an equal request counts as a
-// repeat. To notice another request under the same key, the number of the send carries a hash of the key alone:
+// The id of a sessionless producer is derived from its idempotency key and from the content of its
+// request, so only an identical request counts as a retry. To detect a different request under the
+// same key, the request number carries a hash of the key alone:
 //
 //	bit 63      set
 //	bits 11..62 hash of the key
 //	bits 0..10  the number of the part of the request, from 1
 //
-// A repeat is recognised by the part alone, also where the first send had no hash. The hash changes nothing in how an
-// operation is applied. Primaries below level 3 would compare whole numbers.
+// A retry is recognised by the part number alone, so it also matches a first attempt that had no
+// hash. The hash does not affect how an operation is applied. It needs level 3, because older
+// primaries compare whole numbers.
 const (
 	keyedMark = 1 << 63
 	partBits  = 11
-	// KeyedPartsMax is how many parts a request may have whose numbers carry a hash.
+	// KeyedPartsMax bounds the parts of a request whose numbers carry the hash of a key.
 	KeyedPartsMax = 1<<partBits - 1
 )
 
-// KeyReused is the code of a send whose key a guest has used for other messages. Nothing was stored.
+// KeyReused is the error code of a send whose idempotency key was already used for other messages.
+// Nothing was stored.
 const KeyReused = galgo.CodeInvalidBatchChecksum
 
-// KeyedNumber is the number of the first part of a request whose key has this hash.
+// KeyedNumber returns the number of the first part of a request whose key has this hash.
 func KeyedNumber(hash uint64) uint64 { return keyedMark | hash<<partBits | 1 }
 
-// splitNumber returns the key of a send, 0 if it has none, and the number by which its repeat is recognised.
+// splitNumber splits a request number into the hash of the key, 0 if there is none, and the part by
+// which a retry is recognised.
 func splitNumber(client galgo.ClientID, number uint64) (key, part uint64) {
 	if number&keyedMark == 0 || !ProducerOf(client).Sessionless() {
 		return 0, number
@@ -37,7 +41,7 @@ func sendOf(client galgo.ClientID, number uint64) sendID {
 	return sendID{client, part}
 }
 
-// indexKey lets isReused find an entry.
+// indexKey adds an entry to byKey if it has an idempotency key.
 func (t *producers) indexKey(p *producer) {
 	if key := p.key(); key != 0 {
 		if t.byKey == nil {
@@ -55,7 +59,7 @@ func (p *producer) key() uint64 {
 	return key
 }
 
-// isReused reports whether another guest has stored a send under the key of this one.
+// isReused reports whether another producer has stored a send under the same idempotency key.
 func (t *producers) isReused(client galgo.ClientID, number uint64) bool {
 	key, _ := splitNumber(client, number)
 	p := t.byKey[key]

@@ -32,15 +32,15 @@ func (m *Machine) Store() *segment.Store { return m.log.store }
 // Entry is a committed operation of the group's log.
 type Entry struct {
 	Op         uint64
-	Timestamp  uint64 // µs, of the prepare
+	Timestamp  uint64 // of the prepare, in µs
 	Operation  uint8
 	Client     galgo.ClientID
-	Request    uint64         // the number that the client gave the request
-	Idempotent bool           // the client uses that number for this request only
-	Offset     uint64         // of the prepare: base offset of a send; else 0
-	Body       []byte         // the machine keeps it: it must never change
-	BodySum    [16]byte       // its XXH3-128, as the prepare has it; zero: it is not verified again
-	Direct     segment.Extent // of a batch that is in its segment already; else zero
+	Request    uint64         // the client's request number
+	Idempotent bool           // the number is unique, so retries are deduplicated
+	Offset     uint64         // base offset of a send; otherwise 0
+	Body       []byte         // the machine keeps it, so it must never change
+	BodySum    [16]byte       // see segment.Batch.Sum
+	Direct     segment.Extent // see segment.Batch.Direct
 }
 
 // Batch returns the batch of an OpSend in the form that the store takes.
@@ -48,22 +48,21 @@ func (e Entry) Batch() segment.Batch {
 	return segment.Batch{Op: e.Op, Body: e.Body, Sum: e.BodySum, Direct: e.Direct}
 }
 
-// ContinueFrom has this machine count on from one that it takes the place of: who has seen what arrived there finds all that
-// came with the checkpoint counted as well.
+// ContinueFrom carries Snapshot.Arrived over from the machine that m replaces after a state
+// transfer, and counts all of m's bytes as new, so that waiting fetches wake up.
 func (m *Machine) ContinueFrom(former *Machine) {
 	m.arrived = former.arrived + m.log.store.Bytes()
 	m.publish()
 }
 
-// Result is the answer to the client that asked for an operation.
+// Result is the outcome of an operation, for the response to the client.
 type Result struct {
 	Code galgo.Code
 	Base uint64 // of OpSend: offset of the first message
 }
 
-// Apply applies the next committed operation. It panics if an operation is
-// missing or repeated, and on a body that does not decode: then the host or the
-// log is broken.
+// Apply applies the next committed operation. It panics if an op is skipped or repeated, or if a
+// body does not decode, because either means a bug in the caller or a corrupt log.
 func (m *Machine) Apply(e Entry) Result {
 	if e.Op != m.op+1 {
 		panic(fmt.Sprintf("partition: group %d: op %d applied after op %d", m.group, e.Op, m.op))
@@ -133,8 +132,8 @@ func (m *Machine) checkSend(e *Entry) {
 	}
 }
 
-// decoded reads the body of an operation. It panics on one that does not decode,
-// since bodies are checked before they enter the log.
+// decoded decodes the body of an operation. It panics on an error, because bodies are validated
+// before they enter the log.
 func decoded[T any](m *Machine, e *Entry, decode func([]byte) (T, error)) T {
 	body, err := decode(e.Body)
 	if err != nil {
@@ -174,10 +173,8 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	return Result{}
 }
 
-// applyPurge empties the partition: offsets start at 0 again, and stored offsets
-// and producers are forgotten. Claims of consumer groups' members stay. The old
-// files stay until a checkpoint made after the purge is settled; new files have
-// other names, as the generation is part of a name.
+// applyPurge empties the partition: offsets start at 0 again, and stored offsets and producers are
+// forgotten. Owner epochs stay, so former members of consumer groups remain fenced.
 func (m *Machine) applyPurge(e *Entry) Result {
 	generation := decoded(m, e, DecodePurge)
 	if generation <= m.Generation() {
@@ -203,7 +200,7 @@ func (m *Machine) Op() uint64 { return m.op }
 // NextOffset returns the offset that the next committed batch will start with.
 func (m *Machine) NextOffset() uint64 { return m.log.store.Next() }
 
-// Arrived returns Figures.Arrived.
+// Arrived returns Snapshot.Arrived.
 func (m *Machine) Arrived() uint64 { return m.arrived }
 
 // Generation returns the generation of the last purge that was applied.
@@ -215,9 +212,8 @@ func (m *Machine) StoredOffset(kind galgo.ConsumerKind, key uint32) (offset uint
 	return m.consumers.get(kind, key)
 }
 
-// CurrentOffset returns the offset of the last committed message. If there was
-// none since the last purge, ok is false and offset is 0, which is what clients
-// are shown then.
+// CurrentOffset returns the offset of the last committed message. If there has been none since the
+// last purge, ok is false and offset is 0, which is the value that clients see.
 func (m *Machine) CurrentOffset() (offset uint64, ok bool) {
 	if m.NextOffset() == 0 {
 		return 0, false

@@ -8,8 +8,8 @@ import (
 	"galgo"
 )
 
-// Operations of a partition group's log. OpNone takes an op number and changes nothing:
-// its commit shows that the primary still leads.
+// Operations in the log of a partition. OpNone changes nothing; its commit proves that the proposer
+// is still the primary.
 const (
 	OpNone          uint8 = 0
 	OpTruncate      uint8 = 68  // body: AppendTruncate
@@ -17,7 +17,7 @@ const (
 	OpSend          uint8 = 160 // body: the stamped batch record, as stored and polled
 	OpStoreOffset   uint8 = 161 // body: StoreOffset
 	OpDeleteOffset  uint8 = 162 // body: DeleteOffset
-	OpFence         uint8 = 163 // body: Claim
+	OpFence         uint8 = 163 // body: Fence
 	OpSeal          uint8 = 164 // body: AppendSeal
 	OpDeleteRecords uint8 = 165 // body: AppendDeleteRecords
 	OpRaise         uint8 = 166 // no body; see raise.go
@@ -34,8 +34,8 @@ const (
 	FenceSize        = 12
 )
 
-// GroupDeleted is the tenure in a DeleteOffset that is sent because the consumer group
-// was deleted.
+// GroupDeleted is the owner epoch of a DeleteOffset that is proposed because the consumer group was
+// deleted.
 const GroupDeleted = math.MaxUint64
 
 // flagMonotone marks a store that never moves an offset backwards.
@@ -44,11 +44,11 @@ const flagMonotone = 1
 // StoreOffset is the body of OpStoreOffset.
 //
 //	off  size  field
-//	  0     1  kind    1 consumer, 2 group
-//	  1     1  flags   1: monotone, as the commits that polls make; else 0
+//	  0     1  kind         1 consumer, 2 group
+//	  1     1  flags        1: monotone, as in the auto-commit of a poll; else 0
 //	  2     4  key
-//	  6     8  offset  last processed message
-//	 14     8  tenure  of a group: since when its member has the partition; else 0
+//	  6     8  offset       last processed message
+//	 14     8  owner epoch  of the group's member, see Fence; 0 for a consumer
 type StoreOffset struct {
 	Kind       galgo.ConsumerKind
 	Monotone   bool
@@ -90,9 +90,9 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 // DeleteOffset is the body of OpDeleteOffset.
 //
 //	off  size  field
-//	  0     1  kind    1 consumer, 2 group
+//	  0     1  kind         1 consumer, 2 group
 //	  1     4  key
-//	  5     8  tenure  as in StoreOffset; all ones, Forever: the group is deleted
+//	  5     8  owner epoch  as in StoreOffset; all ones if the group is deleted
 type DeleteOffset struct {
 	Kind       galgo.ConsumerKind
 	Key        uint32
@@ -114,12 +114,12 @@ func DecodeDeleteOffset(b []byte) (DeleteOffset, error) {
 	return d, checkOwnerEpoch(d.Kind, d.OwnerEpoch)
 }
 
-// Fence is the body of OpFence: a member of a consumer group takes over the
-// partition. Offsets that come later from an earlier owner are refused.
+// Fence is the body of OpFence: a member of a consumer group takes over the partition. From then
+// on, the partition rejects offset commits of earlier owners.
 //
 //	off  size  field
-//	  0     4  key     of the group
-//	  4     8  tenure  since when the member has the partition
+//	  0     4  key          of the group
+//	  4     8  owner epoch  generation of the group in which the member got the partition
 type Fence struct {
 	Key        uint32
 	OwnerEpoch uint64
@@ -138,9 +138,8 @@ func DecodeFence(b []byte) (Fence, error) {
 	return Fence{Key: binary.LittleEndian.Uint32(b), OwnerEpoch: binary.LittleEndian.Uint64(b[4:])}, nil
 }
 
-// AppendPurge appends the body of OpPurge: the generation, u64. A purge acts only
-// if its generation is above the last one applied, so a purge that is proposed
-// several times acts once.
+// AppendPurge appends the body of OpPurge: the generation, u64. A purge takes effect only if its
+// generation is above the last one applied, so proposing it again is harmless.
 func AppendPurge(b []byte, generation uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, generation)
 }
@@ -167,8 +166,8 @@ func DecodeTruncate(b []byte) (upTo uint64, err error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// AppendSeal appends the body of OpSeal: a base offset, u64. It seals the open
-// segment if that begins there, so a seal that is proposed several times acts once.
+// AppendSeal appends the body of OpSeal: a base offset, u64. It seals the active segment only if
+// that segment starts at the offset, so proposing it again is harmless.
 func AppendSeal(b []byte, base uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, base)
 }
@@ -181,8 +180,8 @@ func DecodeSeal(b []byte) (base uint64, err error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// checkOwnerEpoch refuses a tenure of a single consumer: only members of consumer
-// groups take a partition over from each other.
+// checkOwnerEpoch rejects an owner epoch for a single consumer. Only members of consumer groups
+// take partitions over from each other.
 func checkOwnerEpoch(k galgo.ConsumerKind, tenure uint64) error {
 	if k == galgo.ConsumerSingle && tenure != 0 {
 		return fmt.Errorf("partition: single consumer with tenure %d, which only members of groups have", tenure)

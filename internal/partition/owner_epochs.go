@@ -7,20 +7,24 @@ import (
 	"galgo"
 )
 
-// ownerEpochsMax bounds the consumer groups whose claims are kept. A topic may have
-// fewer groups than that.
+// ownerEpochsMax bounds the consumer groups for which a partition keeps an owner epoch. The limit
+// on the groups of a topic is lower.
 const ownerEpochsMax = 1 << 16
 
-// ownerEpoch records the last claim of this partition in a consumer group. Members take
-// partitions over from each other; each change makes a new generation of the group, and
-// since is the generation from which on the claiming member owns the partition. Offsets
-// of earlier owners are refused, however late they come and whichever replica leads.
+// ownerEpoch fences the former owners of the partition in one consumer group. Each change of
+// assignment starts a new generation of the group, and a member's owner epoch is the generation in
+// which it got the partition.
+//
+// Without it, this could happen: member A sends an offset commit, which is delayed; the partition
+// moves to member B, which commits a higher offset; A's commit arrives and moves the offset back,
+// so messages are processed twice. The epoch is replicated, so A's commit is rejected however late
+// it arrives and whichever replica is the primary.
 type ownerEpoch struct {
 	key   uint32 // of the group
-	epoch uint64 // generation of the group
+	epoch uint64 // the highest that any member has presented
 }
 
-// ownerEpochs has one tenure for each group that has claimed the partition, sorted by key.
+// ownerEpochs holds the owner epoch of each consumer group that has one, sorted by key.
 type ownerEpochs struct{ sorted []ownerEpoch }
 
 func (t *ownerEpochs) find(key uint32) (int, bool) {
@@ -35,8 +39,8 @@ func (t *ownerEpochs) epoch(key uint32) uint64 {
 	return t.sorted[i].epoch
 }
 
-// set records a claim that is newer than the last one. If the table is full, a new
-// group gets no tenure, and offsets of its earlier owners are not refused.
+// set records a higher owner epoch. If the table is full, a new group gets no entry, and its former
+// owners are not fenced.
 func (t *ownerEpochs) set(key uint32, epoch uint64) {
 	i, ok := t.find(key)
 	switch {
@@ -47,7 +51,7 @@ func (t *ownerEpochs) set(key uint32, epoch uint64) {
 	}
 }
 
-// forget drops the tenure of a deleted group.
+// forget removes the entry of a deleted group.
 func (t *ownerEpochs) forget(key uint32) (known bool) {
 	i, known := t.find(key)
 	if known {
@@ -56,9 +60,9 @@ func (t *ownerEpochs) forget(key uint32) (known bool) {
 	return known
 }
 
-// fence records that a member owns the partition since a generation of its group. Every
-// store and deletion of a group's offset claims as well. The code is CodeResourceNotFound
-// if a later owner has claimed the partition before. Single consumers need no claim.
+// fence records the owner epoch of a group's member. Storing or deleting a group's offset fences
+// too. The code is CodeResourceNotFound if a later owner has already fenced this member. Single
+// consumers are never fenced.
 func (t *ownerEpochs) fence(kind galgo.ConsumerKind, key uint32, epoch uint64) galgo.Code {
 	if kind != galgo.ConsumerGroup {
 		return galgo.CodeOK
@@ -72,8 +76,8 @@ func (t *ownerEpochs) fence(kind galgo.ConsumerKind, key uint32, epoch uint64) g
 	return galgo.CodeOK
 }
 
-// KnownGroups returns the keys of the consumer groups that have a stored offset or a
-// claim here, ascending.
+// KnownGroups returns the keys of the consumer groups that have a stored offset or an owner epoch,
+// in ascending order.
 func (m *Machine) KnownGroups() (keys []uint32) {
 	for _, s := range m.consumers.sorted {
 		if s.kind == galgo.ConsumerGroup {
@@ -87,7 +91,7 @@ func (m *Machine) KnownGroups() (keys []uint32) {
 	return slices.Compact(keys)
 }
 
-// KnowsGroup reports whether a consumer group has a stored offset or a claim here.
+// KnowsGroup reports whether a consumer group has a stored offset or an owner epoch.
 func (m *Machine) KnowsGroup(key uint32) bool {
 	_, stored := m.consumers.find(galgo.ConsumerGroup, key)
 	_, claimed := m.ownerEpochs.find(key)

@@ -7,64 +7,64 @@ import (
 	"galgo"
 )
 
-// sent is a numbered send that is stored.
+// sent is an idempotent send that has been stored.
 type sent struct {
 	number uint64
 	base   uint64 // offset of its first message
 }
 
-// producer has the recent numbered sends of one client, in the order in which they
-// were stored.
+// producer holds the recent idempotent sends of one client, in the order in which they were stored.
 type producer struct {
 	client galgo.ClientID
-	lastOp uint64 // that stored a numbered send of this client
-	// floor is the highest number that was dropped from the ring; anyForgotten says
-	// that there is one. Of a number at or below it that is not in the ring it is
-	// unknown whether it was stored.
+	lastOp uint64 // last op that stored a send of this client
+	// floor is the highest number that has been dropped from the ring; it is valid if anyForgotten
+	// is set. For a number at or below floor that is not in the ring, it is unknown whether the
+	// send was stored.
 	floor        uint64
 	anyForgotten bool
-	ring         []sent // oldest at start once it is full
+	ring         []sent // once it is full, ring[start] is the oldest
 	start        int
 	retiredAt    uint64 // µs; see retiredProducers
 
 	newer, older *producer // by lastOp
 }
 
-// producers is the table of the numbered sends that are recognised when they are
-// repeated. Entries are linked in the order of lastOp. When the table is full, the
-// client with the lowest lastOp is dropped, which is the same one on every replica. After
-// OpRaise it goes to the retired producers.
+// producers is the deduplication table: it recognises retries of recent idempotent sends. Its
+// entries form a list in the order of lastOp. When the table is full, the entry with the lowest
+// lastOp is evicted, which is the same entry on every replica. After OpRaise, an evicted entry
+// moves to the retired producers.
 //
-// Guests have a quarter of the table at most: each of their sends is a client of its own, and would soon take the places
-// of clients that stay.
+// Sessionless producers may fill at most a quarter of the table. Each of their requests is a new
+// producer, so they would otherwise soon evict the long-lived clients.
 type producers struct {
 	byClient       map[galgo.ClientID]*producer
 	newest, oldest *producer
 	limit, ring    int
 	sessionless    int
-	byKey          map[uint64]*producer // guests, by the hash of their idempotency key
+	byKey          map[uint64]*producer // sessionless producers, by the hash of their idempotency key
 	retired        *retiredProducers    // nil before OpRaise
 }
 
-// Verdict says what is known about a numbered send.
+// Verdict is the result of checking an idempotent send against the earlier ones.
 type Verdict uint8
 
-// The verdicts of CheckIdempotent.
+// The verdicts of CheckIdempotent and CheckSequenced.
 const (
-	// Fresh: it is not known to be stored. Admit it.
+	// Fresh means that the send is not known to be stored. The primary accepts it.
 	Fresh Verdict = iota
-	// Duplicate: it was stored, and its first message is at the offset returned.
+	// Duplicate means that the send is already stored, at the returned offset.
 	Duplicate
-	// InFlight: it is in the log but not committed yet. Answer when it is.
+	// InFlight means that the send is in the log but not committed yet. The primary responds after
+	// the commit.
 	InFlight
-	// TooOld: the table only has newer numbers of this client, so it is unknown
-	// whether this send was stored. It must not be stored now.
+	// TooOld means that the table has only newer numbers of this client, so it is unknown whether
+	// the send was stored. It must not be stored now.
 	TooOld
-	// Gap: a sequenced send does not continue the last one of its producer.
+	// Gap means that a sequenced send does not continue the last send of its producer.
 	Gap
-	// Fenced: its producer has sent in a later epoch.
+	// Fenced means that the producer has already sent in a later epoch.
 	Fenced
-	// Reused: other messages were stored under its idempotency key.
+	// Reused means that other messages were stored under the same idempotency key.
 	Reused
 )
 
@@ -100,8 +100,8 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 	return Fresh, 0
 }
 
-// record adds a send that was stored by op. If the number is in the table already,
-// its first offset stays.
+// record adds a send that op has stored. If its number is already in the table, the entry keeps its
+// first offset.
 func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64) {
 	p := t.touch(op, client)
 	for i := range p.ring {
@@ -119,8 +119,8 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 	p.start = (p.start + 1) % t.ring
 }
 
-// touch moves the entry of a client to the newest end and returns it. A client without
-// an entry gets one; if the table is full, the oldest entry is dropped for it.
+// touch moves the entry of a client to the newest end of the list and returns it. It creates the
+// entry if necessary, which may evict another.
 func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 	p := t.byClient[client]
 	if p == nil {
@@ -146,7 +146,8 @@ func (t *producers) add(p *producer) {
 	}
 }
 
-// evictIfFull drops the oldest entry if the table is full, or the oldest guest if one more would be too many.
+// evictIfFull makes space for a new entry. It evicts the oldest sessionless producer if the new one
+// would exceed their quota, and otherwise the oldest entry if the table is full.
 func (t *producers) evictIfFull(forSessionless bool) {
 	gone := t.oldest
 	switch {

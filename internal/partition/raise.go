@@ -8,9 +8,10 @@ import (
 	"galgo"
 )
 
-// A partition cannot see the level of the cluster. OpRaise tells it, in its own log, that every replica has the rules
-// of level 3: stored offsets have a time, producers are retired and not forgotten, and checkpoints have version 3.
-// The primary proposes it only where that makes a difference.
+// A partition cannot read the cluster's level, which is in the metadata. OpRaise records in the
+// partition's own log that every replica implements level 3. From that op on, stored offsets have a
+// timestamp, evicted producers are retired instead of forgotten, and checkpoints have version 3.
+// The primary proposes it only when one of these makes a difference.
 
 func (m *Machine) raised() bool { return m.producers.retired != nil }
 
@@ -25,7 +26,7 @@ func (m *Machine) applyRaise(e *Entry) Result {
 	return Result{}
 }
 
-// storeTime is the time that an offset gets which an operation stores.
+// storeTime returns the timestamp for an offset that e stores.
 func (m *Machine) storeTime(e *Entry) uint64 {
 	if !m.raised() {
 		return 0
@@ -33,18 +34,19 @@ func (m *Machine) storeTime(e *Entry) uint64 {
 	return e.Timestamp
 }
 
-// ProducersNeedRaise reports whether OpRaise has to go before the next send, as that might push a producer out
-// of the table.
+// ProducersNeedRaise reports whether OpRaise must precede the next send, because that send might
+// evict a producer.
 func (m *Machine) ProducersNeedRaise() bool {
 	return !m.frontier.raised && len(m.producers.byClient)+len(m.frontier.inFlight) >= max(m.producers.limit/4, 1)
 }
 
-// ConsumersNeedRaise reports whether there are offsets that would never expire without OpRaise.
+// ConsumersNeedRaise reports whether any stored offset would never expire without OpRaise.
 func (m *Machine) ConsumersNeedRaise() bool {
 	return !m.frontier.raised && slices.ContainsFunc(m.consumers.sorted, func(s storedOffset) bool { return s.kind == galgo.ConsumerSingle })
 }
 
-// retiredState has the retired producers in a checkpoint: the clients, then the guests.
+// retiredState holds the two tables of retired producers in a checkpoint. The second has the
+// sessionless ones.
 type retiredState [2][]producerState
 
 func (r *retiredProducers) export() *retiredState {
@@ -64,7 +66,7 @@ func (s *retiredState) load() *retiredProducers {
 	return r
 }
 
-// raisedSize is the length of what appendRaised appends.
+// raisedSize returns the number of bytes that appendRaised appends.
 func (c *Checkpoint) raisedSize() int {
 	n := deleteRecordsSize + 8*len(c.consumers)
 	for _, table := range c.retired {
@@ -76,7 +78,7 @@ func (c *Checkpoint) raisedSize() int {
 	return n
 }
 
-// appendRaised appends what only version 3 has.
+// appendRaised appends the sections that only version 3 has.
 func (c *Checkpoint) appendRaised(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, c.deleted)
@@ -92,7 +94,7 @@ func (c *Checkpoint) appendRaised(b []byte) []byte {
 	return b
 }
 
-// raised reads what appendRaised has appended.
+// raised decodes the sections of appendRaised.
 func (d *decoder) raised(c *Checkpoint) {
 	c.deleted, c.retired = d.uint64(), new(retiredState)
 	for i := range c.consumers {
@@ -122,7 +124,7 @@ func (d *decoder) uint64() uint64 {
 	return binary.LittleEndian.Uint64(d.take(8))
 }
 
-// validateRetired refuses retired producers that no machine has. seen has the clients of the other table.
+// validateRetired checks the tables of retired producers. seen holds the ids in the main table.
 func (c *Checkpoint) validateRetired(seen map[galgo.ClientID]struct{}) error {
 	if c.retired == nil {
 		return nil

@@ -2,60 +2,63 @@ package partition
 
 import "galgo"
 
-// SendRequest stores a batch in the partition of a consensus group.
+// SendRequest is a request to store a batch in the partition of a consensus group.
 type SendRequest struct {
 	Group      uint64
-	Batch      []byte // whole and valid, not yet stamped; belongs to the partition from now on
+	Batch      []byte // validated but not stamped; the partition takes ownership
 	Client     galgo.ClientID
 	Request    uint64
-	Idempotent bool // a request with this number of this client is stored once
+	Idempotent bool // deduplicate retries by Client and Request
 	User       uint32
 	Born       uint64 // of the user, see metadata.Actor
-	Gate       Gate   // nil: nothing is asked
-	// Follows says of a sequenced send that one before it is under way, or has failed and will come again.
-	// It must not overtake that one.
+	Gate       Gate   // nil admits the write at once
+	// Follows is set on a sequenced send if an earlier send of its producer is in flight, or has
+	// failed and will be retried. This send must not overtake the earlier one.
 	Follows bool
 }
 
-// Refusals of sequenced sends, see Gap and Fenced.
+// Error codes for the verdicts Gap and Fenced.
 const (
 	CodeGap    = galgo.CodeInvalidOffset
 	CodeFenced = galgo.CodeStaleClient
 )
 
-// Gate keeps the writes of a client in order. It is asked on the loop of a group, just before a write goes
-// into the log: false means that an earlier write of the client is not in the log yet, and refuses this
-// one as not accepted. It must not block.
+// Gate keeps the writes of a client in order. The shard calls Admit on its event loop, just before
+// it appends a write to the log. False means that an earlier write of the client is not in the log
+// yet; the shard then rejects this write as not accepted. Admit must not block.
 type Gate interface{ Admit() bool }
 
-// SendReply answers a SendRequest. CodeOK: stored at Base, committed at Op.
+// SendReply is the response to a SendRequest. With CodeOK, the batch is stored at offset Base and
+// was committed at Op.
 type SendReply struct {
 	Code galgo.Code
 	Base uint64
 	Op   uint64
 }
 
-// OffsetRequest writes a consumer's offset.
+// OffsetRequest holds the arguments of the writes other than a send: storing or deleting a
+// consumer's offset, fencing, and deleting records.
 type OffsetRequest struct {
 	Group      uint64
 	Kind       galgo.ConsumerKind
 	Key        uint32
 	Offset     uint64
-	Monotone   bool           // auto-commit: never moves back
-	Member     galgo.ClientID // of a consumer group: who has the partition
-	OwnerEpoch uint64         // and since when, see metadata.ConsumerGroup.Tenure
+	Monotone   bool           // never move the offset back; set for auto-commit
+	Member     galgo.ClientID // the member of a consumer group that owns the partition
+	OwnerEpoch uint64         // of that member; see Fence
 	Client     galgo.ClientID
 	Request    uint64
 	User       uint32
 	Born       uint64 // of the user, see metadata.Actor
 	Gate       Gate   // see SendRequest
-	// Generation, if HasGeneration, is that of the last purge before the message at Offset. After a later purge
-	// a store or trim is refused with CodeInvalidOffset: it would pass over messages that nobody has read.
+	// If HasGeneration is set, Generation is the purge generation to which Offset refers. After a
+	// later purge, storing the offset or deleting records fails with CodeInvalidOffset, because it
+	// would skip new messages that no consumer has read.
 	Generation    uint64
 	HasGeneration bool
 }
 
-// OffsetReply answers reads and writes of consumer offsets.
+// OffsetReply is the response to a read or a write of a consumer's offset.
 type OffsetReply struct {
 	Code    galgo.Code
 	Found   bool

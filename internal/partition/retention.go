@@ -9,35 +9,35 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// offsetExpiry is how long the offset of a single consumer holds messages when nobody stores it
-// again, in µs. Kafka keeps the commits of an empty group as long.
+// offsetExpiry is how long the stored offset of an inactive single consumer holds back retention,
+// in µs. Kafka keeps the offsets of an empty group for the same time.
 const offsetExpiry = 7 * 24 * 60 * 60 * 1e6
 
-// Retention has the rules by which the oldest segments of a partition are dropped. Only the
-// primary applies them. It puts the result into the log as OpTruncate, so that all replicas
-// drop the same segments, whatever their clocks say.
+// Retention holds the rules by which the oldest segments of a partition are dropped. Only the
+// primary evaluates them. It appends the result to the log as OpTruncate, so that all replicas drop
+// the same segments regardless of their clocks.
 type Retention struct {
-	Now    uint64 // µs, to compare timestamps with; 0: the time is not known
+	Now    uint64 // wall clock in µs; 0 if the time is unknown
 	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
 	Seal   bool   // every replica can apply OpSeal
 	Raise  bool   // every replica can apply OpRaise
 
-	Expiry uint64 // µs: drop segments whose last batch is older than this; 0: never
-	Bytes  uint64 // drop segments while the partition has more bytes than this; 0: no limit
-	Keep   uint64 // but never so that it has fewer than this
+	Expiry uint64 // drop segments whose last batch is older than this, in µs; 0 means never
+	Bytes  uint64 // drop segments while the partition is larger than this; 0 means no limit
+	Keep   uint64 // the size limit never shrinks the partition below this many bytes
 
-	RollBytes uint64 // seal the open segment at this size, if that is below the segment size; 0: never
-	RollAge   uint64 // µs: seal the open segment at this age; 0: never
+	RollBytes uint64 // seal the active segment at this size, if it is below the segment size; 0 means never
+	RollAge   uint64 // seal the active segment at this age, in µs; 0 means never
 
-	// HoldExpiry and HoldBytes keep messages from these limits until every consumer with a stored
-	// offset has processed them.
+	// HoldExpiry and HoldBytes let consumers hold back the respective limit: a segment stays until
+	// every consumer with a stored offset has processed it.
 	HoldExpiry, HoldBytes bool
-	Unread                uint64 // the first offset that a consumer needs whose offset is stored elsewhere; 0: none
+	Unread                uint64 // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
 }
 
-// Disposable returns the offset below which segments are to be dropped by the rules; 0 if
-// none are. The segment that still takes batches is never dropped. Below forced they go
-// whatever consumers have read.
+// Disposable returns the offset below which the rules drop segments, or 0 if they drop none. The
+// active segment is never dropped. Segments below forced are dropped even if a consumer has not
+// read them.
 func (m *Machine) Disposable(r Retention) (below, forced uint64) {
 	all, unheld := m.log.due(r)
 	forced = m.log.endOf(unheld, math.MaxUint64)
@@ -47,20 +47,22 @@ func (m *Machine) Disposable(r Retention) (below, forced uint64) {
 	return max(forced, m.log.endOf(all, m.barrier(r))), forced
 }
 
-// Exceeds reports whether the oldest segment is beyond the size limit or trimmed. It takes constant time.
+// Exceeds reports whether the oldest segment exceeds the size limit, or holds only deleted records.
+// It takes constant time.
 func (m *Machine) Exceeds(r *Retention) bool {
 	store := m.log.store
 	return store.Len() > 0 && (store.At(0).Last < m.log.deletedBelow || r.exceeded(store.Bytes(), store.At(0)))
 }
 
-// exceeded reports whether a partition of a size has to drop its oldest segment.
+// exceeded reports whether a partition of the given size must drop its oldest segment.
 func (r *Retention) exceeded(size uint64, oldest segment.Info) bool {
 	return r.Bytes > 0 && oldest.Sealed && size > r.Bytes && size-oldest.Size >= r.Keep
 }
 
-// barrier returns the highest offset that all consumers who count have processed.
+// barrier returns the highest offset that all consumers have processed, not counting abandoned
+// ones.
 func (m *Machine) barrier(r Retention) uint64 {
-	barrier := r.Unread - 1 // the highest number if there is none
+	barrier := r.Unread - 1 // wraps to the maximum if Unread is 0
 	for _, s := range m.consumers.sorted {
 		if s.offset < barrier && !m.abandoned(s, r.Now) {
 			barrier = s.offset
@@ -70,7 +72,7 @@ func (m *Machine) barrier(r Retention) uint64 {
 }
 
 // abandoned reports whether a single consumer has left messages unread for offsetExpiry without
-// storing its offset. The time while it had nothing to read does not count.
+// storing its offset. Time during which it had nothing to read does not count.
 func (m *Machine) abandoned(s storedOffset, now uint64) bool {
 	if s.kind != galgo.ConsumerSingle || s.stored == 0 || s.stored+offsetExpiry > now {
 		return false
@@ -83,12 +85,13 @@ func (m *Machine) abandoned(s storedOffset, now uint64) bool {
 type Consumer struct {
 	Kind      galgo.ConsumerKind
 	Key       uint32
-	Offset    uint64 // of the last message that it has processed
-	Abandoned bool   // it holds no messages any more
-	Held      uint64 // bytes that retention would drop if it had processed them
+	Offset    uint64 // of the last message that the consumer has processed
+	Abandoned bool   // the consumer no longer holds back retention
+	Held      uint64 // bytes that retention would drop if the consumer had processed them
 }
 
-// Consumers returns the consumers whose offsets the partition stores, followed by others, each with what it holds.
+// Consumers returns the consumers whose offsets the partition stores, followed by the consumers in
+// others. It fills in Held for all of them.
 func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	consumers := make([]Consumer, 0, len(m.consumers.sorted)+len(others))
 	for _, s := range m.consumers.sorted {
@@ -96,7 +99,7 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	}
 	consumers = append(consumers, others...)
 	overdue := m.log.overdue(r)
-	from := make([]uint64, len(overdue)+1) // the bytes from each segment on
+	from := make([]uint64, len(overdue)+1) // from[i] is the size of overdue[i:]
 	for i, s := range slices.Backward(overdue) {
 		from[i] = from[i+1] + s.Size
 	}
@@ -108,7 +111,8 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	return consumers
 }
 
-// MeasureHeld publishes, as Figures.Held, the bytes that only consumers keep from being dropped.
+// MeasureHeld updates Snapshot.Held: the bytes that retention would drop if no consumer held them
+// back.
 func (m *Machine) MeasureHeld(r Retention) {
 	held := uint64(0)
 	if overdue := m.log.overdue(r); len(overdue) > 0 {
@@ -119,7 +123,7 @@ func (m *Machine) MeasureHeld(r Retention) {
 	m.stats.held.Store(held)
 }
 
-// HasOverdue reports whether there are segments beyond the limits that consumers can hold.
+// HasOverdue reports whether any segment exceeds a limit that consumers can hold back.
 func (m *Machine) HasOverdue(r Retention) bool {
 	all, unheld := m.log.due(r)
 	return all > unheld
@@ -130,10 +134,9 @@ func firstAbove(segments []segment.Info, offset uint64) int {
 	return sort.Search(len(segments), func(i int) bool { return segments[i].Last > offset })
 }
 
-// Bound selects the oldest segments of a partition: those that end below an offset and
-// whose last batch is not newer than a time. The offset alone is not enough: if a topic is
-// not synced, a power loss can take its last segments, and new messages then get the same
-// offsets.
+// Bound selects the oldest segments of a partition: those that end below an offset, and whose last
+// batch is not newer than a time. The offset alone is not enough. If a topic does not wait for
+// syncs, a power loss can lose its last segments, and new messages then get the same offsets.
 type Bound struct {
 	Below uint64
 	Until uint64 // µs
@@ -144,8 +147,8 @@ func (b Bound) Max(other Bound) Bound {
 	return Bound{max(b.Below, other.Below), max(b.Until, other.Until)}
 }
 
-// Oldest returns the bound of the n oldest sealed segments; of fewer, if there are not as
-// many or a consumer with a stored offset has not processed them yet.
+// Oldest returns the bound of the n oldest sealed segments. It selects fewer if there are not that
+// many, or if a consumer with a stored offset has not processed them yet.
 func (m *Machine) Oldest(n int) (b Bound) {
 	below := m.log.endOf(n, m.consumers.least())
 	for i := range m.log.store.Len() {
@@ -158,16 +161,16 @@ func (m *Machine) Oldest(n int) (b Bound) {
 	return b
 }
 
-// Bounded returns the offset where the segments end that a bound selects; 0 if it selects
-// none. Segments that a consumer with a stored offset has not processed yet are left out.
+// Bounded returns the offset after the segments that b selects, or 0 if it selects none. It leaves
+// out segments that a consumer with a stored offset has not processed yet.
 func (m *Machine) Bounded(b Bound) (below uint64) {
 	if m.log.within(b, math.MaxUint64) == 0 {
-		return 0 // the usual case: it saves the search through all stored offsets
+		return 0 // the common case, which avoids a scan of all stored offsets
 	}
 	return m.log.within(b, m.consumers.least())
 }
 
-// Before reports whether the last segment that a bound names has still to be filled or sealed here.
+// Before reports whether this replica has yet to fill or seal the last segment that b selects.
 func (m *Machine) Before(b Bound) bool {
 	if s, ok := m.log.active(); ok && (Bound{s.Last + 1, s.Time}) == b {
 		return true
@@ -175,10 +178,10 @@ func (m *Machine) Before(b Bound) bool {
 	return m.NextOffset() < b.Below && m.log.store.Time() <= b.Until
 }
 
-// Droppable checks a truncation again at the moment when it is put into the log, and
-// returns the offset up to which segments may still be dropped. From forced on, messages stay
-// that a consumer has not processed. That includes a consumer that went back to an older
-// offset by a store that is in the log and not applied. now is as in Retention.
+// Droppable rechecks a truncation at the moment when it is appended to the log, and returns the
+// offset below which segments may still be dropped. From forced on, it keeps messages that a
+// consumer has not processed. That includes a consumer that rewinds with an offset commit which is
+// in the log but not yet applied. now is the same as Retention.Now.
 func (m *Machine) Droppable(below, forced, now uint64) uint64 {
 	barrier := m.barrier(Retention{Now: now})
 	for _, offset := range m.frontier.stores {

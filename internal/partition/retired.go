@@ -8,37 +8,41 @@ import (
 	"galgo"
 )
 
-// SurplusMax bounds Machine.Surplus of all partitions of a shard together. The host keeps it.
+// SurplusMax bounds the sum of Machine.Surplus over the partitions of a shard. The shard enforces
+// it.
 const SurplusMax = 1 << 17
 
-// RetiredKeptLeast is how long Kafka's producers repeat a send by default, in µs. For that time a retired client does
-// not have to make room: see Machine.AdmitsProducer.
+// RetiredKeptLeast is how long Kafka's producers retry a send by default, in µs. A retired
+// producer is not evicted for a new one within that time; see Machine.AdmitsProducer.
 const RetiredKeptLeast = 2 * 60 * 1e6
 
-// Limits of the retired producers. They are part of the meaning of the log. Times are in µs.
+// Limits of the retired producers. They affect the replicated state, so they must never change.
+// Times are in µs.
 const (
-	// RetiredMax bounds the retired producers that have a session or a Kafka producer id.
+	// RetiredMax bounds the retired producers that are not sessionless.
 	RetiredMax = 1 << 16
-	// retiredKept is as long as Kafka remembers a producer.
+	// retiredKept is how long they are kept. Kafka keeps producer ids for the same time.
 	retiredKept = 24 * 60 * 60 * 1e6
-	// retiredSpared is how many of the newest of them OpForget leaves alone.
+	// retiredSpared is the number of newest entries that OpForget never removes.
 	retiredSpared = 1024
 
 	retiredSessionlessMax  = 1 << 14
 	retiredSessionlessKept = 10 * 60 * 1e6
 
-	// retiredRing is how many sends of each are remembered. Kafka's producers have five in flight.
+	// retiredRing is the number of sends kept for each retired producer. Kafka's producers have up
+	// to five in flight.
 	retiredRing = 8
 )
 
-// retiredProducers has the last few sends of the clients that had to leave the table of producers, so that
-// other clients cannot make a partition forget a send that may still be repeated. Guests have a table of
-// their own: they come in far greater numbers, and repeat only for a short time.
+// retiredProducers keeps the last few sends of the producers that were evicted from the
+// deduplication table. Without it, a burst of other clients could make the partition forget a send
+// that is still being retried, and store it twice. Sessionless producers have their own table,
+// because there are far more of them and they retry only for a short time.
 //
-// A nil *retiredProducers remembers nothing.
+// A nil *retiredProducers keeps nothing.
 type retiredProducers struct {
-	clients, sessionless producers // each in the order of retirement, which is that of lastOp
-	now                  uint64    // µs, of the send that is being applied
+	clients, sessionless producers // each in the order of retirement, which is also the order of lastOp
+	now                  uint64    // timestamp of the send that is being applied, in µs
 }
 
 func newRetiredProducers() *retiredProducers {
@@ -52,7 +56,7 @@ func (r *retiredProducers) tableOf(client galgo.ClientID) *producers {
 	return &r.clients
 }
 
-// expire forgets the producers that have been retired long enough at the time of a send.
+// expire removes the producers whose retention has passed at now, the timestamp of a send.
 func (r *retiredProducers) expire(now uint64) {
 	if r == nil {
 		return
@@ -68,7 +72,8 @@ func (t *producers) forgetRetired(now, kept uint64) {
 	}
 }
 
-// put retires a producer. Of the sends that it loses, a repetition gets the verdict TooOld.
+// put retires a producer, and keeps only its newest sends. A retry of an older send gets the
+// verdict TooOld.
 func (r *retiredProducers) put(p *producer) {
 	if r == nil {
 		return
@@ -87,7 +92,8 @@ func (r *retiredProducers) put(p *producer) {
 	t.link(p)
 }
 
-// take returns the entry of a client that sends again, or a new one.
+// take removes and returns the entry of a retired client that sends again. For an unknown client it
+// returns a new entry.
 func (r *retiredProducers) take(client galgo.ClientID) *producer {
 	if r != nil {
 		t := r.tableOf(client)
@@ -100,9 +106,10 @@ func (r *retiredProducers) take(client galgo.ClientID) *producer {
 	return &producer{client: client}
 }
 
-// AdmitsProducer reports whether a numbered send of a client may be stored at a time. A new client has to wait while
-// the table is full of clients that were retired only a moment ago. If the shard is crowded, the table counts as full
-// when it has any surplus of clients.
+// AdmitsProducer reports whether an idempotent send of a client may be stored at time now. A new
+// client must wait while the table of retired producers is full and its oldest entry is younger
+// than RetiredKeptLeast. crowded means that the shard has reached SurplusMax; the table then counts
+// as full above retiredSpared entries.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
 	if r == nil || ProducerOf(client).Sessionless() {
@@ -122,12 +129,13 @@ func (m *Machine) Surplus() int {
 	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.sessionless.byClient)
 }
 
-// Forget is the body of OpForget. It removes the producers that were retired up to a time, but for the newest
-// 1,024 clients. The primary chooses the times by how many producers its whole shard has.
+// Forget is the body of OpForget. It removes the producers that were retired up to a time, except
+// for the newest 1,024 that are not sessionless. The primary chooses the times from the number of
+// retired producers in its whole shard.
 //
 //	off  size  field
-//	  0     8  clients  µs
-//	  8     8  guests   µs
+//	  0     8  clients      µs
+//	  8     8  sessionless  µs
 type Forget struct{ Clients, Sessionless uint64 }
 
 const forgetSize = 16
@@ -151,7 +159,8 @@ func (m *Machine) WouldForget(f Forget) bool {
 	return r != nil && (r.clients.hasRetired(f.Clients, retiredSpared) || r.sessionless.hasRetired(f.Sessionless, 0))
 }
 
-// hasRetired reports whether the oldest entry was retired by a time, and is not among the newest that are spared.
+// hasRetired reports whether the table has more than spared entries, and the oldest was retired at
+// or before the time by.
 func (t *producers) hasRetired(by uint64, spared int) bool {
 	return len(t.byClient) > spared && t.oldest.retiredAt <= by
 }

@@ -2,11 +2,13 @@ package partition
 
 import "galgo"
 
-// A sequenced send is a numbered send that must continue the one before it, by the rules of Kafka's idempotent
-// producers. Only the primary knows the difference: log, table and checkpoint keep it as any numbered send.
+// A sequenced send is an idempotent send that must continue the previous send of its producer, by
+// the rules of Kafka's idempotent producers. Only the primary checks this. The log, the
+// deduplication table and the checkpoint treat it like any other idempotent send.
 
-// Sequence is the number of a sequenced send. From the highest bit down: 15 bits of the producer's epoch, 31 of the
-// sequence of the first message, 18 of the count of messages.
+// Sequence is the request number of a sequenced send. From the highest bit down, it holds 15 bits
+// of producer epoch, 31 bits for the sequence number of the first message, and 18 bits of message
+// count.
 type Sequence uint64
 
 const (
@@ -18,7 +20,8 @@ const (
 	SequenceCountMax = 1<<countBits - 1
 )
 
-// NewSequence packs numbers that are not negative, with a count of at most SequenceCountMax.
+// NewSequence packs a Sequence. No argument may be negative, and count must not exceed
+// SequenceCountMax.
 func NewSequence(epoch int16, first, count int32) Sequence {
 	return Sequence(epoch)<<(firstBits+countBits) | Sequence(first)<<countBits | Sequence(count)
 }
@@ -26,17 +29,20 @@ func NewSequence(epoch int16, first, count int32) Sequence {
 func (s Sequence) epoch() uint64 { return uint64(s >> (firstBits + countBits)) }
 func (s Sequence) first() uint64 { return uint64(s >> countBits & firstMask) }
 
-// After reports whether s comes later than another in the same epoch, by less than half of all sequences.
+// After reports whether s is later than other in the same epoch. Sequence numbers wrap around, so
+// later means ahead by less than half of their range.
 func (s Sequence) After(other Sequence) bool {
 	return s.epoch() == other.epoch() && (s.first()-other.first()-1)&firstMask < firstMask/2
 }
 
-// continues reports whether s comes right behind last, in the same epoch. After 2³¹−1 comes 0.
+// continues reports whether s directly follows last in the same epoch. Sequence numbers wrap from
+// 2³¹−1 to 0.
 func (s Sequence) continues(last Sequence) bool {
 	return s.epoch() == last.epoch() && s.first() == (last.first()+uint64(last&SequenceCountMax))&firstMask
 }
 
-// verdictAfter judges a send that is no repetition by the last one of its producer.
+// verdictAfter returns the verdict on a send that is not a retry, given the last send of its
+// producer.
 func (s Sequence) verdictAfter(last Sequence) Verdict {
 	switch {
 	case s.epoch() < last.epoch():
@@ -47,8 +53,9 @@ func (s Sequence) verdictAfter(last Sequence) Verdict {
 	return Gap
 }
 
-// CheckSequenced is CheckIdempotent for a sequenced send. A producer that is not known may have been forgotten, so it may
-// begin anywhere, unless the send is known to follow another: see SendRequest.Follows.
+// CheckSequenced is CheckIdempotent for a sequenced send. An unknown producer may have been
+// evicted, so it may start at any sequence number, unless the send is known to follow another; see
+// SendRequest.Follows.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
 	if v, base = m.CheckIdempotent(client, uint64(s)); v != Fresh {
 		return v, base
@@ -65,7 +72,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 	return Fresh, 0
 }
 
-// last is the newest send of a producer.
+// last returns the newest send of a producer.
 func (p *producer) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
 
 func (f *Frontier) noteSequence(client galgo.ClientID, s Sequence) {

@@ -6,8 +6,8 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// Stats has figures of a partition that any goroutine may read. Each is exact as of
-// the last operation or job, but two of them may be from different moments.
+// Stats holds the statistics of a partition. Any goroutine may read them. Each value is exact as of
+// the last operation or job, but two values may be from different moments.
 type Stats struct {
 	size, messages, segments  atomic.Uint64
 	current, first            atomic.Uint64
@@ -18,43 +18,44 @@ type Stats struct {
 	usage                     *segment.Usage // nil in a zero Stats
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
-	// the figures are behind. The engine sets it.
+	// Snapshot.Behind is set. The engine sets Expected.
 	Expected atomic.Uint64
-	// Revalidating has the figures count as behind too: the node stood still, and may have missed ops.
+	// Revalidating also sets Snapshot.Behind. It means that the process was paused, and may have
+	// missed ops.
 	Revalidating atomic.Bool
 }
 
-// PurgedLog is where the messages of a partition ended when they were purged.
+// PurgedLog is the generation and the end offset that a partition had when it was purged.
 type PurgedLog struct{ Generation, End uint64 }
 
-// Snapshot is a copy of Stats.
+// Snapshot is a copy of the values in Stats.
 type Snapshot struct {
-	SizeBytes     uint64 // of retained records, written or not
+	SizeBytes     uint64 // size of the retained batches, written or not
 	Messages      uint64 // retained
 	Segments      uint64 // at least 1, as clients expect
 	CurrentOffset uint64 // of the last message, 0 if there is none
 	FirstOffset   uint64 // first retained
 	Resident      uint64 // bytes of batches in memory
-	Unwritten     uint64 // bytes of them that no file has yet
+	Unwritten     uint64 // the part of Resident that is not in a segment file yet
 	Obsolete      uint64 // segments whose files wait to be removed
-	Arrived       uint64 // bytes of all records that came since the node started; never less than before
-	Applied       uint64 // last op; the other figures are as new or newer
+	Arrived       uint64 // bytes of all batches appended since the node started; never decreases
+	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 
 	Generation   uint64     // of the last purge
-	Offsets      uint64     // that are stored, of consumers and groups
+	Offsets      uint64     // number of stored offsets, of single consumers and groups
 	Held         uint64     // see Machine.MeasureHeld
 	ShardSurplus uint64     // the sum of Machine.Surplus in the shard; the engine sets it
-	Purged       *PurgedLog // by the last purge that deleted anything since the machine was opened; nil if none has
+	Purged       *PurgedLog // the last purge since Open that deleted any message; nil if none
 }
 
-// Stats returns the machine's figures. The pointer stays valid when the machine ends.
+// Stats returns the statistics of the machine. They stay readable after its store is closed.
 func (m *Machine) Stats() *Stats { return &m.stats }
 
-// Snapshot copies all figures.
+// Snapshot copies all values.
 func (s *Stats) Snapshot() Snapshot {
-	waking, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first: the other figures are as new or newer
-	arrived := s.arrived.Load()                                                             // also before the others: who waits for more has seen the messages of these bytes
+	waking, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
+	arrived := s.arrived.Load()                                                             // read early too, so that a fetch which waits for more bytes has seen these
 	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
@@ -78,5 +79,5 @@ func (m *Machine) publish() {
 	s.arrived.Store(m.arrived)
 	s.generation.Store(m.Generation())
 	s.offsets.Store(uint64(len(m.consumers.sorted)))
-	s.applied.Store(m.op) // last: a reader that sees this op sees the figures after it
+	s.applied.Store(m.op) // last, so that a reader that sees this op also sees its effects
 }

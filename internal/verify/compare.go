@@ -12,7 +12,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// groupCopy is the copy of a consensus group that one directory has.
+// groupCopy is one directory's copy of a consensus group.
 type groupCopy struct {
 	*replica
 	*shard.Audit
@@ -40,8 +40,8 @@ func sums(all map[string]snapshot.Sum) string {
 	return strings.Join(each, ", ")
 }
 
-// compareGroup compares the logs of a group. Then it brings each copy, as far as its log goes,
-// to the last op that is known to be committed, and compares the states there.
+// compareGroup compares the logs of a group. It then applies each copy's log up to the last op that
+// any copy knows to be committed, and compares the states at that op.
 func (r *run) compareGroup(all []*groupCopy) Group {
 	g := Group{Group: uint64(all[0].Group), Of: len(all), Verdict: Equal}
 	before := len(r.report.Problems)
@@ -88,7 +88,7 @@ func committed(all []*groupCopy, op vsr.Op) (vsr.Identity, bool) {
 	return vsr.Identity{}, false
 }
 
-// compareIdentities reports the first op that is committed with different identities.
+// compareIdentities reports the first committed op whose identity differs between copies.
 func (r *run) compareIdentities(all []*groupCopy) {
 	first, last := all[0].First(), vsr.Op(0)
 	for _, m := range all {
@@ -115,8 +115,7 @@ func identities(all []*groupCopy, op vsr.Op) string {
 	return strings.Join(each, ", ")
 }
 
-// advance applies the ops that a copy has in its log and that another copy knows to be
-// committed.
+// advance applies the ops in a copy's log that another copy knows to be committed.
 func (r *run) advance(m *groupCopy, all []*groupCopy, last vsr.Op) {
 	for m.Applied.Op < last {
 		op := m.Applied.Op + 1
@@ -134,9 +133,9 @@ func (r *run) advance(m *groupCopy, all []*groupCopy, last vsr.Op) {
 	}
 }
 
-// advanceTogether applies, on all copies, the ops after last that every replica of the cluster
-// has in its log with the same identity. No copy knows them to be committed, but no later view
-// can drop them. It returns the last op applied.
+// advanceTogether applies, on all copies, the ops after last that every replica of the cluster has
+// in its log with the same identity. No copy knows that they are committed, but no later view can
+// drop them. It returns the last op applied.
 func (r *run) advanceTogether(all []*groupCopy, last vsr.Op) vsr.Op {
 	if len(all) != int(all[0].id.ReplicaCount) {
 		return last
@@ -156,7 +155,7 @@ func (r *run) advanceTogether(all []*groupCopy, last vsr.Op) vsr.Op {
 	}
 }
 
-// compareStates compares the states of the copies that are at an op.
+// compareStates compares the states of the copies that have applied exactly up to op at.
 func (r *run) compareStates(all []*groupCopy, at vsr.Op) {
 	var first *groupCopy
 	var want xxh3.Uint128
@@ -175,7 +174,7 @@ func (r *run) compareStates(all []*groupCopy, at vsr.Op) {
 	}
 }
 
-// difference says what differs between two states of a partition; "" for the metadata.
+// difference describes how two states of a partition differ. It returns "" for the metadata group.
 func difference(a, b *groupCopy) string {
 	if a.Machine == nil {
 		return ""

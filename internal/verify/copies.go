@@ -2,7 +2,7 @@ package verify
 
 import "galgo/internal/shard/datadir"
 
-// checkCopies verifies the second copies that a node of a cluster keeps of its own files.
+// checkCopies verifies the second copies that a cluster member keeps of its local files.
 func (p *replica) checkCopies() {
 	damaged, err := datadir.CorruptCopies(p.disk)
 	if err != nil {

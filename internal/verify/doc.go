@@ -1,11 +1,11 @@
-// Package verify checks the data directories of stopped nodes, of one or of a whole cluster,
-// for damage and for differences between replicas.
+// Package verify checks the data directories of stopped nodes for corruption and for differences
+// between replicas. It takes the directory of one node, or those of a whole cluster.
 //
-// Each directory is opened by the same code as at a start of the node, so whatever a start
-// would refuse is found. An overlay takes the writes, so no byte of the directory changes.
-// Then the replicas are compared: the identities of the committed ops, the states at the
-// same op, and all messages, record by record.
+// Run opens each directory with the recovery code of the server, so it finds every problem that
+// would stop the node from starting. Writes go to a copy-on-write overlay, so the directory does
+// not change. Run then compares the replicas: the identities of the committed ops, the states at
+// the same op, and all messages, batch by batch.
 //
-// verify.go has Run and the order of the steps; replica.go opens a directory; compare.go,
-// records.go and sequences.go compare logs and states, messages, and numbered sends.
+// Repair also writes: it repairs each directory from the others, by the rules that running nodes
+// use.
 package verify

@@ -18,14 +18,14 @@ import (
 type cursor struct {
 	*groupCopy
 	reader  *segment.Reader
-	record  []byte // the next one; nil at the end
+	record  []byte // the current batch; nil at the end
 	at      segment.Location
-	started bool // a record was compared before this one
+	started bool // an earlier batch has been compared
 }
 
 func (c *cursor) base() uint64 { return batch.Batch(c.record).BaseOffset() }
 
-// step reads the next record. After damage there is none, as at the end.
+// step reads the next batch. After an error, record is nil, as at the end.
 func (c *cursor) step() {
 	if c.record != nil {
 		c.started = true
@@ -42,9 +42,9 @@ func (c *cursor) step() {
 	}
 }
 
-// compareRecords reads all messages of a partition from every directory, side by side. Copies
-// that have applied different purges have different messages, so only copies of the same
-// generation are compared. The count is that of the newest generation.
+// compareRecords reads all messages of a partition from all directories in lockstep. Copies that
+// have applied different purges hold different messages, so it compares only copies of the same
+// generation. It returns the count of the newest generation.
 func (r *run) compareRecords(all []*groupCopy) (counted count) {
 	generations := map[uint64]bool{}
 	for _, m := range all {
@@ -87,9 +87,9 @@ func (r *run) walk(cursors []*cursor) (counted count) {
 	return counted
 }
 
-// agree compares the record at the lowest offset with those of the other cursors there. It
-// also compares where the records lie. On directories that a server has written, two places
-// can differ only if the checkpoints differ too, which compareStates reports as well.
+// agree compares the batch at the lowest offset with the batches that the other cursors have at
+// that offset, including their file positions. In directories that a server has written, positions
+// can differ only if the checkpoints differ too, which compareStates also reports.
 func (r *run) agree(a *cursor, live []*cursor) bool {
 	for _, b := range live {
 		switch {
@@ -97,7 +97,7 @@ func (r *run) agree(a *cursor, live []*cursor) bool {
 		case b.base() != a.base() && b.started:
 			r.problem(a.Group, "at offset %d batches differ: %s has one in %v, %s goes on at offset %d in %v", a.base(), a.name, a.at, b.name, b.base(), b.at)
 			return false
-		case b.base() != a.base(): // b does not have these messages any more: its first ones were deleted
+		case b.base() != a.base(): // b has already dropped these messages
 		case !bytes.Equal(a.record, b.record):
 			n := firstDifference(a.record, b.record)
 			r.problem(a.Group, "the batches at offset %d differ from their byte %d on: %s in %v, %s in %v", a.base(), n, a.name, a.at, b.name, b.at)

@@ -15,8 +15,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Repair mends the directories from each other, by the rules of running nodes, and then verifies them as Run does.
-// It writes to their disks. Each step needs what the one before has mended, so each opens them anew.
+// Repair repairs the directories from each other, by the rules that running nodes use, and then
+// verifies them as Run does. It writes to their disks. Each step depends on the repairs of the
+// previous step, so each step opens the directories again.
 func Repair(ctx context.Context, sources []Source) (*Report, error) {
 	var mended []Problem
 	for _, step := range []func(*run) error{(*run).mendCopies, (*run).mendLogs, (*run).mendPartitions} {
@@ -42,7 +43,9 @@ func Repair(ctx context.Context, sources []Source) (*Report, error) {
 	return report, err
 }
 
-// requireOneCluster fails where Run goes on: a second directory of a replica would be a second vote.
+// requireOneCluster fails unless the directories are distinct replicas of one cluster. Run only
+// reports that, but in a repair, a second directory of the same replica would count as a second
+// vote.
 func (r *run) requireOneCluster() error {
 	for _, p := range r.replicas {
 		p.problems = nil
@@ -64,7 +67,7 @@ func (r *run) mended(p *replica, found ...corruption.Finding) {
 
 func (r *run) mendCopies() error {
 	for _, p := range r.replicas {
-		found, _ := datadir.RepairCopies(p.source) // Run names what stays
+		found, _ := datadir.RepairCopies(p.source) // Run reports any corruption that remains
 		r.mended(p, found...)
 	}
 	return nil
@@ -86,7 +89,7 @@ func (r *run) mendLogs() error {
 }
 
 func (r *run) mendPartitions() error {
-	if r.compareMetadata(); len(r.report.Problems) > 0 { // two clusters may have one name
+	if r.compareMetadata(); len(r.report.Problems) > 0 { // two different clusters may have the same name
 		return fmt.Errorf("the directories do not have one history: %v", r.report.Problems[0])
 	}
 	for _, p := range r.replicas {
@@ -112,7 +115,7 @@ func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
 		if err := r.mendSegment(p, a, at); err != nil {
 			return err
 		}
-		index, _ := a.Machine.Store().Scan(at).On(p.source).CheckIndex() // Run names a log that is still damaged
+		index, _ := a.Machine.Store().Scan(at).On(p.source).CheckIndex() // Run reports a log that is still corrupt
 		if err := r.write(p, a, index, "made anew from its segment"); err != nil {
 			return err
 		}

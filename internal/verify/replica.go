@@ -28,22 +28,22 @@ import (
 	"galgo/internal/vsr"
 )
 
-// filesKept is how many segment files of a directory stay open between uses.
+// filesKept is the number of idle segment files that stay open for each directory.
 const filesKept = 16
 
-// replica is a data directory, and the state that the code of a start recovers from it.
+// replica is a data directory, and the state that recovery builds from it.
 type replica struct {
 	name     string
 	source   disk.Disk
-	disk     *overlay.Disk // over source: recovery writes to it
+	disk     *overlay.Disk // overlay on source that takes the writes of recovery
 	problems []Problem
 
 	id         superblock.Identity
 	keys       *cipher.Ring
-	vault      *cipher.Vault // nil: the directory is not encrypted, or there is no key
+	vault      *cipher.Vault // nil if the directory is not encrypted, or no key was given
 	life       superblock.Boot
 	identified bool // id was read
-	givenUp    bool // recovery is not tried, or has failed
+	givenUp    bool // recovery has failed, or cannot be attempted
 	shards     int
 
 	snapshots  map[uint64]snapshot.Sum // of the metadata, by op
@@ -56,7 +56,7 @@ type replica struct {
 	counted    count
 }
 
-// count has the messages that were read, and the bytes of their records.
+// count holds the number of messages that were read, and the size of their batches.
 type count struct{ messages, bytes uint64 }
 
 func newReplica(s Source) *replica {
@@ -77,7 +77,8 @@ func (p *replica) close() {
 	p.files.Close()
 }
 
-// problem records a problem of the directory, once if several checks find it.
+// problem records a problem of the directory. If several checks find the same problem, it is
+// recorded once.
 func (p *replica) problem(format string, args ...any) {
 	found := Problem{Directory: p.name, What: fmt.Sprintf(format, args...)}
 	if !slices.ContainsFunc(p.problems, func(q Problem) bool { return q.What == found.What }) {
@@ -85,13 +86,13 @@ func (p *replica) problem(format string, args ...any) {
 	}
 }
 
-// giveUp records a problem because of which the directory cannot be recovered.
+// giveUp records a problem that prevents the recovery of the directory.
 func (p *replica) giveUp(format string, args ...any) {
 	p.problem(format, args...)
 	p.givenUp = true
 }
 
-// examine verifies the files that can be read by themselves, before anything is recovered.
+// examine verifies the files that can be read without recovery.
 func (p *replica) examine() {
 	var err error
 	if p.id, err = superblock.ReadIdentity(p.disk); err != nil {
@@ -235,8 +236,8 @@ func (p *replica) readStore(dir, ext string, visit func(*snapshot.Snapshot)) {
 	}
 }
 
-// inert is the executor, clock and network of groups that are only recovered: it runs and
-// sends nothing.
+// inert is the executor, clock and network for groups that are recovered but never started. It runs
+// no job and sends no message.
 type inert struct{}
 
 func (inert) Go(sched.Queue, func() error, func(error)) {}
@@ -251,7 +252,8 @@ func (p *replica) replication() repl.Replication {
 	return r
 }
 
-// openMetadata recovers the metadata group as a start does; nil if a start would refuse.
+// openMetadata recovers the metadata group as the server does at startup. It returns nil if the
+// server would refuse to start.
 func (p *replica) openMetadata() *groupCopy {
 	if p.givenUp {
 		return nil
@@ -270,7 +272,7 @@ func (p *replica) openMetadata() *groupCopy {
 	return &groupCopy{p, p.audit}
 }
 
-// openPartitions recovers the partitions that the metadata names.
+// openPartitions recovers the partitions that the metadata lists.
 func (p *replica) openPartitions() {
 	if p.meta == nil {
 		return
@@ -318,8 +320,8 @@ func (p *replica) spec(id vsr.GroupID) (shard.GroupSpec, *schema.TopicOptions, b
 	return shard.SpecOf(p.meta.View(), uint64(id))
 }
 
-// inspectUnopenedGroups verifies the segments of partitions that could not be recovered, each
-// segment by itself. So the report has all their damage, not only what stopped the recovery.
+// inspectUnopenedGroups verifies each segment of the partitions that could not be recovered, so
+// that the report lists all their corruption, and not only the error that stopped the recovery.
 func (p *replica) inspectUnopenedGroups(ctx context.Context) error {
 	groups, err := p.source.List(layout.Groups)
 	if err != nil && !errors.Is(err, disk.ErrNotExist) {

@@ -2,13 +2,13 @@ package verify
 
 import "fmt"
 
-// Report is the result of Run. Sound says that there are no problems.
+// Report is the result of Run. Sound is true if there are no problems.
 type Report struct {
 	Sound       bool        `json:"sound"`
 	Directories []Directory `json:"directories"`
 	Groups      []Group     `json:"groups"`
 	Problems    []Problem   `json:"problems"`
-	Mended      []Problem   `json:"mended,omitempty"` // by Repair
+	Mended      []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
 }
 
 // Directory is one of the data directories.
@@ -48,9 +48,9 @@ type Group struct {
 	Verdict   string `json:"verdict"`
 }
 
-// Problem is something wrong in a directory, or a difference between several.
+// Problem is an error in one directory, or a difference between directories.
 type Problem struct {
-	Directory string  `json:"directory,omitempty"` // "" for a difference between several
+	Directory string  `json:"directory,omitempty"` // "" for a difference between directories
 	Group     *uint64 `json:"group,omitempty"`
 	What      string  `json:"problem"`
 }

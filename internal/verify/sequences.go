@@ -6,7 +6,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// sendOrPurge is a numbered send or a purge that a log has above the checkpoint.
+// sendOrPurge is an idempotent send or a purge in the log above the checkpoint.
 type sendOrPurge struct {
 	op     vsr.Op
 	client galgo.ClientID
@@ -15,8 +15,8 @@ type sendOrPurge struct {
 	purge  bool
 }
 
-// observe is called with each committed operation as it is applied. It keeps the numbered
-// sends and purges of partitions for checkSequences.
+// observe is called for each committed operation as it is applied. It collects the idempotent sends
+// and the purges of partitions for checkDuplicates.
 func (p *replica) observe(q *vsr.Prepare) {
 	switch {
 	case q.Group == vsr.MetadataGroup:
@@ -27,8 +27,8 @@ func (p *replica) observe(q *vsr.Prepare) {
 	}
 }
 
-// checkSequences reports a numbered send that was stored twice although the partition should
-// have recognised it.
+// checkDuplicates reports an idempotent send that was stored twice, although the partition should
+// have deduplicated it.
 func (m *groupCopy) checkSequences() {
 	s := m.Machine.DuplicateChecker(m.Checkpoint)
 	for _, e := range m.sends[m.Group] {
@@ -41,8 +41,8 @@ func (m *groupCopy) checkSequences() {
 	}
 }
 
-// checkState reports a state that no machine reaches. Only a fault of the machine can make
-// one here, since a checkpoint with such a state is refused when it is read.
+// checkState reports an invalid state. Only a bug in the state machine can cause one here, because
+// an invalid checkpoint is rejected when it is read.
 func (m *groupCopy) checkState() {
 	if err := m.Machine.State().Validate(); err != nil {
 		m.problem("group %d: the state at op %d: %v", m.Group, m.Applied.Op, err)

@@ -19,7 +19,7 @@ import (
 type Source struct {
 	Name string
 	Disk disk.Disk    // only Repair writes to it
-	Keys *cipher.Ring // for an encrypted directory; with nil such a directory is a problem
+	Keys *cipher.Ring // keys of an encrypted directory; without them, Run reports it as a problem
 }
 
 // run is one verification.
@@ -29,8 +29,8 @@ type run struct {
 	report   Report
 }
 
-// Run verifies the directories of one or several replicas of a cluster. What is wrong in them
-// is in the report. The error is that of ctx, or says that no directory was given.
+// Run verifies the directories of one or more replicas of a cluster, and returns their problems in
+// the report. It returns an error only if ctx ends, or if sources is empty.
 func Run(ctx context.Context, sources []Source) (*Report, error) {
 	if len(sources) == 0 {
 		return nil, errors.New("verify: no data directory is named")
@@ -88,8 +88,8 @@ func (r *run) problem(group vsr.GroupID, format string, args ...any) {
 	r.report.Problems = append(r.report.Problems, Problem{Group: &id, What: fmt.Sprintf(format, args...)})
 }
 
-// checkOneCluster refuses a directory of another cluster than the first one's, and a second
-// directory of the same replica. Such a directory is not compared.
+// checkOneCluster reports a directory that belongs to another cluster than the first one, and a
+// second directory of the same replica. Such directories are excluded from the comparison.
 func (r *run) checkOneCluster() {
 	var first *replica
 	byID := map[uint8]string{}

@@ -1,16 +1,17 @@
-// Package layout names what is in a data directory, for all who have to find it there. What
-// the files hold is told in docs/formats.md.
+// Package layout defines the names of the files and directories in a data directory.
+// docs/formats.md describes their contents.
 package layout
 
 import "fmt"
 
-// The files of a data directory itself.
+// The files at the top of a data directory.
 const (
-	Lock     = "LOCK"   // held by the process that has the directory
-	Identity = "FORMAT" // whose directory it is
-	Life     = "LIFE"   // how often a replica of a cluster has started
-	// Witness says that the second copies of files are up to date. It has the name that a galgo
-	// without copies removes when it writes LIFE.
+	Lock     = "LOCK"   // locked by the process that uses the directory
+	Identity = "FORMAT" // identifies the cluster and the node
+	Life     = "LIFE"   // the boot number of a cluster member
+	// Witness marks the second copies of files as up to date. Its name is that of the temporary
+	// file through which releases without second copies write LIFE, so running such a release
+	// removes the marker.
 	Witness = Life + ".tmp"
 )
 
@@ -23,7 +24,7 @@ const (
 	Groups            = "groups" // a directory for each partition
 )
 
-// Names lists what a node keeps its state in.
+// Names lists the top-level files and directories that hold a node's state.
 func Names() []string { return []string{Identity, Lock, Metadata, Shards, Groups} }
 
 // Shard is the directory of a shard.
@@ -35,7 +36,7 @@ func ShardLog(i uint32) string { return Shard(i) + "/wal" }
 // ShardCheckpoints is the directory of a shard's checkpoints.
 func ShardCheckpoints(i uint32) string { return Shard(i) + "/checkpoint" }
 
-// ShardScrub is the file in which the scrub of a shard keeps its place.
+// ShardScrub is the file in which the scrub of a shard records its progress.
 func ShardScrub(i uint32) string { return Shard(i) + "/SCRUB" }
 
 // Group is the directory of a partition, by the number of its consensus group.

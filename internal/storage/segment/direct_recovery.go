@@ -11,20 +11,20 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// This file reads placed batches for the log, which has no copy of them: at a start, and for
-// other replicas. Of a Config it needs Group, Disk and Vault.
+// The write-ahead log has no copy of a batch that was written directly. The functions in this file
+// read and repair such batches on its behalf: during recovery, and when another replica requests
+// the prepare. They need no Store.
 
-// File returns the name of the file in which the batch of a group lies.
+// File returns the name of the log file of a group that holds the extent.
 func (p Extent) File(group uint64) string { return p.file(&Config{Group: group}) }
 
-// file returns the name of the file in which the batch lies.
 func (p Extent) file(cfg *Config) string {
 	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, logSuffix))
 }
 
-// ReadExtent returns a placed batch, decrypted. check compares it with what the log says of it:
-// a batch that is sound may still be that of an operation which was replaced. The error is a
-// *CorruptionError or one of the disk.
+// ReadExtent returns the decrypted batch in an extent. check compares it with the prepare's header
+// in the write-ahead log, because a valid batch may still belong to an operation that a view change
+// has replaced. The error is a *CorruptionError or an I/O error.
 func ReadExtent(cfg Config, p Extent, check func([]byte) error) ([]byte, error) {
 	f, err := openExtent(&cfg, p)
 	if err != nil {
@@ -38,10 +38,13 @@ func ReadExtent(cfg Config, p Extent, check func([]byte) error) ([]byte, error) 
 	return b, verifyStored(&cfg, b, p, check)
 }
 
-// RewriteExtents makes placed batches durable of which a start cannot know that they are. To
-// sync them is not enough: after a sync that failed in the process before, they can be read and
-// will never reach the device. check(i, b) is as for ReadExtent. RewriteExtents stops at the
-// first batch that is torn or missing, and returns how many are before it.
+// RewriteExtents is for direct writes that recovery cannot prove to be durable: it reads, verifies,
+// rewrites and syncs each batch. A sync alone is not enough. If a sync failed in the previous
+// process, the kernel has marked the pages clean, so they can be read but will never reach the
+// device.
+//
+// check(i, b) works as in ReadExtent. RewriteExtents stops at the first batch that is torn or
+// missing, and returns the number of batches before it.
 func RewriteExtents(cfg Config, all []Extent, check func(i int, b []byte) error) (whole int, err error) {
 	for whole < len(all) && err == nil {
 		whole, err = rewriteSegment(&cfg, all, whole, check)
@@ -52,8 +55,8 @@ func RewriteExtents(cfg Config, all []Extent, check func(i int, b []byte) error)
 	return whole, err
 }
 
-// rewriteSegment is RewriteExtents for batch i and those behind it in its segment. It returns the
-// index of the first one that it has not made durable.
+// rewriteSegment rewrites batch i and the following batches in the same segment. It returns the
+// index of the first batch that it has not made durable.
 func rewriteSegment(cfg *Config, all []Extent, i int, check func(int, []byte) error) (int, error) {
 	first := all[i]
 	f, err := openExtent(cfg, first)
@@ -72,7 +75,7 @@ func rewriteSegment(cfg *Config, all []Extent, i int, check func(int, []byte) er
 	return i, err
 }
 
-// rewrite writes the very bytes that it has verified.
+// rewrite writes back exactly the bytes that it has verified.
 func rewrite(cfg *Config, f disk.File, p Extent, check func([]byte) error) error {
 	stored, err := readStored(cfg, f, p)
 	if err != nil {
@@ -96,7 +99,8 @@ func openExtent(cfg *Config, p Extent) (disk.File, error) {
 	return f, err
 }
 
-// readStored reads a batch as the file has it, with the room behind it that the cipher needs.
+// readStored reads a batch without decrypting it. The result has the spare capacity that the cipher
+// needs.
 func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	b := make([]byte, p.Size, p.Size+cipher.TagSize)
 	switch n, err := f.ReadAt(b, int64(p.Pos)); {
@@ -132,8 +136,8 @@ func (p Extent) corruption(cfg *Config, kind error, found string) error {
 	}
 }
 
-// EnsureExtentFiles makes the files of cfg.Placed that are lost, empty and durably, so that RepairExtent and the
-// machine find them. It runs before Open.
+// EnsureExtentFiles durably creates an empty file for each missing file of cfg.DirectWrites, so
+// that RepairExtent and the store can open it. Call it before Store.Recover.
 func EnsureExtentFiles(cfg Config) error {
 	last := ""
 	for _, p := range cfg.DirectWrites {
@@ -164,8 +168,9 @@ func ensureFile(d disk.Disk, name string) error {
 	return errors.Join(f.Close(), d.SyncDir(path.Dir(name)))
 }
 
-// RepairExtent writes a placed batch over its damaged bytes, and syncs it. Its operation must be in the log and
-// not applied: then nothing else writes there. After an error that wraps ErrSync the host must stop.
+// RepairExtent overwrites the corrupt bytes of an extent with its batch, and syncs the file. The
+// batch's operation must be in the write-ahead log and not yet applied, so that nothing else writes
+// to the extent. After an error that wraps ErrSync, the caller must stop the process.
 func RepairExtent(cfg Config, p Extent, body []byte) error {
 	j := &DirectWriteJob{Extent: p, cfg: &cfg, name: p.file(&cfg), body: body}
 	if err := j.Run(false); err != nil {

@@ -7,37 +7,26 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// A large batch is placed: it is written to its position in the segment before its operation
-// goes into the log, and the log only says where it lies. Four rules keep that safe.
-//
-//  1. A batch is placed only in a segment that committed operations have begun, and whose
-//     name is durable. So placing makes no file, and leaves none behind.
-//  2. No batch is placed over another. A view change may replace an operation, but the log
-//     needs the old batch until its truncation is durable. The new operation goes through the
-//     log, and reaches the segment when it is applied.
-//  3. A placed batch is not written again when it is applied: a power loss may tear what is
-//     being written, and there is no other copy.
-//  4. Open and Restore keep the bytes that Config.Placed names.
-
-// DirectWriteFloor is the least Config.DirectWriteMin that a server may be given, in bytes. A start
-// relies on it, whatever the setting was before: see recovery.mayBeUnlogged.
+// DirectWriteFloor is the smallest Config.DirectWriteMin that a server accepts, in bytes. Recovery
+// relies on it, because it does not know the setting of the previous process; see
+// recovery.mayBeUnlogged.
 const DirectWriteFloor = 64 << 10
 
-// Extent is where a placed batch lies.
+// Extent is the range of a segment that holds a directly written batch.
 type Extent struct {
 	Generation, Base uint64 // of the segment
 	Pos, Size        uint64 // bytes
 }
 
-// WantsDirectWrite reports whether a batch of so many bytes is worth placing.
+// WantsDirectWrite reports whether a batch of this size is large enough for a direct write.
 func (st *Store) WantsDirectWrite(size int) bool { return st.cfg.wantsDirectWrite(size) }
 
 func (c *Config) wantsDirectWrite(size int) bool {
 	return c.DirectWriteMin > 0 && size >= c.DirectWriteMin
 }
 
-// directEnd returns where the last batch of Config.Placed ends in a segment; 0 if none lies
-// there.
+// directEnd returns the position at which the last extent of Config.DirectWrites in a segment ends,
+// or 0 if the segment has none.
 func (c *Config) directEnd(generation, base uint64) (end uint64) {
 	for _, p := range c.DirectWrites {
 		if p.Generation == generation && p.Base == base {
@@ -47,19 +36,32 @@ func (c *Config) directEnd(generation, base uint64) (end uint64) {
 	return end
 }
 
-// DirectWriteJob writes one batch to its position. Any number may be in flight, beside any other job.
+// DirectWriteJob writes a large batch to its final position in a segment before its operation is
+// appended to the write-ahead log. The log then stores only the Extent, so the batch is written
+// once instead of twice. Any number of these jobs may be in flight, alongside any other job. Four
+// rules make this safe:
+//
+//  1. A direct write goes only to a segment that a committed operation has started, and whose
+//     directory entry is durable. It never creates a file, and so never leaves one behind.
+//  2. A direct write never overwrites another. A view change may replace an operation, but the
+//     write-ahead log refers to the old batch until its own truncation is durable. The replacing
+//     batch therefore goes through the log, and reaches the segment when it is applied.
+//  3. The batch is not written again when it is applied. A power loss could tear that second
+//     write, and there is no other copy.
+//  4. Recover and Restore keep the extents in Config.DirectWrites.
 type DirectWriteJob struct {
 	Extent
 	cfg  *Config
 	name string
 	body []byte
-	// file is held from the write until SyncDirectWrites, so that the sync sees the errors of the write.
+	// file stays open from the write until SyncDirectWrites, so that the sync reports the errors of
+	// the write.
 	file *openFile
 }
 
-// BeginDirectWrite returns the job that places the batch of a send; nil if the batch has to go through
-// the log. ahead is how many bytes the sends have that are before it in the log and not
-// applied. No purge or seal may be among those operations.
+// BeginDirectWrite returns the job that writes the batch of a send, or nil if the batch must go
+// through the write-ahead log. ahead is the size of the batches that precede it in the log and are
+// not yet applied. No purge or seal may be among those operations.
 func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	s := st.segments.active()
 	if !st.cfg.wantsDirectWrite(len(body)) || s == nil || st.failure != nil || st.closed {
@@ -80,9 +82,9 @@ func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	return &DirectWriteJob{Extent: Extent{s.generation, s.base, pos, uint64(len(body))}, cfg: &st.cfg, name: s.logName, body: body}
 }
 
-// Run writes the batch. With hurry it gets blocks and is sent on its way to the device, for a sync
-// that follows at once; both may wait for the device. After an error the batch has to go through
-// the log; otherwise the job must be given to SyncDirectWrites.
+// Run writes the batch. Set writeBack if a sync follows immediately: Run then also reserves disk
+// space and starts the write-back, both of which may block on the device. After an error, the batch
+// must go through the write-ahead log. After success, the job must be passed to SyncDirectWrites.
 func (j *DirectWriteJob) Run(writeBack bool) error {
 	f, err := j.cfg.Files.acquire(j.name)
 	if err != nil {
@@ -107,14 +109,14 @@ func (j *DirectWriteJob) Run(writeBack bool) error {
 	return nil
 }
 
-// DirectWriteDone says that Run has ended, well or not.
+// DirectWriteDone reports that Run has returned, with or without an error.
 func (st *Store) DirectWriteDone(j *DirectWriteJob) {
 	st.directInFlight--
 	j.body = nil
 }
 
-// SyncDirectWrites makes the batches of jobs durable, with one sync for each segment. It skips jobs
-// that it has synced before. An error wraps ErrSync.
+// SyncDirectWrites makes the batches of the jobs durable, with one sync per segment. It skips jobs
+// that it has already synced. An error wraps ErrSync.
 func SyncDirectWrites(jobs []*DirectWriteJob) error {
 	var synced *openFile
 	for _, j := range jobs {
@@ -130,16 +132,17 @@ func SyncDirectWrites(jobs []*DirectWriteJob) error {
 	return nil
 }
 
-// checkExtent panics if a batch was placed elsewhere than its operation puts it.
+// checkExtent panics if a batch was written to another position than the one that Append assigns to
+// it.
 func (s *segment) checkExtent(b *Batch, pos uint64) {
 	if want := (Extent{s.generation, s.base, pos, uint64(len(b.Body))}); b.Direct != want {
 		panic(fmt.Sprintf("segment: group %d: op %d was placed at %+v, and belongs at %+v", s.group, b.Op, b.Direct, want))
 	}
 }
 
-// markDirectWritten counts placed batches as written as soon as all before them are, so that they can
-// leave memory while a slow sync keeps the next job waiting. That job writes their index
-// entries, and lists their segment for the next checkpoint.
+// markDirectWritten marks the directly written batches at the start of the unwritten tail as
+// written. They can then be evicted from memory even while a slow sync delays the next WriteJob.
+// That job writes their index entries, and adds their segment to the next sync.
 func (st *Store) markDirectWritten() {
 	for _, r := range st.tail.unwritten() {
 		if !r.direct {
@@ -155,7 +158,8 @@ func (st *Store) markDirectWritten() {
 	}
 }
 
-// directRange is a range of placed batches that count as written, and that no job has seen.
+// directRange is a run of directly written batches that are marked as written, but that no WriteJob
+// has processed yet.
 type directRange struct {
 	seg      *segment
 	pos, end uint64

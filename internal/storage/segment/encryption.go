@@ -13,10 +13,10 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// With Config.Vault each batch in a segment file is sealed, that is, encrypted, by itself.
-// Key id, nonce and tag go into reserved bytes of the batch header. So a sealed batch is as
-// long as the batch in the clear, and positions and indexes are the same on every replica,
-// whether it encrypts or not.
+// With Config.Vault, each batch in a segment file is encrypted separately. The key id, the nonce
+// and the tag are stored in reserved bytes of the batch header. An encrypted batch therefore has
+// the length of its plaintext, and positions and indexes are equal on all replicas, whether they
+// encrypt or not.
 //
 //	off  size  field
 //	  0    40  as in the batch: partition, base offset, both times, length
@@ -30,7 +30,7 @@ import (
 //	104   144  reserved     zero
 //	248     n  ciphertext   of the checksum of the batch and its frames
 //
-// Walking a log, searching it and verifying its checksums need no key.
+// Iterating over a log, searching it and verifying its checksums need no key.
 const (
 	encryptedMark       = 0x6c616573 // "seal"
 	encryptedOverhead   = 56
@@ -45,8 +45,8 @@ const (
 	batchReserved = 52
 )
 
-// encryptor encrypts and decrypts the batches of a group since one purge. A nil *sealer says
-// that they are not encrypted.
+// encryptor encrypts and decrypts the batches of one group and generation. A nil *encryptor means
+// that the batches are not encrypted.
 type encryptor struct {
 	vault             *cipher.Vault
 	group, generation uint64
@@ -59,16 +59,16 @@ func (c *Config) encryptor(generation uint64) *encryptor {
 	return &encryptor{vault: c.Vault, group: c.Group, generation: generation}
 }
 
-// associatedData returns the numbers to which a sealed batch is bound: group, generation
-// and the fields of the batch header. With others it does not open.
+// associatedData returns the values that the tag authenticates: group, generation and the fields of
+// the batch header. Decryption fails if any of them differs.
 func (s *encryptor) associatedData(b []byte) []uint64 {
 	batch := batch.Batch(b)
 	return []uint64{s.group, s.generation, batch.PartitionID(), batch.BaseOffset(), batch.BaseTimestamp(),
 		batch.OriginTimestamp(), batch.Length(), uint64(batch.MessageCount())}
 }
 
-// append seals a batch and appends it to dst, which must have room for TagSize bytes more
-// than the batch.
+// append encrypts a batch and appends it to dst, which must have spare capacity for the batch plus
+// cipher.TagSize bytes.
 func (s *encryptor) append(dst, batch []byte) []byte {
 	start := len(dst)
 	dst = append(dst, batch...)
@@ -88,16 +88,16 @@ func encryptedSum(b []byte) uint64 {
 	return h.Sum64()
 }
 
-// isEncrypted reports whether a whole header is that of a sealed batch.
+// isEncrypted reports whether b, which holds at least a header, starts an encrypted batch.
 func isEncrypted(b []byte) bool {
 	return binary.LittleEndian.Uint32(b[batchReserved:]) == encryptedMark
 }
 
-// encryptionKey returns the id of the key of a sealed batch.
+// encryptionKey returns the id of the key with which a batch is encrypted.
 func encryptionKey(b []byte) cipher.ID { return cipher.ID(b[encryptedOverhead : encryptedOverhead+8]) }
 
-// checkEncrypted verifies a sealed record without a key. b must have the length that the
-// header gives.
+// checkEncrypted verifies an encrypted record without a key. b must have the length that its header
+// gives.
 func checkEncrypted(b []byte) error {
 	switch got, want := batch.Batch(b).Checksum(), encryptedSum(b); {
 	case got != want:
@@ -115,9 +115,9 @@ func checkEncrypted(b []byte) error {
 	return nil
 }
 
-// decrypt decrypts a verified record in place. It overwrites TagSize bytes behind the record,
-// which must be within its capacity. The error is one of the cipher's, or says that the
-// decrypted bytes are no batch. After an error the record is no longer usable.
+// decrypt decrypts a verified record in place. It overwrites the cipher.TagSize bytes after the
+// record, which must be within its capacity. It returns an error of package cipher, or an error if
+// the plaintext is not a batch. After an error, the contents of b are undefined.
 func (s *encryptor) decrypt(b []byte) error {
 	rest := [cipher.Overhead]byte(b[encryptedOverhead:])
 	if err := s.vault.DecryptDetached(b[encryptedCiphertext:], &rest, cipher.KindBatch, s.associatedData(b)...); err != nil {
@@ -128,9 +128,9 @@ func (s *encryptor) decrypt(b []byte) error {
 	return batch.Batch(b).ValidateLayout()
 }
 
-// write seals batches and writes them to a file from pos on, in writes of at most WriteMax
-// bytes, unless a single batch has more. The buffer is not kept for the next write: with
-// many partitions the kept buffers would take too much memory.
+// write encrypts batches and writes them to f, starting at pos. Each write has at most WriteMax
+// bytes, unless a single batch is larger. The buffer is not reused across calls, because one buffer
+// per partition would take too much memory.
 func (s *encryptor) write(f disk.File, batches [][]byte, pos int64) error {
 	var out []byte
 	for len(batches) > 0 {
@@ -151,7 +151,7 @@ func (s *encryptor) write(f disk.File, batches [][]byte, pos int64) error {
 	return nil
 }
 
-// errorKind returns the error of the cipher that err wraps, or ErrCorrupt if it wraps none.
+// errorKind returns the sentinel of package cipher that err wraps, or ErrCorrupt if it wraps none.
 func errorKind(err error) error {
 	for _, kind := range []error{cipher.ErrKeyMissing, cipher.ErrKeyUnknown, cipher.ErrDecrypt} {
 		if errors.Is(err, kind) {

@@ -7,27 +7,28 @@ import (
 	"galgo/internal/storage/cipher"
 )
 
-// Sentinel errors. ErrCorrupt, ErrMissing and ErrUnexplained come wrapped in a
-// CorruptionError that names the file.
+// ErrCorrupt, ErrMissing and ErrUnexplained are always wrapped in a CorruptionError, which names
+// the file.
 var (
-	// ErrCorrupt: bytes below the recovery point are not what was written.
+	// ErrCorrupt means that bytes before the recovery point differ from the bytes that were
+	// written.
 	ErrCorrupt = errors.New("damaged")
-	// ErrMissing: a file that the checkpoint names is absent or too short.
+	// ErrMissing means that a file which the checkpoint lists is absent or too short.
 	ErrMissing = errors.New("missing")
-	// ErrUnexplained: there is a segment file, or a record in one, that neither
-	// the checkpoint nor the log accounts for, as when the newest checkpoint was
-	// lost or belongs to other files.
+	// ErrUnexplained means that neither the checkpoint nor the write-ahead log accounts for a
+	// segment file, or for a batch in it. This happens when the newest checkpoint was lost, or
+	// belongs to other files.
 	ErrUnexplained = errors.New("not explained by checkpoint and log")
-	// ErrStale: the files a plan names were purged, truncated, removed or closed
-	// since it was made. Poll again.
+	// ErrStale means that a Plan or a Scanner can no longer be read: its segments were dropped, the
+	// store was closed, or a batch in memory is corrupt. The caller makes a new one.
 	ErrStale = errors.New("segment: plan is stale, poll again")
 )
 
-// CorruptionError says which file of a group is damaged, where, and what to do. It
-// wraps ErrCorrupt, ErrMissing or ErrUnexplained, or an error of the cipher if a
-// batch has a right checksum and cannot be decrypted.
+// CorruptionError reports which file of a group is corrupt, at which position, and what to do. It
+// wraps ErrCorrupt, ErrMissing or ErrUnexplained. If a batch has a valid checksum but cannot be
+// decrypted, it wraps an error of package cipher instead.
 type CorruptionError struct {
-	Kind   error // one of the sentinels
+	Kind   error // the wrapped sentinel
 	Group  uint64
 	File   string
 	Pos    uint64 // byte position in the file

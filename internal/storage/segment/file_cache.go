@@ -9,37 +9,37 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// FileCacheDefault is how many unused files a Files keeps open.
+// FileCacheDefault is the default number of idle files that a FileCache keeps open.
 const FileCacheDefault = 256
 
-// FileCache is a cache of open files that partitions and their readers share. Only files
-// that nobody uses count against its limit, so with segments that await their sync
-// more files may be open. It is safe for use by many goroutines.
+// FileCache is an LRU cache of open files, shared by stores and their readers. Only idle files
+// count against its limit, so more files may be open while segments wait for a sync. It is safe for
+// concurrent use.
 type FileCache struct {
 	disk  disk.Disk
 	limit int
 
 	mu     sync.Mutex
 	byName map[string]*openFile
-	idle   list.List // of *openFile with no user, longest unused in front
+	idle   list.List // of *openFile without users, least recently used first
 }
 
-// openFile is an open file that counts its users. A nil *openFile may be released.
+// openFile is a reference-counted open file. Releasing a nil *openFile does nothing.
 type openFile struct {
 	disk.File
 	files *FileCache
 
 	syncing sync.Mutex
-	failure error // of a sync; guarded by syncing
+	failure error // the first failed sync; guarded by syncing
 
 	// guarded by files.mu
 	users       int
-	dropped     bool          // not in Files.byName any more: the last user closes it
-	idleElement *list.Element // in Files.idle; nil while it has users
+	dropped     bool          // removed from FileCache.byName; the last user closes it
+	idleElement *list.Element // in FileCache.idle; nil while the file has users
 }
 
-// Sync fails for good once it has failed. Checkpoints and placed batches sync the same file, and
-// the system reports lost bytes to only one of them.
+// Sync keeps failing once it has failed. Checkpoints and direct writes sync the same file, and the
+// kernel reports a failed write-back to only one of them.
 func (o *openFile) Sync() error {
 	o.syncing.Lock()
 	defer o.syncing.Unlock()
@@ -49,12 +49,12 @@ func (o *openFile) Sync() error {
 	return o.failure
 }
 
-// NewFileCache returns a cache that keeps up to limit unused files of d open.
+// NewFileCache returns a cache that keeps up to limit idle files of d open.
 func NewFileCache(d disk.Disk, limit int) *FileCache {
 	return &FileCache{disk: d, limit: limit, byName: make(map[string]*openFile)}
 }
 
-// acquire returns the file of a name, opening it if it is not open.
+// acquire returns a reference to the named file, and opens the file if necessary.
 func (f *FileCache) acquire(name string) (*openFile, error) {
 	if o := f.find(name); o != nil {
 		return o, nil
@@ -66,9 +66,8 @@ func (f *FileCache) acquire(name string) (*openFile, error) {
 	return f.add(name, file), nil
 }
 
-// create makes a file of size bytes, zeroed. An existing file is an error, unless
-// again says that it is left from an earlier try of the same machine: then it is
-// replaced.
+// create creates a zeroed file of the given size. An existing file is an error, unless again is
+// set: then the file is left over from a failed attempt of the same store, and is replaced.
 func (f *FileCache) create(name string, size int64, again bool) (*openFile, error) {
 	file, err := f.disk.Create(name, size)
 	if again && errors.Is(err, disk.ErrExist) {
@@ -101,8 +100,8 @@ func (f *FileCache) use(o *openFile) {
 	}
 }
 
-// add puts an opened file into the cache. If another goroutine has opened the same
-// file meanwhile, that one is returned and this one is closed.
+// add puts a newly opened file into the cache. If another goroutine has opened the same name in the
+// meantime, add closes file and returns the cached one.
 func (f *FileCache) add(name string, file disk.File) *openFile {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -116,7 +115,7 @@ func (f *FileCache) add(name string, file disk.File) *openFile {
 	return o
 }
 
-// release gives a reference back.
+// release drops one reference.
 func (o *openFile) release() {
 	if o == nil {
 		return
@@ -129,7 +128,7 @@ func (o *openFile) release() {
 		return
 	}
 	if o.dropped {
-		o.File.Close() // its bytes are synced, or the file is to be removed
+		o.File.Close() // its bytes are synced, or the file is about to be removed
 		return
 	}
 	o.idleElement = f.idle.PushBack(o)
@@ -138,7 +137,7 @@ func (o *openFile) release() {
 	}
 }
 
-// forget closes an unused file.
+// forget closes an idle file and removes it from the cache.
 func (f *FileCache) forget(o *openFile) {
 	f.idle.Remove(o.idleElement)
 	o.idleElement = nil
@@ -146,8 +145,8 @@ func (f *FileCache) forget(o *openFile) {
 	o.File.Close()
 }
 
-// drop takes a file that is to be removed out of the cache. Its users can go on
-// reading; the last one closes it.
+// drop removes a file from the cache before the file is deleted. Its users can keep reading; the
+// last one closes it.
 func (f *FileCache) drop(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -169,7 +168,7 @@ func (f *FileCache) dropSegment(s *segment) {
 	f.drop(s.indexName)
 }
 
-// Close closes the unused files. The others are closed by their last user.
+// Close closes the idle files. Each file that is in use is closed by its last user.
 func (f *FileCache) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -182,7 +181,7 @@ func (f *FileCache) Close() {
 	}
 }
 
-// Open returns how many files are open, for figures and tests.
+// Open returns the numbers of open files, for statistics and tests.
 func (f *FileCache) Open() (inUse, idle int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,17 +8,17 @@ import (
 	"sort"
 )
 
-// The index of a segment is derived from its log: it has an entry for the first record
-// and for each that starts IndexInterval bytes or more behind the last one indexed. It
-// speeds up searches and is never trusted: if an entry does not verify, or does not point
-// at the record it names, the reader rebuilds the index from the log.
+// The index of a segment is sparse, and derived from its log. It has an entry for the first record,
+// and for each record that starts at least IndexInterval bytes after the last indexed one. It
+// speeds up searches and is never trusted: if an entry fails its checksum, or does not point at the
+// record that it describes, the reader rebuilds the index from the log.
 //
 // File header:
 //
 //	off  size  field
 //	  0     8  magic       "galgoidx"
 //	  8     4  version     1
-//	 12     4  interval    bytes of log between entries, at least
+//	 12     4  interval    minimum bytes of log between entries
 //	 16     8  group
 //	 24     8  generation  of the last purge before the segment
 //	 32     8  base        offset of the segment's first message
@@ -28,13 +28,14 @@ import (
 // Entry i, at byte 64 + 32·i:
 //
 //	off  size  field
-//	  0     8  offset     of the record's first message; strictly growing
-//	  8     8  timestamp  of the record, µs; strictly growing
-//	 16     8  position   of the record in the log, bytes; strictly growing
-//	 24     4  number     i, so that an entry in the wrong place is noticed
+//	  0     8  offset     of the record's first message; strictly increasing
+//	  8     8  timestamp  of the record, µs; strictly increasing
+//	 16     8  position   of the record in the log, bytes; strictly increasing
+//	 24     4  number     i, so that a misplaced entry is detected
 //	 28     4  crc        CRC-32C of the header's bytes 0..60, then of bytes 0..28
 //
-// Timestamps of records only grow, so that of an entry is also the highest so far.
+// Timestamps of records only increase, so the timestamp of an entry is also the highest up to that
+// record.
 const (
 	indexMagic      = "galgoidx"
 	indexVersion    = 1
@@ -44,7 +45,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// errIndex: the index does not verify. No exported function returns it.
+// errIndex means that an index is corrupt. No exported function returns it.
 var errIndex = errors.New("segment: index does not match its log")
 
 // indexEntry points at a record.
@@ -54,7 +55,7 @@ type indexEntry struct {
 	pos    uint64
 }
 
-// indexIdentity has the header fields that tell one index file from another.
+// indexIdentity holds the header fields that distinguish one index file from another.
 type indexIdentity struct {
 	interval   uint32
 	group      uint64
@@ -86,7 +87,8 @@ func (id indexIdentity) seed() uint32 {
 	return binary.LittleEndian.Uint32(id.appendHeader(buf[:0])[60:])
 }
 
-// decodeIndexHeader reads a file header. It accepts only what appendHeader makes.
+// decodeIndexHeader decodes a file header. It accepts only the exact bytes that appendHeader
+// produces.
 func decodeIndexHeader(b []byte) (indexIdentity, error) {
 	if len(b) < indexHeaderSize {
 		return indexIdentity{}, errIndex
@@ -104,7 +106,7 @@ func decodeIndexHeader(b []byte) (indexIdentity, error) {
 	return id, nil
 }
 
-// append appends entry number i of a file with this checksum seed.
+// append appends e as the entry with the given number. seed is the checksum seed of the file.
 func (e indexEntry) append(b []byte, seed, number uint32) []byte {
 	start := len(b)
 	b = binary.LittleEndian.AppendUint64(b, e.offset)
@@ -114,7 +116,7 @@ func (e indexEntry) append(b []byte, seed, number uint32) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Update(seed, castagnoli, b[start:]))
 }
 
-// decodeIndexEntry reads entry number i of a file with this checksum seed.
+// decodeIndexEntry decodes the entry with the given number. seed is the checksum seed of the file.
 func decodeIndexEntry(b []byte, seed, number uint32) (indexEntry, error) {
 	if len(b) != indexEntrySize ||
 		crc32.Update(seed, castagnoli, b[:28]) != binary.LittleEndian.Uint32(b[28:]) ||
@@ -128,8 +130,8 @@ func decodeIndexEntry(b []byte, seed, number uint32) (indexEntry, error) {
 	}, nil
 }
 
-// indexed appends the entry of the next record of a log if the record gets one. It is the
-// rule of segment.append, for callers that hold all entries of a log.
+// indexed appends e, the entry for the next record of a log, if that record is to be indexed. It
+// applies the rule of segment.append for callers that hold all entries of a log.
 func indexed(entries []indexEntry, e indexEntry, interval uint32) []indexEntry {
 	if n := len(entries); n == 0 || e.pos-entries[n-1].pos >= uint64(interval) {
 		entries = append(entries, e)
@@ -141,16 +143,17 @@ func indexPos(number uint32) int64 {
 	return indexHeaderSize + int64(number)*indexEntrySize
 }
 
-// target is what a search looks for: the record that holds an offset or, with byPosition, a
-// byte of the log, or with byTime the first record stamped at a time or later.
+// target is the goal of a search: by default the record that holds an offset; with byPosition, the
+// record that holds a byte of the log; with byTime, the first record whose timestamp is at least
+// the value.
 type target struct {
 	byTime     bool
 	byPosition bool
 	value      uint64 // offset, byte, or µs
-	least      uint64 // byTime: no offset below it is wanted
+	least      uint64 // with byTime, the lowest wanted offset
 }
 
-// offset is the lowest that a search by offset or by time may find.
+// offset returns the lowest offset that a search by offset or by time may return.
 func (t target) offset() uint64 {
 	if t.byTime {
 		return t.least
@@ -158,7 +161,7 @@ func (t target) offset() uint64 {
 	return t.value
 }
 
-// after reports whether the record of e starts behind the target.
+// after reports whether the record of e starts after the target.
 func (t target) after(e indexEntry) bool {
 	switch {
 	case t.byTime:
@@ -169,8 +172,8 @@ func (t target) after(e indexEntry) bool {
 	return e.offset > t.value
 }
 
-// searchEntries returns the last entry that is not behind the target. There is one, unless
-// the target is a time before the first record.
+// searchEntries returns the last entry at or before the target. Such an entry exists unless the
+// target is a time before the first record.
 func searchEntries(entries []indexEntry, t target) (indexEntry, bool) {
 	i := sort.Search(len(entries), func(i int) bool { return t.after(entries[i]) })
 	if i == 0 {
@@ -179,15 +182,15 @@ func searchEntries(entries []indexEntry, t target) (indexEntry, bool) {
 	return entries[i-1], true
 }
 
-// searchIndexFile does the same among the first n entries of a file. It is a binary search
-// that reads single entries, and fails with errIndex if one of them does not verify.
+// searchIndexFile is searchEntries for the first n entries of an index file. Its binary search
+// reads single entries, and fails with errIndex if one of them is corrupt.
 func searchIndexFile(f io.ReaderAt, seed, n uint32, t target) (indexEntry, bool, error) {
 	var found indexEntry
-	low, high := uint32(0), n // entries below low are not behind the target
+	low, high := uint32(0), n // entries below low are at or before the target
 	for low < high {
 		middle := low + (high-low)/2
 		var buf [indexEntrySize]byte
-		// An entry that was not read is zeros, which decodeIndexEntry refuses as well.
+		// An entry that could not be read stays zero, which decodeIndexEntry would reject too.
 		if _, err := f.ReadAt(buf[:], indexPos(middle)); err != nil {
 			return found, false, errIndex
 		}

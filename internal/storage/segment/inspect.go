@@ -12,8 +12,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// inspectIndexMax bounds, in bytes, an index that is read whole: it has room for an entry for
-// each 64 bytes of the largest segment.
+// inspectIndexMax bounds the size of an index that is read into memory, in bytes. It allows one
+// entry for every 64 bytes of the largest segment.
 const inspectIndexMax = indexHeaderSize + indexEntrySize*((SizeMax+RecordMax)/indexIntervalMin)
 
 // RecordInfo describes a batch record of a segment.
@@ -25,38 +25,39 @@ type RecordInfo struct {
 	Time   uint64 // µs, base timestamp
 }
 
-// Report is the result of Inspect. A problem behind the last sound record need
-// not be damage: it may be a write that a crash cut short. Only the checkpoint says up to
-// where the log must be sound.
+// Report is the result of Inspect. A problem after the last valid record is not necessarily
+// corruption: it may be a write that a crash interrupted. Only the checkpoint says up to which
+// position the log must be valid.
 type Report struct {
 	Name
 	File       string
 	Size       uint64 // bytes of the log
-	ValidBytes uint64 // bytes of verified records from the start on
-	Zeros      bool   // only zeros follow: preallocated, not written yet
+	ValidBytes uint64 // length of the prefix that consists of valid records
+	Zeros      bool   // only zeros follow that prefix: preallocated space
 	Partition  uint64
 	Records    uint64
 	Messages   uint64
 	Last       uint64 // offset of the last message, if there are any
 	FirstTime  uint64 // µs
 	LastTime   uint64
-	// Keys counts the records by the key with which they are encrypted. Those that are not
-	// encrypted are under the zero key.
+	// Keys counts the records for each encryption key. Unencrypted records count under the zero
+	// key.
 	Keys map[cipher.ID]uint64
-	// Problem says what is wrong at Sound, or which record cannot be decrypted; nil if the
-	// log is sound to its end or only zeros follow.
+	// Problem describes the error at position ValidBytes, or the first record that cannot be
+	// decrypted. It is nil if the whole log is valid, or if only zeros follow the valid records.
 	Problem error
-	// IndexEntries counts the entries that verify. IndexProblem says what is wrong with the
-	// index, if anything. The server rebuilds a damaged index.
+	// IndexEntries counts the valid entries. IndexProblem describes the first error in the index,
+	// if any. The server rebuilds a corrupt index.
 	IndexEntries int
 	IndexProblem string
 }
 
-// Inspect reads the log with that name, verifies every record, and compares the index
-// with it. It changes nothing and needs no running server. each, if not nil, is called with
-// every sound record. Encrypted records are decrypted too if there is a vault. The error is one
-// of the disk, or says that name is not that of a segment's log; the report says what is wrong
-// inside the files.
+// Inspect verifies every record of the named log file, and compares the index with it. It changes
+// nothing and needs no running server. If each is not nil, Inspect calls it for every valid record.
+// With a vault, it also decrypts encrypted records.
+//
+// Inspect returns an error for a failed read, or if name is not the name of a log file. Corruption
+// inside the files goes into the report.
 func Inspect(d disk.Disk, name string, vault *cipher.Vault, each func(RecordInfo)) (Report, error) {
 	n, ok := ParseName(path.Base(name))
 	if !ok || n.Index {
@@ -131,7 +132,8 @@ func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInf
 	}
 }
 
-// noteKey counts a record under its key, and with open tries to decrypt it.
+// noteKey counts a record under its encryption key. If decrypt is set, it also tries to decrypt the
+// record.
 func (r *Report) noteKey(w *walker, b []byte, open bool) {
 	if w.encryptor == nil {
 		r.Keys[cipher.ID{}]++
@@ -144,8 +146,8 @@ func (r *Report) noteKey(w *walker, b []byte, open bool) {
 	_, r.Problem = w.decrypt(b)
 }
 
-// learnPartition reads from the first record to which partition the log belongs and whether
-// it is encrypted. Without a checkpoint nothing else says so.
+// learnPartition reads the partition id from the first record, and whether the log is encrypted.
+// Without a checkpoint, there is no other source for either.
 func (r *Report) learnPartition(file io.ReaderAt) (sealed bool, err error) {
 	var buf [batch.HeaderSize]byte
 	if r.Size < uint64(len(buf)) {
@@ -168,8 +170,8 @@ func (r *Report) count(h *recordHead, end uint64) {
 	r.Last, r.LastTime, r.ValidBytes = h.end()-1, h.time, end
 }
 
-// checkRest finds out whether only zeros follow the sound records. If so, the log has no
-// problem; otherwise err is the problem.
+// checkRest checks whether only zeros follow the valid records. If so, the log has no problem;
+// otherwise it records err as the problem.
 func (r *Report) checkRest(file io.ReaderAt, err error) error {
 	if _, corrupt := errors.AsType[*CorruptionError](err); !corrupt {
 		return err
@@ -189,8 +191,7 @@ func (r *Report) checkRest(file io.ReaderAt, err error) error {
 	return nil
 }
 
-// compareIndex counts the index entries that point at the records they name, up to the first
-// that does not.
+// compareIndex counts the index entries that match their records, up to the first mismatch.
 func (r *Report) compareIndex(src source, records []indexEntry) error {
 	name := path.Join(path.Dir(r.File), fileName(r.Generation, r.Base, indexSuffix))
 	b, err := readAll(src, name)

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/storage/layout"
 )
 
-// Dir returns the directory of a group's files, unless Config.Dir names another.
+// Dir returns the default directory of a group's files.
 func Dir(group uint64) string { return layout.Group(group) }
 
 // fileName is the name of a segment's file in the directory of its group.
@@ -21,13 +21,13 @@ func fileName(generation, base uint64, suffix string) string {
 
 // Name is the parsed name of a segment's file.
 type Name struct {
-	Generation uint64 // of the last purge before the segment was begun; 0 if none
+	Generation uint64 // of the last purge before the segment was started; 0 if none
 	Base       uint64 // offset of its first message
 	Index      bool   // the file is the index, not the log
 }
 
-// ParseName parses the last element of a file's path. ok is false for a name
-// that this package never gives to a file.
+// ParseName parses the last element of a file's path. ok is false if this package never creates a
+// file of that name.
 func ParseName(name string) (n Name, ok bool) {
 	stem, suffix := strings.TrimSuffix(name, logSuffix), logSuffix
 	if stem == name {

@@ -2,13 +2,13 @@ package segment
 
 import "sync/atomic"
 
-// Plan says where the messages of a poll are, in files and in memory, as of the moment
-// when Poll made it. A Plan can be given to Poll again. Until then, or until Reset, it
-// keeps its batches in memory.
+// Plan locates the messages of a poll, in files and in memory, as of the call of Store.Plan. It
+// keeps its batches in memory until it is reused or Reset.
 type Plan struct {
 	Partition uint32
 	Current   uint64 // offset of the last committed message, 0 if there is none
-	// The partition has the offsets from First to before End, counted since the purge of this generation.
+	// The partition holds the offsets from First up to, but not including, End. They are offsets of
+	// this Generation.
 	Generation, First, End uint64
 
 	cfg    *Config
@@ -19,20 +19,20 @@ type Plan struct {
 	memory []tailBatch // whole records that follow those of the spans, without a gap
 
 	lenient bool
-	salvage bool // damage is expected: see salvageSpan
+	salvage bool // corruption is expected; see salvageSpan
 	suspect Position
 
-	tailSuspect *atomic.Bool // of the machine
+	tailSuspect *atomic.Bool // points to Store.suspect
 }
 
-// span is the part of a segment that the plan reads from disk: records that are
-// committed, written, and not in the memory part of the plan.
+// span is the part of a segment that a plan reads from the file: records that are committed and
+// written, and that the plan does not take from memory.
 type span struct {
 	seg      *segment
-	end      uint64 // bytes
-	onDisk   uint32 // index entries that are only in the file
+	end      uint64 // position in the log
+	onDisk   uint32 // number of index entries that are only in the file
 	memIndex []indexEntry
-	size     uint64 // mean bytes of a message
+	size     uint64 // average size of a message, in bytes
 	patches  []Patch
 }
 
@@ -107,7 +107,7 @@ func (p *Plan) takeSpans(segments segmentList, tail *tail) bool {
 			return true
 		}
 		p.spans = append(p.spans, s.span(end))
-		if len(p.spans) > 1 { // of the first, perhaps only the last message is wanted
+		if len(p.spans) > 1 { // the first span may contribute as little as one message
 			messages += s.messages()
 			bytes += end
 		}
@@ -124,7 +124,7 @@ func (p *Plan) takeSpans(segments segmentList, tail *tail) bool {
 // Empty reports whether there is nothing to read.
 func (p *Plan) Empty() bool { return len(p.spans) == 0 && len(p.memory) == 0 }
 
-// OnDisk reports whether Read will wait for the disk.
+// OnDisk reports whether Read will do file I/O.
 func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }
 
 // Reset empties the plan, so that it keeps no batch in memory.

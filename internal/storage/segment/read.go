@@ -12,9 +12,9 @@ import (
 // replyBuffersMax bounds, in bytes, the read buffers that a Reply keeps for its next use.
 const replyBuffersMax = 8 << 20
 
-// Reply has the messages that a plan has read. Chunks, in order, are the bytes of the
-// answer: batch records. They share memory with the machine's batches and with buffers
-// of the reply, so they must not be changed, and are valid until the reply is used again.
+// Reply holds the messages that a plan has read. Chunks, concatenated, are the batches of the
+// response. They share memory with the store's tail and with the reply's buffers, so they must not
+// be modified, and are valid only until the reply is reused.
 type Reply struct {
 	Chunks [][]byte
 	Bytes  int    // sum of their lengths
@@ -22,18 +22,20 @@ type Reply struct {
 	First  uint64 // offsets of the first and the last message, if Count > 0
 	Last   uint64
 
-	// Only the first and the last record can be cut. Cut records have new headers.
-	headers *[2][batch.HeaderSize]byte // apart, so that a Reply can be moved
+	// Only the first and the last batch can be partial. A partial batch gets a new header.
+	headers *[2][batch.HeaderSize]byte // allocated separately, so that a Reply can be moved
 	slices  int                        // headers in use
 	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
 	used    int
 }
 
-// Read fills the reply. It may run on any goroutine while the machine goes on, but only
-// one Read of a plan at a time. All records are verified. The error is ErrStale if a batch has changed in memory or
-// the files were removed since the plan was made (poll again), a *CorruptionError if they are
-// damaged, or an error of the disk. After an error the reply is empty, so that a fault
-// never looks like the end of the partition.
+// Read fills the reply, and verifies every batch in it. It may run on any goroutine while the store
+// keeps changing, but calls on one plan must not overlap.
+//
+// The error is ErrStale if the files were removed since the plan was made, or if a batch in memory
+// is corrupt; the caller polls again. It is a *CorruptionError if a file is corrupt, and otherwise
+// an I/O error. After an error the reply is empty, so that a failure never looks like the end of
+// the partition.
 func (p *Plan) Read(r *Reply) error {
 	r.reset()
 	for i := range p.spans {
@@ -74,7 +76,7 @@ func (r *Reply) reset() {
 	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used = 0, 0, 0, 0, 0, 0
 }
 
-// buffer returns n bytes that stay untouched until the reply is used again.
+// buffer returns n bytes that stay untouched until the reply is reused.
 func (r *Reply) buffer(n int) []byte {
 	for i := r.used; i < len(r.buffers); i++ {
 		if cap(r.buffers[i]) >= n {
@@ -135,8 +137,8 @@ func (p *Plan) wants(h *recordHead) bool {
 	return h.end() > p.want.value
 }
 
-// fit returns the end of the frames from..to for which there is room. An empty reply takes
-// at least one frame, whatever its size, so that a consumer never gets stuck.
+// fit returns the end of the longest prefix of the frames from..to that fits into the reply. An
+// empty reply takes at least one frame of any size, so that a consumer never gets stuck.
 func (r *Reply) fit(p *Plan, b []byte, from, to uint32) uint32 {
 	room := p.bytes - r.Bytes - batch.HeaderSize
 	n := uint32(0)
@@ -162,7 +164,8 @@ func (r *Reply) slice(b []byte, from, to uint32) {
 	r.Bytes += len(header) + len(frames)
 }
 
-// plain reports whether a span is read without regard to damage.
+// plain reports whether a span can take the fast path, which stops at any corruption and ignores
+// patches.
 func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 }
 
 // readSpan adds the wanted messages of span i.
@@ -207,8 +210,8 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	}
 }
 
-// window guesses how many bytes to read at once: the wanted messages, and the records
-// between them and the index entry before them.
+// window estimates how many bytes to read at once: the wanted messages, plus the records between
+// the preceding index entry and them.
 func (p *Plan) window(s *span) int {
 	guess := s.size*uint64(p.count) + uint64(p.cfg.IndexInterval)
 	guess = min(guess, uint64(p.bytes)+uint64(p.cfg.IndexInterval))
@@ -218,7 +221,7 @@ func (p *Plan) window(s *span) int {
 func (p *Plan) open(s *segment, name string) (readable, error) {
 	f, err := p.cfg.source(cached).open(name)
 	switch {
-	case err == nil && s.removalStarted.Load(): // a spare: nobody would take it out of the cache again
+	case err == nil && s.removalStarted.Load(): // the file may be a spare, which would otherwise stay in the cache for ever
 		f.Close()
 		p.cfg.Files.drop(name)
 		return nil, ErrStale
@@ -232,8 +235,7 @@ func (p *Plan) open(s *segment, name string) (readable, error) {
 	return nil, err
 }
 
-// locate finds the index entry to start at. An index that does not verify is rebuilt from
-// the log.
+// locate finds the index entry at which to start reading. It rebuilds a corrupt index from the log.
 func (p *Plan) locate(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	if len(s.memIndex) > 0 && (s.onDisk == 0 || !p.want.after(s.memIndex[0])) {
 		e, found := searchEntries(s.memIndex, p.want)
@@ -246,8 +248,8 @@ func (p *Plan) locate(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	return e, found, err
 }
 
-// searchFile searches the index file and makes sure that the entry it finds
-// points at the record it names.
+// searchFile searches the index file, and checks that the entry it finds matches the record at its
+// position.
 func (p *Plan) searchFile(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	f, err := p.open(s.seg, s.seg.indexName)
 	if errors.Is(err, ErrStale) {
@@ -263,8 +265,8 @@ func (p *Plan) searchFile(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 		return e, false, err
 	}
 	var buf [batch.HeaderSize]byte
-	// This only saves a read: behind s.end there is no record with the offset and the
-	// time of the entry, so the comparison below would refuse it.
+	// This check only saves a read. No record at or after s.end has the offset and the time of the
+	// entry, so the comparison below would fail too.
 	if e.pos >= s.end {
 		return e, false, errIndex
 	}
@@ -277,8 +279,9 @@ func (p *Plan) searchFile(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	return e, true, nil
 }
 
-// rebuildIndex rebuilds the index entries of a span from its log, writes those that belong
-// into the file, and searches them. One reader does this; others wait and use its result.
+// rebuildIndex rebuilds the index entries of a span from its log, rewrites the index file, and
+// searches the entries. Only one reader rebuilds; concurrent readers wait and then use the new
+// file.
 func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	s.seg.indexMu.Lock()
 	defer s.seg.indexMu.Unlock()
@@ -289,7 +292,7 @@ func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) 
 	if err != nil {
 		return indexEntry{}, false, err
 	}
-	if s.seg.gone.Load() { // the files may be removed already: one made now would stay
+	if s.seg.gone.Load() { // the files may be removed already, and an index created now would be left behind
 		return indexEntry{}, false, ErrStale
 	}
 	// An error here costs only speed: the next reader tries again.
@@ -314,7 +317,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 	_ = f.WriteAt(appendEntries(b, id.seed(), 0, entries), 0)
 }
 
-// buildIndex makes the index entries of a span from its log, by the rule of segment.append.
+// buildIndex derives the index entries of a span from its log, by the rule of segment.append.
 func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,

@@ -1,17 +1,19 @@
 package segment
 
-// ReadAhead reads what a consumer will probably poll next, while it is busy with the answer before. It saves that poll the
-// reading, and decides nothing: the poll is planned as any other, and gets these messages only if its own plan would read
-// the very same. Committed batches of a segment never change.
+// ReadAhead reads the messages that a consumer will probably poll next, while the consumer
+// processes the previous response. It is only a cache: the next poll is planned as usual, and gets
+// these messages only if its own plan would read exactly the same. That is safe because the
+// committed batches of a segment never change.
 type ReadAhead struct {
 	plan  Plan // has one span
-	bytes int  // that the request allows; the plan may take fewer
+	bytes int  // byte limit of the request; the plan's limit may be lower
 	reply Reply
-	whole bool // the reply is all that the request takes, whatever lies behind it
+	whole bool // the reply fills the request, so later messages cannot change it
 }
 
-// Follow plans the request of p once more, behind the messages that p has read into r, for at most limit bytes. It returns
-// false unless those came from one sound file.
+// Follow plans the request of p again, starting after the messages that p has read into r, for at
+// most limit bytes. It returns false unless those messages came from a single file without patches
+// or known corruption.
 func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	a.Reset()
 	next := r.Last + 1
@@ -26,15 +28,16 @@ func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	return true
 }
 
-// Read reads and verifies the messages, on any goroutine, and reports whether they can serve a poll. A fault is left
-// to the poll, which meets it too.
+// Read reads and verifies the messages, and reports whether they can serve a poll. It may run on
+// any goroutine. It ignores errors, because the poll will run into the same error and report it.
 func (a *ReadAhead) Read() bool {
 	full, err := a.plan.readSpan(0, &a.reply)
 	a.whole = err == nil && full && (a.plan.bytes == a.bytes || a.reply.Count == a.plan.count)
 	return a.whole
 }
 
-// Serve does the work of p.Read(r), if the messages that were read ahead are its outcome.
+// Serve fills r and returns true if the messages that were read ahead are exactly what p.Read(r)
+// would return.
 func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	if !a.whole || len(p.spans) == 0 || p.spans[0].seg != a.plan.spans[0].seg || !p.plain(&p.spans[0]) {
 		return false
@@ -46,7 +49,7 @@ func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	return true
 }
 
-// Reset forgets plan and messages, and keeps the buffers for the next use.
+// Reset discards the plan and the messages, and keeps the buffers for reuse.
 func (a *ReadAhead) Reset() {
 	a.plan.Reset()
 	a.reply.reset()

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Location is where a record lies.
+// Location is the file and position of a record.
 type Location struct {
 	File string
 	Pos  uint64 // bytes
@@ -17,27 +17,27 @@ type Location struct {
 // String returns the file and the position in it.
 func (p Location) String() string { return fmt.Sprintf("%s at byte %d", p.File, p.Pos) }
 
-// Reader reads all retained messages of a machine, as batch records, and verifies them and
-// the indexes. Nothing may be applied to the machine meanwhile.
+// Reader reads and verifies all retained batches of a store, and checks the indexes. It is for
+// offline tools: the store must not change while it reads.
 type Reader struct {
 	st      *Store
 	next    int     // index of the next segment
 	w       *walker // of the current segment; nil between segments
 	file    readable
 	buffer  func(n int) []byte
-	entries []indexEntry // that the current segment's index must have
+	entries []indexEntry // the entries that the current segment's index must have
 	memory  []tailBatch  // batches to read after those in files
 	problem func(error)
 }
 
-// Reader starts reading at the first retained message. problem is called for every index that
-// does not match its log; that is no damage, as the server rebuilds it.
+// Reader returns a reader at the first retained message. It calls problem for every index that does
+// not match its log. Such an index loses no data, because the server rebuilds it.
 func (st *Store) Reader(problem func(error)) *Reader {
 	return &Reader{st: st, buffer: reusedBuffer(), memory: st.tail.live(), problem: problem}
 }
 
-// Next returns the next record, decrypted, and its place; nil at the end. The record is valid
-// until the next call. The error is a *CorruptionError or one of the disk.
+// Next returns the next batch, decrypted, and its location. The batch is nil at the end, and valid
+// until the next call. The error is a *CorruptionError or an I/O error.
 func (r *Reader) Next() ([]byte, Location, error) {
 	for {
 		if r.w == nil {
@@ -75,7 +75,7 @@ func (r *Reader) Close() {
 	r.file, r.w = nil, nil
 }
 
-// openSegment opens the next segment; more is false if no further one is read from a file.
+// openSegment opens the next segment. more is false if all remaining batches are in memory.
 func (r *Reader) openSegment() (more bool, err error) {
 	if r.next == len(r.st.segments) {
 		return false, nil
@@ -97,8 +97,8 @@ func (r *Reader) openSegment() (more bool, err error) {
 	return true, nil
 }
 
-// endSegment closes the segment that was read, and compares its index and its last offset
-// with what the log has.
+// endSegment closes the current segment, and compares its index and its last offset with the
+// records that were read.
 func (r *Reader) endSegment() error {
 	s, end := r.w.seg, r.w.next
 	err := r.compareIndex(s)
@@ -138,8 +138,8 @@ func (r *Reader) compareIndex(s *segment) error {
 	return nil
 }
 
-// nextInMemory returns the next of the records that the machine has in memory. After a start
-// these are the ones that only the write-ahead log has.
+// nextInMemory returns the next batch of the tail. Right after recovery, these are the batches that
+// only the write-ahead log holds.
 func (r *Reader) nextInMemory() ([]byte, Location, error) {
 	if len(r.memory) == 0 {
 		return nil, Location{}, nil

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/batch"
 )
 
-// recordHead has the fields of a batch header that the machine needs.
+// recordHead holds the fields of a batch header that the store needs.
 type recordHead struct {
 	partition uint64
 	base      uint64
@@ -17,8 +17,7 @@ type recordHead struct {
 
 func (r *recordHead) end() uint64 { return r.base + uint64(r.count) }
 
-// peekRecord reads the header of a record. It only checks that there is a whole
-// header.
+// peekRecord decodes the header of a record. It checks only that b is long enough.
 func peekRecord(b []byte) (recordHead, error) {
 	if len(b) < batch.HeaderSize {
 		return recordHead{}, fmt.Errorf("segment: record of %d bytes, a header has %d", len(b), batch.HeaderSize)

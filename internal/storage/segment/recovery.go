@@ -40,28 +40,28 @@ func (st *Store) Recover(op, logFrom uint64) error {
 	return r.recreateNewest()
 }
 
-// recovery compares the files of a group with its checkpoint: inspect decides what to cut,
-// cut does it.
+// recovery compares the files of a group with its checkpoint. inspect decides what to truncate and
+// remove, and apply does it.
 type recovery struct {
 	st          *Store
 	op          uint64            // of the checkpoint
-	replayable  bool              // the log has every operation above the checkpoint
+	replayable  bool              // the write-ahead log holds every operation above the checkpoint
 	logs        map[uint64]uint64 // sizes of the logs found, by base offset
-	indexed     map[Name]bool     // indexes with entries that the checkpoint does not have
+	indexed     map[Name]bool     // index files with more entries than the checkpoint lists
 	truncations []truncation
 	removals    []namedFile
 }
 
-// truncation is a file to be cut to a length.
+// truncation is a file and the size to which it must be truncated.
 type truncation struct {
 	name string
 	size uint64
 }
 
-// inspect decides what to cut, and refuses files that neither the checkpoint nor the log
-// accounts for. It changes nothing.
+// inspect decides what to truncate and remove. It fails on a file that neither the checkpoint nor
+// the write-ahead log accounts for. It changes nothing.
 func (r *recovery) inspect(entries []disk.Entry) error {
-	files, _ := sortNames(entries) // files that no partition makes are left alone
+	files, _ := sortNames(entries) // files with other names are left alone
 	r.logs = make(map[uint64]uint64, len(r.st.segments))
 	r.indexed = make(map[Name]bool)
 	for _, f := range files {
@@ -112,10 +112,11 @@ func (r *recovery) inspectFile(f namedFile) error {
 				return err
 			}
 		}
-		// Emptied before it is removed. If the removal never becomes durable, the file comes
-		// back when the log of a memory topic has long gone another way.
+		// Empty the file before removing it. If the removal never becomes durable, the file can
+		// reappear after a later power loss. By then, a topic that does not wait for syncs may have
+		// stored other messages at these offsets.
 		r.truncations = append(r.truncations, truncation{path.Join(r.st.cfg.Dir, f.file), 0})
-	case f.size == 0: // it has come back
+	case f.size == 0: // an emptied file that has reappeared
 	default:
 		return r.corruption(ErrUnexplained, path.Join(r.st.cfg.Dir, f.file), 0,
 			fmt.Sprintf("the checkpoint has offsets %d to %d and no segment at %d", r.st.low, r.st.next, f.Base))
@@ -124,7 +125,7 @@ func (r *recovery) inspectFile(f namedFile) error {
 	return nil
 }
 
-// segmentOf returns the segment of the checkpoint to which a file belongs; nil if none.
+// segmentOf returns the segment of the checkpoint to which a file belongs, or nil.
 func (r *recovery) segmentOf(f namedFile) *segment {
 	if f.Generation != r.st.generation {
 		return nil
@@ -136,12 +137,12 @@ func (r *recovery) segmentOf(f namedFile) *segment {
 	return r.st.segments[i]
 }
 
-// obsolete reports whether a file was purged or truncated before the checkpoint was made.
+// obsolete reports whether the segment of a file was dropped before the checkpoint.
 func (r *recovery) obsolete(f namedFile) bool {
 	return f.Generation < r.st.generation || f.Generation == r.st.generation && f.Base < r.st.low
 }
 
-// newer reports whether a file was begun after the checkpoint was made.
+// newer reports whether the segment of a file was started after the checkpoint.
 func (r *recovery) newer(f namedFile) bool {
 	return f.Generation > r.st.generation || f.Base >= r.st.next
 }
@@ -152,8 +153,8 @@ func (r *recovery) truncateTo(f namedFile, size uint64) {
 	}
 }
 
-// checkBeyond refuses a file that has a sound record where the checkpoint ends: the record
-// was committed, and the log does not have it.
+// checkBeyond fails if a file has a valid record at the recovery point. That record was committed,
+// and the write-ahead log cannot replay it.
 func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	name := path.Join(r.st.cfg.Dir, f.file)
 	file, err := r.st.cfg.source(byName).open(name)
@@ -175,9 +176,10 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	return r.corruption(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.op))
 }
 
-// mayBeUnlogged reports whether a record of this size may have been placed, and its operation
-// then lost or replaced; or may be a part of what a reused file held before. Index entries are
-// written only for what is committed.
+// mayBeUnlogged reports whether a valid record of this size can be at the recovery point without
+// having been committed. It may be a direct write whose operation was then lost or replaced, or old
+// content of a reused file. Extra index entries rule out both, because they are written only for
+// committed batches.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
@@ -188,7 +190,7 @@ func (r *recovery) corruption(kind error, file string, pos uint64, reason string
 	return &CorruptionError{Kind: kind, Group: r.st.cfg.Group, File: file, Pos: pos, Reason: reason}
 }
 
-// apply does what inspect decided, and makes it durable.
+// apply truncates and removes the files that inspect has selected, and syncs the changes.
 func (r *recovery) apply() error {
 	cfg := &r.st.cfg
 	for _, t := range r.truncations {
@@ -226,7 +228,8 @@ func truncateFile(d disk.Disk, t truncation) error {
 	return nil
 }
 
-// recreateNewest makes an empty file for a missing segment that takes further batches.
+// recreateNewest creates an empty log file for the active segment if its file is missing, so that
+// new batches can be written.
 func (r *recovery) recreateNewest() error {
 	s, cfg := r.st.segments.active(), &r.st.cfg
 	if s == nil {
@@ -238,5 +241,6 @@ func (r *recovery) recreateNewest() error {
 	return (&RepairJob{File: s.logName, cfg: cfg, seg: s}).Run()
 }
 
-// Missing returns where the files end that Open has found missing or too short: see Config.Mending.
+// Missing returns the positions at which the files end that Recover has found missing or too short;
+// see Config.AllowMissing.
 func (st *Store) Missing() []Position { return st.missing }

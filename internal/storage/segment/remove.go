@@ -10,15 +10,16 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// removeBatchMax bounds the segments of one RemoveJob, so that writes get their turn between the jobs of a large deletion.
+// removeBatchMax bounds the segments of one RemoveJob, so that a large deletion does not delay
+// writes for long.
 const removeBatchMax = 16
 
-// RemoveJob removes segment files that no durable checkpoint names any more.
+// RemoveJob removes segment files that no durable checkpoint lists any more.
 type RemoveJob struct {
 	cfg      *Config
 	segments []*segment
-	kept     []*segment // those of them whose logs stay, as spares
-	spares   []*segment // whose logs go now
+	kept     []*segment // the subset of segments whose logs stay as spares
+	spares   []*segment // former spares whose logs are removed now
 	whole    bool       // the group was deleted: remove its directory too
 }
 
@@ -26,9 +27,9 @@ type RemoveJob struct {
 // The files of segments that were dropped up to op can now be removed.
 func (st *Store) CheckpointDurable(op uint64) { st.durableOp = max(st.durableOp, op) }
 
-// NextRemove returns the removal that is due, nil if there is none or a job is in
-// flight. Purged and truncated segments are due when a checkpoint without them is
-// settled: after a crash before that, the checkpoint that is opened still names them.
+// NextRemove returns the next removal, or nil if none is due or a job is in flight. The files of a
+// dropped segment are due once a checkpoint without that segment is durable. After an earlier
+// crash, recovery would open a checkpoint that still lists them.
 func (st *Store) NextRemove() *RemoveJob {
 	if st.busy() || st.removing != nil {
 		return nil
@@ -43,23 +44,24 @@ func (st *Store) NextRemove() *RemoveJob {
 	for _, s := range st.obsolete[:n] {
 		s.release()
 	}
-	full := slices.DeleteFunc(slices.Clone(st.obsolete[:n]), st.cfg.short) // a start knows a reused file by its length
+	full := slices.DeleteFunc(slices.Clone(st.obsolete[:n]), st.cfg.short) // recovery recognises a reused file by its full size
 	st.removing = &RemoveJob{cfg: &st.cfg, segments: st.obsolete[:n:n], kept: st.reuse.worthKeeping(full), spares: slices.Clone(st.reuse.dropped)}
 	return st.removing
 }
 
-// Obsolete returns how many segments were purged or truncated and still have their files.
-// A checkpoint frees their space.
+// Obsolete returns the number of dropped segments whose files still exist. A checkpoint frees their
+// disk space.
 func (st *Store) Obsolete() int { return len(st.obsolete) }
 
-// AwaitsCheckpoint reports whether segments are dropped whose files stay until the next checkpoint.
+// AwaitsCheckpoint reports whether any dropped segment needs a new checkpoint before its files can
+// be removed.
 func (st *Store) AwaitsCheckpoint() bool {
 	return len(st.obsolete) > 0 && st.obsolete[len(st.obsolete)-1].droppedAt > st.durableOp
 }
 
-// Remove ends the machine of a deleted group and returns the job that removes
-// its files; nil if a job is in flight, then call it again. Plans made before
-// answer ErrStale.
+// Remove closes the store of a deleted group, and returns the job that removes its files. It
+// returns nil while a job is in flight; call it again later. Existing plans then fail with
+// ErrStale.
 func (st *Store) Remove() *RemoveJob {
 	if st.inFlight() {
 		return nil
@@ -69,8 +71,8 @@ func (st *Store) Remove() *RemoveJob {
 	return st.removing
 }
 
-// Close ends the machine and closes its files. It removes nothing and syncs nothing.
-// It fails while a job is in flight. Plans made before answer ErrStale.
+// Close closes the store and its files, without removing or syncing anything. It fails while a job
+// is in flight. Existing plans then fail with ErrStale.
 func (st *Store) Close() error {
 	if st.inFlight() {
 		return fmt.Errorf("segment: group %d: closed with a job in flight, wait for it", st.cfg.Group)
@@ -90,16 +92,16 @@ func (st *Store) end() {
 	}
 }
 
-// Run removes the files, oldest first, so that after a crash the newest ones are left,
-// without a gap. It may be called again after it failed. The directory is not synced:
-// a file that a power loss brings back is older than the checkpoint, and Open removes it.
+// Run removes the files, oldest first, so that a crash leaves the newest files without a gap. It
+// may be retried after an error. It does not sync the directory: a file that reappears after a
+// power loss is older than the checkpoint, so Recover removes it.
 func (j *RemoveJob) Run() error {
 	for _, s := range j.segments {
 		s.removalStarted.Store(true)
 		s.awaitIndexRebuild()
 	}
 	if j.whole {
-		for _, s := range j.segments { // a reader may have opened them again since the machine has ended
+		for _, s := range j.segments { // a reader may have reopened the files since the store was closed
 			j.cfg.Files.dropSegment(s)
 		}
 		return RemoveDir(j.cfg.Disk, j.cfg.Dir)
@@ -118,8 +120,7 @@ func (j *RemoveJob) Run() error {
 	return nil
 }
 
-// RemoveDone takes the result of a RemoveJob's Run. After an error the removal is due
-// again.
+// RemoveDone reports the result of a RemoveJob's Run. After an error, the removal is due again.
 func (st *Store) RemoveDone(j *RemoveJob, err error) {
 	if st.removing != j {
 		panic(fmt.Sprintf("segment: group %d: a removal is done that is not in flight", st.cfg.Group))
@@ -133,9 +134,9 @@ func (st *Store) RemoveDone(j *RemoveJob, err error) {
 	st.publish()
 }
 
-// RemoveDir removes the segment files of a group, oldest first, and its directory. It
-// succeeds if there is no such directory. Files that no partition makes are left, with
-// the directory, and the error names one.
+// RemoveDir removes the segment files of a group, oldest first, and then its directory. It succeeds
+// if the directory does not exist. If the directory holds other files, it leaves them and the
+// directory, and returns an error that names one of them.
 func RemoveDir(d disk.Disk, dir string) error {
 	entries, err := d.List(dir)
 	if errors.Is(err, disk.ErrNotExist) {
@@ -145,7 +146,7 @@ func RemoveDir(d disk.Disk, dir string) error {
 		return fmt.Errorf("segment: list %s: %w", dir, err)
 	}
 	ours, foreign := sortNames(entries)
-	if i := slices.Index(foreign, restoreName); i >= 0 { // left by a start that was interrupted
+	if i := slices.Index(foreign, restoreName); i >= 0 { // left by an interrupted RestoreByRename
 		foreign = slices.Delete(foreign, i, i+1)
 		if err := d.Remove(path.Join(dir, restoreName)); err != nil && !errors.Is(err, disk.ErrNotExist) {
 			return fmt.Errorf("segment: remove %s: %w", path.Join(dir, restoreName), err)

@@ -11,7 +11,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Patch is what a damaged file must have at a position: a batch, or the beginning of an index.
+// Patch holds the correct bytes for a corrupt range of a file: one batch of a log, or the start of
+// an index.
 type Patch struct {
 	seg   *segment
 	index bool
@@ -21,13 +22,14 @@ type Patch struct {
 
 func (p *Patch) end() uint64 { return p.pos + uint64(len(p.bytes)) }
 
-// patched reads a log as it will be when its patches, which are in order, are written.
+// patched reads a log as if its patches were already written. The patches are sorted by position.
 type patched struct {
 	file    io.ReaderAt
 	patches []Patch
 }
 
-// ReadAt implements io.ReaderAt. It does not touch the file where a patch is: that may fail.
+// ReadAt implements io.ReaderAt. It does not read the file under a patch, because that read may
+// fail.
 func (f patched) ReadAt(b []byte, off int64) (n int, err error) {
 	for n < len(b) && err == nil {
 		pos, part := uint64(off)+uint64(n), b[n:]
@@ -46,7 +48,8 @@ func (f patched) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// Patch takes the patches of one file, in order. Polls see them from now on, and NextRepair writes them.
+// Patch registers patches for one file, sorted by position. Polls see them at once, and NextRepair
+// writes them.
 func (st *Store) Patch(patches []Patch) {
 	if len(patches) == 0 {
 		return
@@ -65,10 +68,10 @@ func (st *Store) Patch(patches []Patch) {
 	})
 	s.patches = append(kept, patches...)
 	slices.SortFunc(s.patches, func(a, b Patch) int { return cmp.Compare(a.pos, b.pos) })
-	st.Evict(0) // the file may have got its damage from the batch in memory
+	st.Evict(0) // the corruption in the file may have come from the batch in memory
 }
 
-// Patched returns the bytes of the patches that are not durable yet.
+// Patched returns the size in bytes of the patches that are not durable yet.
 func (st *Store) Patched() (size int) {
 	st.dropNeedlessPatches()
 	for _, s := range st.patched {
@@ -95,7 +98,7 @@ type RepairJob struct {
 	patches []Patch
 }
 
-// NextRepair returns the next such job; nil if there is no patch, or a job is in flight.
+// NextRepair returns the next RepairJob, or nil if there are no patches or a job is in flight.
 func (st *Store) NextRepair() *RepairJob {
 	st.dropNeedlessPatches()
 	if st.busy() || len(st.patched) == 0 {
@@ -111,7 +114,8 @@ func (st *Store) NextRepair() *RepairJob {
 	return j
 }
 
-// Run does the job. After an error that wraps ErrSync the host must stop the process.
+// Run writes the patches and syncs the file. After an error that wraps ErrSync, the caller must
+// stop the process.
 func (j *RepairJob) Run() error {
 	held := &j.seg.log
 	if j.Index {
@@ -127,7 +131,8 @@ func (j *RepairJob) Run() error {
 	return j.write(f, j.cfg.Disk)
 }
 
-// RunOn does the job on another disk: that of a stopped node, of which the machine has only a picture.
+// RunOn is Run on another disk. Offline repair needs it: it opens the store on a copy-on-write
+// overlay, but must write to the real disk.
 func (j *RepairJob) RunOn(d disk.Disk) error {
 	cfg := Config{Disk: d, Dir: j.cfg.Dir, Files: NewFileCache(d, 0)}
 	f, err := cfg.reopen(j.File, new(*openFile))
@@ -138,7 +143,8 @@ func (j *RepairJob) RunOn(d disk.Disk) error {
 	return j.write(f, d)
 }
 
-// write writes neighbours with one call: a block that cannot be read can only be written whole.
+// write writes adjacent patches with one call, because an unreadable disk block can only be
+// overwritten as a whole.
 func (j *RepairJob) write(f disk.File, d disk.Disk) error {
 	for rest := j.patches; len(rest) > 0; {
 		pos := rest[0].pos
@@ -156,7 +162,8 @@ func (j *RepairJob) write(f disk.File, d disk.Disk) error {
 	return nil
 }
 
-// reopen opens a file, and makes it if its name is lost. A writer that holds the lost one gets the new one.
+// reopen opens a file by name, and creates it if its directory entry is lost. In that case it also
+// replaces *held, the writer's reference to the lost file.
 func (c *Config) reopen(name string, held **openFile) (*openFile, error) {
 	probe, err := c.Disk.Open(name)
 	if err == nil {
@@ -177,7 +184,7 @@ func (c *Config) reopen(name string, held **openFile) (*openFile, error) {
 	return f, err
 }
 
-// RepairDone takes the result of a RepairJob. After an error its patches are due again.
+// RepairDone reports the result of a RepairJob's Run. After an error, its patches are due again.
 func (st *Store) RepairDone(j *RepairJob, err error) {
 	st.job = nil
 	st.stopOn(err)

@@ -12,16 +12,16 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// ManifestFile is a file that a checkpoint names, and how many bytes of it the checkpoint
-// covers. Decrypted, these bytes are the same on every replica, and they never change.
+// ManifestFile is a file that a manifest lists, and the size of the prefix that the manifest
+// covers. After decryption, these bytes are equal on all replicas, and they never change.
 type ManifestFile struct {
 	Name string
 	Size int64 // bytes
-	log  int   // number of the segment whose log it is, from 1; 0: it is an index
+	log  int   // for a log, the index of its segment plus 1; 0 for an index file
 }
 
-// Files lists the files of a checkpoint, in order: of each segment the log and then the
-// index. dir is the directory of the group.
+// Files lists the files of a manifest in the group's directory dir: for each segment, the log and
+// then the index.
 func (m *Manifest) Files(dir string) []ManifestFile {
 	files := make([]ManifestFile, 0, 2*len(m.Segments))
 	for i := range m.Segments {
@@ -33,9 +33,9 @@ func (m *Manifest) Files(dir string) []ManifestFile {
 	return files
 }
 
-// Verify reads and verifies the messages of a checkpoint that came from another replica. It
-// is called before Restore changes anything here, so that damage on the other replica's disk
-// does not spread. src is as for Restore. The error is a *CorruptionError or one of src.
+// Verify reads and verifies the messages of a checkpoint that another replica has sent. Call it
+// before Restore changes any file, so that corruption on the sender's disk does not spread. src is
+// the same as for Restore. The error is a *CorruptionError or an error of src.
 func Verify(cfg Config, m *Manifest, src io.ReaderAt) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -62,20 +62,19 @@ func Verify(cfg Config, m *Manifest, src io.ReaderAt) error {
 	return nil
 }
 
-// Restore makes the files of a checkpoint that came from another replica, durably. src has
-// their bytes, decrypted, back to back in the order of Files.
+// Restore durably creates the files of a checkpoint that another replica has sent. src holds their
+// decrypted bytes, back to back in the order of Manifest.Files.
 //
-// A crash during Restore does not harm the checkpoint that this replica has: where files are
-// there already, Restore writes the same bytes over them or, if they are encrypted, leaves the
-// batches that are equal as they are. No machine of the group may have a job in flight. The
-// host calls Open next.
+// A crash during Restore does not harm this replica's own checkpoint. Restore overwrites existing
+// bytes only with the same bytes; in an encrypted file, it skips the batches that are already
+// equal. No store of the group may have a job in flight. The caller then opens a new store.
 func Restore(cfg Config, m *Manifest, src io.ReaderAt) error {
 	return restore(cfg, m, src, (*Manifest).restoreFile)
 }
 
-// RestoreByRename is Restore for the start of a process. Syncs may have failed in the process
-// before, so it does not rely on any file that is there: it makes each one anew under another
-// name, syncs it, and renames it. No file of the group may be open.
+// RestoreByRename is Restore for use at startup. A sync may have failed in the previous process, so
+// it relies on no existing file: it writes each file under a temporary name, syncs it and renames
+// it. No file of the group may be open.
 func RestoreByRename(cfg Config, m *Manifest, src io.ReaderAt) error {
 	return restore(cfg, m, src, (*Manifest).restoreByRename)
 }
@@ -104,8 +103,8 @@ func restore(cfg Config, m *Manifest, src io.ReaderAt, file func(*Manifest, *Con
 	return nil
 }
 
-// removeStrays removes the segments that begin within one of the checkpoint. A replica whose
-// state was wrong may have begun such, and Open would refuse them.
+// removeStrays removes the segments that start in the middle of a segment of the manifest. A
+// diverged replica may have created such segments, and Recover would reject them.
 func (m *Manifest) removeStrays(cfg *Config) error {
 	entries, err := cfg.Disk.List(cfg.Dir)
 	if err != nil {
@@ -124,11 +123,10 @@ func (m *Manifest) removeStrays(cfg *Config) error {
 	return nil
 }
 
-// restoreChunk is how much is copied at a time, in bytes.
+// restoreChunk is the number of bytes that are copied at a time.
 const restoreChunk = 1 << 20
 
-// restoreName is the name under which RestoreByRename makes a file, in the directory of the
-// group.
+// restoreName is the temporary file name that RestoreByRename uses in the group's directory.
 const restoreName = "restore.tmp"
 
 func (m *Manifest) restoreByRename(cfg *Config, f ManifestFile, src *io.SectionReader) error {
@@ -146,7 +144,8 @@ func (m *Manifest) restoreByRename(cfg *Config, f ManifestFile, src *io.SectionR
 	return cfg.Disk.Rename(at.Name, f.Name)
 }
 
-// keptSize is the length of a restored file: batches may be placed behind the checkpoint.
+// keptSize returns the size of a restored file, which includes direct writes after the recovery
+// point.
 func (m *Manifest) keptSize(cfg *Config, f ManifestFile) int64 {
 	if f.log == 0 {
 		return f.Size
@@ -154,7 +153,8 @@ func (m *Manifest) keptSize(cfg *Config, f ManifestFile) int64 {
 	return max(f.Size, int64(cfg.directEnd(m.Generation, m.Segments[f.log-1].Base)))
 }
 
-// copyDirectWrites copies what a file has between the checkpoint and end to the file that replaces it.
+// copyDirectWrites copies the bytes of f between the recovery point and end to the named file,
+// which will replace f.
 func copyDirectWrites(cfg *Config, f ManifestFile, name string, end int64) error {
 	if end == f.Size {
 		return nil
@@ -221,9 +221,9 @@ func copyRange(file disk.File, from io.ReaderAt, pos, end int64) error {
 	return nil
 }
 
-// restoreEncrypted encrypts the batches of a segment and writes them, from the first one on
-// that the file does not have. Those before it are not written again: encrypted again they
-// would be other bytes, and a crash could leave a mixture of both.
+// restoreEncrypted encrypts and writes the batches of a segment, starting at the first batch that
+// the file does not already have. It must not rewrite the earlier ones: a new nonce gives other
+// bytes, and a crash could leave a mix of both versions.
 func (m *Manifest) restoreEncrypted(cfg *Config, encryptor *encryptor, file disk.File, i int, src *io.SectionReader) error {
 	w := m.walker(cfg, i, src, nil)
 	same, err := m.sameBatches(cfg, encryptor, i, file, src)
@@ -257,7 +257,7 @@ func (m *Manifest) restoreEncrypted(cfg *Config, encryptor *encryptor, file disk
 	}
 }
 
-// sameBatches returns up to which byte a file has the same batches as src.
+// sameBatches returns the length of the prefix in which file and src have the same batches.
 func (m *Manifest) sameBatches(cfg *Config, encryptor *encryptor, i int, file disk.File, src *io.SectionReader) (same uint64, err error) {
 	size, err := file.Size()
 	if err != nil {
@@ -285,7 +285,7 @@ func (m *Manifest) sameBatches(cfg *Config, encryptor *encryptor, i int, file di
 	return same, nil
 }
 
-// walker walks the log of the i-th segment of a checkpoint, from its beginning.
+// walker returns a walker at the start of segment i of the manifest.
 func (m *Manifest) walker(cfg *Config, i int, file io.ReaderAt, encryptor *encryptor) *walker {
 	s := &m.Segments[i]
 	return &walker{
@@ -294,9 +294,9 @@ func (m *Manifest) walker(cfg *Config, i int, file io.ReaderAt, encryptor *encry
 	}
 }
 
-// Decrypted returns a reader that decrypts a file of a checkpoint, as Restore needs it; nil if
-// the file is not encrypted. Each ReadAt opens the file, and decrypts from the batch on that
-// the index names. The reader may be used by one goroutine at a time.
+// Decrypted returns a reader for the plaintext of a file of the manifest, which is the form that
+// Restore needs. It returns nil if the file is not encrypted. Each ReadAt opens the file, and
+// starts decrypting at the nearest indexed batch. The reader is not safe for concurrent use.
 func (m *Manifest) Decrypted(cfg Config, f ManifestFile) (io.ReaderAt, error) {
 	cfg, err := cfg.withDefaults()
 	encryptor := cfg.encryptor(m.Generation)
@@ -306,7 +306,7 @@ func (m *Manifest) Decrypted(cfg Config, f ManifestFile) (io.ReaderAt, error) {
 	return &decryptedLog{cfg: &cfg, manifest: m, at: f.log - 1, encryptor: encryptor}, nil
 }
 
-// decryptedLog is the result of Opened: the decrypted log of a segment.
+// decryptedLog is the reader that Manifest.Decrypted returns.
 type decryptedLog struct {
 	cfg       *Config
 	manifest  *Manifest
@@ -334,8 +334,8 @@ func (o *decryptedLog) ReadAt(b []byte, off int64) (int, error) {
 	return w.copyFrom(b, off)
 }
 
-// copyFrom fills b with the decrypted log, from byte off on. The walker must be at off or
-// before it.
+// copyFrom fills b with the decrypted log, starting at byte off. The walker must be at or before
+// off.
 func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 	for n < len(b) {
 		record, _, err := w.record()
@@ -357,8 +357,8 @@ func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-// entry returns the index entry from which byte off of the log is reached; found is false if
-// the index has none that verifies.
+// entry returns the last index entry at or before byte off of the log. found is false if the index
+// has no such valid entry.
 func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) {
 	f, err := o.cfg.source(byName).open(s.indexName)
 	if err != nil {
@@ -369,22 +369,23 @@ func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) 
 	return e, found && err == nil
 }
 
-// SegmentBytes returns how many bytes of segment i are sent to another replica: those of
-// the log and then those of the index.
+// SegmentBytes returns how many bytes a state transfer sends for segment i: its log and its index.
 func (m *Manifest) SegmentBytes(i int) int64 {
 	return int64(m.Segments[i].Size) + indexPos(m.Segments[i].Entries)
 }
 
-// ReadLocal reads what this replica has of segment i of a checkpoint that another replica made,
-// so that it need not be sent over the network. It passes the bytes of the log and then those
-// of the index to write, in order. Each record of the log is verified, and the index is derived
-// from them. Present stops without an error where the log ends or does not verify, and at
-// the offset below (see Store.WrittenBelow): the rest has to come from others. The bytes are
-// valid during the call of write. The only errors are those of write.
+// ReadLocal reads the local copy of segment i of another replica's manifest, so that a state
+// transfer can skip those bytes. It passes the bytes of the log and then those of the index to
+// write, in order; they are valid only during the call. It verifies every record, and derives the
+// index from the records.
+//
+// ReadLocal stops without an error where the log ends or is corrupt, and at the offset below (see
+// Store.WrittenBelow). The rest must come from the other replica. It returns only the errors of
+// write.
 func (m *Manifest) ReadLocal(cfg Config, i int, below uint64, write func(b []byte) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
-		return nil // the caller installs the checkpoint next, which refuses this Config
+		return nil // the caller installs the checkpoint next, which reports the invalid Config
 	}
 	seg := newSegment(&cfg, m.Generation, m.Segments[i].Base)
 	file, err := cfg.source(byName).open(seg.logName)

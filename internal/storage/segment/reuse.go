@@ -2,37 +2,38 @@ package segment
 
 import "slices"
 
-// A sync of blocks that were written before is much cheaper than one of new blocks. So while a
-// partition places batches, the files of segments that retention has dropped become its next
-// segments.
+// reuse recycles log files. Syncing overwritten blocks is much cheaper than syncing newly allocated
+// ones. So while a partition uses direct writes, the logs of segments that retention has dropped
+// become spares, and later the logs of new segments.
 //
-//   - A file is a spare only when it could be removed: a settled checkpoint does not name it. It
-//     keeps its old name until it is used, so a start removes it as any other of its kind.
-//   - It stays in its partition and generation. Its old records have lower offsets than any new
-//     one, so a reader of either segment refuses those of the other.
-//   - What is left of the old records is cut when the segment is full, or the partition rests.
+//   - A file becomes a spare only when it could be removed, that is, when the durable checkpoint
+//     does not list it. It keeps its old name until it is used, so recovery removes it like any
+//     other obsolete file.
+//   - A spare stays in its partition and generation. Its old records have lower offsets than any
+//     new record, so a reader of either segment rejects the records of the other.
+//   - The remaining old records are truncated when the segment is full, or by Quiesce.
 type reuse struct {
 	on      bool
-	begun   int        // segments since the last removal: as many files are worth keeping, and one more
-	spares  []*segment // whose logs wait to be written again
-	dropped []*segment // spares whose logs are to be removed after all
+	begun   int        // segments started since the last removal; that many spares, plus one, are kept
+	spares  []*segment // dropped segments whose logs wait for reuse
+	dropped []*segment // former spares whose logs must be removed
 }
 
-// sparesMax bounds the spares of a partition, so that a large deletion makes room.
+// sparesMax bounds the spares of a partition, so that a large deletion still frees disk space.
 const sparesMax = 8
 
-// KeepSpares has files kept for new segments from now on, until DropSpares or Rest.
+// KeepSpares turns the reuse of log files on, until DropSpares or Quiesce.
 func (st *Store) KeepSpares() { st.reuse.on = !st.cfg.Preallocate }
 
-// DropSpares makes the removal of the kept files due.
+// DropSpares turns the reuse of log files off, and schedules the spares for removal.
 func (st *Store) DropSpares() {
 	r := &st.reuse
 	r.on, r.spares, r.dropped = false, nil, append(r.dropped, r.spares...)
 }
 
-// Quiesce is DropSpares, and makes it due to cut what the newest segment has behind its last message:
-// old records, or batches of replaced operations. Each batch that was placed must be applied, or
-// durably dropped from the log.
+// Quiesce calls DropSpares, and schedules the truncation of any bytes after the last message of the
+// active segment: old records of a reused file, or direct writes of replaced operations. Every
+// directly written batch must be applied, or durably removed from the write-ahead log.
 func (st *Store) Quiesce() {
 	st.DropSpares()
 	st.reuse.begun = 0
@@ -41,7 +42,7 @@ func (st *Store) Quiesce() {
 	}
 }
 
-// idleTruncation returns the segment that Rest wants cut; nil if there is none.
+// idleTruncation returns the segment whose truncation Quiesce has scheduled, or nil.
 func (st *Store) idleTruncation() *segment {
 	if s := st.segments.active(); s != nil && s.truncateDue {
 		return s
@@ -49,7 +50,7 @@ func (st *Store) idleTruncation() *segment {
 	return nil
 }
 
-// hasExcess reports whether the file may have bytes behind the committed ones.
+// hasExcess reports whether the log file may have bytes after the committed ones.
 func (s *segment) hasExcess() bool { return s.reused || s.directEnd > s.size }
 
 // worthKeeping picks the segments of a removal whose logs become spares.
@@ -65,7 +66,7 @@ func (r *reuse) worthKeeping(due []*segment) (kept []*segment) {
 	return kept
 }
 
-// addSpares takes the logs that a removal has left.
+// addSpares takes over the logs that a removal has kept.
 func (r *reuse) addSpares(kept []*segment, generation uint64) {
 	for _, s := range kept {
 		if r.on && s.generation == generation {
@@ -76,7 +77,8 @@ func (r *reuse) addSpares(kept []*segment, generation uint64) {
 	}
 }
 
-// spareFor gives a spare to a segment that has no file yet; nil if it needs none, or there is none.
+// spareFor assigns a spare to a segment that has no file yet. It returns nil if the segment needs
+// no spare, or if there is none.
 func (r *reuse) spareFor(s *segment) *segment {
 	if s.created || s.createTried || len(r.spares) == 0 {
 		return nil
@@ -86,8 +88,8 @@ func (r *reuse) spareFor(s *segment) *segment {
 	return spare
 }
 
-// renameSpare makes the spare of a chunk the log of its segment. If that fails, openLog makes a
-// file as ever, and the spare is removed later.
+// renameSpare renames the spare of a chunk to the log of its segment. If that fails, openLog
+// creates a new file as usual, and the spare is removed later.
 func (j *WriteJob) renameSpare(c *chunk) {
 	if c.spare == nil || c.seg.createTried {
 		return

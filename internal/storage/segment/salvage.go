@@ -10,10 +10,11 @@ import (
 	"galgo/internal/batch"
 )
 
-// scanBlock is the unit, in bytes, in which a device fails to read.
+// scanBlock is the granularity of read errors on a device, in bytes.
 const scanBlock = 4 << 10
 
-// salvageReader is a walker that expects damage: it blames only the batches that are hit, and finds those behind them.
+// salvageReader is a walker that expects corruption. It reports only the affected batches as
+// corrupt, and can find the valid batches after them.
 type salvageReader struct {
 	walker
 	boundaries func() []indexEntry
@@ -34,7 +35,7 @@ func (r *salvageReader) moveTo(pos, offset uint64) {
 	}
 }
 
-// seek goes to the last known border that is not behind the target.
+// seek moves to the last known batch boundary at or before the target.
 func (r *salvageReader) seek(t target) {
 	r.moveTo(0, r.seg.base)
 	if e, found := searchEntries(r.boundaries(), t); found {
@@ -42,10 +43,11 @@ func (r *salvageReader) seek(t target) {
 	}
 }
 
-// batch returns the next batch, decrypted and verified. There must be one. After an error the rover has not moved.
+// batch returns the next batch, decrypted and verified. The reader must not be at its end. After an
+// error, its position is unchanged.
 func (r *salvageReader) batch() ([]byte, error) {
 	b, err := r.try()
-	if err != nil { // the window may have reached into a bad block, or over the end of a short file
+	if err != nil { // the window may have extended into a bad block, or past the end of a short file
 		r.readSize = 0
 		b, err = r.try()
 	}
@@ -60,7 +62,7 @@ func (r *salvageReader) try() ([]byte, error) {
 	b, _, err := r.record()
 	if err == nil && r.encryptor != nil {
 		if b, err = r.decrypt(b); err == nil {
-			err = batch.Batch(b).Validate() // it may have been damaged before it was encrypted
+			err = batch.Batch(b).Validate() // the batch may have been corrupted before it was encrypted
 		}
 	}
 	if err != nil {
@@ -70,7 +72,7 @@ func (r *salvageReader) try() ([]byte, error) {
 	return b, nil
 }
 
-// skipCorrupt goes from a damaged batch to the next sound one, or to the end.
+// skipCorrupt moves from a corrupt batch to the next valid batch, or to the end.
 func (r *salvageReader) skipCorrupt() {
 	for r.skipBatch(); r.pos < r.end; r.skipBatch() {
 		ahead := *r
@@ -80,7 +82,7 @@ func (r *salvageReader) skipCorrupt() {
 	}
 }
 
-// skipBatch goes from a damaged batch to the next border that can be found, or to the end.
+// skipBatch moves from a corrupt batch to the next batch boundary that it can find, or to the end.
 func (r *salvageReader) skipBatch() {
 	boundaries, limit := r.boundaries(), indexEntry{pos: r.end, offset: r.next}
 	if i := sort.Search(len(boundaries), func(i int) bool { return boundaries[i].pos > r.pos }); i < len(boundaries) {
@@ -96,8 +98,9 @@ func (r *salvageReader) skipBatch() {
 	r.moveTo(found.pos, found.offset)
 }
 
-// scan searches for a header from which headers lead to limit without a gap; limit itself if there is none. A sound
-// batch alone would prove nothing: it may be the payload of a message.
+// scan searches for a header from which an unbroken chain of headers leads to limit. It returns
+// limit if there is none. A single valid batch would prove nothing, because it could be the payload
+// of a message.
 func (r *salvageReader) scan(limit indexEntry) indexEntry {
 	buf := make([]byte, scanBlock+batch.HeaderSize)
 	for pos := r.pos + batch.HeaderSize; pos < limit.pos; {
@@ -120,7 +123,8 @@ func (r *salvageReader) scan(limit indexEntry) indexEntry {
 	return limit
 }
 
-// follow goes from header to header. It returns the position of the last one, and whether that ends at limit.
+// follow follows a chain of headers. It returns the position of the last header, and whether that
+// batch ends exactly at limit.
 func (r *salvageReader) follow(pos uint64, h recordHead, limit indexEntry) (uint64, bool) {
 	for pos+h.length < limit.pos {
 		after, ok := r.headAt(pos + h.length)
@@ -143,12 +147,12 @@ func (r *salvageReader) plausible(h *recordHead) bool {
 	return h.partition == r.partition && h.time > r.time && h.count > 0 && h.length > batch.HeaderSize && h.length <= RecordMax
 }
 
-// ReadOrSuspect is Read for a caller that can have damage mended. With an error it returns the batch that is to blame,
-// unless the plan is stale or lenient.
+// ReadOrSuspect is Read for a caller that can request a repair. With an error, it returns the
+// position of the batch that caused it, unless the plan is stale or lenient.
 func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 	final := func(err error) bool { return err == nil || p.lenient || errors.Is(err, ErrStale) }
 	err := p.Read(r)
-	if !final(err) { // Read takes large pieces and may rebuild an index: it also fails on what the poll does not need
+	if !final(err) { // Read uses large windows and may rebuild an index, so it can fail on bytes that the poll does not need
 		p.salvage = true
 		err = p.Read(r)
 	}
@@ -158,10 +162,10 @@ func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 	return new(p.suspect), err
 }
 
-// Lenient reports whether the plan was made for PollRequest.Lenient.
+// Lenient reports whether the plan was made with Query.Lenient.
 func (p *Plan) Lenient() bool { return p.lenient }
 
-// salvageSpan is readSpan for a segment that has patches or damage.
+// salvageSpan is readSpan for a segment that has patches or corruption.
 func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 	x := Scanner{span: *s, cfg: p.cfg}
 	err = x.with(byName, Position{}, func(r *salvageReader) error {
@@ -172,7 +176,7 @@ func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 			case err == nil:
 				full = p.wants(&head) && into.add(p, slices.Clone(b), &head)
 			case p.lenient && into.Count > 0:
-				full = true // the next poll begins at the damage, and is told
+				full = true // the next poll starts at the corrupt batch, and gets the error
 			case !p.lenient || !r.skipBefore(p.want):
 				return err
 			}
@@ -182,7 +186,8 @@ func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 	return full, err
 }
 
-// skipBefore hops, and reports whether all that it has passed is known to lie before the target.
+// skipBefore skips a corrupt batch, and reports whether all skipped messages are known to be before
+// the target.
 func (r *salvageReader) skipBefore(t target) bool {
 	r.skipBatch()
 	if r.pos >= r.end {
@@ -193,5 +198,5 @@ func (r *salvageReader) skipBefore(t target) bool {
 	}
 	ahead := *r
 	_, err := ahead.batch()
-	return err != nil || ahead.time <= t.value // after an error the next hop decides
+	return err != nil || ahead.time <= t.value // after an error, the next call decides
 }

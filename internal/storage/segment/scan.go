@@ -12,17 +12,18 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// CopyBytes is how much one replica asks another for at a time. The batch that passes it is the last.
+// CopyBytes is the number of bytes that one replica requests from another at a time. The batch that
+// crosses this limit is the last of a Copy.
 const CopyBytes = 1 << 20
 
-// Position is a position in a segment. It means the same on every replica.
+// Position is a position in a segment. It refers to the same batch on every replica.
 type Position struct {
 	Generation, Base uint64 // of the segment
 	Pos              uint64 // bytes
-	Offset           uint64 // of the batch that begins there; not set in a mere suspicion
+	Offset           uint64 // of the batch that starts at Pos; 0 if only the byte position is known
 }
 
-// SameSegment reports whether both are in one file.
+// SameSegment reports whether both positions are in the same segment.
 func (s Position) SameSegment(o Position) bool {
 	return s.Generation == o.Generation && s.Base == o.Base
 }
@@ -31,15 +32,16 @@ func (s *segment) position(pos, offset uint64) Position {
 	return Position{s.generation, s.base, pos, offset}
 }
 
-// Scanner reads the committed batches of one segment, as of the moment when it was made. Its methods
-// change no file, and may run on any goroutine. They fail with ErrStale if the segment is gone.
+// Scanner reads the batches that were committed in one segment when the scanner was made, for the
+// scrub and for repair. Its methods change no file, and may run on any goroutine. They fail with
+// ErrStale if the segment has been dropped.
 type Scanner struct {
 	span
 	cfg       *Config
-	unwritten []tailBatch // behind the end of the span
+	unwritten []tailBatch // batches in memory that follow the span
 }
 
-// Scan returns the examination of the segment of a spot; nil if there is no such segment.
+// Scan returns a scanner for the segment of a position, or nil if there is no such segment.
 func (st *Store) Scan(at Position) *Scanner {
 	s := st.segmentFrom(at)
 	if s == nil || s.base != at.Base {
@@ -54,7 +56,8 @@ func (st *Store) Scan(at Position) *Scanner {
 	return x
 }
 
-// Seek returns at if its segment is retained, or else the beginning of the next one; false if there is none.
+// Seek returns at if its segment is retained, and otherwise the start of the next segment. It
+// returns false if there is none.
 func (st *Store) Seek(at Position) (Position, bool) {
 	s := st.segmentFrom(at)
 	if s != nil && (s.base != at.Base || at.Pos == 0) {
@@ -74,33 +77,34 @@ func (st *Store) segmentFrom(at Position) *segment {
 	return st.segments[i]
 }
 
-// On returns the examination of the files on another disk: see RepairJob.RunOn.
+// On returns a scanner that reads the same files from another disk; see RepairJob.RunOn.
 func (x *Scanner) On(d disk.Disk) *Scanner {
 	cfg := *x.cfg
 	cfg.Disk = d
 	return &Scanner{x.span, &cfg, x.unwritten}
 }
 
-// File is the name of the segment's log.
+// File returns the name of the segment's log file.
 func (x *Scanner) File() string { return x.seg.logName }
 
-// End is the position up to which the file must have batches.
+// End returns the position up to which the file must hold valid batches.
 func (x *Scanner) End() uint64 { return x.end }
 
-// RangeSum is the hash of the decrypted batches from some spot up to End.
+// RangeSum is the hash of the decrypted batches from the start of a scan up to position End.
 type RangeSum struct {
 	End uint64
 	Sum [16]byte
 }
 
-// ScanResult is a run of sound batches.
+// ScanResult describes a run of valid batches.
 type ScanResult struct {
-	Sums    []RangeSum // up to the end of each
-	Corrupt *Position  // the damage that has ended it, if any
-	Next    Position   // behind the batches, and behind that damage
+	Sums    []RangeSum // one for each batch
+	Corrupt *Position  // the corrupt batch that ended the run, if any
+	Next    Position   // after the run, and after that corrupt range
 }
 
-// Check reads from the device the batches that begin at from or behind it, and before until.
+// Check verifies the batches that start at or after from, and before position until. It bypasses
+// the page cache.
 func (x *Scanner) Check(from Position, until uint64) (s ScanResult, err error) {
 	err = x.with(fromDevice, from, func(r *salvageReader) error {
 		h := xxh3.New()
@@ -117,20 +121,21 @@ func (x *Scanner) Check(from Position, until uint64) (s ScanResult, err error) {
 	return s, err
 }
 
-// Copy is a run of decrypted batches that a replica has.
+// Copy is a run of decrypted batches from one replica.
 type Copy struct {
 	Replica uint8
 	From    Position
 	Batches []byte
 }
 
-// Copy reads sound batches for another replica, up to the first damage. If that is at from, they begin behind it.
+// Copy reads valid batches for another replica, up to the first corrupt batch, whose position it
+// also returns. If the batch at from is corrupt, the copy starts after the corrupt range.
 func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
 	err = x.with(byName, from, func(r *salvageReader) error {
 		take := func() *Position {
 			c.From = r.position()
 			return x.each(r, r.pos+CopyBytes, func(b []byte) {
-				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last can be so large
+				if len(c.Batches) == 0 || len(c.Batches)+len(b) <= ReplyMax { // only the last batch can exceed the limit
 					c.Batches = append(c.Batches, b...)
 				}
 			})
@@ -144,7 +149,8 @@ func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
 	return c, corrupt, err
 }
 
-// each visits the batches that begin before until, in the file and then in memory, and returns where damage stops it.
+// each visits the batches that start before until, first in the file and then in memory. It returns
+// the position of the corrupt batch that stopped it, or nil.
 func (x *Scanner) each(r *salvageReader, until uint64, visit func([]byte)) *Position {
 	for r.pos < min(until, x.end) {
 		b, err := r.batch()
@@ -162,8 +168,9 @@ func (x *Scanner) each(r *salvageReader, until uint64, visit func([]byte)) *Posi
 	return nil
 }
 
-// BatchStart returns where to begin with a suspicion about a position: at the batch or the damage that has the byte
-// before it. That batch may be the wrong one, and have led the reader astray by its length.
+// BatchStart returns the position at which to start checking when pos is suspect: the start of the
+// batch or corrupt range that holds the byte before pos. That preceding batch may be the faulty
+// one, since a wrong length would have sent the reader to pos.
 func (x *Scanner) BatchStart(pos uint64) (at Position, err error) {
 	err = x.with(byName, Position{}, func(r *salvageReader) error {
 		r.seek(target{byPosition: true, value: max(pos, 1) - 1})
@@ -178,13 +185,14 @@ func (x *Scanner) BatchStart(pos uint64) (at Position, err error) {
 	return at, err
 }
 
-// CheckIndex reads the synced part of the index from the device. If that is damaged it returns a new one, for which
-// it reads the whole log. It fails if the log is damaged too.
+// CheckIndex verifies the synced part of the index, bypassing the page cache. If it is corrupt,
+// CheckIndex reads the whole log and returns a patch with a new index. It fails if the log is
+// corrupt too.
 func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 	if x.onDisk == 0 {
 		return nil, nil
 	}
-	for range 2 { // one failed read is no damage
+	for range 2 { // a single failed read does not count as corruption
 		if entries, header := x.storedEntries(fromDevice); header && len(entries) == int(x.onDisk) {
 			return nil, nil
 		}
@@ -202,7 +210,7 @@ func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 	return patches, err
 }
 
-// storedEntries returns the entries of the index file that verify, and whether its header does.
+// storedEntries returns the valid entries of the index file, and whether its header is valid.
 func (x *Scanner) storedEntries(mode readMode) (entries []indexEntry, header bool) {
 	f, err := x.cfg.source(mode).open(x.seg.indexName)
 	if err != nil {
@@ -210,7 +218,7 @@ func (x *Scanner) storedEntries(mode readMode) (entries []indexEntry, header boo
 	}
 	defer f.Close()
 	b := make([]byte, indexPos(x.onDisk))
-	_, _ = f.ReadAt(b, 0) // what is not read stays zero, and does not verify
+	_, _ = f.ReadAt(b, 0) // bytes that are not read stay zero, and fail their checksum
 	id := x.seg.indexIdentity(x.cfg.IndexInterval)
 	seed := id.seed()
 	for i := range x.onDisk {
@@ -221,14 +229,14 @@ func (x *Scanner) storedEntries(mode readMode) (entries []indexEntry, header boo
 	return entries, bytes.HasPrefix(b, id.appendHeader(nil))
 }
 
-// boundaries returns the borders of batches that are known without the log.
+// boundaries returns the batch boundaries that the index provides without a read of the log.
 func (x *Scanner) boundaries() []indexEntry {
 	stored, _ := x.storedEntries(byName)
 	return slices.DeleteFunc(append(stored, x.memIndex...), func(e indexEntry) bool { return e.pos >= x.end })
 }
 
-// with gives read a rover at a spot. It opens the file by its name, as one that is kept open may have lost that.
-// A missing file reads as an empty one.
+// with calls read with a salvageReader at a position. The mode must not be cached, because a cached
+// file may have lost its directory entry. A missing file reads as an empty one.
 func (x *Scanner) with(mode readMode, at Position, read func(*salvageReader) error) error {
 	var file io.ReaderAt = bytes.NewReader(nil)
 	f, err := x.cfg.source(mode).open(x.seg.logName)
@@ -239,7 +247,7 @@ func (x *Scanner) with(mode readMode, at Position, read func(*salvageReader) err
 	if err == nil || errors.Is(err, disk.ErrNotExist) {
 		err = read(x.salvageReader(patched{file, x.patches}, at))
 	}
-	if x.seg.gone.Load() { // its file may be that of another segment by now
+	if x.seg.gone.Load() { // the file may have been reused for another segment
 		return ErrStale
 	}
 	return err

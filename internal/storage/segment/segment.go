@@ -13,10 +13,10 @@ const (
 	indexSuffix = ".index"
 )
 
-// segment is a file of consecutive batches, and the index beside it. The batch that
-// reaches or passes the segment size is the last one, unless OpSeal ends the segment
-// before. So the place of each batch follows from the committed operations alone:
-// it is known before any byte is written, and is the same on every replica.
+// segment is a log file of consecutive batches, and its index. The batch that reaches the segment
+// size is the last one, unless Store.Seal ends the segment earlier. The position of each batch
+// therefore follows from the committed operations alone: it is known before any byte is written,
+// and is the same on every replica.
 type segment struct {
 	group      uint64
 	generation uint64
@@ -24,47 +24,47 @@ type segment struct {
 	logName    string
 	indexName  string
 
-	// The fields from here to removed belong to the loop. Sizes and positions are
+	// The fields from size to droppedAt belong to the store's goroutine. Sizes and positions are in
 	// bytes of the log.
 	size    uint64 // of committed records, written or not
 	last    uint64 // offset of the last message
-	time    uint64 // µs, of the last batch: the highest
+	time    uint64 // timestamp of the last batch, in µs
 	sealed  bool   // takes no more batches
 	indexed uint64 // position of the last indexed record
-	// The index has onDisk entries that are only in its file, followed by those in
-	// fresh. The first memIndexWritten of fresh are in the file too. fresh is only
-	// appended to, so plans may keep slices of it.
+	// The index consists of onDisk entries that are only in its file, followed by the entries in
+	// memIndex. The first memIndexWritten of those are in the file too. memIndex is append-only, so
+	// plans may keep slices of it.
 	onDisk          uint32
 	memIndex        []indexEntry
 	memIndexWritten int
 	dirty           bool    // in Store.unsynced: written since the last sync
-	nameDurable     bool    // the file exists, and its name is durable
-	directEnd       uint64  // no batch was placed behind this position
-	reused          bool    // the file was that of an older segment, and may still have records of it
-	truncateDue     bool    // the file is to be cut behind its last message: nothing is placed until then
-	patches         []Patch // of the log, in order; replaced and never changed, so plans may keep them
+	nameDurable     bool    // the log exists, and its directory entry is durable
+	directEnd       uint64  // no direct write extends past this position
+	reused          bool    // the log belonged to an older segment, and may still hold its records
+	truncateDue     bool    // the log must be truncated after its last message; no direct writes until then
+	patches         []Patch // of the log, sorted; copy-on-write, so plans may keep the slice
 	newIndex        []Patch // the patch of the index, if any
-	droppedAt       uint64  // op that purged or truncated it
+	droppedAt       uint64  // op that dropped the segment
 
-	// gone says that the segment was purged, truncated or removed, or its machine
-	// closed: a reader that then misses something in its files has found no damage.
+	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
+	// its files reports ErrStale instead of corruption.
 	gone atomic.Bool
-	// removalStarted says that its removal has begun. Its log may still be there, as a spare.
+	// removalStarted is set when a RemoveJob starts on the segment. Its log may remain as a spare.
 	removalStarted atomic.Bool
 
-	// log and index are held open from the first write until a sync, so that the
-	// sync sees the errors of the writes. tried says that the making of the log
-	// was begun, made that it succeeded. These fields belong to the job in flight,
-	// or to the loop if there is none.
+	// log and index stay open from the first write until a sync, so that the sync reports the
+	// errors of the writes. createTried is set before the log is created, and created after
+	// success. These fields belong to the job in flight, or to the store's goroutine if there is
+	// none.
 	log, index           *openFile
 	createTried, created bool
 
-	// indexMu serialises writers of the index file: the write job appends entries,
-	// and readers mend the entries before them.
+	// indexMu serialises writes to the index file: the write job appends entries, and readers
+	// rebuild the entries before them.
 	indexMu sync.Mutex
 }
 
-// newSegment makes an empty segment and names its files. It touches no file.
+// newSegment returns an empty segment. It does no I/O.
 func newSegment(cfg *Config, generation, base uint64) *segment {
 	return &segment{
 		group: cfg.Group, generation: generation, base: base,
@@ -105,8 +105,8 @@ func (s *segment) release() {
 	s.log, s.index = nil, nil
 }
 
-// awaitIndexRebuild waits until no reader is mending the index of a segment that is
-// gone. Later readers see that it is gone and do not mend.
+// awaitIndexRebuild waits until no reader is rebuilding the index. The segment must be gone, so
+// that later readers start no rebuild.
 func (s *segment) awaitIndexRebuild() {
 	s.indexMu.Lock()
 	defer s.indexMu.Unlock()

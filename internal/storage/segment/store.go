@@ -135,14 +135,15 @@ func (st *Store) Purge(generation, op uint64) {
 // job is a *WriteJob, a *SyncJob or a *RepairJob.
 type job interface{ Run() error }
 
-// active returns the segment that takes the next batch, a new one if need be.
+// active returns the segment that takes the next batch. It starts a new segment at base if
+// necessary.
 func (st *Store) active(base uint64) *segment {
 	if s := st.segments.active(); s != nil {
 		return s
 	}
 	seg := newSegment(&st.cfg, st.generation, base)
 	seg.directEnd = st.cfg.directEnd(st.generation, base)
-	if seg.directEnd > 0 { // Open has kept its file
+	if seg.directEnd > 0 { // Recover has kept its file
 		seg.created, seg.nameDurable = true, true
 	}
 	st.segments = append(st.segments, seg)
@@ -150,7 +151,7 @@ func (st *Store) active(base uint64) *segment {
 	return seg
 }
 
-// discard marks segments as gone since the current op.
+// discard marks segments as dropped by op, and queues their files for removal.
 func (st *Store) discard(segments []*segment, op uint64) {
 	for _, s := range segments {
 		s.droppedAt = op
@@ -160,11 +161,12 @@ func (st *Store) discard(segments []*segment, op uint64) {
 	}
 }
 
-// Unwritten returns the bytes of committed batches that no file has yet.
+// Unwritten returns the size in bytes of the committed batches that are not written to a segment
+// file yet.
 func (st *Store) Unwritten() uint64 { return st.tail.unwrittenBytes }
 
-// WrittenBelow returns the offset below which the files have the committed messages. What they
-// have behind it may never be committed.
+// WrittenBelow returns the offset below which all committed messages are in the files. Batches that
+// the files hold from that offset on may never be committed.
 func (st *Store) WrittenBelow() uint64 {
 	if unwritten := st.tail.unwritten(); len(unwritten) > 0 {
 		return unwritten[0].base
@@ -172,8 +174,8 @@ func (st *Store) WrittenBelow() uint64 {
 	return st.next
 }
 
-// Evict drops written batches from memory until at most keep bytes are left. The host
-// calls it to take memory back from idle partitions.
+// Evict drops written batches from memory until at most keep bytes are left. The shard calls it to
+// reclaim memory from idle partitions.
 func (st *Store) Evict(keep int) {
 	st.tail.evict(max(keep, 0))
 	st.publish()

@@ -2,17 +2,17 @@ package segment
 
 import "fmt"
 
-// SyncJob writes all unwritten batches and syncs the segments. When it has succeeded,
-// its checkpoint may be made durable.
+// SyncJob writes all unwritten batches and syncs the segments. Once it has succeeded, a checkpoint
+// with the Manifest at the time of BeginSync may be stored.
 type SyncJob struct {
 	write    *WriteJob
 	segments []*segment // to sync, oldest first
 	newNames bool       // the directory has to be synced as well
 }
 
-// BeginSync starts a checkpoint at the last applied operation. It returns nil
-// if a job is in flight. Operations may be applied while the job runs; they are not
-// in the checkpoint.
+// BeginSync returns a job that makes all appended batches durable. It returns nil if a job is in
+// flight, a sync has failed, or the store is closed. Batches may be appended while the job runs; it
+// does not cover them.
 func (st *Store) BeginSync() *SyncJob {
 	if st.busy() {
 		return nil
@@ -33,8 +33,8 @@ func (st *Store) BeginSync() *SyncJob {
 	return j
 }
 
-// Run writes, then syncs logs, indexes and the directory. After an error that wraps
-// ErrSync the host must stop the process; after any other Run may be called again.
+// Run writes the batches, and then syncs the logs, the indexes and the directory. After an error
+// that wraps ErrSync, the caller must stop the process. After any other error, Run may be retried.
 func (j *SyncJob) Run() error {
 	if err := j.write.Run(); err != nil {
 		return err
@@ -59,8 +59,8 @@ func (j *SyncJob) fail(name string, err error) error {
 	return fmt.Errorf("%w: group %d: %s: %w", ErrSync, j.write.cfg.Group, name, err)
 }
 
-// SyncDone takes the result of a SyncJob's Run. After a failed sync the machine
-// writes nothing more.
+// SyncDone reports the result of a SyncJob's Run. After a failed sync, the store starts no more
+// jobs.
 func (st *Store) SyncDone(j *SyncJob, err error) {
 	if st.job != job(j) {
 		panic(fmt.Sprintf("segment: group %d: a sync is done that is not in flight", st.cfg.Group))
@@ -81,9 +81,9 @@ func (st *Store) synced(j *SyncJob) {
 		s.forgetSynced()
 	}
 	st.newNames = false
-	clear(st.unsynced) // nothing was written during the job; segments that it left out are gone
+	clear(st.unsynced) // no write ran during the job, and the segments that it skipped are dropped
 	st.unsynced = st.unsynced[:0]
 }
 
-// Err returns the error of the sync after which the machine stopped writing, or nil.
+// Err returns the error of the failed sync that stopped the store, or nil.
 func (st *Store) Err() error { return st.failure }

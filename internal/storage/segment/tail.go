@@ -7,33 +7,33 @@ import (
 
 // tailBatch is a batch of the tail.
 type tailBatch struct {
-	body   []byte // the record, shared: never changed
+	body   []byte // shared with readers; never modified
 	base   uint64
 	count  uint32
 	time   uint64
 	seg    *segment
 	pos    uint64   // of the record in its segment
-	direct bool     // it is there already
-	sum    [16]byte // see Entry.BodySum
+	direct bool     // a direct write has already stored it
+	sum    [16]byte // see Batch.Sum
 	op     uint64
 }
 
 func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }
 
-// tail holds the newest committed batches in memory, without a gap up to the last
-// one: those that are not written to their segment yet and, before them, some that
-// are written and are kept for polls.
+// tail holds the newest committed batches in memory, without a gap up to the last one. It has all
+// batches that are not yet written to their segment and, before them, some written batches as a
+// cache for polls.
 //
-// Batches are numbered in sequence. The numbers only grow, so a job can say up to
-// which batch it has written even if older ones were dropped meanwhile. Invariant:
-// first <= written <= first+len(live()).
+// Batches are numbered in sequence. The numbers only increase, so a job can report up to which
+// batch it has written even if older batches were dropped in the meantime. Invariant: first <=
+// written <= first+len(live()).
 type tail struct {
 	items   []tailBatch
 	head    int    // items[:head] were dropped
 	first   uint64 // number of items[head]
 	written uint64 // number of the first batch that is not written
 	bytes   int    // of all bodies
-	before  uint64 // µs, of the batch before the front; 0 if there is none
+	before  uint64 // timestamp of the batch before the front, in µs; 0 if there is none
 
 	unwrittenBytes    uint64
 	unwrittenMessages uint64
@@ -115,7 +115,7 @@ func (t *tail) pop() {
 	}
 }
 
-// clear drops all batches. The numbers go on, so that a job in flight stays valid.
+// clear drops all batches. The numbering continues, so that a job in flight stays valid.
 func (t *tail) clear() {
 	clear(t.items)
 	end := t.end()
@@ -151,8 +151,8 @@ func (t *tail) find(want target) (i int, ok bool) {
 	return t.findOffset(want.value), want.value >= front.base
 }
 
-// fileEnd returns how many bytes of a segment's log are read from its file: those before
-// the tail. They are all written.
+// fileEnd returns how many bytes of a segment are before the tail, and so must be read from its
+// file. All of them are written.
 func (t *tail) fileEnd(s *segment) uint64 {
 	if t.len() == 0 {
 		return s.size

@@ -10,14 +10,15 @@ import (
 	"galgo/internal/batch"
 )
 
-// A batch may stay in memory for days. Readers and write jobs verify it, off the loop, and
-// raise Store.suspect if it has changed. The host then calls CheckTail.
+// A batch may stay in memory for days, long enough for a bit to flip. Readers and write jobs
+// therefore verify it, on their own goroutines, and set Store.suspect on a mismatch. The shard then
+// calls CheckTail.
 
-// ErrTailCorrupt: a job wrote nothing, as one of its batches has changed in memory.
+// ErrTailCorrupt means that a job wrote nothing, because one of its batches is corrupt in memory.
 var ErrTailCorrupt = errors.New("segment: a batch has changed in memory, and is read from the log again")
 
-// changed reports whether a batch is no longer the one in the log. One pass over all its bytes
-// is faster than the checksums of its messages.
+// changed reports whether a batch no longer matches the hash in its prepare. One hash over all
+// bytes is faster than the checksums of its messages.
 func (r *tailBatch) changed() bool {
 	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
 }
@@ -33,11 +34,12 @@ func (j *WriteJob) verify() error {
 	return nil
 }
 
-// partialVerifyRatio is by how much a batch is larger than a poll, at least, if only the polled messages are
-// verified.
+// partialVerifyRatio: if a batch has at least this many times the messages that a poll wants, only
+// the polled messages are verified.
 const partialVerifyRatio = 8
 
-// intact reports whether what the plan may take of a batch in memory is unchanged.
+// intact reports whether the part of a batch in memory that the plan may return is free of
+// corruption.
 func (p *Plan) intact(r *tailBatch) bool {
 	if p.count <= r.count/partialVerifyRatio && p.want == (target{value: p.want.value}) { // by offset
 		from := uint32(max(p.want.value, r.base) - r.base)
@@ -48,9 +50,10 @@ func (p *Plan) intact(r *tailBatch) bool {
 	return !r.changed()
 }
 
-// CheckTail finds the changed batches in memory, if a reader or a job has met one. Those that
-// their segments have are dropped. For the others it returns the operations, which are above the
-// checkpoint: the host reads them from the log, and calls Refresh.
+// CheckTail looks for corrupt batches in memory, if a reader or a job has reported one. It evicts
+// the corrupt batches that are already written, and returns their number. For the others it returns
+// their ops, which are above the checkpoint: the caller reads them from the write-ahead log and
+// calls Refresh.
 func (st *Store) CheckTail() (dropped int, ops []uint64) {
 	if !st.suspect.Load() {
 		return 0, nil
@@ -79,14 +82,14 @@ func (st *Store) Refresh(b Batch) {
 	}
 }
 
-// CorruptBatch flips a bit of a batch in memory, for the simulator; false if there is none. Both
-// numbers wrap around.
+// CorruptBatch flips a bit of a batch in memory, for the simulator. It returns false if the tail is
+// empty. Both arguments wrap around.
 func (st *Store) CorruptBatch(which, bit int) bool {
 	if st.tail.len() == 0 {
 		return false
 	}
 	r := &st.tail.live()[which%st.tail.len()]
-	r.body = slices.Clone(r.body) // the simulated client may still have it
+	r.body = slices.Clone(r.body) // the simulated client may still hold the original
 	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
 	return true
 }

@@ -11,44 +11,47 @@ import (
 	"galgo/internal/storage/cipher"
 )
 
-// VoteInput is what other replicas have of a segment from a spot on.
+// VoteInput holds the other replicas' copies of a segment, starting at a position.
 type VoteInput struct {
 	From     Position
 	Copies   []Copy
-	Replicas int // of the group, heard or not
-	// Contested: batches before this position need a majority even if the copies agree, as a replica that is
-	// known to differ may be among those that were not heard.
+	Replicas int // size of the group, including replicas that did not respond
+	// Batches before position Contested need a majority even if all copies agree, because a replica
+	// that is known to differ may be among those that did not respond.
 	Contested uint64
 }
 
-// VoteResult says what the batches from Hearing.From up to Next are.
+// VoteResult is the decision on the batches from VoteInput.From up to Next.
 type VoteResult struct {
-	Patches    []Patch // for those that are wrong here
-	Fault      string  // what is wrong with the first of them, or with the one at Open
-	Dissenters []uint8 // replicas with a sound batch that is not known to be the right one
-	// Undecided is a batch that is not decided: sound copies differ (Disputed), or there is none.
+	Patches    []Patch // correct bytes for the local batches that are corrupt or outvoted
+	Fault      string  // describes the first of those batches, or the batch at Undecided
+	Dissenters []uint8 // replicas with a valid batch that did not win the vote
+	// Undecided is the position of a batch without a winner: either valid copies differ (Disputed),
+	// or no replica has a valid copy.
 	Undecided  *Position
 	Disputed   bool
-	KeyUnknown bool // the own batch there is under a key that this node was not given
+	KeyUnknown bool // the local batch there is encrypted with a key that this node does not have
 	Next       Position
-	More       bool // the batch at Next may be damaged here
+	More       bool // the local batch at Next may be corrupt too
 }
 
-// vote is a sound batch of another replica.
+// vote is a valid batch from another replica.
 type vote struct {
 	replica uint8
 	batch   []byte
 }
 
-// tally has the readers of all copies. The own one is read twice: polls see the cache, the next start the device.
+// tally holds a reader for each copy. The local copy is read twice, because polls see the page
+// cache and a restart sees the device.
 type tally struct {
 	VoteInput
 	VoteResult
 	device, cache *salvageReader
-	others        []*salvageReader // of Copies
+	others        []*salvageReader // one for each of Copies
 }
 
-// Vote decides, batch by batch, between the own file and the copies: see "Mending segments" in docs/protocol.md.
+// Vote compares the local file with the copies, batch by batch, and decides which version is
+// correct. See "Segment repair" in docs/protocol.md.
 func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
 	c := tally{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
 	for _, o := range h.Copies {
@@ -70,7 +73,7 @@ func (c *tally) run() {
 	for voters := 0; c.Next.Pos < c.device.end; {
 		own, fault := c.own()
 		votes := c.votes()
-		if len(votes) < voters || c.Next.Pos-c.From.Pos >= CopyBytes { // a copy has ended: its replica is asked again
+		if len(votes) < voters || c.Next.Pos-c.From.Pos >= CopyBytes { // a copy has ended, so the caller must request more
 			c.More = fault != ""
 			return
 		}
@@ -99,7 +102,8 @@ func (c *tally) describe(what string) string {
 	return fmt.Sprintf("at byte %d, offset %d: %s", c.Next.Pos, c.Next.Offset, what)
 }
 
-// own returns this replica's batch if it has a sound one, and why the file has to be written if it has to.
+// own returns the local batch if it is valid in the page cache or on the device. fault is not empty
+// if either read failed, so that the batch must be rewritten.
 func (c *tally) own() (sound []byte, fault string) {
 	for _, r := range []*salvageReader{c.cache, c.device} {
 		r.moveTo(c.Next.Pos, c.Next.Offset)
@@ -126,7 +130,7 @@ func (c *tally) votes() (votes []vote) {
 	return votes
 }
 
-// elect returns the right batch; nil if that is disputed.
+// elect returns the version of the batch that wins the vote, or nil if none does.
 func (c *tally) elect(own []byte, votes []vote) (right []byte) {
 	var all [][]byte
 	if own != nil {
@@ -158,7 +162,7 @@ func countEqual(all [][]byte, b []byte) (n int) {
 	return n
 }
 
-// patch adds the right batch in the form that the file has.
+// patch adds a patch with the winning batch, encrypted if the file is.
 func (c *tally) patch(right []byte, fault string) {
 	stored := make([]byte, 0, len(right)+cipher.TagSize)
 	if s := c.cache.encryptor; s != nil {
@@ -170,7 +174,7 @@ func (c *tally) patch(right []byte, fault string) {
 	c.Fault = cmp.Or(c.Fault, fault)
 }
 
-// skipLost goes on to the first batch behind a lost one that anybody has.
+// skipLost records a batch that no replica has, and moves to the next batch that any replica has.
 func (c *tally) skipLost(fault string) {
 	c.Undecided, c.Fault = new(c.Next), fault
 	c.cache.skipCorrupt()

@@ -15,14 +15,14 @@ const (
 	windowMax = 4 << 20
 )
 
-// walker reads the records of a log in order and verifies each: its checksums, its place
-// in the sequence of offsets and times, and that it ends before the end of the part that
-// may be read. Records of an encrypted log are verified too, and decrypted only by open.
+// walker iterates over the records of a log and verifies each one: its checksums, that its offset
+// and timestamp continue the previous record, and that it ends within the readable range. It
+// verifies encrypted records without decrypting them; see decrypt.
 type walker struct {
 	seg       *segment
 	file      io.ReaderAt
 	partition uint64
-	encryptor *encryptor // nil: records are in the clear
+	encryptor *encryptor // nil if the records are not encrypted
 
 	pos, end uint64 // bytes of the log that are still to be read
 	next     uint64 // offset with which the record at pos must start
@@ -31,11 +31,11 @@ type walker struct {
 	window   []byte // bytes of the log, starting at position at
 	at       uint64
 	readSize int                // bytes to read at once
-	buffer   func(n int) []byte // makes a window; records share its memory
+	buffer   func(n int) []byte // allocates a window; records share its memory
 }
 
-// record returns the next record; nil at the end. The error is a *CorruptionError,
-// ErrStale if the segment is gone, or an error of the disk.
+// record returns the next record, or nil at the end. The error is a *CorruptionError, ErrStale if
+// the segment is gone, or an I/O error.
 func (w *walker) record() ([]byte, recordHead, error) {
 	if w.pos == w.end {
 		return nil, recordHead{}, nil
@@ -78,7 +78,7 @@ func (w *walker) decrypt(b []byte) ([]byte, error) {
 	}
 	from := w.pos - uint64(len(b)) - w.at
 	end := from + uint64(len(b))
-	room := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the next record: it is put back
+	room := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the start of the next record, so it is restored below
 	saved := [cipher.TagSize]byte(room)
 	err := w.encryptor.decrypt(w.window[from : end : end+cipher.TagSize])
 	copy(room, saved[:])
@@ -92,8 +92,8 @@ func (w *walker) decrypt(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// checkHead checks the header of a record before its checksums are verified: the length,
-// since as many bytes are read next, and the place in the log.
+// checkHead checks the header of a record before its checksums are verified: the length, because
+// that many bytes are read next, and the offset, partition and timestamp.
 func (w *walker) checkHead(r *recordHead) error {
 	switch {
 	case r.length < batch.HeaderSize || r.length > RecordMax || r.length > w.end-w.pos:
@@ -122,8 +122,8 @@ func (w *walker) bytes(n uint64) ([]byte, error) {
 	return w.window[:n:n], nil
 }
 
-// newWindow makes a window of n bytes. If its records are to be decrypted, its capacity has
-// TagSize bytes more, which the cipher needs behind the last record.
+// newWindow allocates a window of n bytes. For an encrypted log it adds cipher.TagSize bytes of
+// capacity, which the cipher needs after the last record.
 func (w *walker) newWindow(n int) []byte {
 	if w.encryptor == nil {
 		return w.buffer(n)

@@ -11,33 +11,32 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// WriteMax is how many bytes one write job takes at most, unless a single batch has
-// more.
+// WriteMax bounds the bytes of one WriteJob, unless a single batch is larger.
 const WriteMax = 1 << 20
 
-// reserveFrom is the least size in bytes of a write for which disk space is reserved
-// in advance, for the writes after it.
+// reserveFrom is the size in bytes from which a write also reserves disk space for the following
+// writes.
 const reserveFrom = 256 << 10
 
-// ErrSync: a sync failed. The bytes it covered may be lost, and a later sync can
-// succeed without writing them. The host must stop the process.
+// ErrSync means that a sync failed. The bytes that it covered may be lost, and a later sync can
+// succeed without writing them. The caller must stop the process.
 var ErrSync = errors.New("segment: sync failed, stop and recover from the log")
 
-// WriteJob writes committed batches to their segment files, in few large writes, and
-// makes the files that are needed. It syncs no file.
+// WriteJob writes committed batches to their segment files, in few large writes, and creates the
+// files that it needs. It syncs no file.
 type WriteJob struct {
 	cfg        *Config
-	mkdir      bool // make the directory
-	mkdirAgain bool // an earlier attempt may have made it without syncing its name
+	mkdir      bool // create the directory
+	mkdirAgain bool // an earlier attempt may have created it without syncing its name
 	chunks     []chunk
 	bufs       [][]byte     // bodies of the batches
-	direct     []bool       // for each of them: the file has it already
-	unverified []tailBatch  // those that are written, and so verified first
-	suspect    *atomic.Bool // of the machine
+	direct     []bool       // for each body: a direct write has already stored it
+	unverified []tailBatch  // the batches to write from memory, which are verified first
+	suspect    *atomic.Bool // points to Store.suspect
 	scratch    []byte       // encoded index entries
-	end        uint64       // number in the tail of the batch after the last one taken
+	end        uint64       // tail number of the first batch that the job does not cover
 
-	triedDir, madeDir, madeFile bool // steps that Run has done, also if a later one failed
+	triedDir, madeDir, madeFile bool // steps that Run has completed, even if a later step failed
 }
 
 // chunk is the part of a write that goes to one segment.
@@ -49,16 +48,15 @@ type chunk struct {
 	entries     []indexEntry
 	done        int      // segment.memIndexWritten after this write
 	last        bool     // it completes the segment
-	truncate    bool     // the file is cut behind it
-	spare       *segment // whose log becomes that of seg; nil if none
-	syncName    bool     // make the name of the file durable, so that batches can be placed
-	directBytes uint64   // bytes before pos that were placed: see markDirectWritten
+	truncate    bool     // truncate the log at end
+	spare       *segment // the spare whose log seg reuses; nil if none
+	syncName    bool     // sync the directory, so that the segment can take direct writes
+	directBytes uint64   // directly written bytes before pos; see markDirectWritten
 }
 
-// NextWrite returns the next write that is due, nil if there is none or a job is
-// in flight. It is due when the unwritten messages or bytes have reached their
-// thresholds, when they fill a segment, for the index entries of placed batches, or
-// when forced.
+// NextWrite returns the next write, or nil if none is due or a job is in flight. A write is due
+// when the unwritten messages or bytes reach their thresholds, when they fill a segment, when
+// direct writes need index entries, when a file needs a truncation, or when force is set.
 func (st *Store) NextWrite(force bool) *WriteJob {
 	if st.busy() || !st.writeDue(force) {
 		return nil
@@ -83,7 +81,7 @@ func (st *Store) writeDue(force bool) bool {
 		st.tail.unwrittenMessages >= uint64(st.cfg.MessagesToSave) ||
 		st.tail.unwrittenBytes >= st.cfg.BytesToSave ||
 		unwritten[0].seg.sealed && !st.cfg.short(unwritten[0].seg) ||
-		unwritten[0].seg.directEnd > unwritten[0].pos // the file has a hole there
+		unwritten[0].seg.directEnd > unwritten[0].pos // a later direct write has left a hole in the file
 }
 
 // collect takes unwritten batches up to limit bytes, at least one if there is one.
@@ -141,7 +139,7 @@ func (c *chunk) takeEntries() {
 	c.entries = s.memIndex[s.memIndexWritten:c.done:c.done]
 }
 
-// Run does the writing. It may be called again after it failed.
+// Run writes the batches and their index entries. It may be retried after an error.
 func (j *WriteJob) Run() error {
 	if err := j.verify(); err != nil {
 		return err
@@ -159,8 +157,8 @@ func (j *WriteJob) Run() error {
 	return nil
 }
 
-// makeDir makes the group's directory. A failed attempt or a killed process may have
-// left the directory without syncing its name; in that case the name is synced here.
+// makeDir creates the group's directory. A failed attempt or a killed process may have left the
+// directory without syncing its name; in that case makeDir syncs the parent.
 func (j *WriteJob) makeDir() error {
 	again := j.mkdirAgain || j.triedDir
 	j.triedDir = true
@@ -204,8 +202,8 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 	return j.writeIndex(c)
 }
 
-// writeBatches writes the batches of a chunk that were not placed, those that follow each other
-// with one call.
+// writeBatches writes the batches of a chunk, except for direct writes. It writes consecutive
+// batches with one call.
 func (j *WriteJob) writeBatches(c *chunk) error {
 	pos := int64(c.pos)
 	for from, to := c.bufs[0], c.bufs[0]; from < c.bufs[1]; from = to {
@@ -230,7 +228,7 @@ func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
 	return seg.log.WritevAt(bodies, pos)
 }
 
-// openLog opens the log of a segment. It makes the file if no earlier write has.
+// openLog opens the log of a segment, and creates the file if no earlier write has.
 func (j *WriteJob) openLog(s *segment) (err error) {
 	switch {
 	case s.log != nil:
@@ -252,8 +250,8 @@ func (j *WriteJob) openLog(s *segment) (err error) {
 	return err
 }
 
-// writeIndex appends entries. If the file is missing, which happens when it was lost,
-// it is made with only the new entries; readers mend the ones before them.
+// writeIndex appends the index entries of a chunk. If the index file was lost, it creates a file
+// with only the new entries; readers rebuild the earlier ones.
 func (j *WriteJob) writeIndex(c *chunk) error {
 	s := c.seg
 	s.indexMu.Lock()
@@ -298,8 +296,8 @@ func appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
 	return b
 }
 
-// WriteDone takes the result of a WriteJob's Run. After an error the same bytes are
-// due again; the host decides how often to retry.
+// WriteDone reports the result of a WriteJob's Run. After an error, the same batches are due again;
+// the caller decides how often to retry.
 func (st *Store) WriteDone(j *WriteJob, err error) {
 	if st.job != job(j) {
 		panic(fmt.Sprintf("segment: group %d: a write is done that is not in flight", st.cfg.Group))
@@ -310,16 +308,16 @@ func (st *Store) WriteDone(j *WriteJob, err error) {
 	st.publish()
 }
 
-// stopOn records an error that wraps ErrSync: after it no job starts.
+// stopOn records an error that wraps ErrSync. No job starts after such an error.
 func (st *Store) stopOn(err error) {
 	if st.failure == nil && errors.Is(err, ErrSync) {
 		st.failure = err
 	}
 }
 
-// written records what a job has written. If the job failed, all its batches count as
-// unwritten, and a later job, at the latest that of the next checkpoint, writes them
-// again. Files and directories that it made before it failed are recorded in any case.
+// written records the effects of a job. If the job failed, all its batches count as unwritten, and
+// a later job writes them again, at the latest the next SyncJob. Files and directories that the job
+// created are recorded even if it failed.
 func (st *Store) written(j *WriteJob, complete bool) {
 	st.dirMade = st.dirMade || j.madeDir
 	st.dirTried = st.dirTried || j.triedDir
@@ -357,15 +355,17 @@ func (st *Store) chunkWritten(c *chunk) {
 // noTruncationDue reports whether a segment can leave Store.uncut.
 func (s *segment) noTruncationDue() bool { return !s.truncateDue || s.gone.Load() }
 
-// sealNeedsWrite reports whether a seal makes a write due: only to cut old records or replaced batches.
-// All else waits for the next write or checkpoint. Thousands of quiet partitions may be sealed in
-// one pass, and a write holds two files open until a checkpoint.
+// sealNeedsWrite reports whether an early seal makes a write due. It does so only if the file has
+// old records or replaced batches to truncate. Everything else waits for the next write or sync,
+// because one retention pass may seal thousands of quiet partitions, and each write keeps two files
+// open until the next checkpoint.
 func (st *Store) sealNeedsWrite() bool {
 	return slices.ContainsFunc(st.sealedEarly, func(s *segment) bool { return !s.noTruncationDue() && s.hasExcess() })
 }
 
-// addTruncations adds the cuts of sealed segments whose batches are written. A checkpoint must leave none
-// to do: the host takes a write behind a checkpoint for one of an op above it.
+// addTruncations adds the truncations of segments that were sealed early and whose batches are all
+// written. A SyncJob must leave none pending, because the shard assumes that any write after a
+// checkpoint belongs to an op above that checkpoint.
 func (j *WriteJob) addTruncations(st *Store) {
 	for _, s := range st.sealedEarly {
 		taken := slices.ContainsFunc(j.chunks, func(c chunk) bool { return c.seg == s })
