@@ -106,7 +106,8 @@ func (c *comparer) startRoundSoon() {
 		return
 	}
 	c.pause = 0
-	if c.next = min(c.next, c.began+c.timeout/4); *c.now >= c.next {
+	c.next = min(c.next, c.began+c.timeout/4)
+	if *c.now >= c.next {
 		c.startRound()
 	}
 }

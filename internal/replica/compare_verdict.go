@@ -202,7 +202,8 @@ func (c *comparer) written(s Verdict, err error) {
 		again()
 		return
 	}
-	if c.failures++; sched.ShouldLog(c.failures) {
+	c.failures++
+	if sched.ShouldLog(c.failures) {
 		c.note("what is known of the state of a group was not written; it will be tried again", "group", c.id, "attempt", c.failures, "err", err)
 	}
 	c.retries.Add(again)

@@ -31,7 +31,8 @@ func (g *Group[R]) fillHole(p *vsr.Prepare) {
 		case err == nil:
 			h.filled++
 		default:
-			if h.failures++; sched.ShouldLog(h.failures) {
+			h.failures++
+			if sched.ShouldLog(h.failures) {
 				g.host.cfg.Note("a damaged op was fetched and not written; it will be fetched again", "group", g.id, "op", p.Op, "err", err)
 			}
 		}

@@ -173,7 +173,8 @@ func (w *LogWriter) Flush() {
 // number, their body bytes, and whether the write needs a sync. On a full disk the urgent records
 // are written alone, because the others may need a new file.
 func (w *LogWriter) batch() (n, bytes int, sync bool) {
-	if sync = len(w.urgentJobs) > 0; sync && w.Full() {
+	sync = len(w.urgentJobs) > 0
+	if sync && w.Full() {
 		return 0, 0, true
 	}
 	for n < len(w.waiting) && (n == 0 || bytes+len(w.waiting[n].rec.Body) <= batchBytesMax) {
@@ -288,7 +289,8 @@ func (w *LogWriter) sync() {
 // retryWrite schedules another attempt at a failed write, with exponential backoff.
 func (w *LogWriter) retryWrite(err error) {
 	w.diskFull = wal.Full(err)
-	if w.failures++; w.failures > failuresMax && !w.diskFull {
+	w.failures++
+	if w.failures > failuresMax && !w.diskFull {
 		w.fail(err)
 		return
 	}
@@ -368,14 +370,16 @@ func (w *LogWriter) Tick() {
 		w.asyncSyncTicks--
 	}
 	if w.unsynced {
-		if w.unsyncedTicks++; w.unsyncedTicks >= SyncAfterTicks && !w.syncing {
+		w.unsyncedTicks++
+		if w.unsyncedTicks >= SyncAfterTicks && !w.syncing {
 			w.sync()
 		}
 	}
 	if !w.unmarked || !w.isIdle() {
 		return
 	}
-	if w.idleTicks++; w.idleTicks >= markAfterTicks {
+	w.idleTicks++
+	if w.idleTicks >= markAfterTicks {
 		w.writeSyncMarker()
 	}
 }
@@ -395,7 +399,8 @@ func (w *LogWriter) writeSyncMarker() {
 	w.busy, w.unmarked, w.idleTicks = true, false, 0
 	w.exec.Go(sched.QueueLog, w.log.WriteSyncMarker, func(err error) {
 		w.busy = false
-		if w.CheckPoisoned(err); err == nil {
+		w.CheckPoisoned(err)
+		if err == nil {
 			w.sync()
 		} else if wal.Full(err) {
 			w.unmarked, w.idleTicks = true, -RetryTicksMax

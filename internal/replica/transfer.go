@@ -106,7 +106,8 @@ func (c *Transfer) offer(t vsr.Transfer) {
 			c.of.Touch()
 			return
 		}
-		if c.requesters = append(c.requesters, t.To); !c.summing {
+		c.requesters = append(c.requesters, t.To)
+		if !c.summing {
 			c.compareAndOffer(head, p)
 		}
 	})
@@ -248,7 +249,8 @@ func (c *Transfer) write(t vsr.Transfer) {
 
 // Retry logs a failed step, described by what, and runs f after a pause.
 func (c *Transfer) Retry(what string, err error, f func()) {
-	if c.failures++; sched.ShouldLog(c.failures) {
+	c.failures++
+	if sched.ShouldLog(c.failures) {
 		c.host.cfg.Note(what+"; it will be tried again", "group", c.staging.name, "attempt", c.failures, "err", err)
 	}
 	c.postpone(f)

@@ -27,7 +27,8 @@ func (l *reportLimit) allow() bool {
 // tick starts a new period every reportTicks, and logs how many events the last period has
 // suppressed.
 func (l *reportLimit) tick(note func(string, ...any)) {
-	if l.ticks++; l.ticks < reportTicks {
+	l.ticks++
+	if l.ticks < reportTicks {
 		return
 	}
 	if l.omitted > 0 {

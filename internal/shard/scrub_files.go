@@ -163,7 +163,8 @@ func (s *FileScrubber) retryRepairs() {
 		s.attempts, s.pause = 0, 0
 		return
 	}
-	if s.pause--; s.pause > 0 || s.jobs > 2 {
+	s.pause--
+	if s.pause > 0 || s.jobs > 2 {
 		return
 	}
 	s.attempts++

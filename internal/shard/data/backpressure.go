@@ -2,14 +2,14 @@ package data
 
 import "galgo"
 
-// unwrittenMax bounds, in bytes, the batches of a group that are in no segment yet. They pile
-// up while the disk is slow or refuses; above the bound the group takes nothing new. All
-// groups together may hold as much above Config.TailsBytes. A larger bound takes more
-// memory and makes sends no faster.
+// unwrittenMax limits the bytes of a group's batches that are not in a segment yet. They accumulate
+// while the disk is slow or failing, and above the limit the group accepts no requests. All groups
+// together may exceed Config.TailsBytes by the same amount. A higher limit costs memory and does
+// not speed up sends.
 const unwrittenMax = 8 << 20
 
-// logLimitFactor bounds the log, as a multiple of the size at which a checkpoint is due: a
-// checkpoint that is slow or fails must not let the log fill the disk.
+// logLimitFactor limits the log to a multiple of Config.WALLimit, so that slow or failing
+// checkpoints cannot let it fill the disk.
 const logLimitFactor = 4
 
 // throttle holds requests back while the disk is behind, so that clients slow down to its pace. It refuses them if the
@@ -23,18 +23,16 @@ type throttle struct {
 	blocked []*dataGroup // groups whose queued requests are held back
 }
 
-// tooFarBehind reports whether the segments of a group, or the checkpoints, are too far
-// behind the log. Requests to the group then wait, so that clients go at the pace of the
-// disk.
+// tooFarBehind reports whether the group's segments, or the shard's segments or checkpoints, lag
+// too far behind the log.
 func (t *throttle) tooFarBehind(g *dataGroup) bool {
 	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.bytes > t.memory.limit+unwrittenMax
 }
 
-// failing reports whether segments or checkpoints cannot be written now, for nobody knows how
-// long.
+// failing reports whether segment writes or checkpoints are failing, which may last indefinitely.
 func (t *throttle) failing() bool { return t.segments.failing() || t.ckpt.failing() }
 
-// blocks reports whether requests to the group may not go into the log now.
+// blocks reports whether the group's queued requests must wait before they are proposed.
 func (t *throttle) blocks(g *dataGroup) bool {
 	return t.writer.Full() || t.tooFarBehind(g) || g.directWriter.late() || !g.sync && t.writer.SyncOverdue()
 }
@@ -52,8 +50,9 @@ func (t *throttle) watch(g *dataGroup) {
 	}
 }
 
-// unblock looks at the blocked groups again, as no other event need ever come to them.
-// Requests that wait for writes that fail are refused: another node may take them.
+// unblock resumes the blocked groups that may continue. It runs in every turn, because no other
+// event may wake them. It refuses requests that wait for failing writes, so that clients can try
+// another node.
 func (t *throttle) unblock() {
 	kept := t.blocked[:0]
 	for _, g := range t.blocked {

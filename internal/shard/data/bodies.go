@@ -30,7 +30,7 @@ func extent(p wal.BodyRef, size uint32) segment.Extent {
 	return segment.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
-// extentOf asks the log where the batch of an op lies; zero if the log holds it.
+// extentOf returns the position of an op's direct write, or zero if the body is in the log.
 func (b *bodyStore) extentOf(p *vsr.Prepare) segment.Extent {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
 		return extent(place, p.Size)
@@ -38,13 +38,13 @@ func (b *bodyStore) extentOf(p *vsr.Prepare) segment.Extent {
 	return segment.Extent{}
 }
 
-// readDirect is wal.Options.Bodies. It runs on any goroutine.
+// readDirect implements wal.Options.Bodies. It is safe for concurrent use.
 func (b *bodyStore) readDirect(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
 	return segment.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}).Config, extent(p, h.Size), h.CheckBody)
 }
 
-// configAbove is the configuration of a machine that begins at a checkpoint: the batches that are
-// placed above it stay in its files.
+// configAbove configures a state machine that starts from a checkpoint. It lists the direct writes
+// after the checkpoint, which must stay in the segment files.
 func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.Config {
 	cfg := b.cfg.machineConfig(s)
 	for _, p := range b.log.DirectOpsAbove(s.ID, checkpoint) {
@@ -53,7 +53,7 @@ func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.
 	return cfg
 }
 
-// rewrite puts the body of an op where the log has it, or says that it is.
+// rewrite overwrites the corrupt body of an op, in its segment or in the log.
 func (b *bodyStore) rewrite(p *vsr.Prepare) error {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
 		return segment.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}).Config, extent(place, p.Size), p.Body)

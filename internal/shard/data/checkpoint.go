@@ -13,23 +13,22 @@ import (
 // tablesKept is the number of checkpoint generations left on disk.
 const tablesKept = 2
 
-// syncsAtOnce bounds how many groups a checkpoint syncs at a time, so that writes of other
-// groups get their turn in between.
+// syncsAtOnce limits the groups that a checkpoint syncs concurrently, so that the segment writes of
+// other groups can run in between.
 const syncsAtOnce = 2
 
-// pairingGroup is the group number of the state record by which the log names the table that
-// counts. No partition has it.
+// pairingGroup is the reserved group id of the log record that names the current checkpoint table;
+// see pairing.
 const pairingGroup = ^vsr.GroupID(0)
 
-// checkpointer is the checkpoint of all groups of a shard together. Its phases have one
-// order:
+// checkpointer takes checkpoints of all groups of a shard together. A checkpoint has four phases:
 //
-//  1. the segments of all groups are synced
-//  2. the table of all groups is written and synced
-//  3. the log names the table, in a synced record: from here on the table counts
-//  4. the log below it is released, and files that the table no longer names are removed
+//  1. The segments of the groups are synced.
+//  2. A new table with the state of all groups is written and synced.
+//  3. A synced log record names the table, which makes it the current one.
+//  4. The log up to the table is released, and files that the table does not name are removed.
 //
-// Until phase 3 is done the old table counts, and the log still reaches back to it.
+// Until phase 3 has finished, a restart uses the old table, and the log still reaches back to it.
 type checkpointer struct {
 	*env
 	segments              *segmentWriter
@@ -39,13 +38,13 @@ type checkpointer struct {
 	walLimit, walFileSize int64 // see Config
 	unsyncedMax           int
 
-	number  uint64 // of the table that counts; 0 if none
-	bytes   int64  // of log since then
+	number  uint64 // of the current table; 0 if there is none
+	bytes   int64  // log bytes since that table
 	running bool
-	wanted  bool         // one is due although the log has not grown
-	dueIn   int          // ticks until one is wanted; 0: none is planned
-	began   int64        // bytes when the running one began
-	todo    []*dataGroup // whose segments are still to be synced
+	wanted  bool         // see request
+	dueIn   int          // ticks until wanted is set; 0 if no checkpoint is planned
+	began   int64        // value of bytes when the running checkpoint started
+	todo    []*dataGroup // groups whose segments have yet to be synced
 	syncing int
 	writing bool // phase 1 is done
 	err     error
@@ -54,7 +53,8 @@ type checkpointer struct {
 	backoff sched.Backoff
 }
 
-// tick passes time. The wait for a planned checkpoint does not count while another one runs.
+// tick advances the timers. The countdown to a planned checkpoint stops while another one is
+// running.
 func (k *checkpointer) tick() {
 	k.backoff.Tick()
 	if k.dueIn > 0 && !k.running {
@@ -88,31 +88,32 @@ func (k *checkpointer) requiredFiles() []string {
 	return []string{k.tables.Name(k.number)}
 }
 
-// dropCheckpointTicks is how long the files of dropped segments wait for a checkpoint that comes anyway, two seconds.
-// The wait also keeps a shard that drops segments all the time from taking one checkpoint after the other.
+// dropCheckpointTicks is the delay, two seconds, between dropping a segment and the checkpoint that
+// lets its files be deleted. Another checkpoint often comes sooner. The delay also keeps a shard
+// that drops segments constantly from taking checkpoints back to back.
 const dropCheckpointTicks = 200
 
-// noteDropped has a checkpoint follow soon if the files of dropped segments wait for one.
+// noteDropped plans a checkpoint if the files of dropped segments are waiting for one.
 func (k *checkpointer) noteDropped(g *dataGroup) {
 	if k.dueIn == 0 && g.machine.Store().AwaitsCheckpoint() {
 		k.dueIn = dropCheckpointTicks
 	}
 }
 
-// requestIfObsolete has a checkpoint made if the last one may name segments that are dropped since. Nobody examines or mends
-// those, so damage in them would spoil every offer.
+// requestIfObsolete requests a checkpoint if the last one may name segments that have since been
+// dropped. Dropped segments are neither scrubbed nor repaired, so corruption in them would break
+// every offer of that checkpoint.
 func (k *checkpointer) requestIfObsolete(g *dataGroup) {
 	k.wanted = k.wanted || g.machine.Store().Obsolete() > 0
 }
 
-// groupCheckpoint is what a table says of a group.
+// groupCheckpoint is the checkpoint of one group, as a table stores it.
 type groupCheckpoint struct {
-	head vsr.Header // of the op it covers; zero op: none
+	head vsr.Header // last op that it covers; op 0 means no checkpoint
 	blob []byte     // partition.Checkpoint, encoded
 }
 
-// turn starts a checkpoint when the log has grown enough, and drives
-// the one under way.
+// turn starts a checkpoint if one is due, and advances the running one.
 func (k *checkpointer) turn() {
 	due := k.wanted || k.bytes > k.walLimit || k.writer.LacksSpare() && k.bytes > k.walFileSize || k.writer.Full() && k.bytes > 0 ||
 		k.unsyncedMax > 0 && k.segments.unsynced > k.unsyncedMax
@@ -122,11 +123,11 @@ func (k *checkpointer) turn() {
 	k.syncNext()
 }
 
-// Checkpoint takes one now; if one is under way, done is called when that ends.
+// Checkpoint starts a checkpoint or joins the running one, and calls done when it ends.
 func (d *Shard) Checkpoint(done func(error)) { d.ckpt.start(done) }
 
 func (k *checkpointer) start(done func(error)) {
-	if k.groups.recovering { // the table would have no groups
+	if k.groups.recovering { // the table would lack the groups on disk
 		done(nil)
 		return
 	}
@@ -136,7 +137,7 @@ func (k *checkpointer) start(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted, k.dueIn = true, nil, k.bytes, false, 0
 	for _, g := range k.groups.sorted {
-		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // a rest writes without an op
+		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // quiescing changes files without an op
 			if k.mayInclude(g) {
 				k.todo = append(k.todo, g)
 			} else {
@@ -148,11 +149,13 @@ func (k *checkpointer) start(done func(error)) {
 		k.finish(nil)
 		return
 	}
-	// Also with no group to sync: removed groups may have left records in the log.
+	// Continue even if no group needs a sync, because removed groups may have left records in the
+	// log.
 	k.syncNext()
 }
 
-// Checkpointed reports whether the table that a start would open covers every op of every group.
+// Checkpointed reports whether the table from which a restart would recover covers every op of
+// every group.
 func (d *Shard) Checkpointed() bool {
 	for _, g := range d.groups.sorted {
 		if g.install.active || g.replica.Core().Head() > g.saved.head.Op {
@@ -162,8 +165,8 @@ func (d *Shard) Checkpointed() bool {
 	return !d.groups.recovering
 }
 
-// syncNext starts the sync of further groups: phase 1. A group that has a job under way comes
-// later.
+// syncNext starts more syncs of phase 1, and moves on to phase 2 once all are done. It postpones
+// groups that have a job running.
 func (k *checkpointer) syncNext() {
 	if !k.running {
 		return
@@ -190,7 +193,7 @@ func (k *checkpointer) syncNext() {
 	}
 }
 
-// unsaved reports whether a group has a checkpoint that no table names yet.
+// unsaved reports whether a group has a checkpoint that is not in the current table.
 func (k *checkpointer) unsaved() bool {
 	for _, g := range k.groups.byID {
 		if g.synced.head.Op > g.saved.head.Op {
@@ -216,16 +219,16 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 			return
 		}
 		k.segments.countUnsynced(g, false)
-		if k.mayInclude(g) { // the comparison may have shown a difference meanwhile
+		if k.mayInclude(g) { // a state comparison may have found a difference meanwhile
 			g.synced = groupCheckpoint{head: head, blob: j.Checkpoint().Append(nil)}
 			g.pinned = 0
 		}
 	})
-	g.anchored = g.spec.Sync // what comes now is above this checkpoint
+	g.anchored = g.spec.Sync // the next op is the first after this checkpoint
 	return true
 }
 
-// writeTable is phase 2.
+// writeTable writes the new table (phase 2).
 func (k *checkpointer) writeTable() {
 	k.writing = true
 	number := k.number + 1
@@ -249,13 +252,13 @@ func (k *checkpointer) writeTable() {
 	})
 }
 
-// pair is phase 3.
+// pair makes the log name the new table (phase 3).
 func (k *checkpointer) pair(number uint64, sum snapshot.Sum, rows []tableRow) {
 	record := wal.Record{Kind: wal.KindState, Group: pairingGroup, State: pairing{number, sum}.append(nil)}
 	k.writer.AppendUrgent(record, func() { k.releaseCovered(number, rows) })
 }
 
-// releaseCovered is phase 4: what the table covers goes from the log, and older tables go.
+// releaseCovered frees the log up to the new table and removes older tables (phase 4).
 func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	k.number = number
 	k.bytes -= k.began
@@ -306,7 +309,7 @@ func (k *checkpointer) finish(err error) {
 	}
 }
 
-// wakeInstalls has the groups go on whose installation waited for the checkpoint to end.
+// wakeInstalls activates the groups whose installation has waited for the checkpoint to end.
 func (k *checkpointer) wakeInstalls() {
 	for _, g := range k.groups.sorted {
 		if g.install.ready {
@@ -315,9 +318,10 @@ func (k *checkpointer) wakeInstalls() {
 	}
 }
 
-// mayInclude reports whether a checkpoint may seal the state of a group. While it does not, a
-// restart can rebuild a state that is in question. But the log of the whole shard stays for that,
-// and a dispute may last.
+// mayInclude reports whether a checkpoint may include the current state of a group. A state that is
+// in question is left out, so that a restart can rebuild it from the log. That keeps the log of the
+// whole shard from being freed, though, and a dispute can last. A state that is not known to be
+// wrong is therefore included once it has pinned too much log.
 func (k *checkpointer) mayInclude(g *dataGroup) bool {
 	v := g.replica.Verdict()
 	return v.Sound() && !g.replica.Contested() || !v.NeedsReplacement() && g.pinned > logLimitFactor*k.walLimit

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Config is what the driver of a shard's partition groups needs to know.
+// Config configures a data shard. Its callbacks run on the shard's event loop, or during recovery.
 type Config struct {
 	Disk     disk.Disk
 	Clock    sched.Clock
@@ -19,44 +19,46 @@ type Config struct {
 	Cluster  [16]byte
 	Shard    uint32
 	replica.Replication
-	Pipeline int // ops of a group that wait for their quorum; twice as many requests may wait behind them
+	Pipeline int // maximum number of uncommitted ops in a group; twice as many requests may be queued
 
 	WALFileSize int64
 	WALSpare    int
 	Salt        uint64        // unguessable; see wal.Options
-	SyncApart   int           // a log write of so many bytes is synced beside the next one; 0: 256 KiB
-	Vault       *cipher.Vault // seals log, table and segments; nil: all is in the clear
+	SyncApart   int           // see replica.LogWriterConfig
+	Vault       *cipher.Vault // encrypts the log, the tables and the segments; nil means no encryption
 	// WALLimit is the size of the live log in bytes at which a checkpoint is due.
 	WALLimit int64
-	// DirectFrom is the size in bytes from which a batch is written to its segment alone, and
-	// not to the log; 0: none is.
+	// DirectFrom is the size in bytes from which a batch is written directly to its segment,
+	// bypassing the log. 0 disables direct writes.
 	DirectFrom int
-	// TailBytes is how much each partition keeps in memory for polls, TailsBytes
-	// how much all of the shard together.
+	// TailBytes limits the batches that one partition keeps in memory for polls, and TailsBytes
+	// those of the whole shard.
 	TailBytes  int
 	TailsBytes int64
 	Files      *segment.FileCache
-	// UnsyncedMax is how many groups may have segments written and not synced, which
-	// keeps their files open, before a checkpoint is due; 0: any number.
+	// UnsyncedMax is the number of groups with unsynced segment writes above which a checkpoint is
+	// due. Such groups keep their files open. 0 means no limit.
 	UnsyncedMax int
 
-	// GroupDeleted reports whether the metadata has deleted a consumer group of the
-	// partition's topic; nil: none is ever deleted.
+	// GroupDeleted reports whether the metadata has deleted a consumer group of the partition's
+	// topic. It may be nil.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool
-	// MetadataSound reports whether deletions may follow from the metadata here; nil: always.
+	// MetadataSound reports whether this node's metadata is trustworthy enough to delete data
+	// because of it. Nil means that it always is.
 	MetadataSound func() bool
-	// Limits is nil if retention is applied only by Retain.
+	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
+	// retention.
 	Limits Limits
 	// Producers is partition.Config.Producers.
 	Producers int
-	// Moved tells that Stats returns another object for a group from now on.
+	// Moved reports that Shard.PartitionStats returns a new object for a group. It may be nil.
 	Moved   func(vsr.GroupID)
-	Observe func(*vsr.Prepare) // see MetadataConfig
+	Observe func(*vsr.Prepare) // called before each op is applied, including during recovery; may be nil
 	Fail    func(error)
 	Note    func(msg string, args ...any)
 }
 
-// machineConfig is what the machine of a partition needs to know.
+// machineConfig returns the configuration of a partition's state machine.
 func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 	return partition.Config{
 		Incarnation: s.Incarnation, Producers: c.Producers,

@@ -13,22 +13,21 @@ type deleter struct {
 	metadataSound func() bool
 }
 
-// deletions is what a group has to delete, or is deleting.
+// deletions is the deleter's state for one group.
 type deletions struct {
-	truncated       uint64 // the truncation under way drops what is below this offset; 0: there is none
-	sweeping        bool   // there may be offsets or claims of deleted consumer groups
-	offsetDeletions int    // deletions of such under way
+	truncated       uint64 // offset below which the truncation in flight drops segments; 0 if there is none
+	sweeping        bool   // deleted consumer groups may have left offsets or fences
+	offsetDeletions int    // deletions of those in flight
 }
 
-// mayDelete reports whether this node may put into a group's log what its metadata has decided.
+// mayDelete reports whether this node may propose the deletions that its metadata calls for.
 func (dl *deleter) mayDelete(g *dataGroup) bool {
 	return g.replica.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
 }
 
-// Truncate drops the segments of a partition that the bound names, except those that a
-// consumer has still to read; done runs when that is applied here. The bound is of the
-// generation, which counts the purges of the partition: after a later purge none of these
-// segments is left.
+// Truncate drops the segments of a partition up to the bound, except those that a consumer has yet
+// to read. It calls done once that is applied on this node. The bound refers to the given purge
+// generation, so a later purge makes it obsolete.
 func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Bound, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone || generation < g.spec.PurgeGeneration {
@@ -40,17 +39,18 @@ func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Boun
 		if g.machine.Generation() != generation {
 			return g.machine.Generation() > generation
 		}
-		// A single node never lags. What it lacks was lost with the power, and does not come.
+		// A single node never lags. Messages that it lacks were lost in a power failure and will
+		// not arrive.
 		lags := d.cfg.Replicas > 1 && g.machine.Before(bound)
 		return !lags && g.machine.Bounded(bound) == 0
 	}, done)
 }
 
-// truncate queues the last truncation that the metadata has decided, if this node leads the
-// group and there is something to drop. It is queued also where the queue is full.
+// truncate queues the latest truncation from the metadata if this node is the primary and there are
+// segments to drop. It ignores the limit of the queue.
 func (dl *deleter) truncate(g *dataGroup) {
 	if g.spec.Deleted == (partition.Bound{}) {
-		return // the usual case, which has to be cheap
+		return // the common case, which must be cheap
 	}
 	below, generation := g.machine.Bounded(g.spec.Deleted), g.spec.PurgeGeneration
 	if below <= g.truncated || g.machine.Generation() != generation || !dl.mayDelete(g) {
@@ -60,8 +60,8 @@ func (dl *deleter) truncate(g *dataGroup) {
 	g.queueTruncation(generation, below, 0, 0)
 }
 
-// queueTruncation queues the removal of the segments below an offset. From forced on, segments
-// stay to which a consumer has gone back before the truncation gets its place in the log: see
+// queueTruncation queues the removal of the segments below an offset. If a consumer rewinds before
+// the op is proposed, the segments that it needs are kept, except those below forced; see
 // partition.Machine.Droppable.
 func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 	g.truncated = below
@@ -73,7 +73,7 @@ func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 				left = g.machine.Droppable(below, forced, now)
 			}
 			if left == 0 {
-				g.limits.recheckAt = max(g.limits.recheckAt, g.machine.Arrived()+1) // or this turn would queue it again
+				g.limits.recheckAt = max(g.limits.recheckAt, g.machine.Arrived()+1) // otherwise this turn would queue it again
 				over()
 				return vsr.Request{}, false
 			}
@@ -84,8 +84,8 @@ func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
 	})
 }
 
-// Oldest says which the n oldest segments of a partition are now, and in which generation.
-// False if the group is not here or may not be read now.
+// Oldest returns a bound that covers the n oldest segments of a partition, and its purge
+// generation. It returns false if the group is unknown or not readable.
 func (d *Shard) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bound, ok bool) {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
@@ -94,8 +94,8 @@ func (d *Shard) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bo
 	return g.machine.Generation(), g.machine.Oldest(n), true
 }
 
-// ForgetGroup removes the offsets of a consumer group that the metadata has deleted; done
-// runs when that is applied here.
+// ForgetGroup removes the offsets of a deleted consumer group from a partition. It calls done once
+// that is applied on this node.
 func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
@@ -106,8 +106,8 @@ func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
 	d.await(g, func() bool { return !g.machine.KnowsGroup(key) }, done)
 }
 
-// Sweep has every group look for offsets of deleted consumer groups. It is for deletions that
-// this node did not hear of one by one, as its metadata came whole from a peer.
+// Sweep makes every group look for offsets of deleted consumer groups. Call it after a peer's
+// snapshot has replaced the metadata, because this node has then missed the individual deletions.
 func (d *Shard) Sweep() {
 	for _, g := range d.groups.sorted {
 		g.sweeping = true
@@ -115,9 +115,9 @@ func (d *Shard) Sweep() {
 	}
 }
 
-// sweepOffsets queues the deletion of all that deleted consumer groups have left in a group,
-// if this node leads it. A crash, another primary, or a store that was under way during the
-// deletion may have left something. Numbers of consumer groups are not used again.
+// sweepOffsets queues the removal of the offsets and fences of deleted consumer groups if this node
+// is the primary. A crash, a view change or a commit that raced with the deletion can leave them
+// behind. Consumer group ids are never reused, so removing them is always safe.
 func (dl *deleter) sweepOffsets(g *dataGroup) {
 	if !g.sweeping || g.offsetDeletions > 0 || !dl.mayDelete(g) {
 		return
@@ -139,7 +139,7 @@ func (g *dataGroup) queueOffsetDeletion(key uint32) {
 	g.offsetDeletions++
 	over := func() {
 		g.offsetDeletions = max(0, g.offsetDeletions-1)
-		g.sweeping = true // what was refused is tried again
+		g.sweeping = true // the next sweep retries a refused deletion
 	}
 	body := partition.DeleteOffset{Kind: galgo.ConsumerGroup, Key: key, OwnerEpoch: partition.GroupDeleted}.Append(nil)
 	g.queue = append(g.queue, queuedRequest{
@@ -151,15 +151,15 @@ func (g *dataGroup) queueOffsetDeletion(key uint32) {
 	})
 }
 
-// noteWritten has the group swept if the op that was just applied may have left something of
-// a consumer group that is deleted by now. An op that was refused may have: its claim stays.
+// noteWritten schedules a sweep if an applied op concerns a consumer group that has been deleted.
+// That includes a refused op, which can still leave a fence.
 func (dl *deleter) noteWritten(g *dataGroup, p *vsr.Prepare) {
 	if key, ok := groupOf(p); ok && dl.consumerGroupDeleted(g, key) {
 		g.sweeping = true
 	}
 }
 
-// groupOf is the consumer group of which an op may leave an offset or a claim.
+// groupOf returns the consumer group for which an op may store an offset or a fence.
 func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	switch p.Operation {
 	case partition.OpStoreOffset:
@@ -175,31 +175,32 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	return 0, false
 }
 
-// Purge empties a partition; done runs when that is applied here, or at once if it was
-// before.
+// Purge deletes all messages of a partition. It calls done once that is applied on this node, or
+// immediately if it already is.
 func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
 		done()
 		return
 	}
-	if generation > g.spec.PurgeGeneration { // also if the log has brought the purge first: truncate goes by the spec
+	if generation > g.spec.PurgeGeneration { // even if the purge op has been applied already, because truncate relies on the spec
 		g.spec.PurgeGeneration, g.spec.Deleted = generation, partition.Bound{}
 	}
 	d.await(g, func() bool { return g.machine.Generation() >= generation }, done)
 	d.deleter.purge(g)
 }
 
-// purge queues the last purge that the metadata has decided, if this node leads the group. It
-// goes behind the requests that came before it, and is queued also where the queue is full. A
-// purge that a crash has kept out of the log is made up for here.
+// purge queues the latest purge from the metadata if this node is the primary. The purge follows
+// the requests that are already queued, and ignores the limit of the queue. This also catches up on
+// a purge that a crash kept out of the log.
 func (dl *deleter) purge(g *dataGroup) {
 	generation := g.spec.PurgeGeneration
 	if generation <= g.machine.Generation() || generation <= g.purged || !dl.mayDelete(g) {
 		return
 	}
 	g.takeOver()
-	if g.purged = generation; generation <= g.machine.Frontier().Generation() {
+	g.purged = generation
+	if generation <= g.machine.Frontier().Generation() {
 		return
 	}
 	undone := func(galgo.Code) { g.purged = 0 }
@@ -212,13 +213,13 @@ func (dl *deleter) purge(g *dataGroup) {
 	})
 }
 
-// waitingCall waits until something that the metadata has decided has happened here.
+// waitingCall is a callback that waits until a deletion has been applied on this node.
 type waitingCall struct {
 	happened func() bool
 	done     func()
 }
 
-// await runs done when the condition holds.
+// await calls done once happened returns true.
 func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
 	if happened() {
 		done()
@@ -228,8 +229,7 @@ func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
 	d.groups.activate(g)
 }
 
-// runWaiting runs the calls whose condition holds, or all of them when the group is
-// removed.
+// runWaiting runs the callbacks whose condition holds. With all, it runs every callback.
 func (g *dataGroup) runWaiting(all bool) {
 	if len(g.waiting) == 0 {
 		return

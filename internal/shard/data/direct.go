@@ -12,12 +12,13 @@ import (
 	"galgo/internal/vsr"
 )
 
-// directWritersMax bounds the groups of a shard that place batches at the same time. Each needs a sync
-// of its own and an open file; the batches of further groups share the sync of the log.
+// directWritersMax limits the groups of a shard that make direct writes at the same time. Each
+// needs its own sync and an open file. The batches of further groups go through the log and share
+// its sync.
 const directWritersMax = 32
 
-// directSyncTicks is how long a placed batch of a memory topic waits for its sync to begin. It is
-// less than the log waits, as the sync has more to write.
+// directSyncTicks is the time after which a direct write of a memory topic is synced. It is shorter
+// than the log's delay, because this sync has more to write.
 const directSyncTicks = replica.SyncAfterTicks / 2
 
 // directWrites coordinates the direct writes of all groups of a shard.
@@ -49,27 +50,27 @@ func (dw *directWrites) close() (err error) {
 	return err
 }
 
-// directWriter stands between a partition group and the log, so that a large batch is written once:
-// to its segment, while the log gets the header and the place. It keeps two rules.
+// directWriter is the replica.Storage of a partition group. It writes a large batch only once,
+// directly to its segment, and gives the log only the header and the position. It keeps two rules:
 //
-//   - The records of the group reach the log in their order. A promise or a truncation waits for
-//     the batches before it.
-//   - Where an op counts as held only when it is synced, its record goes to the log after the sync
-//     of its batch. So a start that finds the record and not the batch has found damage.
+//   - The group's records reach the log in order. A view state or a truncation waits for the
+//     batches before it.
+//   - If the group syncs its ops, a record reaches the log only after its batch is synced. If
+//     recovery finds the record without the batch, that is therefore corruption.
 //
-// In a memory topic the record follows the write. The sync comes later, and then a record that
-// vouches for the batches: only those behind it may be cut at a start.
+// In a memory topic, the record follows the write immediately. The sync comes later, followed by a
+// record that marks the batches as synced. Recovery may drop only the batches after that record.
 type directWriter struct {
 	dw *directWrites
 	g  *dataGroup
 
-	pending  []*pendingRecord // records that wait for their batch, or for one before them
-	writing  int              // batches
-	unsynced []*pendingRecord // written, oldest first
+	pending  []*pendingRecord // records that wait for their own batch or for an earlier record
+	writing  int              // running direct writes
+	unsynced []*pendingRecord // written but not synced, oldest first
 	syncing  bool
-	queue    sched.Queue // stays while anything is under way, so that writes end in their order
-	ticks    int         // since the last sync began, or the first write after a rest
-	highest  vsr.Op      // no op above it was placed
+	queue    sched.Queue // fixed while the writer is busy, so that its writes complete in order
+	ticks    int         // since the last sync started, or since the first write after an idle time
+	highest  vsr.Op      // no later op has a direct write
 }
 
 // logRecord holds the arguments of a call of LogWriter.Append.
@@ -83,7 +84,7 @@ type pendingRecord struct {
 	logRecord
 	op    vsr.Op
 	write *segment.DirectWriteJob
-	waits bool // for the write or the sync of its batch
+	waits bool // the write or the sync of its batch is outstanding
 }
 
 func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
@@ -119,7 +120,8 @@ func (p *directWriter) Rewrite(prepare *vsr.Prepare) error { return p.dw.bodies.
 
 func (p *directWriter) idle() bool { return p.writing == 0 && len(p.unsynced) == 0 }
 
-// leastUsedQueue returns the lane, counted from the first of DirectQueues, that the fewest groups use.
+// leastUsedQueue returns the index, below sched.DirectQueues, of the I/O queue with the fewest
+// writers.
 func (dw *directWrites) leastUsedQueue() sched.Queue {
 	var users [sched.DirectQueues]int
 	for _, p := range dw.writers {
@@ -128,13 +130,14 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 	return sched.Queue(slices.Index(users[:], slices.Min(users[:])))
 }
 
-// beginDirectWrite returns the job that places the batch of a prepare; nil if it goes through the log.
+// beginDirectWrite returns the job that writes a prepare's batch to its segment, or nil if the
+// batch goes through the log.
 func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
 	if prepare.Operation != partition.OpSend || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
 		return nil
 	}
-	if !g.replica.Verdict().Sound() { // it may be wrong about where batches belong
+	if !g.replica.Verdict().Sound() { // a wrong state may give a wrong position in the segment
 		return nil
 	}
 	ahead, found, ended := uint64(0), false, false
@@ -145,7 +148,7 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 		case h.Operation == partition.OpSend:
 			ahead += uint64(h.Size)
 		case h.Operation == partition.OpPurge, h.Operation == partition.OpSeal:
-			ended = true // the batch belongs to a segment that has not begun
+			ended = true // the batch belongs in a segment that does not exist yet
 		}
 	})
 	if !found || ended {
@@ -154,8 +157,9 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 	return g.machine.Store().BeginDirectWrite(prepare.Body, ahead)
 }
 
-// written takes the outcome of the write of a batch. One that was not written goes through the
-// log, which may still have room. If the fault lasts, the next write of the segment reports it.
+// written handles the result of a direct write. After a failure the batch goes through the log,
+// which may still have disk space. If the fault lasts, the next regular write of the segment
+// reports it.
 func (p *directWriter) written(j *pendingRecord, err error) {
 	p.writing--
 	p.g.machine.Store().DirectWriteDone(j.write)
@@ -174,13 +178,13 @@ func (p *directWriter) written(j *pendingRecord, err error) {
 	p.advance()
 }
 
-// advance gives the log the records that wait for nothing, and starts a sync if one is due.
+// advance passes the records that are ready to the log, and starts a sync if one is due.
 func (p *directWriter) advance() {
 	n := 0
 	for ; n < len(p.pending) && !p.pending[n].waits; n++ {
 		j := p.pending[n]
 		p.dw.writer.Append(j.rec, j.sync, j.done)
-		j.logRecord = logRecord{} // or the batch would stay in memory until its sync
+		j.logRecord = logRecord{} // otherwise the batch would stay in memory until its sync
 	}
 	p.pending = slices.Delete(p.pending, 0, n)
 	if p.idle() {
@@ -190,8 +194,8 @@ func (p *directWriter) advance() {
 	p.maybeSync()
 }
 
-// late reports whether a memory topic has to wait for the disk, as its batches would not be
-// synced in time any more.
+// late reports whether a memory topic must wait for the disk, because its direct writes would not
+// be synced in time.
 func (p *directWriter) late() bool {
 	return !p.g.sync && len(p.unsynced) > 0 && (p.dw.backlog.full() || p.ticks > replica.SyncAfterTicks)
 }
@@ -201,7 +205,7 @@ func (p *directWriter) tick() {
 	p.maybeSync()
 }
 
-// maybeSync syncs the batches that are written by now, beside the writes of the next.
+// maybeSync starts a background sync of the batches written so far, if one is due.
 func (p *directWriter) maybeSync() {
 	if p.syncing || len(p.unsynced) == 0 || !p.g.sync && p.ticks < directSyncTicks && !p.dw.backlog.pressing() {
 		return
@@ -228,7 +232,7 @@ func (p *directWriter) unsyncedJobs() []*segment.DirectWriteJob {
 	return jobs
 }
 
-// synced goes on when the first n unsynced batches are durable.
+// synced continues after the first n unsynced batches have become durable.
 func (p *directWriter) synced(n int) {
 	bytes := int64(0)
 	for _, j := range p.unsynced[:n] {
@@ -245,7 +249,7 @@ func (p *directWriter) synced(n int) {
 	p.advance()
 }
 
-// markSynced has the log say that the batches up to op are durable.
+// markSynced records in the log that the direct writes up to op are durable.
 func (p *directWriter) markSynced(op vsr.Op) {
 	g := p.g.replica
 	g.Append(syncedRecord(p.g.spec.ID, op), false, g.Touch)
@@ -255,7 +259,7 @@ func syncedRecord(id vsr.GroupID, op vsr.Op) wal.Record {
 	return wal.Record{Kind: wal.KindDirectSynced, Group: id, Op: op}
 }
 
-// close makes the written batches durable, off the loop, when the node stops.
+// close syncs the direct writes when the node stops. It blocks.
 func (p *directWriter) close() error {
 	if err := segment.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
 		return err
@@ -263,5 +267,5 @@ func (p *directWriter) close() error {
 	if err := p.dw.log.Write([]wal.Record{syncedRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {
 		return err
 	}
-	return nil // the next start verifies the batches, as after a crash
+	return nil // the log is full, so the next start verifies the batches as after a crash
 }

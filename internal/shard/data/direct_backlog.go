@@ -2,20 +2,21 @@ package data
 
 import "galgo/internal/replica"
 
-// backlogMin is how many bytes memory topics may always have placed and not synced.
+// backlogMin is the number of unsynced bytes that memory topics may always have in direct writes.
 const backlogMin = 64 << 20
 
-// paceTicks is about how far back the pace of the disk is remembered.
+// paceTicks is roughly the period over which the throughput of the disk is averaged.
 const paceTicks = 4 * replica.SyncAfterTicks
 
-// backlog is what the memory topics of a shard have placed and not synced. They promise a sync
-// within a second, so producers may be ahead of the disk by what it takes in that time. Without
-// a bound the system would hold gigabytes for a slow disk.
+// backlog counts the unsynced direct writes of a shard's memory topics. These topics promise a sync
+// within a second, so producers may be ahead of the disk by what it can write in that time. Without
+// a limit, the page cache would hold gigabytes for a slow disk.
 type backlog struct {
 	bytes int64
-	syncs int // under way
+	syncs int // running syncs
 
-	// The pace of the disk: it has synced so many bytes in so many ticks with a sync under way.
+	// The throughput of the disk is syncedBytes per busyTicks, which counts the ticks with a
+	// running sync.
 	syncedBytes, busyTicks int64
 }
 
@@ -23,20 +24,21 @@ func (b *backlog) tick() {
 	if b.syncs == 0 {
 		return
 	}
-	if b.busyTicks++; b.busyTicks > paceTicks {
+	b.busyTicks++
+	if b.busyTicks > paceTicks {
 		b.syncedBytes, b.busyTicks = b.syncedBytes/2, b.busyTicks/2
 	}
 }
 
-// synced notes the end of a sync.
+// synced records the end of a sync.
 func (b *backlog) synced(bytes int64) {
 	b.syncs--
 	b.bytes -= bytes
 	b.syncedBytes += bytes
 }
 
-// pressing reports whether syncs should begin before their time, so that the backlog does not
-// become full while the disk is idle.
+// pressing reports whether syncs should start early, so that the backlog does not fill up while the
+// disk is idle.
 func (b *backlog) pressing() bool { return b.bytes > backlogMin/4 }
 
 func (b *backlog) full() bool {

@@ -2,23 +2,23 @@ package data
 
 import "slices"
 
-// quiesceTicks is after how long without a placed batch a group gives up what it keeps for them:
-// spare files, and bytes behind the end of its newest segment.
+// quiesceTicks is the time without a direct write after which a group quiesces: it deletes its
+// spare files and cuts its newest segment file after the last batch.
 const quiesceTicks = 100
 
-// spareTicks bounds how long a group keeps them while it goes on placing, five minutes.
-// They hold messages that retention has dropped.
+// spareTicks limits how long a busy group keeps those files and bytes, to five minutes. They
+// contain messages that retention has dropped.
 const spareTicks = 30_000
 
-// directRun is a time in which a group places batches with short pauses.
+// directRun tracks a period in which a group makes direct writes with only short pauses.
 type directRun struct {
-	listed bool // in Data.placing
-	quiet  int  // ticks since the last batch
-	age    int  // ticks since the run began
+	listed bool // the group is in directWrites.recent
+	quiet  int  // ticks since the last direct write
+	age    int  // ticks since the run started
 }
 
-// noteWrite is called for each batch that a group places. A memory topic reuses no files: to
-// write a part of a block that is not in memory, the system has to read it first.
+// noteWrite records a direct write of a group. A memory topic does not reuse files, because the
+// kernel must read an uncached block before it can overwrite a part of it.
 func (dw *directWrites) noteWrite(g *dataGroup) {
 	if g.sync {
 		g.machine.Store().KeepSpares()
@@ -29,8 +29,8 @@ func (dw *directWrites) noteWrite(g *dataGroup) {
 	g.run.listed, g.run.quiet = true, 0
 }
 
-// tickRuns lets groups rest that place nothing any more. All give up their spares when the
-// disk may be full.
+// tickRuns quiesces the groups whose run has ended. With diskTrouble, all groups delete their spare
+// files.
 func (dw *directWrites) tickRuns(diskTrouble bool) {
 	dw.recent = slices.DeleteFunc(dw.recent, func(g *dataGroup) bool {
 		g.run.quiet, g.run.age = g.run.quiet+1, g.run.age+1
@@ -49,7 +49,8 @@ func (dw *directWrites) tickRuns(diskTrouble bool) {
 	})
 }
 
-// settled reports whether the log names no placed batch that is not applied, and will not.
+// settled reports whether all direct writes of the group have been applied or dropped, so that the
+// log refers to nothing after the end of the segment.
 func (p *directWriter) settled() bool {
 	g := p.g
 	if g.install.active || p.writing > 0 {

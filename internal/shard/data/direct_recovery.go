@@ -13,9 +13,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// openMachine opens the files of a group at a start, and settles the placed batches for which
-// nothing vouches. Only memory topics have such. The group ends before the first one that a
-// power loss has torn, and the others are made durable.
+// openMachine opens the files of a group at startup, and resolves its direct writes that the log
+// does not mark as synced. Only memory topics have those. The group's log is cut before the first
+// batch that a power loss has torn, and the batches before it are made durable.
 func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
 	cfg, direct := rc.bodies.configAbove(s, checkpoint), rc.log.DirectOpsAbove(s.ID, checkpoint)
 	logFrom := rc.logFrom(s.ID, checkpoint)
@@ -31,7 +31,8 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	if err != nil {
 		return nil, err
 	}
-	// The files are cut before the log: it explains what they have behind the checkpoint.
+	// Cut the files before the log, because only the log explains the bytes that they have after
+	// the checkpoint.
 	cfg.DirectWrites = cfg.DirectWrites[:first+whole]
 	cfg.AllowMissing = rc.mayLackSegments(s, c)
 	machine, err := partition.Open(cfg, c, logFrom)
@@ -41,8 +42,9 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	return machine, rc.dropTorn(s.ID, doubtful[whole:])
 }
 
-// checkDirectOps refuses damage to durable batches before any file of the group is changed. Where other
-// replicas can supply them, the replay finds them as holes.
+// checkDirectOps fails if a synced direct write is corrupt, before any file of the group is
+// changed. If peers can supply the batches, it only ensures that the files exist, and the replay
+// turns corrupt batches into holes.
 func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp) error {
 	if rc.cfg.RepairLogs {
 		return segment.EnsureExtentFiles(cfg.Config)
@@ -65,7 +67,7 @@ func (rc *recovery) rewriteDirectOps(cfg partition.Config, ops []wal.DirectOp, a
 	return segment.RewriteExtents(cfg.Config, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
 }
 
-// dropTorn ends the log of a group before the first of these ops.
+// dropTorn truncates the log of a group before the first of these ops.
 func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 	if len(ops) == 0 {
 		return nil
@@ -78,8 +80,9 @@ func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 	return nil
 }
 
-// resume goes on from what openMachine has left, all of which is durable. The record that says so
-// comes before any new op, and does not keep a node with a full log from starting.
+// resume takes over the direct writes that openMachine has kept, all of which are durable. It
+// queues the record that marks them as synced ahead of any new op. It does not wait for that
+// record, so a node with a full log can start.
 func (p *directWriter) resume(checkpoint vsr.Op) {
 	direct := p.dw.log.DirectOpsAbove(p.g.spec.ID, checkpoint)
 	if len(direct) == 0 {
@@ -87,13 +90,15 @@ func (p *directWriter) resume(checkpoint vsr.Op) {
 	}
 	p.dw.noteWrite(p.g)
 	last := direct[len(direct)-1]
-	if p.highest = last.Op; !last.Synced {
+	p.highest = last.Op
+	if !last.Synced {
 		p.markSynced(last.Op)
 	}
 }
 
-// mayLackSegments is partition.Config.Mending. A single node without the whole directory is refused: that is a
-// restore or a mount that went wrong, and new messages would stand in the way of the old ones.
+// mayLackSegments reports whether a partition may start with missing segments. A single node
+// refuses to start if the partition's whole directory is missing. That points to a failed restore
+// or mount, and new messages would then conflict with the old ones.
 func (rc *recovery) mayLackSegments(s shard.GroupSpec, c *partition.Checkpoint) bool {
 	if rc.cfg.Replicas > 1 || c == nil {
 		return true

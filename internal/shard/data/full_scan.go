@@ -2,7 +2,7 @@ package data
 
 import "galgo/internal/replica"
 
-// scanValidTicks is how long a sweep counts for offers of checkpoints: ten minutes.
+// scanValidTicks is how long a full scan is valid for checkpoint offers: ten minutes.
 const scanValidTicks = 60_000
 
 // fullScanner verifies all segments of a group at full speed, before its checkpoint is offered to a peer or after a sign of
@@ -16,18 +16,20 @@ type fullScanner struct {
 	running int          // ranges being read
 }
 
-// fullScan is the examination of a whole group, without pauses.
+// fullScan is a running scan of all segments of one group.
 type fullScan struct {
 	cursor
 	waiting []func(sound bool)
 }
 
-// fullScanWaitersMax bounds those who wait for a sweep. Each holds one of the core's reads, which repair needs too.
+// fullScanWaitersMax limits the callers that wait for one scan. Each holds one of the core's read
+// slots, which log repair needs too.
 const fullScanWaitersMax = 20
 
 func (g *dataGroup) intact() bool { return g.repair.ranges == 0 && g.machine.Store().Patched() == 0 }
 
-// whenVerified calls done when the group was examined lately, with whether its files may be given to a peer.
+// whenVerified calls done once the group has a recent full scan. Its argument says whether the
+// files may be sent to a peer.
 func (sp *fullScanner) whenVerified(g *dataGroup, done func(sound bool)) {
 	if g.repair.fullScan == nil && sp.host.Now() < g.repair.verifiedUntil {
 		done(g.intact())
@@ -36,7 +38,7 @@ func (sp *fullScanner) whenVerified(g *dataGroup, done func(sound bool)) {
 	sp.begin(g, done)
 }
 
-// rescan has a group examined of which something is wrong, and nobody knows where.
+// rescan starts a full scan of a group that has corruption at an unknown position.
 func (sp *fullScanner) rescan(g *dataGroup) {
 	g.transfer.ForgetOffer()
 	sp.ckpt.requestIfObsolete(g)
@@ -45,10 +47,11 @@ func (sp *fullScanner) rescan(g *dataGroup) {
 
 func (sp *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
 	if s := g.repair.fullScan; s != nil {
-		if s.waiting = append(s.waiting, waiting...); len(s.waiting) > fullScanWaitersMax {
+		s.waiting = append(s.waiting, waiting...)
+		if len(s.waiting) > fullScanWaitersMax {
 			oldest := s.waiting[0]
 			s.waiting = s.waiting[1:]
-			oldest(false) // who asks repeats the question
+			oldest(false) // the peer repeats its request
 		}
 		return
 	}
@@ -57,10 +60,11 @@ func (sp *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
 	sp.advance()
 }
 
-// fullScansAtOnce bounds the stretches of sweeps that are under way.
+// fullScansAtOnce limits the ranges that full scans read concurrently.
 const fullScansAtOnce = 4
 
-// advance reads the next stretch of the group whose turn it is: a large one must not hold up the others.
+// advance starts reading more ranges. The groups take turns, so that a large one does not delay the
+// others.
 func (sp *fullScanner) advance() {
 	for len(sp.waiting) > 0 && sp.running < fullScansAtOnce {
 		g := sp.waiting[0]

@@ -12,7 +12,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// dataGroup is one partition on this node.
+// dataGroup is this node's replica of one partition, together with the state that the parts of the
+// shard keep for it.
 type dataGroup struct {
 	spec         shard.GroupSpec
 	machine      *partition.Machine
@@ -22,46 +23,46 @@ type dataGroup struct {
 	run          directRun
 	queue        []queuedRequest
 	active       bool
-	sleeps       bool // it is not looked at with each tick: see tickSchedule
-	inBlocked    bool // it is in Data.blockedGroups
-	gone         bool // removed: completions that are still under way find this
-	pause        int  // ticks until its segments are written again
-	failures     int  // in a row, of jobs on its segments
-	unsynced     bool // counted in Data.unsynced
-	// anchored: the log durably holds the first op above the newest checkpoint, or will
-	// before the segment write that is under way begins. See runAnchored.
+	sleeps       bool // ticks skip it; see tickSchedule
+	inBlocked    bool // it is in throttle.blocked
+	gone         bool // it was removed; the completions of running jobs check this
+	pause        int  // ticks until its failed segment job is retried
+	failures     int  // consecutive failed segment jobs
+	unsynced     bool // it is counted in segmentWriter.unsynced
+	// anchored means that the first op after the newest checkpoint is durable in the log, or will
+	// be before the pending segment write starts. See segmentWriter.runAnchored.
 	anchored bool
 
 	memory    tailUsage
 	rereading rereading
-	pinned    int64 // bytes of log that checkpoints have kept for it: see mayCheckpoint
+	pinned    int64 // log bytes that could not be freed because of it; see checkpointer.mayInclude
 
-	reportedOp vsr.Op // highest op that a client of this node was told of: see Told
+	reportedOp vsr.Op // see Shard.NoteReported
 	readers    replica.Readers
 	watches    map[*watch]struct{}
 
-	head   vsr.Header      // of the last applied op
-	synced groupCheckpoint // newest; goes into the next table
-	saved  groupCheckpoint // in the table that counts
+	head   vsr.Header      // last applied op
+	synced groupCheckpoint // newest checkpoint, which goes into the next table
+	saved  groupCheckpoint // checkpoint in the current table
 
-	ledView vsr.View // view in which the machine took over what its log holds
-	purged  uint64   // generation of the last purge that was queued or taken over
+	ledView vsr.View // last view in which takeOver ran
+	purged  uint64   // generation of the last purge that was queued or found in the log
 	waiting []waitingCall
 	deletions
 	limits   groupLimits
-	surplus  int // as counted in Data.surplus
+	surplus  int // its part of surplusProducers.count
 	transfer *replica.Transfer
 	install  groupInstall
 	repair   groupRepair
 }
 
-// hasWork reports whether the group has something to do as soon as it gets a primary, or
-// loses it.
+// hasWork reports whether the group has requests or a purge to handle once this replica becomes the
+// primary or ceases to be.
 func (g *dataGroup) hasWork() bool {
 	return len(g.queue) > 0 || g.spec.PurgeGeneration > g.machine.Generation()
 }
 
-// entryOf is a prepare in the form that the machine takes.
+// entryOf converts a prepare to the input of the state machine.
 func entryOf(p *vsr.Prepare) partition.Entry {
 	return partition.Entry{
 		Op: uint64(p.Op), Operation: p.Operation, Timestamp: p.Timestamp, Offset: p.Offset,
@@ -69,8 +70,8 @@ func entryOf(p *vsr.Prepare) partition.Entry {
 	}
 }
 
-// removeFiles removes the directory of a deleted group. If a job of the group is under way,
-// the completion of that job comes back here.
+// removeFiles removes the directory of a deleted group. It does nothing while a job of the group is
+// running, so the completion of each job calls it again.
 func (g *dataGroup) removeFiles(e *env) {
 	j := g.machine.Store().Remove()
 	if j == nil {

@@ -54,11 +54,10 @@ func (gs *groupSet) activate(g *dataGroup) {
 	}
 }
 
-// queueFactor bounds the requests of a group that wait for room in its pipeline, as a
-// multiple of the pipeline's depth.
+// queueFactor limits the queued requests of a group to a multiple of Config.Pipeline.
 const queueFactor = 2
 
-// enqueue puts a request behind those that wait; a full queue refuses it.
+// enqueue adds a request to the group's queue, or refuses it if the queue is full.
 func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 	if len(g.queue) >= gs.queueMax {
 		call.refuse(galgo.CodeTransientNotAccepted)
@@ -68,21 +67,21 @@ func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 	gs.activate(g)
 }
 
-// tickSchedule says at which tick each group of a shard is looked at next. Most of
-// thousands of groups have nothing to do most of the time: a tick reads this table alone,
-// and no memory of a group that sleeps, which is in no cache by then.
+// tickSchedule holds the next tick that each group needs. A shard can have thousands of groups,
+// most of them idle. A tick scans only this compact table, and does not touch the memory of
+// sleeping groups, which has left the CPU cache.
 type tickSchedule struct {
 	ids []vsr.GroupID // ascending
-	due []uint64      // the tick at which the group at the same index is looked at; 0: each
+	due []uint64      // next tick for the group at the same index; 0 means every tick
 }
 
-// index is where a group is in the order of their numbers, or would be.
+// index returns the position of a group, or where it would be inserted.
 func (s *tickSchedule) index(id vsr.GroupID) int {
 	at, _ := slices.BinarySearch(s.ids, id)
 	return at
 }
 
-// insert adds a group that is looked at with each tick, and returns its index.
+// insert adds a group that gets every tick, and returns its index.
 func (s *tickSchedule) insert(id vsr.GroupID) int {
 	at := s.index(id)
 	s.ids, s.due = slices.Insert(s.ids, at, id), slices.Insert(s.due, at, 0)
@@ -96,8 +95,8 @@ func (s *tickSchedule) delete(id vsr.GroupID) int {
 	return at
 }
 
-// sleep leaves a group alone for as many ticks as its core needs none, unless something
-// wakes it before. A group with input or with readers that wait stays awake.
+// sleep lets ticks skip a group until its next timeout. A group with pending input or waiting reads
+// stays awake.
 func (gs *groupSet) sleep(g *dataGroup) {
 	until := g.replica.SleepUntil()
 	if until == 0 || g.gone || g.active || len(g.readers) > 0 {
@@ -107,7 +106,7 @@ func (gs *groupSet) sleep(g *dataGroup) {
 	gs.schedule.due[gs.schedule.index(g.spec.ID)] = until
 }
 
-// wake has a group looked at with each tick.
+// wake makes a group get every tick again.
 func (gs *groupSet) wake(g *dataGroup) {
 	if g.sleeps {
 		g.sleeps = false

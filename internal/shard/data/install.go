@@ -20,28 +20,27 @@ import (
 
 func transferDir(shard uint32) string { return layout.Shard(shard) + "/transfer" }
 
-// groupInstall is the installation of a checkpoint that came from a peer. Its steps have one
-// order:
+// groupInstall tracks the installation of a checkpoint from a peer, which has four steps:
 //
-//  1. the staged bytes are complete, verified and synced
-//  2. the log begins anew behind the checkpoint, unless it holds what follows
-//  3. the segment files are made and synced
-//  4. the machine begins at the checkpoint
+//  1. The staged data is complete, verified and synced.
+//  2. The log restarts after the checkpoint, unless it already holds the checkpoint's op.
+//  3. The segment files are created and synced.
+//  4. A new state machine starts from the checkpoint.
 //
-// From step 2 on it can only go forward, as files of the older checkpoint may be gone. A
-// start that finds it unfinished goes on with the staged bytes (resumeInstall), so they stay
-// until a table has the checkpoint.
+// From step 2 on, the installation cannot be undone, because files of the older checkpoint may be
+// gone. After a crash, recovery.resumeInstall completes it from the staged data. That data is
+// therefore kept until a table contains the checkpoint.
 type groupInstall struct {
 	active bool
-	ready  bool // the files can be made, once the group has no job under way
+	ready  bool // step 3 starts as soon as the group has no running job
 	offer  vsr.Offer
 	reset  bool
 	row    tableRow
 	ckpt   *partition.Checkpoint
-	config partition.Config // of the new machine
-	files  int64            // where they begin in the staged bytes
+	config partition.Config // for the new state machine
+	files  int64            // offset of the segment files in the staged data
 
-	unsaved vsr.Op // op of the installed checkpoint that is in no table yet; 0: none
+	unsaved vsr.Op // op of an installed checkpoint that is not in a table yet, or 0
 }
 
 // transfers offers the checkpoints of partitions to peers and installs theirs. replica.Transfer moves the bytes.
@@ -63,7 +62,7 @@ func (tr *transfers) hooks(g *dataGroup) replica.TransferHooks {
 		Unreadable:   func(p replica.Parts) { tr.offerUnreadable(g, p) },
 		Rejected:     func() { tr.peers.sendRangeToAll(g, vsr.MessageRecheck, vsr.Range{}) },
 	}
-	if tr.cfg.Vault == nil { // sealed pieces must begin where the peer's do, which local segments need not
+	if tr.cfg.Vault == nil { // encrypted staging needs whole chunks, and local segments are not aligned to them
 		local := localSegments{config: tr.cfg.machineConfig(g.spec), spec: g.spec, staging: tr.host.Staging(g.spec.ID)}
 		t.CopyLocal = func(o vsr.Offer, stored uint64) func() (uint64, error) {
 			generation, below := g.machine.Generation(), g.machine.Store().WrittenBelow()
@@ -73,8 +72,8 @@ func (tr *transfers) hooks(g *dataGroup) replica.TransferHooks {
 	return t
 }
 
-// stagingInUse reports whether the checkpoint that was installed last still needs its staged
-// bytes. If so it asks for a checkpoint of the shard, after which they can go.
+// stagingInUse reports whether the last installed checkpoint still needs its staged data. If so, it
+// requests a checkpoint of the shard, after which the data can be removed.
 func (tr *transfers) stagingInUse(g *dataGroup) bool {
 	if g.install.unsaved == 0 {
 		return false
@@ -83,8 +82,8 @@ func (tr *transfers) stagingInUse(g *dataGroup) bool {
 	return true
 }
 
-// newestCheckpoint finds the checkpoint to offer a peer, making a new one if there is none
-// above op.
+// newestCheckpoint implements replica.StateMachine.Checkpoint. It offers only files that a recent
+// full scan has verified.
 func (tr *transfers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	found := func() {
 		tr.fullScanner.whenVerified(g, func(sound bool) {
@@ -102,7 +101,8 @@ func (tr *transfers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.
 	tr.ckpt.start(func(error) { found() })
 }
 
-// offerUnreadable is distrust, unless a purge or retention explains why a file of a checkpoint cannot be read.
+// offerUnreadable starts a full scan after a file of an offered checkpoint could not be read,
+// unless a purge or retention has dropped the file.
 func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 	if len(p) < 2 {
 		return
@@ -115,8 +115,8 @@ func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 	tr.fullScanner.rescan(g)
 }
 
-// partsOf is the checkpoint of a group as it travels: in the clear, also if this disk is
-// sealed.
+// partsOf returns the checkpoint of a group as it is sent to a peer, without the encryption of the
+// disk.
 func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	c, err := partition.DecodeCheckpoint(g.synced.blob)
 	if err != nil {
@@ -136,14 +136,14 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	return p
 }
 
-// decodeStaged reads the staged bytes, up to the segment files. A checkpoint of a partition
-// group travels as one sequence of bytes:
+// decodeStaged decodes the start of a staged checkpoint, and returns the offset of its segment
+// files. The checkpoint of a partition is sent as one byte sequence:
 //
 //	off  size  field
 //	  0     4  length  n
-//	  4     n  table   with the one row of the group
-//	4+n        files   that its checkpoint names, each as long as that says: of each
-//	                   segment, oldest first, the log and then the index
+//	  4     n  table   with one row, for this group
+//	4+n        files   with the sizes that the checkpoint gives: for each segment,
+//	                   oldest first, the log and then the index
 func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, c *partition.Checkpoint, files int64, err error) {
 	bad := func(format string, args ...any) (tableRow, *partition.Checkpoint, int64, error) {
 		return tableRow{}, nil, 0, fmt.Errorf("%w: %s", replica.ErrStaged, fmt.Sprintf(format, args...))
@@ -182,8 +182,8 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 	return rows[0], c, 4 + n, nil
 }
 
-// beginInstall verifies the staged checkpoint. With reset, it then has the log begin anew
-// behind it.
+// beginInstall verifies the staged checkpoint and, with reset, restarts the log after it (steps 1
+// and 2).
 func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 	k := &g.install
 	*k = groupInstall{active: true, offer: o, reset: reset, unsaved: k.unsaved}
@@ -210,9 +210,9 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 	})
 }
 
-// restoreWhenIdle goes on with an installation when neither a job of the group nor a
-// checkpoint of the shard is under way, and the log has all records of the group: it says
-// which placed batches have to stay.
+// restoreWhenIdle starts step 3 once neither a job of the group nor a checkpoint of the shard is
+// running. It also waits until the log has all records of the group, because they say which direct
+// writes must be kept.
 func (tr *transfers) restoreWhenIdle(g *dataGroup) {
 	if g.install.ready && !g.gone && !tr.ckpt.running && !g.replica.Writing() && g.machine.Store().Close() == nil {
 		g.install.ready, g.install.config = false, tr.bodies.configAbove(g.spec, g.install.offer.Op)
@@ -220,7 +220,8 @@ func (tr *transfers) restoreWhenIdle(g *dataGroup) {
 	}
 }
 
-// restoreFiles makes the segment files of the checkpoint, and a machine that begins at it.
+// restoreFiles creates the segment files of the checkpoint, and opens a state machine on them (step
+// 3).
 func (tr *transfers) restoreFiles(g *dataGroup) {
 	k := &g.install
 	var machine *partition.Machine
@@ -243,21 +244,21 @@ func (tr *transfers) restoreFiles(g *dataGroup) {
 	})
 }
 
-// restoreAndOpen makes the files of a staged checkpoint, and opens them.
+// restoreAndOpen creates the files of a staged checkpoint and opens them.
 func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.ReaderAt) (*partition.Machine, error) {
 	if err := segment.Restore(cfg.Config, &c.Manifest, files); err != nil {
 		return nil, err
 	}
-	return partition.Open(cfg, c, c.Op+1) // what lies beyond the checkpoint comes from the log again
+	return partition.Open(cfg, c, c.Op+1) // the ops after the checkpoint are applied from the log again
 }
 
-// useCheckpoint is the last step: the group goes on from the state of the checkpoint.
+// useCheckpoint switches the group to the new state machine (step 4).
 func (tr *transfers) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	k := g.install
 	g.install = groupInstall{unsaved: k.unsaved}
 	machine.ContinueFrom(g.machine)
 	g.machine, g.ledView = machine, noView
-	g.sweeping = true // noteWritten has not seen the ops of the checkpoint
+	g.sweeping = true // deleter.noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
 	g.head, g.synced = k.row.head, k.row.groupCheckpoint
 	g.anchored = g.spec.Sync
@@ -271,7 +272,7 @@ func (tr *transfers) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.runWaiting(false)
 }
 
-// discardSavedStaging removes the staged bytes once a table has the checkpoint.
+// discardSavedStaging removes the staged data once the current table contains the checkpoint.
 func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	if g.install.unsaved == 0 || g.saved.head.Op < g.install.unsaved {
 		return
@@ -284,7 +285,7 @@ func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	})
 }
 
-// filesOf is the part of the staged bytes that holds the segment files.
+// filesOf returns the part of the staged data that holds the segment files.
 func filesOf(r io.ReaderAt, files int64, o vsr.Offer) *io.SectionReader {
 	return io.NewSectionReader(r, files, int64(o.Size)-files)
 }

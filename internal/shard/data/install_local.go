@@ -8,24 +8,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// localSegments adds to a checkpoint that comes from a peer the segments that this replica
-// has already: they are the same bytes on every replica, so a node that was away for an hour
-// does not fetch a year. Each record is verified, and in the end all bytes are
-// (staging.finish), wherever they came from.
+// localSegments fills a checkpoint from a peer with the segments that this replica already has.
+// Segments are identical on all replicas, so a node that was down for an hour need not fetch a year
+// of messages. Each copied record is verified, and replica.Staging.Finish finally verifies all
+// data, wherever it came from.
 type localSegments struct {
 	config  partition.Config
 	spec    shard.GroupSpec
 	staging replica.Staging
 
 	offer vsr.Offer
-	ckpt  *partition.Checkpoint // of the offer; nil until its head has come
-	at    int64                 // where the files of segment next begin
-	next  int                   // first segment that was not looked for yet
+	ckpt  *partition.Checkpoint // decoded from the offer; nil until its header has arrived
+	at    int64                 // offset in the staged data of the segment with index next
+	next  int                   // first segment that has not been looked for locally
 }
 
-// addNext goes on from the first stored bytes of an offer, by a segment at most, and returns
-// how many bytes there are then. If there are no more, the rest has to come from the peer.
-// The files have committed messages of one generation, below an offset.
+// addNext extends the first stored bytes of an offer by at most one segment, and returns the new
+// length. If that is unchanged, the next bytes must come from the peer. The local files hold
+// committed messages of the given purge generation, up to the offset below.
 func (s *localSegments) addNext(o vsr.Offer, stored, generation, below uint64) (uint64, error) {
 	if !s.readHead(o, stored) || s.ckpt.Generation != generation {
 		return stored, nil
@@ -48,8 +48,8 @@ func (s *localSegments) addNext(o vsr.Offer, stored, generation, below uint64) (
 	return stored, nil
 }
 
-// readHead reads the head of an offer, which names its segments; false if it is not there
-// yet.
+// readHead decodes the header of an offer, which lists its segments. It returns false if the header
+// has not arrived yet.
 func (s *localSegments) readHead(o vsr.Offer, stored uint64) bool {
 	if o == s.offer {
 		return s.ckpt != nil
@@ -58,14 +58,14 @@ func (s *localSegments) readHead(o vsr.Offer, stored uint64) bool {
 	defer r.Close()
 	_, c, files, err := decodeStaged(r, s.spec, o)
 	if err != nil {
-		return false // not all of it is there yet; or it is damaged, which shows when it is installed
+		return false // incomplete, or corrupt, which the installation will report
 	}
 	s.offer, s.ckpt, s.at, s.next = o, c, files, 0
 	return true
 }
 
-// copySegment adds what is here of the segment whose files begin at from, beyond the stored
-// bytes.
+// copySegment copies the local part of a segment that starts at the offset from in the staged data.
+// It skips the bytes that are already stored.
 func (s *localSegments) copySegment(segment int, from, stored int64, below uint64) (more int64, err error) {
 	var f disk.File
 	if f, err = s.config.Disk.Open(s.staging.DataFile()); err != nil {

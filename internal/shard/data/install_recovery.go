@@ -13,13 +13,13 @@ import (
 	"galgo/internal/vsr"
 )
 
-// resumeInstall completes, at start, an installation that was cut short, and reports whether
-// there was one: the staged checkpoint is complete, newer than the one in the table, and the
-// log has its op. row becomes that of the checkpoint.
+// resumeInstall completes an installation that a crash interrupted, and reports whether there was
+// one. That is the case if the staged checkpoint is complete, is newer than the one in the table,
+// and has its op in the log. It then sets row to the new checkpoint.
 //
-// The bytes are verified first: they may have rotted at the peer, and the crash may have come
-// before anybody looked. Such bytes are removed. If the log begins behind them already,
-// nothing else has what they cover, and the start is refused.
+// It verifies the data first, because the peer's files may have been corrupt and the crash may have
+// preceded the verification. Corrupt data is removed. But if the log already starts after the
+// checkpoint, nothing else holds those ops, and the start fails.
 func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error) {
 	place := rc.host.Staging(s.ID)
 	o, ok, err := place.Finished()
@@ -38,7 +38,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	}
 	switch {
 	case isCorruption(err) || errors.Is(err, replica.ErrStaged):
-		if rc.log.First(s.ID) > o.Op { // the log begins behind it
+		if rc.log.First(s.ID) > o.Op { // the log starts after the checkpoint
 			return false, fmt.Errorf("group %d: %w", s.ID, err)
 		}
 		rc.note("a checkpoint from a peer cannot be used; another will be asked for", "group", s.ID, "op", o.Op, "err", err)
@@ -50,8 +50,8 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	return true, segment.RestoreByRename(cfg.Config, &c.Manifest, filesOf(r, files, o))
 }
 
-// removeStaleStaging removes the staged bytes of groups that are gone, and returns which
-// groups still have some.
+// removeStaleStaging removes the staged files of deleted groups, and returns the groups that still
+// have staged files.
 func (rc *recovery) removeStaleStaging(known map[vsr.GroupID]bool) (left map[vsr.GroupID]bool, err error) {
 	names, err := disk.Names(rc.cfg.Disk, transferDir(rc.cfg.Shard))
 	left = make(map[vsr.GroupID]bool)

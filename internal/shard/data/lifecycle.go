@@ -13,8 +13,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Create makes the group of a new partition. A group that is there already is left alone:
-// after a restart part of the metadata log is applied again.
+// Create creates the group of a new partition. It does nothing if the group exists, because a
+// restart applies part of the metadata log again.
 func (d *Shard) Create(s shard.GroupSpec) {
 	if _, ok := d.groups.byID[s.ID]; ok || d.groups.recovering {
 		return
@@ -27,7 +27,7 @@ func (d *Shard) Create(s shard.GroupSpec) {
 	d.startCore(g, &replica.Replay{}, nil)
 }
 
-// addGroup adds a group to those that are served; the caller then makes its core.
+// addGroup adds a group to the shard. The caller must then call startCore.
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
 	g.directWriter = directWriter{dw: d.direct, g: g}
@@ -42,31 +42,30 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 	return g
 }
 
-// startCore makes the consensus core of a group from what its log held. promised is what the
-// replica has recorded of its views; nil if this disk has no such record.
+// startCore starts the replica of a group from its replayed log. promised is the view state on
+// disk, or nil if there is none.
 func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.Promise) {
 	r := vsr.Recovered{State: d.firstState(g.spec.ID), Fresh: promised == nil, Checkpoint: g.saved.head.Op}
 	switch {
 	case promised != nil:
 		r.State = promised.State
-	case g.spec.Doubtful: // also with ops in its log: if the doubt had ended, a record would say so
+	case g.spec.Doubtful: // even with ops in its log, because the end of the doubt would have left a record
 		r.Fresh, r.State.Doubt = false, vsr.DoubtAll
 	case log.Head.Op > 0:
-		r.Fresh = false // it took part in the first view, of which there is no record
+		r.Fresh = false // it took part in the first view, which leaves no record on a backup
 	}
 	g.replica.Start(log, r)
 }
 
-// firstState is the view in which a group begins. Its primary follows from the number of the
-// group, so that primaries are spread over the nodes.
+// firstState returns the view in which a group starts. That view's primary is the preferred one.
 func (d *Shard) firstState(id vsr.GroupID) vsr.State {
 	v := vsr.View(d.cfg.Members().Preferred(id))
 	return vsr.State{View: v, LogView: v}
 }
 
-// Remove stops serving a group whose partition was deleted, and removes its files. Requests
-// that wait, in the queue or for the log, are told that the partition is not there: a new one
-// of the same name is another group. done runs when the group no longer serves.
+// Remove stops serving the group of a deleted partition and removes its files. Queued and proposed
+// requests fail with "not found", because a new partition of the same name is a different group.
+// done runs once the group no longer serves.
 func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	g := d.groups.byID[id]
 	if g == nil {
@@ -89,8 +88,9 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	done()
 }
 
-// forgetInLog has the log drop a removed group once its last record is written: a record that
-// came after that would continue nothing. The completion of the last record comes back here.
+// forgetInLog drops a removed group from the log once its last record is written. A record written
+// after that would have no predecessor. The completion of each record activates the group, so Turn
+// calls this again.
 func (d *Shard) forgetInLog(g *dataGroup) {
 	if !g.replica.Writing() {
 		d.log.Forget(g.spec.ID)

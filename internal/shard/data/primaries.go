@@ -6,10 +6,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// ErrNoGroup: the node does not have the group.
+// ErrNoGroup means that this node has no replica of the group.
 var ErrNoGroup = errors.New("shard: no such group on this node")
 
-// StepDown is the same for a group of partitions; also ErrNoGroup.
+// StepDown hands the role of primary of a group to another replica; see replica.Group.StepDown. It
+// also fails with ErrNoGroup.
 func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
@@ -22,7 +23,7 @@ func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
 	return to, err
 }
 
-// Led lists the groups that this node leads.
+// Led lists the groups of which this node is the primary.
 func (d *Shard) Led() (ids []vsr.GroupID) {
 	for _, g := range d.groups.sorted {
 		if g.replica.Core().IsPrimary() {
@@ -32,10 +33,8 @@ func (d *Shard) Led() (ids []vsr.GroupID) {
 	return ids
 }
 
-// MoveToPreferred gives groups that this node leads back to their homes, as long as take allows one
-// more. A group moves when its view has lasted for settled ticks and every replica is caught
-// up, so that nothing waits for the move. MoveToPreferred returns how many have moved. Call it on the
-// loop.
+// MoveToPreferred hands groups over to their preferred primaries for as long as take returns true,
+// and returns how many it has moved. See replica.Group.CanMoveToPreferred for settled.
 func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 	for _, g := range d.groups.sorted {
 		to, ok := g.replica.CanMoveToPreferred(settled)

@@ -9,37 +9,41 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Programs that make a producer for each send leave many retired producers in many partitions, and all of them are in
-// memory and in each checkpoint. So the primaries have them forgotten: the sooner, the more the shard has. Times are in µs.
+// Programs that create a producer for each send leave many retired producers in many partitions,
+// and each one takes space in memory and in every checkpoint. Primaries therefore expire them, and
+// do so sooner when the shard has many. Times are in µs.
 const (
-	// surplusKept is three times as long as librdkafka repeats a send by default.
+	// surplusKept is three times the period for which librdkafka retries a send by default.
 	surplusKept = 15 * 60 * 1e6
-	// A shard looks for producers to forget once in forgetInterval, and when it is crowded once in forgetIntervalCrowded.
+	// A shard looks for expired producers every forgetInterval, or every forgetIntervalCrowded when
+	// it nears its limit.
 	forgetInterval        = 30 * 1e6
 	forgetIntervalCrowded = 1e6
 )
 
-// surplusProducers bounds the sum of partition.Machine.Surplus over the groups of a shard.
+// surplusProducers limits the sum of partition.Machine.Surplus over the groups of a shard.
 type surplusProducers struct {
 	*env
 
-	count    atomic.Int64 // only the loop changes it
+	count    atomic.Int64 // written only by the loop
 	lookedAt uint64
 	refusals int
 }
 
-// measure counts a group anew. share is what it was counted with before.
-func (s *surplusProducers) measure(share *int, now int) {
-	if now != *share {
-		s.count.Add(int64(now - *share))
-		*share = now
+// measure updates the count for one group. counted holds the group's previous value.
+func (s *surplusProducers) measure(counted *int, now int) {
+	if now != *counted {
+		s.count.Add(int64(now - *counted))
+		*counted = now
 	}
 }
 
-// SurplusProducers returns the sum of partition.Machine.Surplus. Any goroutine may call it.
+// SurplusProducers returns the sum of partition.Machine.Surplus over the groups. It is safe for
+// concurrent use.
 func (d *Shard) SurplusProducers() uint64 { return uint64(d.surplus.count.Load()) }
 
-// forget queues partition.OpForget in the groups that this node leads and that have something to forget.
+// forget queues partition.OpForget in the groups that have expired producers and whose primary is
+// this node.
 func (s *surplusProducers) forget() {
 	count := s.count.Load()
 	if count == 0 {
@@ -49,7 +53,7 @@ func (s *surplusProducers) forget() {
 	before := func(µs uint64) uint64 { return now - min(now, µs) }
 	interval, forget := uint64(forgetInterval), partition.Forget{Clients: before(surplusKept), Sessionless: before(surplusKept)}
 	if count >= partition.SurplusMax/4*3 {
-		// Guests are never refused, so they have to make room at once.
+		// Sessionless producers are never refused, so the retired ones must expire immediately.
 		interval, forget = forgetIntervalCrowded, partition.Forget{Clients: before(partition.RetiredKeptLeast), Sessionless: now}
 	}
 	if now >= s.lookedAt && now-s.lookedAt < interval {
@@ -60,21 +64,21 @@ func (s *surplusProducers) forget() {
 		if !g.machine.WouldForget(forget) || !g.replica.Core().Serving() {
 			continue
 		}
-		if len(g.queue) > s.groups.queueMax { // an earlier one still waits
+		if len(g.queue) > s.groups.queueMax { // an earlier OpForget is still queued
 			continue
 		}
 		g.takeOver()
-		g.queue = append(g.queue, queuedRequest{ // also where the queue is full: that is where producers come from
+		g.queue = append(g.queue, queuedRequest{ // even in a full queue, because busy groups gain the most producers
 			admit: func(ts uint64) (vsr.Request, bool) {
 				return vsr.Request{Operation: partition.OpForget, Timestamp: ts, Body: forget.Append(nil)}, true
 			},
-			refuse: func(galgo.Code) {}, // the next look tries again
+			refuse: func(galgo.Code) {}, // the next check retries
 		})
 		s.groups.activate(g)
 	}
 }
 
-// admits reports whether there is room to remember the sends of a client.
+// admits reports whether the shard has the capacity to track the idempotent sends of a client.
 func (s *surplusProducers) admits(g *dataGroup, client galgo.ClientID, now uint64) bool {
 	if g.machine.AdmitsProducer(client, now, s.count.Load() >= partition.SurplusMax) {
 		return true

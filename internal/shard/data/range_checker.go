@@ -10,19 +10,19 @@ import (
 	"galgo/internal/vsr"
 )
 
-// How much is read and compared at a time, in bytes: by the scrub, and by a sweep for which somebody waits.
+// The number of bytes that the scrub and a full scan verify at a time.
 const (
 	scrubBytes    = 1 << 20
 	fullScanBytes = 8 << 20
 )
 
-// fileCost is what it counts, in bytes, to look at a file however small.
+// fileCost is the fixed cost of opening a file, counted in bytes of scrub budget.
 const fileCost = 16 << 10
 
-// cursor is a place on the way through the segments of a group.
+// cursor is the position of a scan within the segments of a group.
 type cursor struct {
 	segment.Position
-	below uint64 // the next offset when the way began: a busy partition must not keep it for ever
+	below uint64 // the next offset when the scan started; it ends there, even if the partition keeps growing
 }
 
 func (g *dataGroup) firstCursor() cursor {
@@ -37,8 +37,9 @@ type rangeChecker struct {
 	repairer *repairer
 }
 
-// checkNext reads and compares the next stretch, and at the end of a segment its index. Then it moves the cursor and
-// calls done with the cost in bytes. At the end of the way it does nothing, and returns false.
+// checkNext verifies up to size bytes at the cursor, and the index at the end of a segment. It then
+// advances the cursor and calls done with the cost in bytes. At the end of the scan it does nothing
+// and returns false.
 func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done func(cost uint64)) bool {
 	at, ok := g.machine.Store().Seek(c.Position)
 	if !ok || g.gone || at.Base >= c.below {
@@ -50,7 +51,7 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 	ended := func() bool { return s.Next.Pos >= x.End() || s.Next.Offset >= below }
 	rk.exec.Go(sched.QueueScrub, func() (err error) {
 		if s, err = x.Check(at, min(at.Pos+size, x.End())); err == nil && ended() {
-			index, _ = x.CheckIndex() // while the log is damaged the index waits for the next time, or for a poll
+			index, _ = x.CheckIndex() // if the segment is corrupt, the next scan or a poll checks the index
 		}
 		return err
 	}, func(err error) {
@@ -64,7 +65,8 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 			rk.repairer.suspect(g, *s.Corrupt)
 		}
 		cost := max(s.Next.Pos, at.Pos) - at.Pos
-		if c.Position = s.Next; err != nil || ended() {
+		c.Position = s.Next
+		if err != nil || ended() {
 			c.Position, cost = segment.Position{Generation: at.Generation, Base: at.Base + 1}, cost+fileCost
 		}
 		rk.repairer.patch(g, index)
@@ -73,14 +75,15 @@ func (rk *rangeChecker) checkNext(g *dataGroup, c *cursor, size uint64, done fun
 	return true
 }
 
-// suspectRest leaves a segment that cannot be opened to the mender, which tries again.
+// suspectRest passes the rest of an unreadable segment to the repairer, which retries it.
 func (rk *rangeChecker) suspectRest(g *dataGroup, from segment.Position, end uint64) {
 	if w := rk.repairer.suspect(g, from); w != nil {
 		w.until = max(w.until, end)
 	}
 }
 
-// compareSums asks the others for the hash of what was read here. They may have only a part of it.
+// compareSums compares the hash of a range with those of the other replicas, which may have only a
+// prefix of it.
 func (rk *rangeChecker) compareSums(g *dataGroup, from segment.Position, sums []segment.RangeSum, done func()) {
 	if len(sums) == 0 {
 		done()

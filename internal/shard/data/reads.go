@@ -7,10 +7,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Revalidating reports whether the loop stood still, and the Stats of its groups do not say so yet.
+// Revalidating reports whether the loop was paused and the statistics of its partitions do not show
+// that yet. It is safe for concurrent use.
 func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 
-// watchPauses is called before each turn and tick.
+// watchPauses checks for a process pause before each turn and tick.
 func (d *Shard) watchPauses(ticks int64) {
 	if d.pauses.Observe(ticks) > 0 {
 		for _, g := range d.groups.sorted {
@@ -21,7 +22,8 @@ func (d *Shard) watchPauses(ticks int64) {
 	}
 }
 
-// runReaders runs those whose op is applied, unless the group may lack what was committed during a pause.
+// runReaders runs the reads whose op is applied, unless the group may lack ops that were committed
+// during a pause.
 func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 	c := g.replica.Core()
 	if pauses.Count() > 0 {
@@ -32,16 +34,16 @@ func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 	}
 }
 
-// NoteReported notes that a client of this node was told the outcome of an op that another node
-// decided: reads here must include it from then on.
+// NoteReported records that a client of this node has got the result of an op from a primary on
+// another node. Reads on this node must include that op from now on.
 func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 	if g := d.groups.byID[id]; g != nil {
 		g.reportedOp = max(g.reportedOp, op)
 	}
 }
 
-// WhenReadable runs f on the loop once the group holds what clients of this node were
-// told of and what was committed during a pause, or after some time with false.
+// WhenReadable calls f on the loop with true once the group has applied the ops passed to
+// NoteReported and those committed during a pause. After a timeout it calls f with false.
 func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	g := d.groups.byID[id]
 	if g == nil || g.reportedOp <= g.replica.Core().CommitMin() && !g.replica.Revalidating() {
@@ -52,7 +54,7 @@ func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	d.groups.wake(g)
 }
 
-// Primary is the same for a group of partitions.
+// Primary returns the primary of a group, and whether this replica has heard from it recently.
 func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 	g := d.groups.byID[id]
 	if g == nil || d.pauses.Overdue() {
@@ -61,19 +63,20 @@ func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 	return g.replica.Primary()
 }
 
-// Poll plans a poll against what is committed; the plan is read off the loop.
+// Poll plans a poll of the committed messages. The caller reads the plan off the loop.
 func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.Plan) galgo.Code {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() || g.repair.disputed > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
-	if d.memory.repair(g); g.rereading.underWay > 0 {
+	d.memory.repair(g)
+	if g.rereading.underWay > 0 {
 		return galgo.CodeTransientNotAccepted
 	}
 	return g.machine.Poll(req, plan)
 }
 
-// Offset reads a committed consumer offset and the partition's current one.
+// Offset returns a consumer's committed offset and the partition's current offset.
 func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (stored, current uint64, found bool, code galgo.Code) {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
@@ -84,8 +87,7 @@ func (d *Shard) Offset(id vsr.GroupID, kind galgo.ConsumerKind, key uint32) (sto
 	return stored, current, found, galgo.CodeOK
 }
 
-// readable reports whether the state here is recent enough to be read, as far as the core can
-// know.
+// readable reports whether the group's state is recent enough to serve reads.
 func (g *dataGroup) readable() bool {
 	return !g.gone && !g.install.active && g.replica.Readable()
 }

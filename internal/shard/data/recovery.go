@@ -18,10 +18,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Open recovers the partition groups of a shard: those that the metadata names, each from
-// its checkpoint and the log above it. issued is the highest group id that the metadata has
-// ever given out. A group up to that which the metadata does not name was deleted, and leaves
-// the log; one above it is refused, as the metadata must then be older than the partitions.
+// Open recovers the groups in specs, each from its checkpoint and the log after it. issued is the
+// highest group id that the metadata has ever assigned. Any other group on disk with an id up to
+// issued was deleted, and is dropped from the log. A higher id is an error, because the metadata is
+// then older than the partitions.
 func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 	d, err := OpenLog(cfg)
 	if err != nil {
@@ -75,11 +75,11 @@ type recovery struct {
 	rows   map[vsr.GroupID]tableRow
 }
 
-// Recover is the second half of Open. It reads and writes files, also when it is called on the loop.
+// Recover is the second half of Open. It does blocking I/O, even when it is called on the loop.
 // After an error the node must stop.
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
-		d.groups.clear() // the last one may be half made
+		d.groups.clear() // the last group may be only partly created
 		d.direct.recent = nil
 		return err
 	}
@@ -93,7 +93,7 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 	for _, s := range specs {
 		known[s.ID] = true
 	}
-	for _, id := range slices.Sorted(maps.Keys(rows)) { // what the log forgets is written in this order
+	for _, id := range slices.Sorted(maps.Keys(rows)) { // sorted, so that the writes to the log are deterministic
 		if err := d.recovery.forgetDeleted(dir, id, known, issued); err != nil {
 			return err
 		}
@@ -117,8 +117,8 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 	return nil
 }
 
-// forgetDeleted has the log forget a group that the metadata has deleted, and refuses one
-// that the metadata has never given out.
+// forgetDeleted drops a deleted group from the log. It fails for a group id that the metadata has
+// never assigned.
 func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.GroupID]bool, issued vsr.GroupID) error {
 	switch {
 	case known[id] || id == pairingGroup:
@@ -153,7 +153,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	}
 	g.directWriter.resume(row.head.Op)
 	if installed {
-		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // no table has it yet
+		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // the checkpoint is not in a table yet
 		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
@@ -168,12 +168,11 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	}
 	machine.Recovered()
 	d.startCore(g, &r, promised)
-	g.anchored = s.Sync || r.Head.Op > row.head.Op // what was recovered is durable
+	g.anchored = s.Sync || r.Head.Op > row.head.Op // recovered ops are durable
 	return nil
 }
 
-// promiseOf reads what the replica has recorded of its views in a group; nil if there is no
-// record.
+// promiseOf decodes the view state of a group, and returns nil if the log has none.
 func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
 	if log.State == nil {
 		return nil, nil
@@ -185,8 +184,8 @@ func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
 	return &p, nil
 }
 
-// logFrom is the lowest op of a group that the log holds, 0 if it holds none above
-// the checkpoint.
+// logFrom returns the first op of a group in the log, or 0 if the log has no op after the
+// checkpoint.
 func (rc *recovery) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
 	if last, _ := rc.log.Last(id); last <= checkpoint {
 		return 0
@@ -194,9 +193,9 @@ func (rc *recovery) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
 	return uint64(rc.log.First(id))
 }
 
-// RemoveDeletedGroups removes the directories of groups that the metadata has deleted. It refuses a
-// group that the metadata has never given out, and reports files that no partition makes. It
-// runs once, at start, before the shards are driven.
+// RemoveDeletedGroups removes the directories of the groups that the metadata has deleted. It fails
+// for a group id that the metadata has never assigned, and logs files that belong to no partition.
+// Call it once at startup, before the shards run.
 func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint64, note func(string, ...any)) error {
 	entries, err := d.List(layout.Groups)
 	if errors.Is(err, disk.ErrNotExist) {

@@ -13,23 +13,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// This file has the steps of "Mending segments" in docs/protocol.md.
-
-// Bounds of a shard. The scrub, or the next poll, finds again what does not fit.
+// Limits of the repairer. The scrub or the next poll finds again any corruption that exceeds them.
 const (
 	rangesMax      = 4096
 	groupRangesMax = 256
-	pollsMax       = 1024     // that wait for one wound
-	patchedMax     = 64 << 20 // bytes that wait to be written
+	pollsMax       = 1024     // polls that wait for one range
+	patchedMax     = 64 << 20 // bytes of patches that wait to be written
 )
 
-// The first and the longest pause between attempts at a wound, in ticks.
+// The shortest and the longest pause between attempts to repair a range, in ticks.
 const (
 	repairPauseMin = 25
 	repairPauseMax = 3000
 )
 
-// repairer is what a shard knows of damage in its segments. It treats one wound at a time, for one round of copies.
+// repairer repairs corrupt ranges of segments with batches from other replicas; see "Segment
+// repair" in docs/protocol.md. It works on one range at a time, in rounds. A round requests copies
+// from the peers, votes on them, and gives the resulting patches to the partition, which serves
+// them from memory until they are written.
 type repairer struct {
 	*env
 	peers      *rangeClient
@@ -37,42 +38,42 @@ type repairer struct {
 
 	ranges   []*corruptRange
 	busy     bool
-	due      bool // a wound may be ready, or a file whole
+	due      bool // a range may be ready for an attempt, or a file may be repaired
 	files    []corruptSegment
-	patching []*dataGroup // with patches to write
+	patching []*dataGroup // groups with patches to write
 	serving  int          // requests of peers that wait for this disk
 }
 
-// groupRepair is the part of that which belongs to one group.
+// groupRepair is the state of repairs and full scans for one group.
 type groupRepair struct {
 	ranges        int
-	disputed      int  // of them
-	patching      bool // in mender.patching
-	failures      int  // in a row, of writing patches
-	paused        bool // after such a failure
+	disputed      int  // ranges on which the replicas disagree without a majority
+	patching      bool // the group is in repairer.patching
+	failures      int  // consecutive failures to write patches
+	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
-	verifiedUntil uint64 // tick until which the last sweep counts
+	verifiedUntil uint64 // tick until which the last full scan is valid
 }
 
-// corruptRange is a range of a segment that is, or may be, damaged.
+// corruptRange is a range of a segment that is known or suspected to be corrupt.
 type corruptRange struct {
 	g         *dataGroup
 	from      segment.Position
 	until     uint64
-	contested bool // another replica has other batches there
+	contested bool // another replica has different batches in this range
 	disputed  bool
 	polls     []waitingPoll
 
-	attempts int // that have failed
-	pause    int // ticks until the next
+	attempts int // failed attempts
+	pause    int // ticks until the next attempt
 	attempt
 }
 
-// attempt is one way through a wound.
+// attempt is one pass over a corrupt range, in one or more rounds.
 type attempt struct {
-	at         *segment.Position // nil: not begun
-	open       *segment.Position // the first batch that stays undecided
-	incomplete bool              // a replica has not answered
+	at         *segment.Position // start of the next round; nil before the first
+	open       *segment.Position // first batch that the votes have left undecided
+	incomplete bool              // a replica has not responded
 }
 
 type waitingPoll struct {
@@ -80,15 +81,15 @@ type waitingPoll struct {
 	done func(repaired bool)
 }
 
-// corruptSegment is a segment that waits in Findings.
+// corruptSegment is a segment with an unrepaired finding.
 type corruptSegment struct {
 	g  *dataGroup
 	at segment.Position
 	corruption.Finding
 }
 
-// Repair is for a poll that has failed at a spot. done runs on the loop when a new plan can read the batch there, or
-// with false if that cannot be had now.
+// Repair starts a repair at the position where a poll has found corruption. It calls done on the
+// loop, with true once a new poll can read the batch, or with false if that is not possible now.
 func (d *Shard) Repair(id vsr.GroupID, at segment.Position, done func(repaired bool)) {
 	w := d.repairer.suspect(d.groups.byID[id], at)
 	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.incomplete {
@@ -98,7 +99,8 @@ func (d *Shard) Repair(id vsr.GroupID, at segment.Position, done func(repaired b
 	w.polls, w.pause = append(w.polls, waitingPoll{at.Pos, done}), 0
 }
 
-// suspect returns the wound that has a spot, a new one if need be; nil if there can be none.
+// suspect returns the corrupt range that contains a position, and creates it if necessary. It
+// returns nil if the segment is gone or a limit is reached.
 func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 	m.due = true
 	for _, w := range m.ranges {
@@ -115,7 +117,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 	return w
 }
 
-// contest is suspect for a range in which another replica has other batches.
+// contest is like suspect, for a range in which another replica has different batches.
 func (m *repairer) contest(g *dataGroup, from segment.Position, until uint64) *corruptRange {
 	w := m.suspect(g, from)
 	if w != nil {
@@ -124,7 +126,7 @@ func (m *repairer) contest(g *dataGroup, from segment.Position, until uint64) *c
 	return w
 }
 
-// hasRange reports whether the segment of a spot has a wound.
+// hasRange reports whether the segment of a position has a corrupt range.
 func (m *repairer) hasRange(g *dataGroup, at segment.Position) bool {
 	return slices.ContainsFunc(m.ranges, func(w *corruptRange) bool { return w.g == g && w.from.SameSegment(at) })
 }
@@ -138,7 +140,8 @@ func (m *repairer) tick() {
 	}
 }
 
-// turn does what is due for wounds, once in a turn.
+// turn closes the ranges of deleted segments, resolves findings, and starts the next round if none
+// is running.
 func (m *repairer) turn() {
 	for m.due && !m.busy {
 		m.due = false
@@ -155,7 +158,7 @@ func (m *repairer) turn() {
 	}
 }
 
-// next picks the wound to treat. Polls come first.
+// next chooses the range for the next round. Ranges that polls wait for come first.
 func (m *repairer) next() (next *corruptRange) {
 	patched := 0
 	m.patching = slices.DeleteFunc(m.patching, func(g *dataGroup) bool {
@@ -178,7 +181,8 @@ func (m *repairer) next() (next *corruptRange) {
 	return next
 }
 
-// resolveFile reports whether a file waits no longer, and tells Findings why.
+// resolveFile reports whether a segment has been repaired or deleted, and updates its finding if
+// so.
 func (m *repairer) resolveFile(s corruptSegment) bool {
 	switch x := s.g.scan(s.at); {
 	case x == nil:
@@ -191,7 +195,8 @@ func (m *repairer) resolveFile(s corruptSegment) bool {
 	return true
 }
 
-// runJob runs a job on the segment of a wound, and goes on with then.
+// runJob runs a job on the segment of a range, and calls then if it succeeds. Otherwise it
+// postpones the range.
 func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, then func(*segment.Scanner)) {
 	x, machine := w.g.scan(w.from), w.g.machine
 	if x == nil {
@@ -211,7 +216,7 @@ func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, the
 	})
 }
 
-// runRound is one round: it asks for copies, and judges.
+// runRound requests copies of a range from the peers and votes on them.
 func (m *repairer) runRound(w *corruptRange) {
 	if w.at == nil {
 		pos, at := w.from.Pos, new(segment.Position)
@@ -238,7 +243,8 @@ func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
 			h.Copies = append(h.Copies, segment.Copy{Replica: a.From, From: positionOf(a.Range), Batches: a.Data})
 		}
 	}
-	if w.incomplete = w.incomplete || !all; w.contested && !all {
+	w.incomplete = w.incomplete || !all
+	if w.contested && !all {
 		h.Contested = w.until
 	}
 	var j segment.VoteResult
@@ -261,7 +267,8 @@ func (m *repairer) notifyDissenters(w *corruptRange, x *segment.Scanner, j *segm
 	}
 }
 
-// applyVote gives the patches to the machine, and tells operator and polls.
+// applyVote passes the patches to the partition, reports the result to the operator, and resumes
+// the polls that it has decided.
 func (m *repairer) applyVote(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	m.patch(w.g, j.Patches)
 	switch {
@@ -288,7 +295,8 @@ func (m *repairer) advance(w *corruptRange, x *segment.Scanner, j *segment.VoteR
 		w.at = new(j.Next)
 		m.busy, m.due = false, true
 	case w.open != nil:
-		if w.from = *w.open; !j.Disputed && !w.incomplete {
+		w.from = *w.open
+		if !j.Disputed && !w.incomplete {
 			w.endDispute()
 		}
 		m.postpone(w)
@@ -299,17 +307,19 @@ func (m *repairer) advance(w *corruptRange, x *segment.Scanner, j *segment.VoteR
 	}
 }
 
-// report has the file wait in Findings. Advice, for what stays damaged, replaces what was said before.
+// report records a finding for the segment of a range. advice is set if the range stays corrupt,
+// and then replaces the text of an earlier finding.
 func (m *repairer) report(w *corruptRange, x *segment.Scanner, fault, advice string) {
 	f := corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
 	known := slices.ContainsFunc(m.files, func(s corruptSegment) bool { return s.Same(f) })
 	if !known {
 		m.files = append(m.files, corruptSegment{w.g, w.from, f})
 	}
-	if f.Detail += advice; !known || advice != "" && sched.ShouldLog(w.attempts) {
+	f.Detail += advice
+	if !known || advice != "" && sched.ShouldLog(w.attempts) {
 		m.findings.Found(f)
 	}
-	w.g.transfer.ForgetOffer() // its checksum may cover the wrong bytes
+	w.g.transfer.ForgetOffer() // the offer's checksum may cover the corrupt bytes
 }
 
 func (w *corruptRange) dispute() {
@@ -319,7 +329,7 @@ func (w *corruptRange) dispute() {
 	}
 }
 
-// resumePolls ends the polls that wait for a batch before a position.
+// resumePolls resumes the polls that wait for a batch before a position.
 func (w *corruptRange) resumePolls(before uint64, repaired bool) {
 	polls := w.polls
 	w.polls = nil
@@ -332,7 +342,7 @@ func (w *corruptRange) resumePolls(before uint64, repaired bool) {
 	}
 }
 
-// postpone ends an attempt that has failed.
+// postpone ends a failed attempt and schedules the next one.
 func (m *repairer) postpone(w *corruptRange) {
 	w.at, w.pause = nil, min(repairPauseMin<<min(w.attempts, 8), repairPauseMax)
 	w.attempts++
@@ -340,11 +350,12 @@ func (m *repairer) postpone(w *corruptRange) {
 	m.busy, m.due = false, true
 }
 
-// merge closes a wound that has turned out to begin where another one does.
+// merge folds a range into another one that has turned out to start at the same position.
 func (m *repairer) merge(w *corruptRange) {
 	for _, o := range m.ranges {
 		if o != w && o.g == w.g && o.from == w.from {
-			if o.until, o.contested = max(o.until, w.until), o.contested || w.contested; w.disputed {
+			o.until, o.contested = max(o.until, w.until), o.contested || w.contested
+			if w.disputed {
 				o.dispute()
 			}
 			m.closeRange(w)
@@ -378,7 +389,8 @@ func (m *repairer) patch(g *dataGroup, patches []segment.Patch) {
 	m.groups.activate(g)
 }
 
-// writePatches starts the next job that writes patches of a group. Its failure does not hold up other writes.
+// writePatches starts the next job that writes a group's patches. If it fails, the group's other
+// writes continue.
 func (m *repairer) writePatches(g *dataGroup) {
 	if !g.repair.patching || g.repair.paused || g.gone || g.install.active {
 		return
@@ -390,7 +402,8 @@ func (m *repairer) writePatches(g *dataGroup) {
 	m.exec.Go(sched.QueueSegments, j.Run, func(err error) {
 		g.machine.Store().RepairDone(j, err)
 		m.patchesWritten(g, j, err)
-		if m.due = true; g.gone {
+		m.due = true
+		if g.gone {
 			g.removeFiles(m.env)
 		} else {
 			m.groups.activate(g)
@@ -403,7 +416,8 @@ func (m *repairer) patchesWritten(g *dataGroup, j *segment.RepairJob, err error)
 	case errors.Is(err, segment.ErrSync):
 		m.fail(err)
 	case err != nil:
-		if k.paused, k.failures = true, k.failures+1; sched.ShouldLog(k.failures) {
+		k.paused, k.failures = true, k.failures+1
+		if sched.ShouldLog(k.failures) {
 			m.note("a damaged file was not written; polls get the right messages from memory, and it will be tried again", "group", g.spec.ID, "err", err)
 		}
 	default:
@@ -415,7 +429,8 @@ func (m *repairer) patchesWritten(g *dataGroup, j *segment.RepairJob, err error)
 	}
 }
 
-// resume lets time pass for what no tick reaches: a single node has none while it is idle.
+// resume retries failed patch writes. On a single node, which gets no ticks while it is idle, it
+// also advances the pauses of the ranges.
 func (m *repairer) resume(elapsed time.Duration) {
 	m.due = len(m.ranges)+len(m.files)+len(m.patching) > 0
 	for _, g := range m.patching {

@@ -9,29 +9,31 @@ import (
 	"galgo/internal/vsr"
 )
 
-// How long a question about a range waits, in ticks, where that is less than an election timeout.
+// Timeouts of a range request, in ticks, that apply in special cases instead of the election
+// timeout.
 const (
-	silentTicks  = 5  // for replicas that did not answer the last one: they are away, or of an earlier release
-	hurriedTicks = 20 // after the first copy, while a poll waits
+	silentTicks  = 5  // only replicas that missed the last request are outstanding; they are down or run an older release
+	hurriedTicks = 20 // a poll is waiting, and one complete copy has arrived
 )
 
-// servingMax bounds the questions of other replicas that wait for this disk.
+// servingMax limits the range requests of peers that wait for this disk.
 const servingMax = 32
 
-// rangeRequest asks all other replicas about a range of a segment.
+// rangeRequest is a request to all other replicas for a copy or a hash of a segment range.
 type rangeRequest struct {
 	id        uint64
 	g         *dataGroup
 	wanted    vsr.MessageKind
-	hurried   func() bool // of a question for copies: a poll waits
-	missing   uint8       // a bit for each replica that has not answered
+	hurried   func() bool // for copies only: reports whether a poll is waiting
+	missing   uint8       // a bit for each replica that has not responded
 	responses []vsr.Message
-	useful    bool // it can end without the missing ones
-	ticks     int  // that are left
+	useful    bool // a complete copy has arrived, so the request can end early
+	ticks     int  // until the timeout
 	done      func(responses []vsr.Message, all bool)
 }
 
-// rangeClient are those that a shard has asked, and those that it answers.
+// rangeClient sends range requests and collects the responses. It remembers which replicas do not
+// respond, so that each of them costs only one full timeout.
 type rangeClient struct {
 	network replica.Network
 	self    uint8
@@ -40,10 +42,10 @@ type rangeClient struct {
 
 	open   []*rangeRequest
 	sent   uint32
-	silent uint8 // a bit for each replica
+	silent uint8 // a bit for each replica that let a request time out
 	nodes  [vsr.ReplicasMax]struct {
 		boot      uint64
-		responses bool // that life is not of an earlier release
+		responses bool // in this boot it has sent a range message, so its release supports them
 	}
 }
 
@@ -61,7 +63,7 @@ func (s *rangeClient) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r 
 	})
 }
 
-// sendRangeToAll returns a bit for each other replica.
+// sendRangeToAll sends a message to all other replicas, and returns a bit for each.
 func (s *rangeClient) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) (others uint8) {
 	for to := range g.replica.Members().Others() {
 		others |= 1 << to
@@ -80,7 +82,8 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 	s.review(q)
 }
 
-// review ends a question, or shortens its wait.
+// review completes a request that has all responses or has timed out, and otherwise may shorten its
+// timeout.
 func (s *rangeClient) review(q *rangeRequest) {
 	switch {
 	case q.missing == 0 || q.ticks <= 0:
@@ -94,7 +97,8 @@ func (s *rangeClient) review(q *rangeRequest) {
 	}
 }
 
-// heard takes any message. It ends the silence of a replica that knows questions, or has begun another life.
+// heard is called for every message. A replica stops counting as silent if it is known to support
+// range requests or has restarted.
 func (s *rangeClient) heard(m *vsr.Message) {
 	if int(m.From) >= len(s.nodes) {
 		return
@@ -125,7 +129,7 @@ func (s *rangeClient) onResponse(m *vsr.Message) {
 	}
 }
 
-// deliverRange takes a message about a range of a segment.
+// deliverRange handles a message about a segment range.
 func (d *Shard) deliverRange(m vsr.Message) {
 	if !d.cfg.Members().IsPeer(m.From) {
 		return
@@ -147,10 +151,11 @@ func (d *Shard) deliverRange(m vsr.Message) {
 	}
 }
 
-// serveRange answers request_copy and request_sum; with nothing if the range is not here.
+// serveRange responds to request_copy and request_sum. The response is empty if this replica lacks
+// the segment.
 func (m *repairer) serveRange(g *dataGroup, req *vsr.Message) {
 	if m.groups.recovering || g != nil && g.install.active {
-		return // it may be here, and "nothing" could end a dispute
+		return // the segment may exist, and an empty response could wrongly end a dispute
 	}
 	response := vsr.Message{
 		Kind: vsr.MessageCopy, From: m.peers.self, To: req.From, Group: req.Group, Incarnation: req.Incarnation, Boot: m.peers.boot,
@@ -174,12 +179,13 @@ func (m *repairer) serveRange(g *dataGroup, req *vsr.Message) {
 		*response.Rest, corrupt, err = read(x, req.Range)
 		return err
 	}, func(err error) {
-		if m.serving--; err != nil {
+		m.serving--
+		if err != nil {
 			return
 		}
 		response.Range.Question = req.Range.Question
 		m.peers.network.Send(response)
-		if corrupt != nil && !m.hasRange(g, *corrupt) { // or two replicas would alarm each other for ever
+		if corrupt != nil && !m.hasRange(g, *corrupt) { // without this check, two replicas would trigger each other's repairs forever
 			m.suspect(g, *corrupt)
 		}
 	})
@@ -202,7 +208,8 @@ func readSum(x *segment.Scanner, r vsr.Range) (response vsr.Rest, corrupt *segme
 	return response, s.Corrupt, err
 }
 
-// scan returns nil if the group or the segment is not here.
+// scan returns a scanner for the segment of a position, or nil if the group or the segment is gone.
+// g may be nil.
 func (g *dataGroup) scan(at segment.Position) *segment.Scanner {
 	if g == nil || g.gone {
 		return nil

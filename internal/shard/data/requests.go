@@ -8,21 +8,22 @@ import (
 	"galgo/internal/vsr"
 )
 
-// queuedRequest is a request that waits for room in its group's pipeline.
+// queuedRequest is a request that waits for a slot in its group's pipeline.
 type queuedRequest struct {
-	// admit checks the request against the present state and, if it may run,
-	// fills in what only the primary may decide.
+	// admit runs just before the request is proposed. It checks the request against the current
+	// state, and fills in what only the primary can decide. If it returns false, it has already
+	// responded.
 	admit func(ts uint64) (vsr.Request, bool)
 	done  func(*vsr.Prepare, partition.Result)
-	// refuse answers if no outcome will be seen here.
+	// refuse responds if this replica will not see the request applied.
 	refuse func(galgo.Code)
 }
 
-// idempotentSum marks the header of a numbered send, so that a replay of the log
-// treats it as the primary did.
+// idempotentSum marks the header of an idempotent send, so that backups and recovery treat it as
+// the primary did.
 var idempotentSum = [16]byte{1}
 
-// Send stores a batch in a group. done is called once, on the loop.
+// Send appends a batch to a partition. It calls done exactly once, on the loop.
 func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	refuse := func(code galgo.Code) { done(partition.SendReply{Code: code}) }
 	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
@@ -58,7 +59,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 	})
 }
 
-// stamp gives a batch its offsets, and makes the op that stores it.
+// stamp assigns offsets to a batch, and returns the op that appends it.
 func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
@@ -69,8 +70,8 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	return r
 }
 
-// respondIfDuplicate answers a numbered send that was stored before, or is under way, instead of
-// storing it again.
+// respondIfDuplicate responds to a retry of an idempotent send that is committed or in flight, and
+// reports whether it did.
 func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
 	case partition.Duplicate:
@@ -87,11 +88,11 @@ func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(part
 	return true
 }
 
-// Allowed says, on the loop and just before an offset goes into the log, whether the client may still
-// write it; nil: it may.
+// Allowed checks whether a client may still write an offset. It runs on the loop just before the op
+// is proposed. A nil Allowed allows everything.
 type Allowed func() galgo.Code
 
-// StoreOffset writes a consumer's offset through the group's log.
+// StoreOffset commits a consumer's offset through the group's log.
 func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) {
@@ -103,7 +104,7 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
 }
 
-// purgedSince reports whether the offset of a request is that of a message which a purge in the log deletes.
+// purgedSince reports whether the request's offset is from before a purge that is in the log.
 func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
 	return req.HasGeneration && req.Generation < g.machine.Frontier().Generation()
 }
@@ -114,8 +115,8 @@ func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done 
 	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
 }
 
-// Fence records that a member of a consumer group has the partition from now on. Offsets from
-// the member that had it before are refused behind that op.
+// Fence records that a partition has a new owner within a consumer group. After that op, offset
+// commits from the previous owner are refused.
 func (d *Shard) Fence(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(*dataGroup) galgo.Code { return galgo.CodeOK }
 	d.writeOffset(req, allowed, partition.OpFence, partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
@@ -160,8 +161,8 @@ func (d *Shard) writeOffset(
 	})
 }
 
-// ready finds a group that takes requests. Otherwise it refuses with a code that has the
-// client try again.
+// ready returns the group if it can accept requests. Otherwise it calls refuse with a retriable
+// error.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.replica.Core().Serving() {
@@ -172,11 +173,12 @@ func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool
 	return g, true
 }
 
-// noView is a view in which no group is ever led.
+// noView is a view number that no group reaches.
 const noView = ^vsr.View(0)
 
-// takeOver tells the machine, once in each view that this replica leads, which ops of the log
-// are not applied yet: new offsets continue behind them, and repeated sends are recognised.
+// takeOver prepares the state machine for proposing, once per view in which this replica is the
+// primary. It passes in the ops of the log that are not applied yet, so that new offsets follow
+// theirs and their retries are recognized.
 func (g *dataGroup) takeOver() {
 	view := g.replica.Core().View().View
 	if g.ledView == view {
@@ -187,7 +189,7 @@ func (g *dataGroup) takeOver() {
 	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Frontier().Inherit(entryOf(p)) })
 }
 
-// propose moves waiting requests into the pipeline while there is room.
+// propose moves queued requests into the pipeline while it has capacity.
 func (d *Shard) propose(g *dataGroup) {
 	d.deleter.purge(g)
 	d.deleter.truncate(g)
@@ -198,7 +200,7 @@ func (d *Shard) propose(g *dataGroup) {
 	now := uint64(0)
 	for len(g.queue) > 0 && g.replica.Core().Room() > 0 && !d.throttle.blocks(g) {
 		if now == 0 {
-			now = d.clock.Now() // once a turn: a clock read costs as much as a small message
+			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}
 		if d.retention.proposeFirst(g, now) {
 			continue
@@ -221,7 +223,7 @@ func (g *dataGroup) mustPropose(req vsr.Request, done func(*vsr.Prepare, partiti
 	}
 }
 
-// refuseQueue refuses all requests that wait for room in the pipeline.
+// refuseQueue fails all queued requests with code.
 func (g *dataGroup) refuseQueue(code galgo.Code) {
 	queue := g.queue
 	g.queue = nil
@@ -241,7 +243,8 @@ func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done
 	d.writeOffset(req, allowed, partition.OpDeleteRecords, partition.AppendDeleteRecords(nil, req.Offset), check, done)
 }
 
-// Confirm commits an empty op. Who has applied it has all that any replica had shown before.
+// Confirm commits a no-op as a read barrier. A replica that has applied it has everything that any
+// replica had served before.
 func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	if d.cfg.Replicas == 1 {
 		done(partition.OffsetReply{})

@@ -6,23 +6,24 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Limits tells a shard the retention of its partitions between the passes, so that size limits hold however fast
-// producers are. Its methods run on the loop.
+// Limits supplies the retention rules between the periodic passes, so that size limits hold however
+// fast producers write. Its methods run on the loop.
 type Limits interface {
 	// Revision changes whenever the result of Rule may have changed.
 	Revision() uint64
 	// Rule returns the retention of a partition, without Unread.
 	Rule(id vsr.GroupID) partition.Retention
-	// Unread returns partition.Retention.Unread at a time, and how many consumer groups it had to look at.
+	// Unread returns partition.Retention.Unread at the given time, and the number of consumer
+	// groups that it has examined.
 	Unread(id vsr.GroupID, now uint64) (offset uint64, groups int)
 }
 
-// heldRecheckBytes is how much a partition takes in before it looks again whether its consumers still hold it above
-// its size limit.
+// heldRecheckBytes is the number of new bytes after which a partition checks again whether its
+// consumers still keep it above its size limit.
 const heldRecheckBytes = 64 << 10
 
-// recheckBytesPerGroup spaces the checks of the size limit in a topic with many consumer groups, since each check looks
-// at all of them. Up to fewGroups that takes no time worth saving.
+// Each check of the size limit examines all consumer groups of the topic. Every group beyond
+// fewGroups therefore delays the next check by recheckBytesPerGroup.
 const (
 	recheckBytesPerGroup = 1 << 10
 	fewGroups            = 64
@@ -35,16 +36,17 @@ type retention struct {
 	limits Limits // may be nil
 }
 
-// groupLimits is what a group remembers of Limits.
+// groupLimits caches the retention rule of one group.
 type groupLimits struct {
 	rule      partition.Retention
-	revision  uint64 // of the rule; 0: there is none yet
-	recheckAt uint64 // see heldRecheckBytes; compared with Machine.Arrived
+	revision  uint64 // Limits.Revision of rule; 0 before the first lookup
+	recheckAt uint64 // value of partition.Machine.Arrived at which the size limit is checked again
 	sealing   bool   // sealEarly has queued a seal that is not applied yet
 }
 
-// Retain is one pass of retention. All partitions note how far they have come. Those that this
-// node leads apply their rule, except where a truncation is still under way.
+// Retain runs one pass of retention. Every partition records its current position for expiry by
+// age. Partitions whose primary is this node also apply their rule, unless a truncation is in
+// flight.
 func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) { d.retention.pass(rule) }
 
 func (rt *retention) pass(rule func(vsr.GroupID) partition.Retention) {
@@ -74,8 +76,8 @@ func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention, others []partit
 	return g.machine.Consumers(r, others), true
 }
 
-// findUnread fills in r.Unread, but only if there are segments that consumers could hold. It returns how many
-// consumer groups it has looked at.
+// findUnread sets r.Unread, but only if there are segments that consumers could keep from deletion.
+// It returns the number of consumer groups that it has examined.
 func (rt *retention) findUnread(g *dataGroup, r *partition.Retention) (groups int) {
 	if rt.limits != nil && g.machine.HasOverdue(*r) {
 		r.Unread, groups = rt.limits.Unread(g.spec.ID, r.Now)
@@ -91,7 +93,8 @@ func (rt *retention) limitsOf(g *dataGroup) *partition.Retention {
 	return &g.limits.rule
 }
 
-// enforceLimits drops, without waiting for a pass, what is beyond the size limit or trimmed.
+// enforceLimits drops segments that exceed the size limit or whose records were deleted, without
+// waiting for a pass.
 func (rt *retention) enforceLimits(g *dataGroup) {
 	if g.gone || g.truncated > 0 || g.machine.Arrived() < g.limits.recheckAt || !g.machine.Exceeds(rt.limitsOf(g)) || rt.limits == nil {
 		return
@@ -99,7 +102,7 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 	r := rt.limits.Rule(g.spec.ID)
 	pause := uint64(max(rt.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
 	g.machine.MeasureHeld(r)
-	r.Expiry, r.RollAge = 0, 0 // only a pass knows which clock to believe
+	r.Expiry, r.RollAge = 0, 0 // limits by age are left to the pass, which knows which clock to trust
 	if rt.mayRetain(g) {
 		rt.dropSegments(g, r)
 		rt.sealEarly(g, r)
@@ -114,7 +117,7 @@ func (rt *retention) mayRetain(g *dataGroup) bool {
 	return g.truncated == 0 && !g.gone && g.replica.Core().Serving() && !rt.writer.Full()
 }
 
-// dropSegments queues the removal of the sealed segments that the rule lets go.
+// dropSegments queues the removal of the sealed segments that the rule no longer retains.
 func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
 		g.takeOver()
@@ -123,8 +126,9 @@ func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	}
 }
 
-// sealEarly queues the end of the open segment, if it is due. A seal deletes nothing, so it does no
-// harm behind a send or a purge. Whether the segment can go is decided when the seal is applied.
+// sealEarly queues the sealing of the active segment if that is due. Sealing deletes nothing, so it
+// is harmless after a concurrent send or purge. Whether the segment can be dropped is decided once
+// the seal is applied.
 func (rt *retention) sealEarly(g *dataGroup, r partition.Retention) {
 	base, due := g.machine.Sealable(r)
 	if !due || g.limits.sealing {
@@ -155,7 +159,8 @@ func (g *dataGroup) raise(ts uint64) vsr.Request {
 	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
 }
 
-// raiseForConsumers queues partition.OpRaise where offsets of single consumers can hold messages, so that they expire.
+// raiseForConsumers queues partition.OpRaise if the offsets of single consumers can keep messages
+// from deletion, so that those offsets can expire.
 func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
 	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
 		return
@@ -169,7 +174,8 @@ func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
 	}
 }
 
-// proposeFirst puts an op into the log that has to go before the next request, and reports whether there was one.
+// proposeFirst proposes an op that must precede the next request, and reports whether there was
+// one.
 func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
 	r := rt.limitsOf(g)
 	var req vsr.Request

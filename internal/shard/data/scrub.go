@@ -14,10 +14,11 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// scrubSaveEvery bounds how much of a round a restart makes the scrub do again.
+// scrubSaveEvery is the longest interval between two saves of the scrub's progress, and so the most
+// work that a restart repeats.
 const scrubSaveEvery = time.Minute
 
-// scrubber goes round the segments of a shard, by the numbers of the groups.
+// scrubber verifies all segments of a shard in periodic rounds, by ascending group id.
 type scrubber struct {
 	*env
 	checker  *rangeChecker
@@ -31,13 +32,14 @@ type scrubber struct {
 	bytes   uint64
 	reading bool
 
-	loaded  bool // the groups are recovered, and the file was read
-	saving  bool // it is being written
+	loaded  bool // the groups are recovered and the saved progress has been read
+	saving  bool // the progress is being written
 	saved   scrubProgress
 	unsaved time.Duration
 }
 
-// Scrub is called about once a second, also if the scrub is off.
+// Scrub advances the scrub and retries repairs. Call it about once a second, even if the scrub is
+// disabled.
 func (d *Shard) Scrub(step shard.ScrubStep) {
 	d.repairer.resume(step.Elapsed)
 	d.scrub.step(step)
@@ -57,7 +59,7 @@ func (s *scrubber) step(step shard.ScrubStep) {
 
 func (s *scrubber) pace(step shard.ScrubStep) {
 	now := s.clock.Now()
-	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // not if the clock went back
+	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // if the clock went back, the difference wraps around and a round starts
 		return
 	}
 	total := uint64(0)
@@ -96,7 +98,8 @@ func (s *scrubber) advance() {
 	}
 }
 
-// load reads where the last life has left off, and opens its wounds again. Without a sound file a round begins.
+// load restores the progress and the corrupt ranges from before the restart. Without a valid file,
+// a new round starts.
 func (s *scrubber) load() {
 	s.loaded, s.scrubProgress = true, readScrubProgress(s.disk, s.shard)
 	s.saved = s.scrubProgress
@@ -112,7 +115,8 @@ func (s *scrubber) load() {
 	}
 }
 
-// save writes the place from time to time, and at once when a round has ended or the wounds are others.
+// save writes the progress periodically, and immediately if a round has ended or the corrupt ranges
+// have changed.
 func (s *scrubber) save(every time.Duration) {
 	s.ranges = s.repairer.unresolved()
 	moved := s.group != s.saved.group || s.cursor != s.saved.cursor
@@ -125,13 +129,14 @@ func (s *scrubber) save(every time.Duration) {
 	s.exec.Go(sched.QueueScrub, func() error {
 		return disk.Replace(s.disk, layout.ShardScrub(s.shard), [][]byte{place.append(nil)})
 	}, func(err error) {
-		if s.saving = false; err == nil { // else the next step tries again; nothing depends on the file
+		s.saving = false
+		if err == nil { // after a failure the next step retries; correctness does not depend on the file
 			s.saved = place
 		}
 	})
 }
 
-// unresolved lists the wounds that an attempt has not closed, or that an earlier life has left.
+// unresolved lists the ranges that an attempt has failed to repair or that are disputed.
 func (m *repairer) unresolved() (all []savedRange) {
 	for _, w := range m.ranges {
 		if w.attempts > 0 || w.disputed {

@@ -13,12 +13,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// scrubProgress is what the scrub of a shard keeps over a restart. The file has numbers of 8 bytes: the magic, began,
-// ended; then group, generation, base, position, offset and one more, first for the cursor (below) and then for each
-// wound (1 if disputed); at last the XXH3-64 of all before.
+// scrubProgress is the state of a shard's scrub that survives a restart. Its file consists of
+// 8-byte values. It starts with the magic, began and ended. One row follows for the cursor, and
+// then one for each corrupt range. A row has group, generation, base, position, offset and a last
+// value, which is cursor.below for the cursor and 1 for a disputed range. The file ends with the
+// XXH3-64 of the preceding bytes.
 type scrubProgress struct {
-	began, ended uint64      // µs, of the last rounds that did
-	group        vsr.GroupID // 0: between rounds
+	began, ended uint64      // times in µs of the last start and the last end of a round
+	group        vsr.GroupID // the group being scrubbed; 0 between rounds
 	cursor       cursor
 	ranges       []savedRange
 }
@@ -54,7 +56,7 @@ func (p *scrubProgress) append(b []byte) []byte {
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
 
-// decodeScrubProgress returns the zero place for bytes that append did not make.
+// decodeScrubProgress returns the zero value if the bytes are invalid.
 func decodeScrubProgress(b []byte) (p scrubProgress) {
 	le, end := binary.LittleEndian, len(b)-8
 	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
@@ -79,6 +81,6 @@ func readScrubProgress(d disk.Disk, shard uint32) scrubProgress {
 		return scrubProgress{}
 	}
 	defer f.Close()
-	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*scrubRow+8)) // a part does not decode
+	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*scrubRow+8)) // a partial read fails to decode
 	return decodeScrubProgress(b)
 }

@@ -8,8 +8,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// segmentRetryTicks is the pause of a group after a failed write of a segment. The log still
-// has the batches.
+// segmentRetryTicks is the pause after a failed segment write. The log keeps the batches meanwhile.
 const segmentRetryTicks = 50
 
 // segmentWriter runs the jobs that write, sync and remove the segment files of the groups. A group whose job fails is
@@ -30,8 +29,8 @@ func (sw *segmentWriter) failing() bool { return len(sw.paused) > 0 }
 // noteFailure records whether a failed segment job or checkpoint ran out of disk space.
 func (sw *segmentWriter) noteFailure(err error) { sw.diskFull = errors.Is(err, disk.ErrNoSpace) }
 
-// startDue starts what is due on the files of a group: a removal, and a write. The removal
-// comes first: it makes room, and a busy group has a write due at all times.
+// startDue starts the removal and the write that are due for a group. The removal comes first,
+// because it frees disk space and a busy group always has a write due.
 func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 	if g.gone || g.pause > 0 || g.install.active {
 		return
@@ -42,9 +41,9 @@ func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 	sw.write(g, force)
 }
 
-// write starts the next write of a group, if one is due or forced.
+// write starts the next segment write of a group if one is due or forced.
 func (sw *segmentWriter) write(g *dataGroup, force bool) {
-	if g.replica.Verdict().NeedsReplacement() { // it may be wrong about where batches belong
+	if g.replica.Verdict().NeedsReplacement() { // a wrong state may give wrong positions in the segment
 		return
 	}
 	j := g.machine.Store().NextWrite(force)
@@ -55,7 +54,7 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	sw.runAnchored(g, j.Run, func(err error) { g.machine.Store().WriteDone(j, err) })
 }
 
-// countUnsynced counts the groups whose segment files stay open until they are synced.
+// countUnsynced records whether a group has unsynced writes, which keep its segment files open.
 func (sw *segmentWriter) countUnsynced(g *dataGroup, unsynced bool) {
 	switch {
 	case unsynced && !g.unsynced:
@@ -66,23 +65,25 @@ func (sw *segmentWriter) countUnsynced(g *dataGroup, unsynced bool) {
 	g.unsynced = unsynced
 }
 
-// runAnchored runs a job that writes segments. Where a topic does not wait for syncs,
-// segments may reach stable storage before the log does. The first op above the checkpoint is
-// the exception: the log must have it on stable storage before any segment has it. A start
-// needs that op to tell messages that a power loss took out of the log from a checkpoint that
-// is not the newest. No other write of the group begins meanwhile, as the machine has one at
-// a time.
+// runAnchored runs a job that writes segments, if necessary after a sync of the log.
+//
+// In a memory topic, segments may become durable before the log does. After a power loss they then
+// hold messages that the log has lost. They look the same if recovery has been given an outdated
+// checkpoint. To distinguish the two cases, recovery needs the first op after the checkpoint, so
+// that op must be durable in the log before any segment contains it.
+//
+// No other write of the group starts during the wait, because a partition has one write at a time.
 func (sw *segmentWriter) runAnchored(g *dataGroup, job func() error, done func(error)) {
 	if g.anchored {
 		sw.run(g, job, done)
 		return
 	}
-	g.anchored = g.head.Op > g.synced.head.Op // a job that only cuts a file may come before that op
+	g.anchored = g.head.Op > g.synced.head.Op // a job that only truncates a file may precede that op
 	sw.writer.WhenSynced(func() { sw.run(g, job, done) })
 }
 
-// run runs a job on the files of a group, on their lane. done takes its outcome on
-// the loop, before anything else of the group happens.
+// run runs a job on the segment files of a group. done gets its result on the loop, before the
+// group's next turn.
 func (sw *segmentWriter) run(g *dataGroup, job func() error, done func(error)) {
 	sw.exec.Go(sched.QueueSegments, job, func(err error) {
 		done(err)
@@ -92,7 +93,7 @@ func (sw *segmentWriter) run(g *dataGroup, job func() error, done func(error)) {
 			return
 		}
 		if err == nil {
-			sw.onIdle() // before the group's turn: a busy one starts its next write there, and a checkpoint would wait for ever
+			sw.onIdle() // before the group's turn, in which a busy group would start its next write and starve the checkpoint
 		}
 		sw.groups.activate(g)
 	})
@@ -110,7 +111,8 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 		}
 		g.pause = segmentRetryTicks
 		sw.noteFailure(err)
-		if g.failures++; !sched.ShouldLog(g.failures) {
+		g.failures++
+		if !sched.ShouldLog(g.failures) {
 			return
 		}
 		if errors.Is(err, disk.ErrNotExist) {
@@ -120,12 +122,13 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 	}
 }
 
-// tick counts down the pauses of groups whose segment writes failed, and has them try
-// again.
+// tick counts down the pauses after failed segment jobs, and activates the groups whose pause has
+// ended.
 func (sw *segmentWriter) tick() {
 	kept := sw.paused[:0]
 	for _, g := range sw.paused {
-		if g.pause--; g.pause > 0 {
+		g.pause--
+		if g.pause > 0 {
 			kept = append(kept, g)
 			continue
 		}

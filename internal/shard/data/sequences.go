@@ -6,11 +6,12 @@ import (
 	"galgo/internal/vsr"
 )
 
-// sendSequenced stores a batch if it continues those of its producer.
+// sendSequenced appends a batch if its sequence number follows the producer's previous one.
 //
-// A refusal ends some producers for good, and a primary that was replaced without knowing it sees gaps where there are
-// none. So an empty op takes the place of the batch, and the refusal leaves when that is committed. A repetition of a
-// batch in flight waits for it in the same way.
+// A sequence error is fatal to some producers, and a deposed primary that has not noticed yet sees
+// gaps where there are none. The primary therefore proposes a no-op instead of the batch, and
+// returns the error only once that has committed. A retry of a batch in flight waits for the
+// original in the same way.
 func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func(partition.SendReply), refuse func(galgo.Code)) {
 	var verdict partition.Verdict
 	d.groups.enqueue(g, queuedRequest{
@@ -25,7 +26,7 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(galgo.CodeTransientNotAccepted)
 			case verdict == partition.Fresh:
 				return g.stamp(req, ts), true
-			case verdict == partition.Gap && req.Follows: // the one before it has failed, and both come again
+			case verdict == partition.Gap && req.Follows: // the previous batch has failed, and the producer retries both
 				refuse(galgo.CodeTransientNotCommitted)
 			default:
 				return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
@@ -40,7 +41,7 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(partition.CodeGap)
 			case verdict == partition.Fenced:
 				refuse(partition.CodeFenced)
-			case !g.respondIfDuplicate(req, done): // it was in flight, and is forgotten already
+			case !g.respondIfDuplicate(req, done): // the original was in flight and has already been forgotten
 				refuse(galgo.CodeTransientNotCommitted)
 			}
 		},

@@ -40,7 +40,7 @@ type Shard struct {
 	deleter   *deleter
 	retention *retention
 
-	// The way of batches to the disk.
+	// Writing batches to disk.
 	bodies   *bodyStore
 	direct   *directWrites
 	segments *segmentWriter
@@ -93,7 +93,8 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	return d
 }
 
-// Turn does what the inputs since the last turn made due.
+// Turn does the work that has become due since the last turn. The loop calls it after each batch of
+// inputs.
 func (d *Shard) Turn() {
 	d.watchPauses(0)
 	d.throttle.unblock()
@@ -138,7 +139,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.surplus.measure(&g.surplus, g.machine.Surplus())
 }
 
-// apply runs a committed operation: live, and when the log is replayed.
+// apply applies a committed op, both in normal operation and during recovery.
 func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	if d.cfg.Observe != nil {
 		d.cfg.Observe(p)
@@ -161,8 +162,8 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	return result
 }
 
-// PartitionStats returns a group's figures, readable from any goroutine; nil if the group
-// is not here.
+// PartitionStats returns the statistics of a partition, or nil if the group is unknown. Any
+// goroutine may read the result.
 func (d *Shard) PartitionStats(id vsr.GroupID) *partition.Stats {
 	if g := d.groups.byID[id]; g != nil {
 		return g.machine.Stats()
@@ -173,7 +174,7 @@ func (d *Shard) PartitionStats(id vsr.GroupID) *partition.Stats {
 // Groups returns the ids of the groups in ascending order.
 func (d *Shard) Groups() []vsr.GroupID { return d.groups.ids() }
 
-// Tick passes one unit of time, some 10 ms.
+// Tick advances the shard's timers by one tick, which is about 10 ms.
 func (d *Shard) Tick() {
 	d.watchPauses(1)
 	d.writer.Tick()
@@ -195,14 +196,15 @@ func (d *Shard) Tick() {
 }
 
 func (d *Shard) tickGroup(g *dataGroup) {
-	if g.replica.Tick(); g.hasWork() {
+	g.replica.Tick()
+	if g.hasWork() {
 		d.groups.activate(g)
 	}
 	g.readers.Tick()
 	d.groups.sleep(g)
 }
 
-// Ticking reports whether the driver needs ticks: an idle one need not be woken.
+// Ticking reports whether the shard needs ticks. If not, the loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
 	return d.cfg.Replicas > 1 || d.writer.Ticking() || d.ckpt.ticking() || d.segments.failing() || d.direct.ticking()
 }
@@ -211,8 +213,8 @@ func (d *Shard) Ticking() bool {
 // segments, because the log has everything that they lack.
 func (d *Shard) Close() error { return errors.Join(d.direct.close(), d.log.Close()) }
 
-// Deliver hands a partition group a message from another replica. One for a group
-// that is not here, yet or any more, is dropped: the sender repeats what matters.
+// Deliver handles a message from another replica. It drops a consensus message for a group that
+// this node does not have, or not yet; the sender retries.
 func (d *Shard) Deliver(msg vsr.Message) {
 	d.peers.heard(&msg)
 	switch g := d.groups.byID[msg.Group]; {
@@ -224,7 +226,7 @@ func (d *Shard) Deliver(msg vsr.Message) {
 	}
 }
 
-// LinkDown says that the connection to a replica broke.
+// LinkDown reports that the connection to a replica broke.
 func (d *Shard) LinkDown(replica uint8) {
 	for _, g := range d.groups.sorted {
 		g.replica.LinkDown(replica)

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Stats describes the shard as it is now, and wakes no group. Call it on the loop.
+// Stats returns the current statistics of the shard. It wakes no sleeping group.
 func (d *Shard) Stats() shard.Stats {
 	f := shard.Stats{Events: d.host.Events(), Findings: d.findings.Snapshot(), Groups: d.Statuses(), CheckpointFailures: d.ckpt.backoff.Failures(), Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
 	f.Scrub = shard.ScrubStats{Begun: d.scrub.began > 0, Ended: d.scrub.ended, Bytes: d.scrub.bytes}
@@ -17,8 +17,8 @@ func (d *Shard) Stats() shard.Stats {
 	return f
 }
 
-// Machine returns the machine of a group, nil if it is not here. It is for the simulator, which
-// damages memory.
+// Machine returns the state machine of a group, or nil. The simulator uses it to inject memory
+// corruption.
 func (d *Shard) Machine(id vsr.GroupID) *partition.Machine {
 	if g := d.groups.byID[id]; g != nil {
 		return g.machine
@@ -26,12 +26,12 @@ func (d *Shard) Machine(id vsr.GroupID) *partition.Machine {
 	return nil
 }
 
-// Statuses describes the groups that are served, in order. Call it on the loop.
+// Statuses describes all groups, by ascending id.
 func (d *Shard) Statuses() []replica.Status {
 	return d.AppendStatuses(make([]replica.Status, 0, len(d.groups.sorted)))
 }
 
-// AppendStatuses appends the same to all.
+// AppendStatuses appends the result of Statuses to all.
 func (d *Shard) AppendStatuses(all []replica.Status) []replica.Status {
 	for _, g := range d.groups.sorted {
 		all = append(all, d.status(g))
@@ -39,7 +39,7 @@ func (d *Shard) AppendStatuses(all []replica.Status) []replica.Status {
 	return all
 }
 
-// Status describes one group; false if it is not served. Call it on the loop.
+// Status describes one group, or returns false if the group is unknown.
 func (d *Shard) Status(id vsr.GroupID) (replica.Status, bool) {
 	if at := d.groups.schedule.index(id); at < len(d.groups.sorted) && d.groups.sorted[at].spec.ID == id {
 		return d.status(d.groups.sorted[at]), true

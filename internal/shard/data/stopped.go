@@ -16,7 +16,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Stopped is the directory of a replica that does not run.
+// Stopped is the data directory of a stopped node.
 type Stopped struct {
 	Disk     disk.Disk
 	Vault    *cipher.Vault
@@ -24,20 +24,21 @@ type Stopped struct {
 	Shards   int
 }
 
-// RepairLogs does to the logs of a stopped replica what its start and other replicas would do, and returns what
-// it has mended. It changes only logs that are damaged, and leaves alone those that a start would refuse.
+// RepairLogs repairs the logs of a stopped node from the directories of other stopped nodes, as a
+// running cluster would. It returns the repairs. It changes only corrupt logs, and skips logs that
+// a start would refuse.
 func RepairLogs(s Stopped, others []Stopped) (repaired []corruption.Finding, err error) {
 	sources := logSources{replicas: others, open: map[[2]uint32]*stoppedLog{}}
 	defer sources.close()
 	for i := -1; i < s.Shards && err == nil; i++ {
 		var more []corruption.Finding
-		more, err = s.repairLog(uint32(i), &sources) // -1 is MetadataShard
+		more, err = s.repairLog(uint32(i), &sources) // -1 converts to datadir.MetadataShard
 		repaired = append(repaired, more...)
 	}
 	return repaired, err
 }
 
-// stoppedLog is a log with the segments that have its placed batches.
+// stoppedLog is an opened log of a stopped node, with access to its direct writes.
 type stoppedLog struct {
 	*bodyStore
 	found *wal.Recovered
@@ -54,7 +55,7 @@ func (s Stopped) openLog(d disk.Disk, shard uint32) (*stoppedLog, error) {
 	return &stoppedLog{bodies, found}, nil
 }
 
-// peekLog opens a log without changing its directory; nil if it is refused.
+// peekLog opens a log without changing its directory. It returns nil if the log cannot be opened.
 func (s Stopped) peekLog(shard uint32) *stoppedLog {
 	l, _ := s.openLog(overlay.New(s.Disk), shard)
 	return l
@@ -65,7 +66,8 @@ func (l *stoppedLog) close() error {
 	return l.log.Close()
 }
 
-// holes lists the damaged bodies, in the log and in segments. A batch whose file is gone may have been deleted.
+// holes lists the corrupt bodies in the log and in direct writes. It skips direct writes whose file
+// is missing, because the segment may have been deleted.
 func (l *stoppedLog) holes() []wal.Hole {
 	holes := l.found.Holes
 	for _, g := range l.found.Groups {
@@ -106,10 +108,10 @@ func (s Stopped) repairLog(shard uint32, sources *logSources) (repaired []corrup
 	return repaired, nil
 }
 
-// logSources opens the logs of other replicas as they are needed.
+// logSources opens the logs of other replicas on demand.
 type logSources struct {
 	replicas []Stopped
-	open     map[[2]uint32]*stoppedLog // by replica and shard; nil if it is refused
+	open     map[[2]uint32]*stoppedLog // by replica and shard; nil if the log cannot be opened
 }
 
 func (s *logSources) find(h wal.Hole) *vsr.Prepare {

@@ -14,8 +14,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A table is the checkpoint file of a shard: one section with a row for each
-// group that has ever had an operation, by ascending group.
+// A table is the checkpoint file of a shard. It has one section, with a row for each group that has
+// ever had an op, by ascending group id.
 //
 //	off  size  field
 //	  0     4  rows
@@ -89,7 +89,7 @@ func decodeTable(b []byte) ([]tableRow, error) {
 	return rows, nil
 }
 
-// pairing is the state record by which the log names the table that counts.
+// pairing is the log record that names the current table.
 //
 //	off  size  field
 //	  0     8  number
@@ -127,7 +127,8 @@ func tablesOf(cfg Config) tableStore {
 }
 
 func (t tableStore) write(number uint64, rows []tableRow) (snapshot.Sum, error) {
-	// The time of the newest op, not of the clock: equal input, equal file.
+	// Use the time of the newest op instead of the clock, so that the same input gives the same
+	// file.
 	h := snapshot.Header{Cluster: t.cluster, Group: uint64(t.shard), Op: number}
 	for i := range rows {
 		h.CreatedAt = max(h.CreatedAt, rows[i].head.Timestamp)
@@ -136,7 +137,7 @@ func (t tableStore) write(number uint64, rows []tableRow) (snapshot.Sum, error) 
 	return t.Write(number, h, []snapshot.Section{section})
 }
 
-// read reads the table that the log names.
+// read reads the table that a pairing names, and checks that it is that table.
 func (t tableStore) read(p pairing) ([]tableRow, error) {
 	name := t.Name(p.number)
 	s, err := t.Read(p.number)

@@ -2,25 +2,24 @@ package data
 
 import "container/list"
 
-// tailCache is what the partitions of a shard hold in memory. Each keeps its newest
-// batches for readers; over thousands of partitions that adds up, so the shard has a
-// bound for all of them: see Data.limitMemory.
+// tailCache limits the total size of the tails of a shard. A tail holds the newest batches of a
+// partition in memory for polls, and thousands of them add up.
 type tailCache struct {
 	*env
 	segments *segmentWriter
 	limit    int64 // Config.TailsBytes
 
-	bytes   int64     // of batches, of all groups
-	holders list.List // *dataGroup that hold any, the one written to longest ago first
+	bytes   int64     // total size of the tails
+	holders list.List // the *dataGroup values with a tail, least recently written first
 }
 
-// tailUsage is what one group has of it.
+// tailUsage is the tailCache's state for one group.
 type tailUsage struct {
 	bytes   int64         // as last measured
-	element *list.Element // in tailCache.holders; nil while the group holds nothing
+	element *list.Element // in tailCache.holders; nil while the tail is empty
 }
 
-// measure takes account of what a group holds now.
+// measure updates the recorded size of a group's tail.
 func (u *tailCache) measure(g *dataGroup) {
 	now := int64(g.machine.Stats().Snapshot().Resident)
 	grown := now > g.memory.bytes
@@ -36,7 +35,7 @@ func (u *tailCache) measure(g *dataGroup) {
 	}
 }
 
-// remove takes a group out of the account.
+// remove stops counting a group.
 func (u *tailCache) remove(g *dataGroup) {
 	u.bytes -= g.memory.bytes
 	if g.memory.element != nil {
@@ -45,10 +44,9 @@ func (u *tailCache) remove(g *dataGroup) {
 	g.memory = tailUsage{}
 }
 
-// evict has groups drop their batches while all together hold too much, beginning
-// with the one that was written to longest ago. A batch that is in no segment yet is
-// written first; its group comes by here again when that is done. No more groups are
-// asked than are needed, counting those whose writes are under way.
+// evict empties tails until their total is within the limit, starting with the least recently
+// written. Batches that are not in a segment yet are written first, and a later call evicts them.
+// Their bytes already count as freed, so that no more tails are emptied than necessary.
 func (u *tailCache) evict() {
 	leaving := int64(0)
 	for e := u.holders.Front(); e != nil && u.bytes-leaving > u.limit; {

@@ -8,13 +8,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// rereadFailuresMax is after how many failed reads in a row the log counts as damaged too.
+// rereadFailuresMax is the number of consecutive failed log reads after which the group's state is
+// marked as corrupt.
 const rereadFailuresMax = 8
 
-// rereading counts the reads of the log for batches that have changed in memory.
+// rereading counts the log reads that replace batches which have become corrupt in memory.
 type rereading struct{ underWay, failures int }
 
-// repair replaces batches that have changed in memory, if a reader or a write has met one.
+// repair replaces the batches of a tail that a poll or a write has found corrupt in memory.
 func (u *tailCache) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return
@@ -33,7 +34,8 @@ func (u *tailCache) repaired(g *dataGroup, how string) {
 	u.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
 }
 
-// reread takes a batch from the log again. After a failure the next write or poll comes back here.
+// reread reads a batch from the log again. After a failure, the next write or poll triggers a
+// retry.
 func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
 	var p vsr.Prepare
 	id := g.spec.ID
@@ -46,7 +48,8 @@ func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
 		switch {
 		case g.gone:
 		case err != nil:
-			if g.rereading.failures++; g.rereading.failures >= rereadFailuresMax {
+			g.rereading.failures++
+			if g.rereading.failures >= rereadFailuresMax {
 				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
 			}
 		default:

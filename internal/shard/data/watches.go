@@ -2,14 +2,15 @@ package data
 
 import "galgo/internal/vsr"
 
-// watch is a poll that waits until more messages have arrived in a group.
+// watch is a long poll that waits for new messages in a partition.
 type watch struct {
-	arrived uint64 // see partition.Snapshot.Arrived
+	arrived uint64 // value of the partition's byte counter to wait for
 	wake    func()
 }
 
-// Watch calls wake on the loop, once: when as many bytes of messages have arrived in the group as arrived says, or
-// when the group is gone or begins anew from a checkpoint. A watch costs nothing while nothing arrives.
+// Watch calls wake once, on the loop, when the partition's counter of arrived bytes reaches
+// arrived. It also does so if the group is removed or installs a checkpoint. A watch costs nothing
+// while no messages arrive.
 func (d *Shard) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.machine.Stats().Snapshot().Arrived >= arrived {
@@ -24,13 +25,13 @@ func (d *Shard) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func())
 	return func() { delete(g.watches, w) }
 }
 
-// endWatches wakes those who wait for what has arrived, or all of them.
+// endWatches wakes the watches whose bytes have arrived. With all, it wakes every watch.
 func (g *dataGroup) endWatches(all bool) {
 	if len(g.watches) == 0 {
 		return
 	}
 	arrived := g.machine.Stats().Snapshot().Arrived
-	for w := range g.watches { // order-free: who is woken polls on its own
+	for w := range g.watches { // order-free: each woken poll runs independently
 		if all || w.arrived <= arrived {
 			delete(g.watches, w)
 			w.wake()

@@ -73,7 +73,8 @@ func (m *Shard) catchUp(applied vsr.Op) {
 
 // fitGroups has the node adjust its partition groups to a snapshot from a peer.
 func (m *Shard) fitGroups(op vsr.Op, done func()) {
-	if m.catchUp(op); m.behindGroups {
+	m.catchUp(op)
+	if m.behindGroups {
 		done()
 		return
 	}

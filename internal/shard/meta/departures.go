@@ -39,8 +39,8 @@ func (a *liveness) heard(from uint8, boot uint64) {
 }
 
 // endedBoot returns the highest boot number of a replica that has ended, or 0. Silence counts only
-// from the moment at which this replica became the primary, because a backup does not hear from the
-// other backups.
+// from the moment at which this replica became the primary, because a new primary has had no time
+// to hear from the others.
 func (a *liveness) endedBoot(replica uint8, timeout uint64) uint64 {
 	s := &a.nodes[replica]
 	if timeout > 0 && a.ticks-max(s.tick, a.leadsSince) >= timeout {
