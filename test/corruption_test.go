@@ -101,7 +101,7 @@ func TestCorruptFilesOnEachNode(t *testing.T) {
 	f.start()
 	f.sendMarked(t, 150, 160)
 	for i, s := range f {
-		if status := s.stop(); status != 0 || strings.Count(s.output.String(), "damage mended") < 6 {
+		if status := s.stop(); status != 0 || strings.Count(s.output.String(), "corruption repaired") < 6 {
 			t.Errorf("node %d ends with status %d, and has told:\n%s", i, status, s.output)
 		}
 	}

@@ -56,7 +56,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Primaries change repeatedly'
-          description: 'The log records "a view has ended" give the reason. Check the network and the fsync latency.'
+          description: 'The log records "view change started" give the reason. Check the network and the fsync latency.'
       - alert: GalgoDiskFull
         expr: max without (shard) (galgo_disk_full) == 1
         for: 1m

@@ -24,7 +24,7 @@ func TestTrust(t *testing.T) {
 		{dir, "orders", "GROUP is a number"},
 		{dir + "/absent", "7", "not a data directory"},
 		{dir, "0", "neither disputed nor wrong"},
-		{dir, "8", "trust another one"},
+		{dir, "8", "trust another node"},
 		{dir, "7", ""},
 	} {
 		if r := run([]string{"trust", c.dir, c.group}, nil, ""); (r.status == 0) != (c.refusal == "") || !strings.Contains(r.stderr, c.refusal) {

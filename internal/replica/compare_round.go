@@ -83,9 +83,9 @@ func (r *round) String() string {
 	for i, w := range r.votes {
 		switch {
 		case w.hash.IsZero():
-			parts[i] = fmt.Sprintf("replica %d has not answered", i)
+			parts[i] = fmt.Sprintf("replica %d has not responded", i)
 		case w.verdict&Unconfirmed != 0:
-			parts[i] = fmt.Sprintf("replica %d has %x (a copy)", i, w.hash[:4])
+			parts[i] = fmt.Sprintf("replica %d has %x (unconfirmed copy)", i, w.hash[:4])
 		default:
 			parts[i] = fmt.Sprintf("replica %d has %x", i, w.hash[:4])
 		}

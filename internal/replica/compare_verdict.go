@@ -46,7 +46,7 @@ func (c *comparer) resume(found Verdict) {
 	if c.interval == 0 {
 		found &= Corrupt | Unconfirmed // without comparisons, nothing would ever clear the other flags
 	}
-	c.setVerdict(found, "it was in question before the start; this replica does not serve until a majority confirms or replaces it")
+	c.setVerdict(found, "the state was in question before the restart; this replica does not serve until a majority confirms or replaces it")
 }
 
 func (c *comparer) tickVerdicts() {
@@ -89,8 +89,8 @@ func (c *comparer) evaluate(r *round) {
 // not count.
 func (c *comparer) noteAgreement(r *round, own stateHash) {
 	if c.verdict&Disputed != 0 && r.isMajority(r.count(func(w vote) bool { return w.hash == own })) {
-		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the replicas that answer agree now, but some have only copies; " +
-			"start the nodes that are away, or run galgo trust for one of these"})
+		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the responding replicas agree now, but some have only unconfirmed copies of the state; " +
+			"start the nodes that are down, or run galgo trust on a responding node"})
 	}
 }
 
@@ -104,8 +104,8 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 	case !right.IsZero():
 		c.decide(r, right, Unconfirmed|Trusted)
 	case c.sound() && r.contradicts(own): // the dissenter may have learned meanwhile that it is outvoted
-		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the replicas differ, and no majority has shown: "+r.String()+
-			"; this one does not serve until one does. Start the nodes that are away, or see galgo trust --help")
+		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the states of the replicas differ, and none has a majority: "+r.String()+
+			"; this replica does not serve until there is a majority. Start the nodes that are down, or see galgo trust --help")
 	}
 }
 
@@ -120,7 +120,7 @@ func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	if c.of.Core().Transferring() {
 		keep |= Unconfirmed // the flag may be meant for the state that is being received
 	}
-	c.setVerdict(c.verdict&keep, "it is confirmed: "+r.String())
+	c.setVerdict(c.verdict&keep, "the state is confirmed: "+r.String())
 	c.deferNextRound()
 	if r.op >= c.offer.op {
 		c.endOffer(true)
@@ -204,7 +204,7 @@ func (c *comparer) written(s Verdict, err error) {
 	}
 	c.failures++
 	if sched.ShouldLog(c.failures) {
-		c.note("what is known of the state of a group was not written; it will be tried again", "group", c.id, "attempt", c.failures, "err", err)
+		c.note("cannot store the result of the state comparison; retrying", "group", c.id, "attempt", c.failures, "err", err)
 	}
 	c.retries.Add(again)
 }
@@ -294,7 +294,7 @@ func (c *comparer) installed() {
 		return
 	}
 	c.rounds, c.contested, c.pause, c.next = nil, nil, 0, *c.now
-	c.setVerdict(c.verdict&Disputed|Unconfirmed, "it was replaced by the checkpoint of another replica")
+	c.setVerdict(c.verdict&Disputed|Unconfirmed, "the state was replaced by the checkpoint of another replica")
 }
 
 // end stops comparing and deletes the verdict files, because the group was removed.

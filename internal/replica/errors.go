@@ -6,7 +6,7 @@ import "errors"
 // operator. Nothing on disk has been changed.
 var (
 	// ErrLogShort means that the log ends before an op that is known to be committed.
-	ErrLogShort = errors.New("a write-ahead log is shorter than it must be")
+	ErrLogShort = errors.New("the end of a write-ahead log is missing")
 	// ErrLogGap means that ops are missing between the checkpoint and the start of the log.
 	ErrLogGap = errors.New("a write-ahead log does not reach back to the checkpoint")
 	// ErrLogForks means that the log and the checkpoint have different prepares for the same op.

@@ -33,7 +33,7 @@ func (g *Group[R]) fillHole(p *vsr.Prepare) {
 		default:
 			h.failures++
 			if sched.ShouldLog(h.failures) {
-				g.host.cfg.Note("a damaged op was fetched and not written; it will be fetched again", "group", g.id, "op", p.Op, "err", err)
+				g.host.cfg.Note("cannot write the repair of a corrupt op; fetching it again", "group", g.id, "op", p.Op, "err", err)
 			}
 		}
 		if !g.gone {
@@ -54,12 +54,12 @@ func (g *Group[R]) reportHoles() {
 	case g.gone:
 		g.host.findings.Forget(h.reported.Same)
 	case n == 0:
-		h.reported.Detail = fmt.Sprintf("damaged ops: %d; fetched from other nodes: %d; no longer needed: %d", len(h.files), h.filled, len(h.files)-h.filled)
+		h.reported.Detail = fmt.Sprintf("corrupt ops: %d; fetched from other nodes: %d; no longer needed: %d", len(h.files), h.filled, len(h.files)-h.filled)
 		g.host.findings.Repaired(h.reported)
 		g.holes = nil
 	default:
 		f := corruption.Finding{Kind: corruption.InLog, Group: g.id, File: h.files[first], Detail: fmt.Sprintf(
-			"op %d is damaged; the group waits here until another node supplies it: start all nodes, and see docs/operations.md if it stays", first)}
+			"op %d is corrupt; this replica waits until another node supplies it: start all nodes, and see docs/operations.md if that does not help", first)}
 		if !f.Same(h.reported) {
 			g.host.findings.Forget(h.reported.Same)
 		}
@@ -82,7 +82,7 @@ func CorruptLogFile(err error) string {
 // RestoredHeaders describes the repairs that wal.Open has made by itself.
 func RestoredHeaders(r *wal.Recovered) (repaired []corruption.Finding) {
 	for _, file := range r.Restored {
-		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, File: file, Detail: "heads of records were restored from their copies"})
+		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, File: file, Detail: "record headers were restored from their copies"})
 	}
 	return repaired
 }

@@ -295,7 +295,7 @@ func (w *LogWriter) retryWrite(err error) {
 		return
 	}
 	if w.failures == 1 {
-		w.note("the log takes nothing until it can make its next file, or write to the present one", "full", w.diskFull, "err", err)
+		w.note("cannot write the write-ahead log or create its next file; writes are refused until a retry succeeds", "full", w.diskFull, "err", err)
 	}
 	w.pause = min(1<<min(w.failures, 7), RetryTicksMax)
 	w.syncAhead()

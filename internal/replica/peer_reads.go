@@ -17,7 +17,7 @@ func (g *Group[R]) read(r vsr.Read) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			g.host.cfg.Note("a peer asked for an op that cannot be read", "group", g.id, "op", r.Op, "err", err)
+			g.host.cfg.Note("cannot read an op that a peer has requested", "group", g.id, "op", r.Op, "err", err)
 		}
 		if g.gone {
 			return

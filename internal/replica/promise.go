@@ -49,7 +49,7 @@ func (p Promise) append(b []byte) []byte {
 
 func DecodePromise(b []byte) (Promise, error) {
 	if len(b) != promiseSize {
-		return Promise{}, fmt.Errorf("shard: state record has %d bytes, want %d", len(b), promiseSize)
+		return Promise{}, fmt.Errorf("view state record has %d bytes, want %d", len(b), promiseSize)
 	}
 	le := binary.LittleEndian
 	p := Promise{
@@ -57,7 +57,7 @@ func DecodePromise(b []byte) (Promise, error) {
 		Replaced: vsr.Op(le.Uint64(b[16:])), Revision: le.Uint64(b[24:]),
 	}
 	if p.LogView > p.View {
-		return Promise{}, fmt.Errorf("shard: state record has log_view %d above view %d", p.LogView, p.View)
+		return Promise{}, fmt.Errorf("view state record has log_view %d above view %d", p.LogView, p.View)
 	}
 	return p, nil
 }

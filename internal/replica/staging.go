@@ -52,7 +52,7 @@ const (
 
 // ErrStaged means that the staged data does not match the offer. The replica discards it and
 // requests a checkpoint again.
-var ErrStaged = errors.New("shard: the checkpoint that came from a peer is not the one it offered")
+var ErrStaged = errors.New("the checkpoint received from a peer does not match its offer")
 
 func NewStaging(d disk.Disk, dir string, group vsr.GroupID, vault *cipher.Vault) Staging {
 	return Staging{disk: d, dir: dir, name: path.Join(dir, fmt.Sprintf("%020d", group)), vault: vault, group: group}

@@ -180,7 +180,7 @@ func (c *Transfer) read(t vsr.Transfer) {
 
 func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
 	if !errors.Is(err, disk.ErrNotExist) { // a missing file usually means a purge since the offer
-		c.host.cfg.Note("a checkpoint for a peer cannot be read", "group", c.staging.name, "op", o.Op, "err", err)
+		c.host.cfg.Note("cannot read a checkpoint that a peer has requested", "group", c.staging.name, "op", o.Op, "err", err)
 	}
 	if c.hooks.Unreadable != nil {
 		c.hooks.Unreadable(p)
@@ -199,7 +199,7 @@ func (c *Transfer) begin(o vsr.Offer) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			c.Retry("no place for a checkpoint from a peer", err, func() { c.begin(o) })
+			c.Retry("cannot create the files for a checkpoint from a peer", err, func() { c.begin(o) })
 			return
 		}
 		c.failures, c.resumed = 0, stored > 0
@@ -222,7 +222,7 @@ func (c *Transfer) continueFrom(o vsr.Offer, stored uint64) {
 	}, func(err error) {
 		switch {
 		case err != nil:
-			c.Retry("a piece of a checkpoint was not written", err, func() { c.continueFrom(o, stored) })
+			c.Retry("cannot copy local segments into a checkpoint from a peer", err, func() { c.continueFrom(o, stored) })
 		case more > stored:
 			c.continueFrom(o, more)
 		default:
@@ -239,7 +239,7 @@ func (c *Transfer) write(t vsr.Transfer) {
 	}
 	c.Run(func() error { return c.staging.Write(t.Offer, t.Offset, t.Data) }, func(err error) {
 		if err != nil {
-			c.Retry("a piece of a checkpoint from a peer was not written", err, func() { c.write(t) })
+			c.Retry("cannot write a chunk of a checkpoint from a peer", err, func() { c.write(t) })
 			return
 		}
 		c.failures = 0
@@ -251,7 +251,7 @@ func (c *Transfer) write(t vsr.Transfer) {
 func (c *Transfer) Retry(what string, err error, f func()) {
 	c.failures++
 	if sched.ShouldLog(c.failures) {
-		c.host.cfg.Note(what+"; it will be tried again", "group", c.staging.name, "attempt", c.failures, "err", err)
+		c.host.cfg.Note(what+"; retrying", "group", c.staging.name, "attempt", c.failures, "err", err)
 	}
 	c.postpone(f)
 }
@@ -283,7 +283,7 @@ func (c *Transfer) DiscardStaged() {
 	}
 	c.host.cfg.Executor.Go(sched.QueueTransfer, c.staging.Discard, func(err error) {
 		if err != nil {
-			c.host.cfg.Note("what a peer sent was not removed; the next start removes it", "group", c.staging.name, "err", err)
+			c.host.cfg.Note("cannot remove a staged checkpoint; the next start removes it", "group", c.staging.name, "err", err)
 		}
 	})
 }
@@ -291,7 +291,7 @@ func (c *Transfer) DiscardStaged() {
 // Reject discards a staged checkpoint that failed verification, so that the core requests another.
 // The caller must not have changed the log or the state yet.
 func (c *Transfer) Reject(o vsr.Offer, why error) {
-	c.host.cfg.Note("a checkpoint from a peer cannot be used; another will be asked for", "group", c.staging.name, "op", o.Op, "err", why)
+	c.host.cfg.Note("a checkpoint from a peer is unusable; requesting another", "group", c.staging.name, "op", o.Op, "err", why)
 	c.peerOnly = !c.resumed
 	if c.hooks.Rejected != nil {
 		c.hooks.Rejected()

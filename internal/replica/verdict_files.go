@@ -109,7 +109,7 @@ func Trust(d disk.Disk, group vsr.GroupID) error {
 	case err != nil:
 		return err
 	case s&(Corrupt|Diverged) != 0:
-		return errors.New("this node has found its own copy damaged; trust another one")
+		return errors.New("this node has found its own state corrupt; trust another node")
 	case s.Sound() && s&Trusted == 0:
 		return ErrNotDisputed
 	}

@@ -32,7 +32,7 @@ func (l *reportLimit) tick(note func(string, ...any)) {
 		return
 	}
 	if l.omitted > 0 {
-		note("more changes of views, repairs and transfers than are told one by one", "left out", l.omitted)
+		note("replication events are not logged: over 20 a second", "left out", l.omitted)
 	}
 	*l = reportLimit{}
 }
@@ -58,7 +58,7 @@ func (r *viewReporter) startFrom(s vsr.State) { r.view, r.begun = s.View, s.View
 func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	s := c.View()
 	if s.View != r.view {
-		r.write("a view has ended", "group", id, "view", r.view, "next", s.View, "its primary", c.Primary(), "why", r.cause(c))
+		r.write("view change started", "group", id, "view", r.view, "next", s.View, "its primary", c.Primary(), "why", r.cause(c))
 		r.view, r.begun = s.View, false
 		r.events.ViewChanges++
 	}
@@ -67,14 +67,14 @@ func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 		if c.Primary() == r.replica {
 			r.events.ElectionsWon++
 		}
-		r.write("a view has begun here", "group", id, "view", s.View, "primary", c.Primary(), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
+		r.write("view change completed", "group", id, "view", s.View, "primary", c.Primary(), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
 	}
 	r.reportRepair(id, c)
 }
 
 func (r *viewReporter) cause(c *vsr.Core) string {
 	if c.Cause() == vsr.CauseNone {
-		return "it runs already, as another replica says"
+		return "another replica is already in that view"
 	}
 	return c.Cause().String()
 }
@@ -84,9 +84,9 @@ func (r *viewReporter) reportRepair(id vsr.GroupID, c *vsr.Core) {
 		r.transferring = now
 		if now {
 			r.events.Transfers++
-			r.write("a checkpoint is taken from another replica: the others have freed the log that is missing here", "group", id, "head", c.Head(), "known to be committed", c.CommitMax())
+			r.write("checkpoint transfer started: the other replicas have freed the ops that this replica lacks", "group", id, "head", c.Head(), "known to be committed", c.CommitMax())
 		} else {
-			r.write("the transfer of a checkpoint has ended", "group", id, "head", c.Head(), "applied", c.CommitMin())
+			r.write("checkpoint transfer ended", "group", id, "head", c.Head(), "applied", c.CommitMin())
 		}
 	}
 	wants := c.Wants()
@@ -97,10 +97,10 @@ func (r *viewReporter) reportRepair(id vsr.GroupID, c *vsr.Core) {
 	switch {
 	case wants >= repairMin && !r.repairing:
 		r.repairing = true
-		r.write("ops of the log are missing here and asked for", "group", id, "missing", wants, "head", c.Head())
+		r.write("log repair started: requesting missing ops from other replicas", "group", id, "missing", wants, "head", c.Head())
 	case wants == 0 && r.repairing:
 		r.repairing = false
-		r.write("the missing ops have come", "group", id, "head", c.Head())
+		r.write("log repair completed", "group", id, "head", c.Head())
 	}
 }
 

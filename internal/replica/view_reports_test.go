@@ -26,7 +26,7 @@ func TestNewsOfViews(t *testing.T) {
 	for range 2 {
 		n.report(7, c)
 	}
-	want := fmt.Sprint("a view has ended", "group", 7, "view", 0, "next", 1, "its primary", 1, "why", "the connection to the primary broke")
+	want := fmt.Sprint("view change started", "group", 7, "view", 0, "next", 1, "its primary", 1, "why", "the connection to the primary broke")
 	if !slices.Equal(told, []string{want}) {
 		t.Errorf("told %q, want %q", told, want)
 	}
@@ -41,7 +41,7 @@ func TestNewsOfViews(t *testing.T) {
 	for range reportTicks {
 		rate.tick(note)
 	}
-	if last := told[len(told)-1]; len(told) != reportsMax || last != fmt.Sprint("more changes of views, repairs and transfers than are told one by one", "left out", 2*reportsMax+1) {
+	if last := told[len(told)-1]; len(told) != reportsMax || last != fmt.Sprint("replication events are not logged: over 20 a second", "left out", 2*reportsMax+1) {
 		t.Errorf("%d records, the last: %q", len(told), last)
 	}
 }

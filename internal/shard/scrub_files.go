@@ -120,7 +120,7 @@ func (s *FileScrubber) renewSpares() {
 		return err
 	}, func(error) {
 		for _, name := range renewed {
-			s.cfg.Findings.Repaired(corruption.Finding{Kind: corruption.InLog, File: name, Detail: "a spare file was made anew"})
+			s.cfg.Findings.Repaired(corruption.Finding{Kind: corruption.InLog, File: name, Detail: "a spare file was recreated"})
 		}
 	})
 }

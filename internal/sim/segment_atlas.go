@@ -163,7 +163,7 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if a.touched[n.id] = a.excused(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
 		a.w.fail("mending", "node %d reports a segment that nobody has damaged: %v", n.id, args)
 	}
-	if msg != "damage mended" {
+	if msg != "corruption repaired" {
 		return
 	}
 	a.w.cover.SegmentsMended++

@@ -74,13 +74,13 @@ func (t *Tracker) Found(f Finding) {
 	case len(s.Unrepaired) < unrepairedMax:
 		s.Unrepaired = append(s.Unrepaired, f)
 	}
-	f.log(t.note, "damage found")
+	f.log(t.note, "corruption found")
 }
 
 // Repaired records and logs a repair. Found need not have been called for it.
 func (t *Tracker) Repaired(f Finding) {
 	t.Count(f)
-	f.log(t.note, "damage mended")
+	f.log(t.note, "corruption repaired")
 }
 
 // Count records a repair that was logged already.

@@ -30,22 +30,22 @@ func (g *dataGroup) intact() bool { return g.repair.ranges == 0 && g.machine.Sto
 
 // whenVerified calls done once the group has a recent full scan. Its argument says whether the
 // files may be sent to a peer.
-func (sp *fullScanner) whenVerified(g *dataGroup, done func(sound bool)) {
-	if g.repair.fullScan == nil && sp.host.Now() < g.repair.verifiedUntil {
+func (fs *fullScanner) whenVerified(g *dataGroup, done func(sound bool)) {
+	if g.repair.fullScan == nil && fs.host.Now() < g.repair.verifiedUntil {
 		done(g.intact())
 		return
 	}
-	sp.begin(g, done)
+	fs.begin(g, done)
 }
 
 // rescan starts a full scan of a group that has corruption at an unknown position.
-func (sp *fullScanner) rescan(g *dataGroup) {
+func (fs *fullScanner) rescan(g *dataGroup) {
 	g.transfer.ForgetOffer()
-	sp.ckpt.requestIfObsolete(g)
-	sp.begin(g)
+	fs.ckpt.requestIfObsolete(g)
+	fs.begin(g)
 }
 
-func (sp *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
+func (fs *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
 	if s := g.repair.fullScan; s != nil {
 		s.waiting = append(s.waiting, waiting...)
 		if len(s.waiting) > fullScanWaitersMax {
@@ -56,8 +56,8 @@ func (sp *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
 		return
 	}
 	g.repair.fullScan = &fullScan{g.firstCursor(), waiting}
-	sp.waiting = append(sp.waiting, g)
-	sp.advance()
+	fs.waiting = append(fs.waiting, g)
+	fs.advance()
 }
 
 // fullScansAtOnce limits the ranges that full scans read concurrently.
@@ -65,20 +65,20 @@ const fullScansAtOnce = 4
 
 // advance starts reading more ranges. The groups take turns, so that a large one does not delay the
 // others.
-func (sp *fullScanner) advance() {
-	for len(sp.waiting) > 0 && sp.running < fullScansAtOnce {
-		g := sp.waiting[0]
+func (fs *fullScanner) advance() {
+	for len(fs.waiting) > 0 && fs.running < fullScansAtOnce {
+		g := fs.waiting[0]
 		s := g.repair.fullScan
-		sp.waiting = sp.waiting[1:]
+		fs.waiting = fs.waiting[1:]
 		again := func(uint64) {
-			sp.running, sp.waiting = sp.running-1, append(sp.waiting, g)
-			sp.advance()
+			fs.running, fs.waiting = fs.running-1, append(fs.waiting, g)
+			fs.advance()
 		}
-		if sp.checker.checkNext(g, &s.cursor, fullScanBytes, again) {
-			sp.running++
+		if fs.checker.checkNext(g, &s.cursor, fullScanBytes, again) {
+			fs.running++
 			continue
 		}
-		g.repair.fullScan, g.repair.verifiedUntil = nil, sp.host.Now()+scanValidTicks
+		g.repair.fullScan, g.repair.verifiedUntil = nil, fs.host.Now()+scanValidTicks
 		for _, done := range s.waiting {
 			done(g.intact())
 		}

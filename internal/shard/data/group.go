@@ -82,7 +82,7 @@ func (g *dataGroup) removeFiles(e *env) {
 		if errors.Is(err, segment.ErrSync) {
 			e.fail(err)
 		} else if err != nil {
-			e.note("files of a deleted partition were not removed; the next start removes them", "group", g.spec.ID, "err", err)
+			e.note("cannot remove the files of a deleted partition; the next start removes them", "group", g.spec.ID, "err", err)
 		}
 	})
 }

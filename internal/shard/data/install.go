@@ -120,7 +120,7 @@ func (tr *transfers) offerUnreadable(g *dataGroup, p replica.Parts) {
 func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	c, err := partition.DecodeCheckpoint(g.synced.blob)
 	if err != nil {
-		g.replica.MarkCorrupt("its own checkpoint cannot be read: " + err.Error())
+		g.replica.MarkCorrupt("cannot decode this replica's own checkpoint: " + err.Error())
 		return nil
 	}
 	table := appendTable(make([]byte, 4), []tableRow{{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced}})
@@ -129,7 +129,7 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	for _, f := range c.Files(segment.Dir(uint64(g.spec.ID))) {
 		opened, err := c.Decrypted(cfg.Config, f)
 		if err != nil {
-			panic(fmt.Sprintf("shard: group %d: its own configuration: %v", g.spec.ID, err))
+			panic(fmt.Sprintf("shard: group %d: cannot open its checkpoint with its own configuration: %v", g.spec.ID, err))
 		}
 		p = append(p, replica.Part{Name: f.Name, Size: f.Size, Reader: opened})
 	}
@@ -150,11 +150,11 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 	}
 	var head [4]byte
 	if _, err := r.ReadAt(head[:], 0); err != nil {
-		return bad("it has no head: %v", err)
+		return bad("cannot read its header: %v", err)
 	}
 	n := int64(binary.LittleEndian.Uint32(head[:]))
 	if uint64(n)+4 > o.Size || n > snapshot.SizeMax {
-		return bad("its head claims %d bytes of %d", n, o.Size)
+		return bad("its header claims %d bytes of %d", n, o.Size)
 	}
 	table := make([]byte, n)
 	if _, err := r.ReadAt(table, 4); err != nil {
@@ -165,7 +165,7 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 	case err != nil:
 		return bad("%v", err)
 	case len(rows) != 1 || rows[0].id != s.ID || rows[0].incarnation != s.Incarnation:
-		return bad("it is of another group")
+		return bad("it belongs to another group")
 	case !replica.Covers(&rows[0].head, o):
 		return bad("it covers op %d, %v", rows[0].head.Op, rows[0].head.Identity)
 	}
@@ -237,7 +237,7 @@ func (tr *transfers) restoreFiles(g *dataGroup) {
 		case errors.Is(err, segment.ErrSync):
 			tr.fail(err)
 		case err != nil:
-			g.transfer.Retry("a checkpoint from a peer was not installed", err, func() { tr.restoreFiles(g) })
+			g.transfer.Retry("cannot install a checkpoint from a peer", err, func() { tr.restoreFiles(g) })
 		default:
 			tr.useCheckpoint(g, machine)
 		}
@@ -280,7 +280,7 @@ func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	g.install.unsaved = 0
 	g.transfer.Run(g.transfer.Staging().Discard, func(err error) {
 		if err != nil {
-			note("what a peer sent was not removed; the next transfer or start removes it", "group", g.spec.ID, "err", err)
+			note("cannot remove a staged checkpoint; the next transfer or start removes it", "group", g.spec.ID, "err", err)
 		}
 	})
 }

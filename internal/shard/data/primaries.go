@@ -18,7 +18,7 @@ func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
 	}
 	to, err := g.replica.StepDown()
 	if err == nil {
-		d.note("this node gives up a partition group, as it was asked to", "group", id, "to replica", to, "view", g.replica.Core().View().View)
+		d.note("stepping down as the primary of a partition, as requested", "group", id, "to replica", to, "view", g.replica.Core().View().View)
 	}
 	return to, err
 }
@@ -46,7 +46,7 @@ func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 		}
 		if c := g.replica.Core(); c.StepDown(to) == nil {
 			moved++
-			d.note("a partition group goes back to where it belongs", "group", g.spec.ID, "to replica", to, "view", c.View().View)
+			d.note("moving the primary to its preferred node", "group", g.spec.ID, "to replica", to, "view", c.View().View)
 			g.replica.Touch()
 		}
 	}

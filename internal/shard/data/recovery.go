@@ -124,7 +124,7 @@ func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.Grou
 	case known[id] || id == pairingGroup:
 		return nil
 	case id > issued:
-		return fmt.Errorf("%w: %s holds group %d, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, dir, id, issued)
+		return fmt.Errorf("%w: %s holds group %d, the metadata has assigned group ids up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, dir, id, issued)
 	}
 	rc.log.Forget(id)
 	return nil
@@ -207,17 +207,17 @@ func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint6
 	for _, e := range entries {
 		id, err := strconv.ParseUint(e.Name, 10, 64)
 		if err != nil || !e.Dir || segment.Dir(id) != layout.Groups+"/"+e.Name {
-			note("left alone: no partition makes a file of this name", "name", layout.Groups+"/"+e.Name)
+			note("ignoring a file that belongs to no partition", "name", layout.Groups+"/"+e.Name)
 			continue
 		}
 		if named(vsr.GroupID(id)) {
 			continue
 		}
 		if id > issued {
-			return fmt.Errorf("%w: %s/%s exists, the metadata has given out groups up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
+			return fmt.Errorf("%w: %s/%s exists, the metadata has assigned group ids up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
 		}
 		if err := segment.RemoveDir(d, segment.Dir(id)); err != nil {
-			note("files of a deleted partition were not removed", "group", id, "err", err)
+			note("cannot remove the files of a deleted partition", "group", id, "err", err)
 		}
 	}
 	return nil

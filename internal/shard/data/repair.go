@@ -209,7 +209,7 @@ func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, the
 			return
 		}
 		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
-			m.report(w, x, err.Error(), "; check the device, and the rights of the file")
+			m.report(w, x, err.Error(), "; check the device and the permissions of the file")
 		}
 		w.incomplete = true
 		m.postpone(w)
@@ -261,7 +261,7 @@ func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
 func (m *repairer) notifyDissenters(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	for _, replica := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
-			m.note("another replica has other messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
+			m.note("another replica has different messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
 		}
 		m.peers.sendRange(w.g, replica, vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
 	}
@@ -274,11 +274,11 @@ func (m *repairer) applyVote(w *corruptRange, x *segment.Scanner, j *segment.Vot
 	switch {
 	case j.Disputed:
 		w.dispute()
-		m.report(w, x, j.Fault, "; the partition answers no polls here: start all nodes, or remove this file on the node that is wrong")
+		m.report(w, x, j.Fault, "; this node refuses polls of the partition: start all nodes, or remove this file on the node that is wrong")
 	case j.Undecided != nil && j.KeyUnknown:
 		m.report(w, x, j.Fault, "; add that key to system.encryption.older_keys")
 	case j.Undecided != nil && w.open == nil:
-		m.report(w, x, j.Fault, "; no sound copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
+		m.report(w, x, j.Fault, "; no intact copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
 		m.report(w, x, j.Fault, "")
 	}
@@ -418,13 +418,13 @@ func (m *repairer) patchesWritten(g *dataGroup, j *segment.RepairJob, err error)
 	case err != nil:
 		k.paused, k.failures = true, k.failures+1
 		if sched.ShouldLog(k.failures) {
-			m.note("a damaged file was not written; polls get the right messages from memory, and it will be tried again", "group", g.spec.ID, "err", err)
+			m.note("cannot write the repair of a corrupt file; polls get the correct messages from memory until a retry succeeds", "group", g.spec.ID, "err", err)
 		}
 	default:
 		k.failures = 0
 		g.transfer.ForgetOffer()
 		if j.Index {
-			m.findings.Repaired(corruption.Finding{Kind: corruption.InIndex, Group: g.spec.ID, File: j.File, Detail: "made anew from its segment"})
+			m.findings.Repaired(corruption.Finding{Kind: corruption.InIndex, Group: g.spec.ID, File: j.File, Detail: "rebuilt from its segment"})
 		}
 	}
 }

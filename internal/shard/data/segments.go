@@ -118,7 +118,7 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 		if errors.Is(err, disk.ErrNotExist) {
 			sw.onMissing(g)
 		}
-		sw.note("segment not written; the log keeps the messages and it will be tried again", "group", g.spec.ID, "full", sw.diskFull, "err", err)
+		sw.note("cannot write a segment; the log keeps the messages until a retry succeeds", "group", g.spec.ID, "full", sw.diskFull, "err", err)
 	}
 }
 

@@ -103,7 +103,7 @@ func (s Stopped) repairLog(shard uint32, sources *logSources) (repaired []corrup
 		if err := l.rewrite(p); err != nil {
 			return repaired, err
 		}
-		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, Group: h.Group, File: h.File, Detail: fmt.Sprintf("op %d was taken from another directory", h.Op)})
+		repaired = append(repaired, corruption.Finding{Kind: corruption.InLog, Group: h.Group, File: h.File, Detail: fmt.Sprintf("op %d was copied from another directory", h.Op)})
 	}
 	return repaired, nil
 }

@@ -73,7 +73,7 @@ func decodeTable(b []byte) ([]tableRow, error) {
 		n := le.Uint32(b[208:])
 		switch {
 		case uint64(n) > uint64(len(b)-rowHead):
-			return nil, bad(i, "checkpoint cut short")
+			return nil, bad(i, "checkpoint truncated")
 		case head.Group != r.id || head.Incarnation != r.incarnation:
 			return nil, bad(i, "header of another group")
 		case i > 0 && r.id <= rows[i-1].id:
@@ -107,7 +107,7 @@ func (p pairing) append(b []byte) []byte {
 
 func decodePairing(b []byte) (pairing, error) {
 	if len(b) != pairingSize {
-		return pairing{}, fmt.Errorf("shard: record of the paired checkpoint has %d bytes, want %d", len(b), pairingSize)
+		return pairing{}, fmt.Errorf("the log record that names the checkpoint has %d bytes, want %d", len(b), pairingSize)
 	}
 	p := pairing{number: binary.LittleEndian.Uint64(b)}
 	copy(p.sum[:], b[8:])
@@ -142,7 +142,7 @@ func (t tableStore) read(p pairing) ([]tableRow, error) {
 	name := t.Name(p.number)
 	s, err := t.Read(p.number)
 	if errors.Is(err, disk.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s is not there; restore it, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name)
+		return nil, fmt.Errorf("%w: %s does not exist; restore it, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name)
 	}
 	if err != nil {
 		return nil, err

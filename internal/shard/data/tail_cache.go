@@ -20,26 +20,26 @@ type tailUsage struct {
 }
 
 // measure updates the recorded size of a group's tail.
-func (u *tailCache) measure(g *dataGroup) {
+func (tc *tailCache) measure(g *dataGroup) {
 	now := int64(g.machine.Stats().Snapshot().Resident)
 	grown := now > g.memory.bytes
-	u.bytes += now - g.memory.bytes
+	tc.bytes += now - g.memory.bytes
 	g.memory.bytes = now
 	switch {
 	case now == 0:
-		u.remove(g)
+		tc.remove(g)
 	case g.memory.element == nil:
-		g.memory.element = u.holders.PushBack(g)
+		g.memory.element = tc.holders.PushBack(g)
 	case grown:
-		u.holders.MoveToBack(g.memory.element)
+		tc.holders.MoveToBack(g.memory.element)
 	}
 }
 
 // remove stops counting a group.
-func (u *tailCache) remove(g *dataGroup) {
-	u.bytes -= g.memory.bytes
+func (tc *tailCache) remove(g *dataGroup) {
+	tc.bytes -= g.memory.bytes
 	if g.memory.element != nil {
-		u.holders.Remove(g.memory.element)
+		tc.holders.Remove(g.memory.element)
 	}
 	g.memory = tailUsage{}
 }
@@ -47,16 +47,16 @@ func (u *tailCache) remove(g *dataGroup) {
 // evict empties tails until their total is within the limit, starting with the least recently
 // written. Batches that are not in a segment yet are written first, and a later call evicts them.
 // Their bytes already count as freed, so that no more tails are emptied than necessary.
-func (u *tailCache) evict() {
+func (tc *tailCache) evict() {
 	leaving := int64(0)
-	for e := u.holders.Front(); e != nil && u.bytes-leaving > u.limit; {
+	for e := tc.holders.Front(); e != nil && tc.bytes-leaving > tc.limit; {
 		g := e.Value.(*dataGroup)
 		e = e.Next()
 		if g.pause == 0 {
-			u.segments.write(g, true)
+			tc.segments.write(g, true)
 		}
 		g.machine.Store().Evict(0)
-		u.measure(g)
+		tc.measure(g)
 		if g.pause == 0 {
 			leaving += g.memory.bytes
 		}

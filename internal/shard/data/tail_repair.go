@@ -16,32 +16,32 @@ const rereadFailuresMax = 8
 type rereading struct{ underWay, failures int }
 
 // repair replaces the batches of a tail that a poll or a write has found corrupt in memory.
-func (u *tailCache) repair(g *dataGroup) {
+func (tc *tailCache) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return
 	}
 	dropped, ops := g.machine.Store().CheckTail()
 	if dropped > 0 {
-		u.repaired(g, fmt.Sprintf("batches that had changed are read from their segments again: %d", dropped))
-		u.measure(g)
+		tc.repaired(g, fmt.Sprintf("corrupt batches dropped from memory, to be read from their segments: %d", dropped))
+		tc.measure(g)
 	}
 	for _, op := range ops {
-		u.reread(g, vsr.Op(op))
+		tc.reread(g, vsr.Op(op))
 	}
 }
 
-func (u *tailCache) repaired(g *dataGroup, how string) {
-	u.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
+func (tc *tailCache) repaired(g *dataGroup, how string) {
+	tc.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
 }
 
 // reread reads a batch from the log again. After a failure, the next write or poll triggers a
 // retry.
-func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
+func (tc *tailCache) reread(g *dataGroup, op vsr.Op) {
 	var p vsr.Prepare
 	id := g.spec.ID
 	g.rereading.underWay++
-	u.exec.Go(sched.QueueTransfer, func() (err error) {
-		p, err = u.log.Read(id, op)
+	tc.exec.Go(sched.QueueTransfer, func() (err error) {
+		p, err = tc.log.Read(id, op)
 		return err
 	}, func(err error) {
 		g.rereading.underWay--
@@ -50,12 +50,12 @@ func (u *tailCache) reread(g *dataGroup, op vsr.Op) {
 		case err != nil:
 			g.rereading.failures++
 			if g.rereading.failures >= rereadFailuresMax {
-				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d has changed in memory, and the log does not yield it: %v", op, err))
+				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d is corrupt in memory and cannot be read from the log: %v", op, err))
 			}
 		default:
 			g.machine.Store().Refresh(entryOf(&p).Batch())
 			g.rereading.failures = 0
-			u.repaired(g, fmt.Sprintf("the batch of op %d had changed, and was read from the log again", op))
+			tc.repaired(g, fmt.Sprintf("the batch of op %d was corrupt in memory and was read from the log again", op))
 		}
 	})
 }

@@ -139,7 +139,7 @@ func repairEach(d disk.Disk, names []string, repair func(disk.Disk, string) ([]c
 	for _, name := range names {
 		found, err := repair(d, name)
 		if err != nil {
-			return repaired, fmt.Errorf("make %s and its copy equal: %w", name, err)
+			return repaired, fmt.Errorf("repair %s and its second copy: %w", name, err)
 		}
 		repaired = append(repaired, found...)
 	}
@@ -187,7 +187,7 @@ var errNotCopied = errors.New("a file cannot be copied")
 func RenewCopies(d disk.Disk, findings *corruption.Tracker, note func(string, ...any)) error {
 	err := renewCopies(d, findings)
 	if errors.Is(err, disk.ErrNoSpace) || errors.Is(err, errNotCopied) {
-		note("the second copies of this node's files are not complete; the next start tries again", "err", err)
+		note("cannot write all second copies of this node's files; the next start retries", "err", err)
 		return nil
 	}
 	return err
@@ -242,7 +242,7 @@ func CheckCopied(d disk.Disk, owns func(string) bool, needed []string) (repaired
 		repaired = append(repaired, found...)
 		f := readCopied(d, name)
 		if f.err != nil && (f.bytes != nil || errors.Is(f.err, syscall.EIO) || f.missing() && slices.Contains(needed, name)) {
-			corrupt = append(corrupt, corruption.Finding{Kind: f.kind, File: name, Detail: corruption.WithoutAdvice(f.err) + "; it is written anew from memory"})
+			corrupt = append(corrupt, corruption.Finding{Kind: f.kind, File: name, Detail: corruption.WithoutAdvice(f.err) + "; rewriting it from memory"})
 		}
 	}
 	return repaired, corrupt, err

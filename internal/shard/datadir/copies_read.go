@@ -120,7 +120,7 @@ func (f copiedFile) verifiesWithVersionOf(intact copiedFile) bool {
 }
 
 func (f copiedFile) repairedFrom(source copiedFile) corruption.Finding {
-	return corruption.Finding{Kind: f.kind, File: f.name, Detail: fmt.Sprintf("written again from %s (%s)", source.name, corruption.WithoutAdvice(f.err))}
+	return corruption.Finding{Kind: f.kind, File: f.name, Detail: fmt.Sprintf("restored from %s (%s)", source.name, corruption.WithoutAdvice(f.err))}
 }
 
 // ReadIdentity reads FORMAT itself, and never its copy.

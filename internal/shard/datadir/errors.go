@@ -17,7 +17,7 @@ var (
 	ErrShardsChanged = errors.New("the number of shards cannot change")
 	// ErrCheckpointLost means that the checkpoint table that a log names is missing or has another
 	// checksum.
-	ErrCheckpointLost = errors.New("the checkpoint of the partitions is missing or another")
+	ErrCheckpointLost = errors.New("the checkpoint of the partitions is missing or does not match the log")
 	// ErrMetadataLost means that a log or a directory belongs to a group that this node's metadata
 	// has never created.
 	ErrMetadataLost = errors.New("partition data is newer than the metadata")

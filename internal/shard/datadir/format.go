@@ -80,7 +80,7 @@ func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 	case errors.Is(err, cipher.ErrKeyUnknown):
 		next = "set system.encryption.key to that key, or add it to system.encryption.older_keys"
 	case errors.Is(err, cipher.ErrNotEncrypted):
-		next = "a directory is sealed from its first start on or never: set system.encryption.enabled to false, or copy the data into an empty directory through a client"
+		next = "encryption can only be enabled at the first start of a directory: set system.encryption.enabled to false, or copy the data into an empty directory through a client"
 	}
 	return fmt.Errorf("%s: %w; %s", superblock.IdentityName, err, next)
 }

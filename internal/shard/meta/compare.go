@@ -28,14 +28,14 @@ func (m *Shard) Sound() bool { return !m.unsound.Load() }
 
 // ErrPartitionsDiverged means that the node has changed its partitions on the basis of wrong
 // metadata.
-var ErrPartitionsDiverged = errors.New("shard: the metadata of this node was wrong about its partitions; move its data directory away and start it with --replace")
+var ErrPartitionsDiverged = errors.New("the partitions of this node have diverged because its metadata was wrong; move its data directory away and start it with --replace")
 
 // checkPartitions checks that the partitions of this node's outvoted metadata, former, can be
 // carried over to the correct metadata, later. Otherwise a group that was removed by mistake would
 // restart empty, and forget what it had acknowledged.
 func checkPartitions(former, later *metadata.View) error {
 	if former.GroupsIssued() > later.GroupsIssued() {
-		return fmt.Errorf("%w: it has made %d groups, the others %d", ErrPartitionsDiverged, former.GroupsIssued(), later.GroupsIssued())
+		return fmt.Errorf("%w: it has created %d groups, the other nodes %d", ErrPartitionsDiverged, former.GroupsIssued(), later.GroupsIssued())
 	}
 	for p := range later.AllPartitions() {
 		if p.Group > former.GroupsIssued() {

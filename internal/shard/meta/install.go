@@ -63,7 +63,7 @@ func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts
 			return err
 		}, func(err error) {
 			if err != nil {
-				m.cfg.Note("no snapshot for a peer", "err", err)
+				m.cfg.Note("cannot read the metadata snapshot that a peer has requested", "err", err)
 				m.checkSnapshot()
 			}
 			done(head, found)
@@ -142,7 +142,7 @@ func (m *Shard) nameSnapshot() {
 		case errors.Is(err, errNameUnsynced):
 			m.cfg.Fail(err)
 		case err != nil:
-			m.transfer.Retry("the snapshot from a peer did not get its name", err, m.nameSnapshot)
+			m.transfer.Retry("cannot rename a snapshot from a peer", err, m.nameSnapshot)
 		default:
 			m.pairSnapshot()
 		}
@@ -151,7 +151,7 @@ func (m *Shard) nameSnapshot() {
 
 // errNameUnsynced means that a directory sync failed after a rename, so a power loss may undo the
 // rename. A second sync would prove nothing. The node stops, and the next start finds out.
-var errNameUnsynced = errors.New("shard: the name of a snapshot from a peer was not synced; start the node again")
+var errNameUnsynced = errors.New("cannot sync the directory of a snapshot from a peer; restart the node")
 
 // nameStaged durably turns the staged data, whose checksum is sum, into a regular snapshot. It
 // returns the checksum of the snapshot file.

@@ -13,7 +13,7 @@ func (m *Shard) Revalidating() bool { return m.pauses.Revalidating() }
 // watchPauses checks for a process pause before each turn and tick.
 func (m *Shard) watchPauses(ticks int64) {
 	if pause := m.pauses.Observe(ticks); pause > 0 {
-		m.cfg.Note("this node stood still, or its clock has jumped; it answers again when it has heard the others", "for", pause.Round(time.Millisecond))
+		m.cfg.Note("this node was paused, or its clock has jumped; it serves again once it has heard from a quorum", "for", pause.Round(time.Millisecond))
 		m.group.Touch()
 	}
 }
