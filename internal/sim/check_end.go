@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
@@ -16,7 +17,7 @@ import (
 // waitsFor says what is still open: a request without an answer, or a node that lacks something. It returns
 // "" when all is done.
 func (w *world) waitsFor() string {
-	for _, c := range slices.Concat(w.crowd.clients, w.crowd.producers) {
+	for _, c := range slices.Concat(w.crowd.clients, w.crowd.producers, w.crowd.apps) {
 		if c.open > 0 {
 			return fmt.Sprintf("%v waits for %d answers", c, c.open)
 		}
@@ -188,8 +189,7 @@ func differenceAt(a, b []byte) int {
 func (w *world) readAll() {
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {
-			c := w.crowd.clients[0]
-			q := &pollCheck{c: c, n: n, life: n.life, group: vsr.GroupID(p.Group), partition: p.ID, count: 1 << 30}
+			q := &pollCheck{plan: new(partition.Plan), n: n, life: n.life, group: vsr.GroupID(p.Group), count: 1 << 30}
 			q.readNow(p.Group)
 		}
 	}

@@ -13,28 +13,31 @@ import (
 
 // workPlan is what clients do, and how.
 type workPlan struct {
-	think      int64 // µs between two requests of a client
-	timeout    int64 // µs until an answer is given up
-	latency    int64 // µs between client and node
-	window     int   // sends of a client under way at a time
-	batchMax   int   // messages of a send
-	payloadMax int   // bytes of a message
-	big        int   // one message in so many has up to 300 KiB
-	saved      uint32
-	seals      bool   // retention seals segments early; few of them get full then
-	bundles    bool   // clients send several changes in one request
-	forwarded  bool   // the primary takes their changes for those of another node
-	raiseAt    int    // step from which the level of the cluster is raised
-	expiry     uint64 // µs, of all topics; 0: never
-	maxSize    uint64 // of all topics; 0: none
-	producers  int    // that a partition keeps before it retires one; 0: more than there are
-	streams    int
-	topics     int
-	partitions int
-	weights    [works]int
-	memory     int // one topic in so many has durability memory
-	twins      int // during one request in so many a second program signs in with the same id; 0: none
-	hangUp     int // one answer in so many is lost with the connection
+	think        int64 // µs between two requests of a client
+	timeout      int64 // µs until an answer is given up
+	latency      int64 // µs between client and node
+	window       int   // sends of a client under way at a time
+	batchMax     int   // messages of a send
+	payloadMax   int   // bytes of a message
+	big          int   // one message in so many has up to 300 KiB
+	saved        uint32
+	seals        bool   // retention seals segments early; few of them get full then
+	bundles      bool   // clients send several changes in one request
+	forwarded    bool   // the primary takes their changes for those of another node
+	raiseAt      int    // step from which the level of the cluster is raised
+	expiry       uint64 // µs, of all topics; 0: never
+	maxSize      uint64 // of all topics; 0: none
+	producers    int    // that a partition keeps before it retires one; 0: more than there are
+	streams      int
+	topics       int
+	partitions   int
+	weights      [works]int
+	memory       int   // one topic in so many has durability memory
+	twins        int   // during one request in so many a second program signs in with the same id; 0: none
+	apps         int   // applications that use only the broker
+	heartbeat    int64 // µs between the checks of a broker for silent members
+	replyTimeout int64 // µs that a broker waits for its backend
+	hangUp       int   // one answer in so many is lost with the connection
 }
 
 // work is a kind of request, or of another thing that a client does.
@@ -95,6 +98,7 @@ type crowd struct {
 	twins   *rand.Rand
 
 	producers []*client // of Kafka
+	apps      []*client // See appConn.
 }
 
 // client is one program that talks to the cluster: to one node at a time, and to
@@ -112,14 +116,14 @@ type client struct {
 	open    int            // requests under way
 	guest   bool           // its user has no rights
 	actor   metadata.Actor // the user that it has signed in as
-	tenures groups.Fences  // at its present node
+	fences  *groups.Fences // at its present node
 }
 
 func newCrowd(w *world) *crowd {
 	c := &crowd{w: w, twins: stream(w.seed, partTwins)}
 	for i := range w.plan.clients {
 		rng := stream(w.seed, partClients<<32+part(i))
-		cl := &client{w: w, crowd: c, index: i, rng: rng, node: w.nodes[rng.IntN(len(w.nodes))], guest: i == 1 && w.seed%2 == 1}
+		cl := &client{w: w, crowd: c, fences: new(groups.Fences), index: i, rng: rng, node: w.nodes[rng.IntN(len(w.nodes))], guest: i == 1 && w.seed%2 == 1}
 		cl.id[0], cl.id[1] = byte(i+1), 0xC1
 		c.clients = append(c.clients, cl)
 	}
@@ -132,6 +136,7 @@ func (c *crowd) begin() {
 		cl.keepActing()
 	}
 	c.beginProducers()
+	c.beginApps()
 }
 
 func (c *client) keepActing() {
@@ -139,19 +144,28 @@ func (c *client) keepActing() {
 		if c.w.calm {
 			return
 		}
-		if d := c.w.nemesis.dance; d == nil || !d.noRequests && !d.onlyReads {
+		if c.w.nemesis.allowsRequests() {
 			c.raiseLevelWhenDue()
+		}
+		if c.mayAct() {
 			c.act()
 		}
 		c.keepActing()
 	})
 }
 
+// allowsRequests is false while a fault scenario needs the clients to be quiet.
+func (n *nemesis) allowsRequests() bool {
+	return n.dance == nil || !n.dance.noRequests && !n.dance.onlyReads
+}
+
+func (c *client) mayAct() bool {
+	// Below level 3 a full table of producers forgets them, and would store retries twice.
+	return c.w.nemesis.allowsRequests() && (c.w.plan.work.producers == 0 || c.w.model.metadata.View().Level() >= schema.Level3)
+}
+
 // act begins a random kind of work.
 func (c *client) act() {
-	if c.w.plan.work.producers > 0 && c.w.model.metadata.View().Level() < schema.Level3 {
-		return // below that level a full table of producers forgets them
-	}
 	total := 0
 	for _, weight := range c.w.plan.work.weights {
 		total += weight
@@ -195,10 +209,11 @@ func (c *client) do(kind work) {
 // move goes to another node.
 func (c *client) move() {
 	if n := len(c.w.nodes); n > 1 {
-		c.node = c.w.nodes[(int(c.node.id)+1+c.rng.IntN(n-1))%n]
-		c.tenures = groups.Fences{}
+		c.moveTo(c.w.nodes[(int(c.node.id)+1+c.rng.IntN(n-1))%n])
 	}
 }
+
+func (c *client) moveTo(n *node) { c.node, c.fences = n, new(groups.Fences) }
 
 // backoff is how long a client waits before it tries again.
 func (c *client) backoff() int64 { return between(c.rng, millisecond, 100*millisecond) }

@@ -47,6 +47,8 @@ type Coverage struct {
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
 	KafkaCommits, CoordinatorsFenced, Adoptions          int
+	Forwarded, ForwardsLost                              int // requests of routers
+	Pipelined, ReadBack, SessionsEnded                   int // by applications
 	GroupsChecked, HandOvers, SegmentsDeleted            int
 	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; exact deletions
 	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied

@@ -80,6 +80,16 @@ func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
 	}
 }
 
+// noteImplicitGroups adds the groups that a commit has created, where a client could have created them too.
+func (h *history) noteImplicitGroups(name string, before, after *metadata.View, now int64) {
+	for _, g := range after.Subscriptions(name) {
+		if _, existed := before.ConsumerGroupAt(g.Stream, g.Topic, g.ID); !existed && isNative(name) {
+			s, _ := after.Stream(galgo.NumericID(g.Stream))
+			h.add(-1, changeInput{kind: createGroup, stream: s.Name, topic: after.TopicOfGroup(g).Name, other: name}, now, changeOutput{ok: true}, now)
+		}
+	}
+}
+
 // close takes the outcome of operations without an answer from the log.
 func (h *history) close(m *model) {
 	for _, o := range h.open {

@@ -38,12 +38,13 @@ type network struct {
 	cut  map[[2]uint8]bool // from, to; looked up, never ranged over
 	head []byte            // room to encode a frame
 
+	calls *rand.Rand // For the requests of routers.
 	lies  *rand.Rand
 	lying bool // the frame that a node is handling is a lie
 }
 
 func newNetwork(w *world) *network {
-	return &network{w: w, rng: stream(w.seed, partNetwork), lies: stream(w.seed, partInsane), cut: map[[2]uint8]bool{}}
+	return &network{w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), lies: stream(w.seed, partInsane), cut: map[[2]uint8]bool{}}
 }
 
 // port is the network as one node sees it.
@@ -136,5 +137,7 @@ func (t *network) sever(from, to uint8) {
 		}
 	}
 }
+
+func (t *network) isCut(from, to *node) bool { return t.cut[[2]uint8{from.id, to.id}] }
 
 func (t *network) heal() { clear(t.cut) }

@@ -58,14 +58,15 @@ type node struct {
 	life  int
 	boots uint64
 
-	keys   *cipher.Ring // nil: its disk is in the clear
-	disk   *memdisk.Disk
-	tap    *tap
-	engine *engine.Engine // nil while it is down
-	loops  []*loop
-	held   []func() // to run after the pause
-	paused bool
-	still  standstill
+	keys     *cipher.Ring // nil: its disk is in the clear
+	disk     *memdisk.Disk
+	tap      *tap
+	engine   *engine.Engine // nil while it is down
+	services                // Zero while it is down.
+	loops    []*loop
+	held     []func() // to run after the pause
+	paused   bool
+	still    standstill
 
 	unseen  bool  // while it ends: the others do not notice that its connections break
 	lags    bool  // its disk is slow at everything but the logs
@@ -219,6 +220,7 @@ func (n *node) start() {
 	}
 	w.cover.Starts++
 	n.engine = e
+	n.startServices()
 	w.say("n%d starts, life %d", n.id, n.life)
 	w.checks.started(n)
 	w.checks.copiesAfterStart(n)
@@ -365,6 +367,7 @@ func (n *node) ended() {
 	for _, l := range n.loops {
 		l.dead = true
 	}
+	n.stopServices()
 	n.engine, n.loops, n.held, n.paused, n.failing, n.lags = nil, nil, nil, false, nil, false
 	w.mark(markNode, uint64(n.id), uint64(n.life))
 	w.checks.ended(n)

@@ -34,6 +34,13 @@ const partKeys part = 1 << 32
 // partAtlas draws the damage of segments.
 const partAtlas part = 1 << 27
 
+// The streams of what runs above the engines. Each has others above it.
+const (
+	partApps     part = 1 << 40
+	partCalls    part = 1 << 41
+	partServices part = 1 << 42
+)
+
 // Streams of a node.
 const (
 	nodeLoops = iota // how long loops take

@@ -69,6 +69,7 @@ func play(o Options, traced bool) (*world, error) {
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
+	defer w.release()
 	w.crowd, w.atlas = newCrowd(w), newSegmentAtlas(w)
 	w.guard(func() {
 		for _, n := range w.nodes {
@@ -84,6 +85,17 @@ func play(o Options, traced bool) (*world, error) {
 		w.converge()
 	}
 	return w, nil
+}
+
+// release ends the goroutines of all tasks.
+func (w *world) release() {
+	w.trace.on = false
+	for _, n := range w.nodes {
+		for _, l := range n.loops {
+			l.dead = true
+		}
+		n.stopServices()
+	}
 }
 
 // calmMax bounds how long a cluster may need, after all faults have ended, until all replicas agree

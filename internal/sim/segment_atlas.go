@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
@@ -222,20 +223,20 @@ func (a *segmentAtlas) waitsFor() string {
 
 // pollAgain does what the broker does when a read has met damage.
 func (q *pollCheck) pollAgain(suspect *segment.Position) {
-	again := &pollCheck{c: q.c, n: q.n, life: q.life, group: q.group, partition: q.partition, count: q.count, bytes: q.bytes, repeated: suspect != nil}
+	again := &pollCheck{plan: new(partition.Plan), n: q.n, life: q.life, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
-		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: &again.plan, Suspect: suspect,
+		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
 	}, func(r backend.PollReply) {
 		if again.op = q.n.commitMin(q.group); r.Code == galgo.CodeOK {
-			q.c.w.after(millisecond, again.read)
+			q.n.w.after(millisecond, again.read)
 		}
 	})
 }
 
 // first is the offset at which the answer must begin.
 func (q *pollCheck) first() uint64 {
-	g := q.c.w.model.group(q.group)
+	g := q.n.w.model.group(q.group)
 	_, next := g.at(q.op)
 	return max(q.from(next), g.lowAt(q.op))
 }

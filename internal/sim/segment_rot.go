@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -109,7 +110,7 @@ func (a *segmentAtlas) damage(n *node, file string) bool {
 	a.w.say("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
 	rewrite(n, file, was, now)
 	if n.engine != nil && oneIn(a.rng, 2) { // clients meet it too rarely
-		q := pollCheck{c: a.w.crowd.clients[0], n: n, life: n.life, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
+		q := pollCheck{plan: new(partition.Plan), n: n, life: n.life, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
 		q.pollAgain(nil)
 	}
 	return true

@@ -1,202 +1,157 @@
 package sim
 
 import (
+	"context"
 	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/engine"
+	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
 
-// pollAsMember polls a partition for a consumer group of which the client is a member, as its node
-// knows, and may commit what it was given.
+// member is a client as a member of a native consumer group, and the partition that it polls.
+type member struct {
+	c         *client
+	caller    groups.Caller
+	group     *metadata.ConsumerGroup
+	partition *metadata.Partition
+}
+
+// anyMembership draws one of the client's groups and a partition, which is mostly one of its own.
+func (c *client) anyMembership(view *metadata.View, caller groups.Caller) (member, bool) {
+	all := slices.Collect(view.Memberships(c.id))
+	if len(all) == 0 {
+		return member{}, false
+	}
+	g := pick(c.rng, all...)
+	t := view.TopicOfGroup(g)
+	if t.Partitions == 0 {
+		return member{}, false
+	}
+	id := c.rng.Uint32N(t.Partitions)
+	if m, _ := g.Member(c.id); len(m.Partitions) > 0 && !oneIn(c.rng, 5) {
+		id = pick(c.rng, m.Partitions...)
+	}
+	p, ok := view.Partition(t, id)
+	return member{c, caller, g, p}, ok
+}
+
+func (m member) names() (consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) {
+	g := m.group
+	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.ID)}, galgo.NumericID(g.Stream), galgo.NumericID(g.Topic), codec.Partition(m.partition.ID)
+}
+
+// current reports whether the numbers of the topic still name the same partition. They are reused
+// after a deletion.
+func (m member) current(view *metadata.View) bool {
+	p, ok := view.PartitionAt(m.group.Stream, m.group.Topic, m.partition.ID)
+	return ok && p.Group == m.partition.Group
+}
+
+// poll returns the offset of the last message if there are any that the member has to commit.
+func (m member) poll(ctx context.Context, conn *broker.Conn) (last uint64, uncommitted bool) {
+	w, rng := m.c.w, m.c.rng
+	p := groups.Poll{Strategy: galgo.FromNext(), Count: uint32(1 + rng.IntN(1<<rng.IntN(6))), Commit: oneIn(rng, 4)}
+	p.Consumer, p.Stream, p.Topic, p.Partition = m.names()
+	if oneIn(rng, 4) {
+		p.Wait.For = duration(between(rng, 1, w.plan.work.think))
+	}
+	messages, code := conn.Consumer().Poll(ctx, m.caller, &p)
+	if code == galgo.CodeConsumerGroupPartitionNotOwned {
+		w.cover.MembersFenced++
+	}
+	if messages == nil {
+		return 0, false
+	}
+	defer messages.Release()
+	if messages.Count == 0 || !m.current(conn.View()) {
+		return 0, false
+	}
+	w.cover.MemberPolls++
+	return messages.Last, !p.Commit
+}
+
+func (m member) commit(ctx context.Context, conn *broker.Conn, offset uint64) galgo.Code {
+	consumer, stream, topic, id := m.names()
+	if !m.current(conn.View()) {
+		return galgo.CodePartitionNotFound
+	}
+	to, code := conn.Consumer().OffsetTarget(m.caller, consumer, stream, topic, id)
+	if code != galgo.CodeOK {
+		return code
+	}
+	r, ok := broker.Await(ctx, conn, func(done func(partition.OffsetReply)) { conn.Consumer().StoreOffset(&to, offset, done) }, nil)
+	if !ok {
+		return galgo.CodeTransientNotCommitted
+	}
+	if r.Code == galgo.CodeOK {
+		m.c.w.cover.MemberCommits++
+	}
+	return r.Code
+}
+
+// IsBound and Revalidate implement groups.Login for a client that opens its sessions at the engine.
+func (c *client) IsBound() bool    { return true }
+func (c *client) Revalidate() bool { return true }
+
+// pollAsMember polls a partition for a consumer group of which the client is a member, as far as
+// its node knows.
 func (c *client) pollAsMember() {
 	if c.node.engine == nil {
 		c.move()
 		return
 	}
-	view := c.node.engine.View()
-	groups := slices.Collect(view.Memberships(c.id))
-	if len(groups) == 0 {
-		return
+	caller := groups.Caller{Actor: c.actor, Login: c, Client: c.id, Epoch: c.session.epoch, Member: c.id, Fences: c.fences}
+	if m, ok := c.anyMembership(c.node.engine.View(), caller); ok {
+		m.consume()
 	}
-	g := groups[c.rng.IntN(len(groups))]
-	t, err := view.Topic(galgo.NumericID(g.Stream), galgo.NumericID(g.Topic))
-	if err != nil || t.Partitions == 0 {
-		return
-	}
-	p, _ := view.Partition(t, uint32(c.rng.IntN(int(t.Partitions))))
-	if m, _ := g.Member(c.id); len(m.Partitions) > 0 && !oneIn(c.rng, 5) {
-		p, _ = view.Partition(t, m.Partitions[c.rng.IntN(len(m.Partitions))])
-	}
-	c.pollPartition(view, g, p)
 }
 
-// pollPartition polls a partition for a consumer group, after a claim if the member has not claimed it yet.
-func (c *client) pollPartition(view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition) {
-	if g.KeepsOffsets() {
-		c.commitKept(g, p)
-		return
-	}
-	since, unclaimed := c.tenures.Needed(g, c.id, p)
-	if !unclaimed {
-		c.pollClaimed(g, p)
-		return
-	}
+// consume polls, and commits what it got: at once, after a while, or never.
+func (m member) consume() {
+	c := m.c
+	m.caller.Fences = c.fences // The client may have moved to another node.
+	var last uint64
 	c.begun()
-	n := c.node
-	try(c, "claim", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		c.claim(e, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, OwnerEpoch: since, Member: c.id, Client: c.id}, done)
-	}, func(r partition.OffsetReply, f fate) {
+	request(c, "poll as member", func(ctx context.Context, conn *broker.Conn) (got bool) {
+		last, got = m.poll(ctx, conn)
+		return got
+	}, func(got bool, f fate) {
 		c.done()
 		switch {
-		case f != answered, r.Code == galgo.CodeTransientNotAccepted, r.Code == galgo.CodeTransientNotCommitted:
+		case f != answered:
 			c.move()
-		case r.Code == galgo.CodeResourceNotFound:
-			c.w.cover.MembersFenced++
-		case r.Code != galgo.CodeOK:
-			c.w.fail("members", "claim of group %d at node %d is answered with %v", p.Group, n.id, r.Code)
-		case !c.w.model.group(vsr.GroupID(p.Group)).hasApplied(vsr.Op(r.Op)):
-			c.w.fail("acknowledged", "claim of group %d at node %d is answered with op %d, which nobody has applied", p.Group, n.id, r.Op)
-		case c.node == n:
-			c.w.cover.Claims++
-			c.tenures.Record(view, g, c.id, p, since)
-			c.pollClaimed(g, p)
-		}
-	})
-}
-
-// hasApplied reports whether a replica has applied an op, or may have before a power loss took it.
-func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head() || g.forgot) }
-
-// claim sends the claim to the node that leads the group, as the router does. That node must have
-// applied as much of the metadata as the client's own. The client's node reads nothing for the
-// member before it has the claim.
-func (c *client) claim(e *engine.Engine, req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	e.Leader(req.Group, func(replica uint8, known bool) {
-		refuse := partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
-		if !known {
-			done(refuse)
-			return
-		}
-		leader := c.w.nodes[replica].engine
-		if leader == nil || leader.View().Op() < e.View().Op() {
-			done(refuse)
-			return
-		}
-		leader.Write(backend.Fence, req, func(r partition.OffsetReply) {
-			if r.Code == galgo.CodeOK {
-				e.Told(req.Group, r.Op)
-			}
-			done(r)
-		})
-	})
-}
-
-// pollClaimed polls a partition that the member has claimed.
-func (c *client) pollClaimed(g *metadata.ConsumerGroup, p *metadata.Partition) {
-	c.begun()
-	n, since := c.node, c.tenures.Epoch(g, c.id, p)
-	q := pollCheck{c: c, n: n, group: vsr.GroupID(p.Group), partition: p.ID, consumer: consumerKey{galgo.ConsumerGroup, g.ID}}
-	q.strategy, q.count = galgo.FromNext(), uint32(1+c.rng.IntN(1<<c.rng.IntN(6)))
-	req := backend.PollRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Member: c.id, Strategy: q.strategy, Count: q.count, Plan: &q.plan}
-	given, last := false, uint64(0)
-	try(c, "poll as member", func(e *engine.Engine, done func(backend.PollReply)) {
-		q.life = n.life
-		e.Poll(req, func(r backend.PollReply) {
-			q.op = n.commitMin(q.group)
-			if r.Code == galgo.CodeOK {
-				req.Ticket = r.Ticket
-				given, last = q.given(e, req)
-			}
-			done(r)
-		})
-	}, func(r backend.PollReply, f fate) {
-		c.done()
-		switch {
-		case f != answered, r.Code == galgo.CodeTransientNotAccepted:
-			c.move()
-		case r.Code == galgo.CodeConsumerGroupPartitionNotOwned:
-			c.w.cover.MembersFenced++
-		case r.Code != galgo.CodeOK:
-			c.w.fail("polls", "poll of group %d by a member at node %d is answered with %v", q.group, n.id, r.Code)
-		case given:
-			c.consumed(g, p, last, since)
-		}
-	})
-}
-
-// consumed has a member commit what it was given: at once and then poll on, after a while, or never.
-func (c *client) consumed(g *metadata.ConsumerGroup, p *metadata.Partition, last, since uint64) {
-	switch {
-	case oneIn(c.rng, 4):
-	case oneIn(c.rng, 4):
-		c.begun()
-		c.w.after(between(c.rng, 10*millisecond, 3*second), func() {
-			c.done()
-			c.commitAsMember(p.Group, g.ID, last, since, func() {})
-		})
-	default:
-		c.commitAsMember(p.Group, g.ID, last, since, func() {
-			if !c.w.calm && !oneIn(c.rng, 12) {
-				c.goOn(g, p)
-			}
-		})
-	}
-}
-
-// goOn polls the partition again, if the client still has it.
-func (c *client) goOn(g *metadata.ConsumerGroup, p *metadata.Partition) {
-	if c.node.engine == nil {
-		return
-	}
-	view := c.node.engine.View()
-	if g, ok := view.ConsumerGroupAt(g.Stream, g.Topic, g.ID); ok && g.MayPoll(c.id, p.ID) {
-		c.pollPartition(view, g, p)
-	}
-}
-
-// given reads the messages of a member's poll. Then it asks the node, as a connection does, whether
-// the member may still have them.
-func (q *pollCheck) given(e *engine.Engine, req backend.PollRequest) (given bool, last uint64) {
-	w := q.c.w
-	var reply partition.Reply
-	err := q.plan.Read(&reply)
-	any := err == nil && reply.Count > 0
-	if allowed := e.Polled(req, reply.Last, any); !allowed || !any {
-		return false, 0
-	}
-	w.cover.MemberPolls++
-	w.checks.delivered(q, req)
-	if w.failure == nil {
-		q.read()
-	}
-	return true, reply.Last
-}
-
-// commitAsMember stores the offset of a consumer group.
-func (c *client) commitAsMember(group uint64, key uint32, offset, since uint64, then func()) {
-	c.begun()
-	req := partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset, Monotone: oneIn(c.rng, 2), Member: c.id, OwnerEpoch: since, Client: c.id}
-	try(c, "commit as member", func(e *engine.Engine, done func(partition.OffsetReply)) { e.Write(backend.StoreOffset, req, done) }, func(r partition.OffsetReply, f fate) {
-		c.done()
-		if f != answered {
-			c.move()
-			return
-		}
-		switch r.Code {
-		case galgo.CodeOK:
-			c.w.cover.MemberCommits++
-			c.w.model.group(vsr.GroupID(group)).offsetAnswered(c.w, consumerKey{galgo.ConsumerGroup, key}, req, false, r)
-			then()
-		case galgo.CodeTransientNotAccepted:
-			c.move()
-		case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound, galgo.CodeInvalidOffset:
+		case !got, oneIn(c.rng, 4):
+		case oneIn(c.rng, 4):
+			c.begun()
+			c.w.after(between(c.rng, 10*millisecond, 3*second), func() {
+				c.done()
+				m.commitThen(last, func() {})
+			})
 		default:
-			c.w.fail("offsets", "group %d: a member's commit is answered with %v", group, r.Code)
+			m.commitThen(last, m.consume)
+		}
+	})
+}
+
+// commitThen commits, and mostly calls next if that succeeds.
+func (m member) commitThen(offset uint64, next func()) {
+	c := m.c
+	c.begun()
+	request(c, "commit as member", func(ctx context.Context, conn *broker.Conn) galgo.Code {
+		return m.commit(ctx, conn, offset)
+	}, func(code galgo.Code, f fate) {
+		c.done()
+		switch {
+		case f != answered, code == galgo.CodeTransientNotAccepted:
+			c.move()
+		case code == galgo.CodeOK && !c.w.calm && !oneIn(c.rng, 12):
+			next()
 		}
 	})
 }
@@ -243,7 +198,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 
 // delivered checks, on a single node, that a member gets no messages of a partition that belongs to
 // another member or is being handed over.
-func (k *checks) delivered(q *pollCheck, req backend.PollRequest) {
+func (k *checks) delivered(req backend.PollRequest) {
 	if k.w.plan.replicas > 1 {
 		return // this node may lag
 	}
@@ -255,7 +210,7 @@ func (k *checks) delivered(q *pollCheck, req backend.PollRequest) {
 	if g, ok := view.ConsumerGroupAt(p.Stream, p.Topic, req.Key); ok && g.MayPoll(req.Member, p.ID) {
 		return
 	}
-	k.w.fail("members", "%v is given messages of partition %d, which it does not have in consumer group %d", q.c, p.ID, req.Key)
+	k.w.fail("members", "%v is given messages of partition %d, which it does not have in consumer group %d", req.Member, p.ID, req.Key)
 }
 
 // ask notes that segments below an offset are to be deleted.

@@ -25,7 +25,7 @@ func (c *client) poll() {
 func (c *client) pollOf(g *metadata.Partition) {
 	c.begun()
 	n, w := c.node, c.w
-	q := pollCheck{c: c, n: n, group: vsr.GroupID(g.Group), partition: g.ID, consumer: consumerKey{galgo.ConsumerSingle, uint32(c.rng.IntN(3))}}
+	q := pollCheck{plan: new(partition.Plan), n: n, group: vsr.GroupID(g.Group), consumer: consumerKey{galgo.ConsumerSingle, uint32(c.rng.IntN(3))}}
 	q.strategy, q.count = c.strategy(g.Group), uint32(1+c.rng.IntN(200))
 	if oneIn(c.rng, 3) {
 		q.bytes = 1 + c.rng.IntN(20<<10)
@@ -33,7 +33,7 @@ func (c *client) pollOf(g *metadata.Partition) {
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.life = n.life
 		e.Poll(backend.PollRequest{
-			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Plan: &q.plan,
+			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Plan: q.plan,
 		}, func(r backend.PollReply) {
 			q.op = n.commitMin(q.group)
 			if r.Code == galgo.CodeOK {
@@ -72,18 +72,16 @@ func (c *client) strategy(group uint64) galgo.PollingStrategy {
 
 // pollCheck is a poll and what it must return.
 type pollCheck struct {
-	c         *client
-	n         *node
-	life      int
-	group     vsr.GroupID
-	partition uint32
-	consumer  consumerKey
-	strategy  galgo.PollingStrategy
-	count     uint32
-	bytes     int
-	plan      partition.Plan
-	op        vsr.Op // the last one that the node had applied
-	repeated  bool   // after damage
+	n        *node
+	life     int
+	group    vsr.GroupID
+	consumer consumerKey
+	strategy galgo.PollingStrategy
+	count    uint32
+	bytes    int
+	plan     *partition.Plan
+	op       vsr.Op // the last one that the node had applied
+	repeated bool   // after damage
 }
 
 // from returns the offset at which the answer must begin. next is the offset after the last message.
@@ -94,7 +92,7 @@ func (q *pollCheck) from(next uint64) uint64 {
 	case galgo.PollLast:
 		return next - min(uint64(q.count), next)
 	case galgo.PollNext:
-		if o := q.c.w.model.group(q.group).offsetAt(q.consumer, q.op); o.set {
+		if o := q.n.w.model.group(q.group).offsetAt(q.consumer, q.op); o.set {
 			return o.value + 1
 		}
 	}
@@ -103,7 +101,7 @@ func (q *pollCheck) from(next uint64) uint64 {
 
 // read reads what the poll has planned, if the node has not restarted since.
 func (q *pollCheck) read() {
-	w := q.c.w
+	w := q.n.w
 	if q.n.life != q.life {
 		return
 	}
@@ -154,7 +152,7 @@ func (q *pollCheck) read() {
 
 // holds reports whether a message is the one that the model has at its offset.
 func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) bool {
-	w := q.c.w
+	w := q.n.w
 	i, found := slices.BinarySearchFunc(sends, offset, func(s storedSend, offset uint64) int {
 		switch {
 		case s.base+uint64(s.send.count) <= offset:
@@ -178,7 +176,7 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 // readWithFault now and then repeats a read from disk, and has the disk fail it. The faults of the
 // nemesis meet a poll too rarely.
 func (q *pollCheck) readWithFault(count uint32) {
-	w := q.c.w
+	w := q.n.w
 	if !q.plan.OnDisk() || w.calm || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.excused(q.n) || w.cover.PollsOfDisk%8 != 0 {
 		return
 	}
@@ -197,7 +195,7 @@ func (q *pollCheck) readWithFault(count uint32) {
 // failed checks why a planned read failed. It may if files were removed since, or if the disk fails
 // or is damaged.
 func (q *pollCheck) failed(err error) {
-	w := q.c.w
+	w := q.n.w
 	switch {
 	case errors.Is(err, partition.ErrStale):
 		w.cover.PollsStale++
@@ -304,12 +302,12 @@ func (c *client) compareOffset(n *node, group vsr.GroupID, k consumerKey, r part
 // readNow polls a partition from its first message on, without network delays. A node that has not
 // heard its primary lately may answer that the poll is to be repeated.
 func (q *pollCheck) readNow(group uint64) {
-	w := q.c.w
+	w := q.n.w
 	q.strategy = galgo.FromOffset(0)
 	code, busy := galgo.CodeTransientNotAccepted, false
 	ask := func() {
 		busy = true
-		q.n.engine.Poll(backend.PollRequest{Group: group, Strategy: q.strategy, Count: q.count, Plan: &q.plan}, func(r backend.PollReply) {
+		q.n.engine.Poll(backend.PollRequest{Group: group, Strategy: q.strategy, Count: q.count, Plan: q.plan}, func(r backend.PollReply) {
 			q.op, code, busy = q.n.commitMin(q.group), r.Code, false
 		})
 	}

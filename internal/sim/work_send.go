@@ -66,8 +66,15 @@ func (c *client) newSend(group vsr.GroupID) *sendRecord {
 	return &sendRecord{serial: uint64(len(c.crowd.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(c.w.plan.work.batchMax))}
 }
 
-// enter gives a send its messages, and makes it known to the checks.
+// enter records a send that the client retries until finish is called.
 func (c *client) enter(s *sendRecord) {
+	c.record(s)
+	c.sending = append(c.sending, s)
+	c.begun()
+}
+
+// record gives a send its messages, and makes it known to the checks.
+func (c *client) record(s *sendRecord) {
 	p := &c.w.plan.work
 	for range s.count {
 		size := payloadHead + c.rng.IntN(p.payloadMax)
@@ -77,9 +84,7 @@ func (c *client) enter(s *sendRecord) {
 		s.sizes = append(s.sizes, max(size, payloadHead))
 	}
 	c.crowd.sends = append(c.crowd.sends, s)
-	c.sending = append(c.sending, s)
 	c.w.cover.Sends++
-	c.begun()
 	s.floor = c.w.model.group(s.group).acked
 }
 
@@ -233,19 +238,23 @@ func (s *sendRecord) finish() {
 	c.done()
 }
 
-// ack compares the answer with the log.
 func (s *sendRecord) ack(r partition.SendReply) {
+	s.acknowledged(r)
+	s.finish()
+}
+
+// acknowledged compares a successful response with the log, and returns where the batch is stored.
+func (s *sendRecord) acknowledged(r partition.SendReply) (at storedSend, found bool) {
 	w := s.client.w
 	i := slices.IndexFunc(s.stored, func(at storedSend) bool {
 		return at.base == r.Base && (uint64(at.op) == r.Op || s.number > 0 && uint64(at.op) < r.Op)
 	})
 	if i < 0 && w.model.group(s.group).forgot { // it was stored, and lost while the answer was on its way
-		s.finish()
-		return
+		return at, false
 	}
 	if i < 0 {
 		w.fail("acknowledged", "send %d to group %d is answered with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.places())
-		return
+		return at, false
 	}
 	if uint64(s.stored[i].op) != r.Op || s.attempts > 1 {
 		w.cover.SendsAlreadyStored++
@@ -253,7 +262,7 @@ func (s *sendRecord) ack(r partition.SendReply) {
 	g := w.model.group(s.group)
 	g.answered(s.stored[i].op, w.now)
 	w.cover.SendsAcked++
-	s.finish()
+	return s.stored[i], true
 }
 
 func (s *sendRecord) places() string {

@@ -66,6 +66,11 @@ func (w *world) step() bool {
 	w.now = e.at
 	w.steps++
 	w.guard(e.run)
+	for _, n := range w.nodes {
+		if n.tasks != nil {
+			n.tasks.poll()
+		}
+	}
 	return w.failure == nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"galgo"
+	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
@@ -25,10 +26,11 @@ type kafkaLedger struct {
 	now    commits
 	at     []commits         // by op
 	bodies map[uint64][]byte // by op
+	logged map[loggedCommit]bool
 }
 
 func newKafkaLedger() kafkaLedger {
-	return kafkaLedger{at: []commits{nil}, bodies: map[uint64][]byte{}}
+	return kafkaLedger{at: []commits{nil}, bodies: map[uint64][]byte{}, logged: map[loggedCommit]bool{}}
 }
 
 func commitsIn(v *metadata.View) commits {
@@ -59,7 +61,8 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	case schema.OperationGroupWrite:
 		l.bodies[uint64(p.Op)] = p.Body
 		if w, _ := metadata.DecodeGroupWrite(p.Body); code == galgo.CodeOK {
-			l.written(m, &w, before, outcomes, len(out.Changes) > 0)
+			l.written(m, &w, before, outcomes)
+			m.w.history.noteImplicitGroups(w.Name, before, after, m.w.now)
 		} else if code == metadata.GroupOutdated {
 			m.w.cover.CoordinatorsFenced++
 		}
@@ -100,15 +103,18 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 	return left
 }
 
-func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata.View, outcomes []byte, adopted bool) {
-	switch was := kafkaGroupIn(before, w.Name); {
+func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata.View, outcomes []byte) {
+	switch was := groups.Stored(before, w.Name); {
 	case w.Delete:
 		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.CommittedOffset) bool { return k.name == w.Name })
 		return
 	case w.Rebalance != nil && w.Rebalance.Generation <= was.Generation:
 		m.w.fail("kafka groups", "group %s begins generation %d after %d", w.Name, w.Rebalance.Generation, was.Generation)
-	case adopted:
-		l.adopted(m, w.Name, &w.Adoptions[0], before)
+	}
+	for i := range w.Adoptions {
+		if a := &w.Adoptions[i]; keepsOffsets(m.metadata.View(), a) && !keepsOffsets(before, a) {
+			l.adopted(m, w.Name, a, before)
+		}
 	}
 	for i, c := range w.Commits {
 		var key commitKey
@@ -116,19 +122,53 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 		if ok {
 			key = commitKeyIn(w.Name, p)
 		}
+		result := metadata.CommitResult(outcomes[i])
+		if result == metadata.CommitDone {
+			l.logged[loggedCommit{w.Name, c}] = true
+		}
 		switch there := ok && p.PurgeGeneration == c.Purges; {
-		case there != (metadata.CommitResult(outcomes[i]) == metadata.CommitDone):
+		case there && isNative(w.Name) && (result == metadata.CommitGroupOccupied || result == metadata.CommitNotAdopted):
+		case there != (result == metadata.CommitDone):
 			m.w.fail("kafka groups", "commit %+v has outcome %d, and its partition is %+v", c, outcomes[i], p)
 		case !there:
 		case c.Forget:
 			delete(l.now, key)
-		case c.Next < l.now[key].Next:
+		case c.Next < l.now[key].Next && !isNative(w.Name):
 			m.w.fail("kafka groups", "the offset of %v goes back from %d to %d", key, l.now[key].Next, c.Next)
 		default:
 			m.w.cover.KafkaCommits++
 			l.now[key] = c.CommittedOffset
 		}
 	}
+}
+
+// loggedCommit is a commit that the log has accepted.
+type loggedCommit struct {
+	name   string
+	commit metadata.Commit
+}
+
+// acknowledged checks that a coordinator has acknowledged only commits that are in the log.
+func (l *kafkaLedger) acknowledged(w *world, name string, commits []metadata.Commit) {
+	for _, c := range commits {
+		if !l.logged[loggedCommit{name, c}] {
+			w.fail("kafka groups", "group %s acknowledges the commit %+v, which the log does not have", name, c)
+		}
+	}
+}
+
+// isNative reports whether clients create groups of this name and join them through the metadata.
+// Their members commit too, so a coordinator may not know the highest offset.
+func isNative(name string) bool { return name[0] == 'g' }
+
+// keepsOffsets reports whether the offsets of the group that an adoption names are in the metadata.
+func keepsOffsets(v *metadata.View, a *metadata.Adoption) bool {
+	p, ok := v.PartitionOf(a.Topic)
+	if !ok {
+		return false
+	}
+	g, ok := v.ConsumerGroupAt(p.Stream, p.Topic, a.Group)
+	return ok && g.KeepsOffsets()
 }
 
 // adopted checks that the offsets which have moved are the last ones that the partitions had.
@@ -155,7 +195,7 @@ func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.
 		m.w.fail("kafka groups", "%v commits in partition %d of group %s, which is another member's", c.Member, p.ID, g.Name)
 	}
 	key := commitKeyIn(g.Name, p)
-	if o, ok := l.now[key]; !ok || c.Next > o.Next {
+	if o, ok := l.now[key]; !ok || !c.Monotone || c.Next > o.Next {
 		l.now[key] = metadata.CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
 	}
 }

@@ -1,0 +1,100 @@
+package sim
+
+import (
+	"bytes"
+	"math/rand/v2"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// checkedBackend lies between a broker and its router, and compares each response with the model.
+// Only here is it known which op the node had applied when it planned a read, so the checks can be
+// exact.
+type checkedBackend struct {
+	backend.Backend
+	n    *node
+	life int
+	rng  *rand.Rand
+}
+
+// Poll implements backend.Backend.
+func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
+	b.Backend.Poll(req, func(r backend.PollReply) {
+		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.life == b.life {
+			q := pollCheck{
+				n: b.n, life: b.life, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
+				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan,
+			}
+			q.op = b.n.commitMin(q.group)
+			b.n.w.checks.reads(b.n, q.group, q.op)
+			q.read()
+		}
+		done(r)
+	})
+}
+
+// Polled implements backend.Backend.
+func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) bool {
+	allowed := b.Backend.Polled(req, last, any)
+	if allowed && any {
+		b.n.w.checks.delivered(req)
+	}
+	return allowed
+}
+
+// Write implements backend.Backend.
+func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	b.Backend.Write(op, req, func(r partition.OffsetReply) {
+		b.checkWrite(op, req, r)
+		done(r)
+	})
+}
+
+func (b *checkedBackend) checkWrite(op backend.Op, req partition.OffsetRequest, r partition.OffsetReply) {
+	w := b.n.w
+	g := w.model.group(vsr.GroupID(req.Group))
+	switch {
+	case r.Code.Retriable(), r.Code == galgo.CodeResourceNotFound, r.Code == galgo.CodeInvalidOffset && op == backend.StoreOffset:
+	case r.Code != galgo.CodeOK:
+		w.fail("offsets", "write %d of group %d at node %d fails with %v", op, g.id, b.n.id, r.Code)
+	case op == backend.StoreOffset:
+		g.offsetAnswered(w, consumerKey{req.Kind, req.Key}, req, false, r)
+	case !g.hasApplied(vsr.Op(r.Op)):
+		w.fail("acknowledged", "write %d of group %d at node %d is acknowledged at op %d, which no replica has applied", op, g.id, b.n.id, r.Op)
+	case op == backend.Fence:
+		w.cover.Claims++
+	}
+}
+
+// hasApplied reports whether a replica has applied an op, or may have before a power loss took it.
+func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head() || g.forgot) }
+
+// Metadata implements backend.Backend. It delays some writes of coordinators, as if their
+// goroutine had stalled. A successor may then write first, and the late write must be fenced.
+func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Response)) {
+	if req.Operation != schema.OperationGroupWrite && req.Operation != schema.OperationMemberCommit {
+		b.Backend.Metadata(req, done)
+		return
+	}
+	w := b.n.w
+	send := func() {
+		b.Backend.Metadata(req, func(r metadata.Response) {
+			m := w.model
+			logged := r.Outcome == metadata.OutcomeReply && bytes.Equal(m.kafka.bodies[r.Op], req.Body) && bytes.Equal(m.results[r.Op-1].output.Body, r.Body)
+			if !logged && !r.Code.Retriable() {
+				w.fail("kafka groups", "%v at node %d gets the response %+v, which the log does not have", req.Operation, b.n.id, r)
+			}
+			done(r)
+		})
+	}
+	if req.Operation == schema.OperationGroupWrite && !w.calm && oneIn(b.rng, 6) {
+		b.n.after(between(b.rng, millisecond, 3*w.plan.work.replyTimeout), send)
+		return
+	}
+	send()
+}

@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"slices"
+
+	"galgo/internal/cluster/peer"
+)
+
+// rpc implements router.Peers for one process. As with peer.Links, the requests on one channel of a
+// connection arrive in order and at most once. A request is lost only together with its
+// connection, and then all requests that wait for a response on it fail.
+type rpc struct {
+	from   *node
+	conns  map[uint8]*rpcConn // By the node at the other end. Only looked up.
+	closed bool               // The process has ended.
+}
+
+// rpcConn is a connection to one process of another node.
+type rpcConn struct {
+	to      *node
+	life    int
+	broken  bool
+	pending []*rpcCall
+	queues  map[peer.Lane][]func() // Requests in transit. Only looked up.
+}
+
+type rpcCall struct {
+	done func([]byte, error) // Nil once it has been called or the call is canceled.
+}
+
+func (c *rpcCall) finish(response []byte, err error) {
+	if done := c.done; done != nil {
+		c.done = nil
+		done(response, err)
+	}
+}
+
+// Ask implements router.Peers.
+func (r *rpc) Ask(to uint8, lane peer.Lane, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
+	w, call := r.from.w, &rpcCall{done}
+	c := r.connect(to)
+	if c == nil {
+		call.finish(nil, peer.ErrNotAsked)
+		return func() {}
+	}
+	w.cover.Forwarded++
+	request := slices.Concat(head, body)
+	w.markBytes(markFrame, uint64(r.from.id)<<8|uint64(to), request)
+	c.pending = append(slices.DeleteFunc(c.pending, func(c *rpcCall) bool { return c.done == nil }), call)
+	c.queues[lane] = append(c.queues[lane], func() {
+		if !r.carries(c, r.from, c.to) {
+			return
+		}
+		c.to.router.Asked(r.from.id, subject, request, func(response []byte) {
+			response = slices.Clone(response)
+			r.from.w.after(r.delay(), func() {
+				if r.carries(c, c.to, r.from) {
+					r.from.after(0, func() { call.finish(response, nil) })
+				}
+			})
+		})
+	})
+	// Each event delivers the oldest request, so the order holds whatever the delays are.
+	c.to.after(r.delay(), func() {
+		deliver := c.queues[lane][0]
+		c.queues[lane] = c.queues[lane][1:]
+		deliver()
+	})
+	return func() { call.done = nil }
+}
+
+// connect returns the connection to a node, or nil if there is none and none can be made.
+func (r *rpc) connect(id uint8) *rpcConn {
+	w := r.from.w
+	if r.closed || int(id) >= len(w.nodes) || id == r.from.id {
+		return nil
+	}
+	if c := r.conns[id]; c != nil {
+		return c
+	}
+	to := w.nodes[id]
+	if to.engine == nil || w.net.isCut(r.from, to) || w.net.isCut(to, r.from) {
+		return nil
+	}
+	r.conns[id] = &rpcConn{to: to, life: to.life, queues: map[peer.Lane][]func(){}}
+	return r.conns[id]
+}
+
+// carries reports whether a connection delivers the next message. If not, the connection breaks.
+func (r *rpc) carries(c *rpcConn, from, to *node) bool {
+	w := r.from.w
+	if c.to.life != c.life || w.net.isCut(from, to) || !w.calm && oneIn(w.net.calls, 4*w.plan.network.loss) {
+		r.disconnect(c.to.id, c)
+	}
+	return !c.broken
+}
+
+// disconnect breaks a connection. The sender notices that only after a while, and keeps sending
+// until then.
+func (r *rpc) disconnect(id uint8, c *rpcConn) {
+	if c == nil || c.broken {
+		return
+	}
+	c.broken = true
+	if r.closed {
+		return
+	}
+	r.from.after(between(r.from.w.net.calls, 0, 200*millisecond), func() {
+		delete(r.conns, id)
+		for _, call := range c.pending {
+			if call.done != nil {
+				r.from.w.cover.ForwardsLost++
+			}
+			call.finish(nil, peer.ErrLost)
+		}
+	})
+}
+
+func (r *rpc) delay() int64 {
+	w := r.from.w
+	return between(w.net.calls, w.plan.network.delayMin, w.plan.network.delayMax)
+}

@@ -1,0 +1,125 @@
+package sim
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"net/netip"
+	"strings"
+	"time"
+
+	"galgo/internal/auth"
+	"galgo/internal/backend"
+	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/cluster/router"
+	"galgo/internal/engine"
+	"galgo/internal/metadata/schema"
+)
+
+// services are the parts of a process above its engine, assembled as package node does it.
+type services struct {
+	tasks       *scheduler
+	rpc         *rpc
+	router      *router.Router // Nil on a single node.
+	broker      *broker.Broker
+	coordinator *groups.Coordinator[*membership]
+}
+
+// startServices runs when the engine of the node has opened.
+func (n *node) startServices() {
+	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.life))
+	n.tasks = &scheduler{w: w, after: n.after, latency: func() int64 { return between(rng, 1, w.plan.nodes.turnMax) }}
+	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
+	e := n.engine
+	e.Announce(func(netip.Addr) backend.Roster { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
+	var b backend.Backend = e
+	if w.plan.replicas > 1 {
+		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64})
+		b = n.router
+	}
+	n.broker = broker.New(broker.Options{
+		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1,
+		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
+	}, &checkedBackend{Backend: b, n: n, life: n.life, rng: rng})
+	n.broker.Serve()
+	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
+	n.coordinator.Start()
+}
+
+// stopServices ends the tasks and the connections of a process.
+func (n *node) stopServices() {
+	if n.tasks == nil {
+		return
+	}
+	n.rpc.closed = true
+	n.tasks.kill()
+	n.services = services{}
+	for _, other := range n.w.nodes {
+		if other.rpc != nil {
+			other.rpc.disconnect(n.id, other.rpc.conns[n.id])
+		}
+	}
+}
+
+// membership describes the cluster as an engine of this node knows it. All nodes run this release.
+func (n *node) membership(e *engine.Engine) backend.Roster {
+	r := backend.Roster{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelMax}}
+	leader, known := e.MetadataLeader()
+	for _, other := range n.w.nodes {
+		role := backend.RoleFollower
+		if len(n.w.nodes) == 1 || known && leader == other.id {
+			role = backend.RoleLeader
+		}
+		r.Nodes = append(r.Nodes, backend.Node{Name: other.String(), Replica: other.id, Role: role, Level: schema.LevelMax})
+	}
+	return r
+}
+
+// request has the broker of the client's node serve one request, on a connection of its own. It
+// calls end as try does.
+func request[R any](c *client, what string, serve func(context.Context, *broker.Conn) R, end func(R, fate)) {
+	n := c.node
+	try(c, what, func(_ *engine.Engine, done func(R)) {
+		n.tasks.Go(func() {
+			conn := n.broker.NewRequestConn(broker.TransportTCP, "")
+			conn.Begin()
+			r := serve(context.Background(), conn)
+			conn.Done()
+			conn.Fetcher().DropReadAhead()
+			done(r)
+		})
+	}, end)
+}
+
+func duration(µs int64) time.Duration { return time.Duration(µs) * time.Microsecond }
+
+// passwordPrefix makes the passwords long enough for the broker.
+const passwordPrefix = "password "
+
+// plainPasswords hashes a password by cutting passwordPrefix. Argon2 would dominate the time of a run.
+type plainPasswords struct{}
+
+func (plainPasswords) Hash(_ context.Context, password []byte) (string, error) {
+	return strings.TrimPrefix(string(password), passwordPrefix), nil
+}
+
+func (plainPasswords) Verify(_ context.Context, hash string, password []byte) (bool, error) {
+	return passwordPrefix+hash == string(password), nil
+}
+
+func (p plainPasswords) VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error) {
+	return p.Verify(ctx, hash, password)
+}
+
+func (plainPasswords) VerifyNothing(context.Context, []byte) error { return nil }
+func (plainPasswords) Observe(auth.Observer)                       {}
+
+type randomBytes struct{ rng *rand.Rand }
+
+func (r randomBytes) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = byte(r.rng.Uint32())
+	}
+	return len(b), nil
+}

@@ -1,0 +1,224 @@
+package sim
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// An application is a client that uses only the broker, as a protocol does. It connects to any
+// node and logs in, then produces, fetches and consumes as a member of a group, and finally logs
+// out, disconnects or falls silent. Its requests go to other nodes only through the router.
+
+// appConn is one connection of an application. It runs as a task of its node, and ends with it.
+type appConn struct {
+	*client
+	tasks   *scheduler
+	ctx     context.Context
+	cancel  context.CancelFunc
+	conn    *broker.Conn
+	session *broker.Session
+}
+
+func (a *appConn) Flush()                         {}
+func (a *appConn) Writing() bool                  { return false }
+func (a *appConn) SessionEnded(schema.SessionEnd) { a.w.cover.SessionsEnded++ }
+func (a *appConn) Close()                         { a.cancel() }
+
+func (c *crowd) beginApps() {
+	for i := range c.w.plan.work.apps {
+		app := &client{w: c.w, crowd: c, index: len(c.clients) + len(c.producers) + i, rng: stream(c.w.seed, partApps+1+part(i))}
+		app.id[0], app.id[1] = byte(i+1), 0xA1
+		c.apps = append(c.apps, app)
+		app.reconnect()
+	}
+}
+
+func (c *client) reconnect() {
+	c.w.after(c.backoff(), func() {
+		c.node = c.w.nodes[c.rng.IntN(len(c.w.nodes))]
+		switch {
+		case c.w.calm:
+		case c.node.engine == nil || !c.mayAct():
+			c.reconnect()
+		default:
+			// The node may end before the task has begun, and then none of it runs.
+			at := &attempt{}
+			at.lost = func() {
+				if !at.over {
+					at.over = true
+					c.done()
+					c.reconnect()
+				}
+			}
+			c.begun()
+			c.node.attempts.add(at)
+			c.node.tasks.Go(func() {
+				c.connect()
+				at.lost()
+			})
+		}
+	})
+}
+
+// connect runs one connection from the login to its end.
+func (c *client) connect() {
+	a := &appConn{client: c, tasks: c.node.tasks}
+	a.ctx, a.cancel = context.WithCancel(context.Background())
+	defer a.cancel()
+	a.conn = c.node.broker.Connect(c.node.broker.NewID(), broker.TransportTCP, nil, a)
+	defer a.conn.Disconnect()
+	if !a.serve(a.login) {
+		return
+	}
+	for range c.rng.IntN(40) {
+		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.calm || !c.mayAct() {
+			return
+		}
+		if !a.serve(pick(c.rng, a.produce, a.produce, a.join, a.consume, a.consume, a.consume)) {
+			return
+		}
+	}
+	switch c.rng.IntN(3) {
+	case 0:
+		a.serve(a.logout)
+	case 1: // The broker has to notice that a member has fallen silent.
+		clock.Sleep(a.ctx, a.tasks, duration(3*c.w.plan.work.heartbeat))
+	}
+}
+
+// serve runs one request, and reports whether the connection is still of use.
+func (a *appConn) serve(request func() bool) bool {
+	a.conn.Begin()
+	defer a.conn.Done()
+	return (a.session == nil || a.conn.Session() == a.session && a.session.Revalidate()) && request()
+}
+
+func (a *appConn) nextNumber() uint64 {
+	a.client.session.request++
+	return a.client.session.request
+}
+
+func (a *appConn) login() bool {
+	root, ok := a.w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
+	if !ok {
+		return false
+	}
+	who, no := a.conn.Auth().Authenticate(a.ctx, authn.Credentials{Password: &authn.Password{Name: rootName, Password: passwordPrefix + root.PasswordHash}})
+	if no.Refused() {
+		return false
+	}
+	in, no := a.conn.SignIn(a.ctx, a.id, &who, "", "")
+	a.session = in.Session
+	return !no.Refused()
+}
+
+func (a *appConn) logout() bool {
+	a.conn.SignOut(a.ctx, a.session, broker.RequestID{Number: a.nextNumber()})
+	return false
+}
+
+func (a *appConn) join() bool {
+	names := a.w.model.groupNames()
+	if len(names) == 0 {
+		return true
+	}
+	group := schema.GroupRequest{Stream: galgo.NamedID(names[0][0]), Topic: galgo.NamedID(names[0][1]), Group: galgo.NamedID(names[0][2])}
+	r := a.conn.Change(a.ctx, a.session, broker.RequestID{Number: a.nextNumber()}, broker.ChangeOf(schema.OperationJoinConsumerGroup, group))
+	return r.Outcome == metadata.OutcomeReply
+}
+
+func (a *appConn) consume() bool {
+	m, ok := a.anyMembership(a.conn.View(), a.session.Caller(a.nextNumber()))
+	if !ok {
+		return true
+	}
+	if last, got := m.poll(a.ctx, a.conn); got && !oneIn(a.rng, 4) {
+		m.commit(a.ctx, a.conn, last)
+	}
+	return true
+}
+
+// produce pipelines batches to one partition. They must be stored in the order in which they were
+// sent, whichever nodes lead meanwhile, and this node must then return them.
+func (a *appConn) produce() bool {
+	p := a.anyGroup()
+	if p == nil {
+		return true
+	}
+	to := broker.RefOf(p)
+	if a.conn.Recheck(a.session, to) != galgo.CodeOK {
+		return false
+	}
+	sends := make([]*sendRecord, 1+a.rng.IntN(a.w.plan.work.window))
+	batches := make([]broker.Batch, len(sends))
+	idempotent := oneIn(a.rng, 2)
+	for i := range sends {
+		s := a.newSend(vsr.GroupID(p.Group))
+		if idempotent {
+			s.number = s.serial
+		}
+		a.record(s)
+		s.attempts++
+		sends[i], batches[i] = s, broker.Batch{To: to, Records: s.batch(), Number: s.number, Idempotent: idempotent}
+	}
+	replies := a.conn.Produce(a.ctx, a.session, new(int64), batches...)
+	if last, ok := a.checkPipeline(sends, replies); ok {
+		a.readBack(p, last)
+	}
+	return replies[0].Code != galgo.CodeTransientNotCommitted
+}
+
+// checkPipeline checks the responses to pipelined sends, and returns the last batch that was acknowledged.
+func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendReply) (last storedSend, ok bool) {
+	for i, s := range sends {
+		switch r := replies[i]; r.Code {
+		case galgo.CodeOK:
+			at, found := s.acknowledged(r)
+			if !found {
+				continue
+			}
+			if ok && at.op < last.op && !a.w.model.group(s.group).forgot {
+				a.w.fail("order", "send %d is op %d of group %d; it has overtaken send %d of the same connection, which is op %d", s.serial, at.op, s.group, last.send.serial, last.op)
+			}
+			a.w.cover.Pipelined++
+			last, ok = at, true
+		case galgo.CodeTransientNotAccepted:
+			s.refuse()
+		case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound, galgo.CodeRequestAlreadyApplied:
+		default:
+			a.w.fail("sends", "send %d to group %d fails with %v", s.serial, s.group, r.Code)
+		}
+	}
+	return last, ok
+}
+
+// readBack fetches a batch that this node has acknowledged, although another node may have stored it.
+func (a *appConn) readBack(p *metadata.Partition, sent storedSend) {
+	t, ok := a.conn.View().TopicOf(p)
+	if !ok {
+		return
+	}
+	log, code := a.conn.Fetcher().OpenLog(a.session.Actor, t, p.ID, metadata.RulePoll)
+	if code != galgo.CodeOK || log.Group() != p.Group {
+		return
+	}
+	offset := log.Base() + sent.base
+	a.conn.Begin()
+	span, code := a.conn.Fetcher().ReadLog(a.ctx, &log, galgo.FromOffset(offset), sent.send.count, 1<<20, func(*fetch.Messages) {})
+	if code != galgo.CodeOK || span.Generation > sent.generation || a.w.model.group(sent.send.group).forgot {
+		return
+	}
+	a.w.cover.ReadBack++
+	if span.Generation < sent.generation || span.End <= offset {
+		a.w.fail("reads", "node %d has acknowledged send %d at offset %d of group %d, and then reads %+v", a.node.id, sent.send.serial, offset, p.Group, span)
+	}
+}

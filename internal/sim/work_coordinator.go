@@ -1,0 +1,154 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
+)
+
+// memberTimeout is how long the member of a coordinated group stays after its join.
+const memberTimeout = time.Second
+
+// membership is the smallest protocol that a coordinator can host: a group has at most one member,
+// and each change begins a generation. Kafka's protocol has its place in production.
+type membership struct {
+	host       *groups.Host[*membership]
+	generation uint32
+	member     string // Empty if there is none.
+	user       metadata.Actor
+	topic      uint64
+	joined     time.Time
+	changed    bool
+	// committed has the commits of this host by partition, since those of the current batch are not
+	// in its view yet. It is only looked up.
+	committed map[uint64]int64
+}
+
+func restoreMembership(h *groups.Host[*membership], generation uint32, state []byte) *membership {
+	return &membership{host: h, generation: generation, member: string(state), joined: h.Now(), committed: map[uint64]int64{}}
+}
+
+func (m *membership) set(member string) {
+	m.member, m.joined, m.changed = member, m.host.Now(), true
+	m.generation++
+}
+
+func (m *membership) Tick() {
+	if m.member != "" && m.host.Now().Sub(m.joined) > memberTimeout {
+		m.RemoveAll()
+	}
+}
+
+func (m *membership) Snapshot() (uint32, []byte) {
+	if !m.changed {
+		m.generation++ // So that the ledger can require a new generation of every snapshot.
+	}
+	m.changed = false
+	return m.generation, []byte(m.member)
+}
+
+func (m *membership) Subscribers() []metadata.TopicSubscribers {
+	if m.member == "" {
+		return nil
+	}
+	return []metadata.TopicSubscribers{{Topic: m.topic, Members: []metadata.Subscriber{{Client: m.member, Partitions: []uint32{0}}}}}
+}
+
+func (m *membership) Size() (int, metadata.Actor) { return min(len(m.member), 1), m.user }
+func (m *membership) Changed() bool               { return m.changed }
+func (m *membership) Idle() bool                  { return m.member == "" }
+func (m *membership) Rebalancing() bool           { return false }
+func (m *membership) ForgetNewIDs()               {}
+func (m *membership) RemoveAll()                  { m.set("") }
+
+// coordinate sends a request about a coordinated group: a join, a leave, commits or its deletion.
+func (c *client) coordinate() {
+	n := c.node
+	if n.engine == nil {
+		c.move()
+		return
+	}
+	view := n.engine.View()
+	c.w.model.kafka.read(c.w, n, view)
+	if c.guest || c.session.epoch == 0 {
+		return
+	}
+	if leader, known := n.engine.MetadataLeader(); known && leader != n.id {
+		c.moveTo(c.w.nodes[leader]) // As after Kafka's FindCoordinator.
+		n = c.node
+	}
+	name, run := pick(c.rng, "k0", "k1"), c.changeGroup
+	for g := range view.AllConsumerGroups() {
+		// A commit moves the offsets of a native group to the metadata. That happens in one run of
+		// three, and mostly after the group had members, so that offsets in partitions get their runs too.
+		if c.w.seed%3 == 0 && g.Subscription == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
+			name = g.Name
+			run = func(h *groups.Host[*membership], acked *[]metadata.Commit) {
+				if p, ok := h.View().PartitionAt(g.Stream, g.Topic, 0); ok {
+					c.commit(h, p, acked)
+				}
+			}
+			break
+		}
+	}
+	c.begun()
+	request(c, "coordinate", func(ctx context.Context, _ *broker.Conn) groups.Refusal {
+		var acked []metadata.Commit
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer n.tasks.AfterFunc(duration(2*c.w.plan.work.timeout), cancel).Stop()
+		_, refusal, _ := groups.Do(ctx, n.coordinator, name, func(h *groups.Host[*membership], respond func(struct{})) {
+			run(h, &acked)
+			respond(struct{}{})
+		})
+		if refusal == 0 {
+			c.w.model.kafka.acknowledged(c.w, name, acked)
+		}
+		return refusal
+	}, func(refusal groups.Refusal, f fate) {
+		c.done()
+		if f != answered || refusal == groups.NotCoordinator {
+			c.move()
+		}
+	})
+}
+
+// changeGroup runs on the host of a group.
+func (c *client) changeGroup(h *groups.Host[*membership], acked *[]metadata.Commit) {
+	partitions, m := slices.Collect(h.View().AllPartitions()), h.Group()
+	switch {
+	case oneIn(c.rng, 20):
+		h.Delete(c.actor)
+		return
+	case len(partitions) == 0:
+	case oneIn(c.rng, 6):
+		m.user, m.topic = c.actor, partitions[0].Group
+		m.set(c.String())
+	case oneIn(c.rng, 5):
+		m.RemoveAll()
+	}
+	for _, p := range partitions {
+		if oneIn(c.rng, 2) {
+			c.commit(h, p, acked)
+		}
+	}
+}
+
+// commit commits an offset that is not below any that the host knows of.
+func (c *client) commit(h *groups.Host[*membership], p *metadata.Partition, acked *[]metadata.Commit) {
+	known := h.Group().committed
+	known[p.Group] = max(known[p.Group], commitsIn(h.View())[commitKeyIn(h.Name(), p)].Next) + c.rng.Int64N(100)
+	commit := metadata.CommitIn(p, known[p.Group], int32(c.index), c.String())
+	commit.Forget = oneIn(c.rng, 20)
+	t, _ := h.View().TopicOf(p)
+	h.BeginCommits(c.actor)
+	h.Commit(t, commit, func(result metadata.CommitResult) {
+		if result == metadata.CommitDone {
+			*acked = append(*acked, commit)
+		}
+	})
+}
