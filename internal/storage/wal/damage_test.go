@@ -288,8 +288,8 @@ func TestRefusals(t *testing.T) {
 		{"not a log", damaged(d, fileNamed(2), func(b []byte) { clear(b[:blockSize]) }), ErrDamaged, "magic"},
 		{"first file missing", without(1), ErrMissing, "00000000000000000001"},
 		{"middle file missing", without(3), ErrMissing, "00000000000000000003"},
-		{"emptied file", damaged(d, fileNamed(3), func(b []byte) { clear(b[blockSize:]) }), ErrDamaged, "witnesses"},
-		{"emptied first file", damaged(d, fileNamed(1), func(b []byte) { clear(b[blockSize:]) }), ErrDamaged, "witnesses"},
+		{"emptied file", damaged(d, fileNamed(3), func(b []byte) { clear(b[blockSize:]) }), ErrDamaged, "sync marker"},
+		{"emptied first file", damaged(d, fileNamed(1), func(b []byte) { clear(b[blockSize:]) }), ErrDamaged, "sync marker"},
 	} {
 		e := refused(t, c.name, c.disk, c.kind)
 		if msg := e.Error(); !strings.Contains(msg, c.says) {
