@@ -45,16 +45,16 @@ func chain(n, size int) []*vsr.Prepare {
 	return prepares
 }
 
-// testVault seals the directories of all tests while it is set: see sealed.
+// testVault, if set, encrypts the directories of all tests; see encrypted.
 var testVault *cipher.Vault
 
-// encrypted has all directories of a test encrypted.
+// encrypted enables encryption until the test ends.
 func encrypted(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
 }
 
-// holding is an Executor that sets the jobs of some lanes aside.
+// holding is an Executor that holds back the jobs of some I/O queues.
 type holding struct {
 	now, held manual
 	holds     func(sched.Queue) bool // nil: none
@@ -68,7 +68,7 @@ func (h *holding) Go(l sched.Queue, job func() error, done func(error)) {
 	h.now.Go(l, job, done)
 }
 
-// stage leaves on a disk what the transfer of a checkpoint leaves there.
+// stage writes the files that a completed checkpoint transfer leaves on disk.
 func stage(t *testing.T, d disk.Disk, id vsr.GroupID, o vsr.Offer, b []byte) Staging {
 	t.Helper()
 	place := NewStaging(d, "transfer", id, testVault)

@@ -25,12 +25,8 @@ func newLogWriter(t *testing.T, d disk.Disk) (*LogWriter, *manual) {
 	return &LogWriter{log: log, exec: exec, fileSize: 64 << 10, fail: func(err error) { t.Fatalf("the feeder gave up: %v", err) }, note: func(string, ...any) {}}, exec
 }
 
-// What waits while a write is under way goes into the next one, with one sync.
-//
-// It fails without any of these:
-//
-//   - prepares are synced
-//   - completions come in the order of the log
+// Records that arrive during a write go into the next one, with one sync. The test also fails
+// unless prepares are synced and complete in log order.
 func TestWhatWaitsGoesTogether(t *testing.T) {
 	f, exec := newLogWriter(t, memdisk.New(memdisk.Options{}))
 	var done []int
@@ -111,7 +107,7 @@ func TestNextFileForLargeWritesHasNoZeros(t *testing.T) {
 	}
 }
 
-// A record that makes room goes before those that wait for room.
+// An urgent record, which frees disk space, is written before the waiting records.
 func TestUrgentRecordGoesBeforeWhatWaits(t *testing.T) {
 	f, exec := newLogWriter(t, memdisk.New(memdisk.Options{}))
 	p := chain(3, 10)
@@ -131,7 +127,7 @@ func TestUrgentRecordGoesBeforeWhatWaits(t *testing.T) {
 	}
 }
 
-// On a full disk the record that makes room goes alone: it fits where the others do not.
+// On a full disk an urgent record is written alone, because it fits where the others do not.
 func TestUrgentRecordFitsOnAFullDisk(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	f, exec := newLogWriter(t, d)
@@ -283,7 +279,7 @@ func TestCompletionsComeInTheOrderOfTheLog(t *testing.T) {
 	}
 }
 
-// A sync that fails beside the writes stops the node as any other.
+// A failed background sync stops the node like any other.
 func TestFailedSyncBesideTheWritesIsFatal(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	f, exec := newLogWriter(t, d)
@@ -368,7 +364,7 @@ func TestFailedSyncIsFatal(t *testing.T) {
 	}
 }
 
-// An idle log is marked once, so that its last write has a witness.
+// An idle log gets exactly one sync marker after its last write.
 func TestIdleLogIsMarkedOnce(t *testing.T) {
 	f, exec := newLogWriter(t, memdisk.New(memdisk.Options{}))
 	f.AppendPrepare(chain(1, 10)[0], true, nil)
@@ -385,8 +381,7 @@ func TestIdleLogIsMarkedOnce(t *testing.T) {
 	}
 }
 
-// Records that nobody waits for are synced within a bounded time, also while more of them
-// keep coming.
+// Records without a requested sync are synced within a bounded time, even while more keep arriving.
 func TestWhatNobodyWaitsForIsSyncedInTime(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	f, exec := newLogWriter(t, d)
@@ -410,7 +405,7 @@ func TestWhatNobodyWaitsForIsSyncedInTime(t *testing.T) {
 	}
 }
 
-// A batch is synced if one of its records asks for it.
+// A batch is synced if any of its records requests a sync.
 func TestSyncIfOneOfABatchAsks(t *testing.T) {
 	f, _ := newLogWriter(t, memdisk.New(memdisk.Options{}))
 	p := chain(2, 10)
@@ -421,7 +416,7 @@ func TestSyncIfOneOfABatchAsks(t *testing.T) {
 	}
 }
 
-// A failed sync of a mark stops the node, as that of any other record.
+// A failed sync of a sync marker stops the node.
 func TestFailedMarkIsFatal(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	f, exec := newLogWriter(t, d)
@@ -460,8 +455,8 @@ func TestFailedSyncWhileTheLogIsFreedIsFatal(t *testing.T) {
 	}
 }
 
-// heldSyncs makes a writer whose syncs beside the writes wait for the test. Its function runs all other work, in
-// which the log must not be synced.
+// heldSyncs returns a writer whose background syncs wait for the test. The function write runs all
+// other jobs, and fails if one of them syncs the log.
 func heldSyncs(t *testing.T) (w *LogWriter, syncs *manual, write func()) {
 	w, _ = newLogWriter(t, memdisk.New(memdisk.Options{}))
 	exec := &holding{holds: func(l sched.Queue) bool { return l == sched.QueueSync }}
@@ -495,8 +490,8 @@ func TestUnsyncedRecordPassesOtherGroups(t *testing.T) {
 	}
 }
 
-// For a while after a record that needs no sync, even small writes are synced beside the next.
-func TestNoSyncHoldsUpWritesWhileHasty(t *testing.T) {
+// For a while after a record that needs no sync, even small writes are synced in the background.
+func TestNoSyncHoldsUpWritesOfMemoryTopics(t *testing.T) {
 	w, syncs, write := heldSyncs(t)
 	w.Append(stateOf(1), false, nil)
 	write()
@@ -515,7 +510,7 @@ func TestNoSyncHoldsUpWritesWhileHasty(t *testing.T) {
 	}
 }
 
-// The last write and its mark are both synced, beside the writes.
+// The last write and its sync marker are both synced in the background.
 func TestMarkHoldsUpNoWrite(t *testing.T) {
 	w, syncs, write := heldSyncs(t)
 	before := w.log.Stats().Syncs
@@ -530,7 +525,7 @@ func TestMarkHoldsUpNoWrite(t *testing.T) {
 	}
 }
 
-// A file is synced while it fills, with no time passing and nobody waiting.
+// A file is synced while it fills, even without ticks or requested syncs.
 func TestLogIsSyncedAsItsFileFills(t *testing.T) {
 	w, syncs, write := heldSyncs(t)
 	for i, p := range chain(4, int(w.fileSize/syncsPerFile/2+1)) {
@@ -542,8 +537,8 @@ func TestLogIsSyncedAsItsFileFills(t *testing.T) {
 	}
 }
 
-// A write that the disk had no room for is finished once, before what came later, and is complete only when
-// it is synced. A mark without room is written when there is room.
+// A write that failed on a full disk is finished once, before later records, and completes only
+// when it is synced. A sync marker that did not fit is written once there is space.
 func TestUnfinishedWriteComesFirst(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	f, exec := newLogWriter(t, d)
@@ -587,8 +582,8 @@ func TestUnfinishedWriteComesFirst(t *testing.T) {
 	}
 }
 
-// WhenSynced calls back once, after a sync, while a write waits for room. Its jobs do not pile up, and the
-// write is complete only when there is room.
+// While a write waits for disk space, WhenSynced calls back once, after a sync, and its jobs do not
+// pile up. The write completes only when there is space.
 func TestSyncPassesAnUnfinishedWrite(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	w, exec := newLogWriter(t, d)

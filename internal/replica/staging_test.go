@@ -97,7 +97,7 @@ func TestStagingResumes(t *testing.T) {
 }
 
 // Staged files that are not what was offered are never taken for a checkpoint.
-func TestStagingDamage(t *testing.T) {
+func TestStagingCorruption(t *testing.T) {
 	content := []byte("0123456789")
 	o := anOffer(content)
 	for name, damage := range map[string]func(d *memdisk.Disk, place Staging){
@@ -154,7 +154,7 @@ func TestStagingWhoseNameIsInDoubt(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := place.Finish(o); err != nil {
-			continue // asked for anew
+			continue // the checkpoint would be requested again
 		}
 		after := NewStaging(disk.PowerLoss(nil), "transfer", 3, testVault)
 		if _, ok, err := after.Finished(); !ok || err != nil {
@@ -192,7 +192,7 @@ func TestStagingWhoseBytesAreInDoubt(t *testing.T) {
 			}
 		}
 		if _, ok, err := place.Finished(); !ok || err != nil {
-			continue // it is asked for anew
+			continue // the checkpoint would be requested again
 		}
 		place.disk = place.disk.(*memdisk.Disk).PowerLoss(nil)
 		if _, ok, err := place.Finished(); !ok || err != nil {
@@ -201,7 +201,7 @@ func TestStagingWhoseBytesAreInDoubt(t *testing.T) {
 	}
 }
 
-// bigOffer has two full pieces and a shorter one.
+// bigOffer has two full chunks and a shorter one.
 func bigOffer() (vsr.Offer, []byte) {
 	content := make([]byte, 2*ChunkSize+100)
 	for i := range content {
@@ -210,9 +210,9 @@ func bigOffer() (vsr.Offer, []byte) {
 	return anOffer(content), content
 }
 
-// Where the disk is encrypted, staged bytes are in sealed pieces. A transfer resumes at the
-// last whole piece, and the bytes are read as they came.
-func TestSealedStagingResumes(t *testing.T) {
+// On an encrypted disk, a transfer resumes after the last whole chunk, and the data reads back as
+// it was received.
+func TestEncryptedStagingResumes(t *testing.T) {
 	encrypted(t)
 	d := memdisk.New(memdisk.Options{})
 	place := NewStaging(d, "transfer", 3, testVault)
@@ -272,8 +272,9 @@ func TestSealedStagingResumes(t *testing.T) {
 	}
 }
 
-// Sealed pieces have one size, so a piece that was cut is not written, but asked for again.
-func TestSealedStagingTakesWholePieces(t *testing.T) {
+// Encrypted chunks have a fixed size, so a partial chunk is requested again instead of being
+// written.
+func TestEncryptedStagingTakesWholeChunks(t *testing.T) {
 	encrypted(t)
 	o, content := bigOffer()
 	place, clear := NewStaging(nil, "transfer", 3, testVault), NewStaging(nil, "transfer", 3, nil)
@@ -293,9 +294,8 @@ func TestSealedStagingTakesWholePieces(t *testing.T) {
 	}
 }
 
-// Damaged or exchanged pieces are never taken for a checkpoint, and do not keep a node from
-// its start.
-func TestSealedStagingDamage(t *testing.T) {
+// Corrupt or swapped chunks are never accepted as a checkpoint, and do not prevent a start.
+func TestEncryptedStagingCorruption(t *testing.T) {
 	encrypted(t)
 	o, content := bigOffer()
 	swap := func(b []byte) {

@@ -10,7 +10,7 @@ import (
 
 // Each view that ends or begins is reported once, with the reason. Above a bound per time,
 // reports are only counted.
-func TestNewsOfViews(t *testing.T) {
+func TestViewChangesAreLogged(t *testing.T) {
 	var told []string
 	note := func(msg string, args ...any) { told = append(told, fmt.Sprint(append([]any{msg}, args...)...)) }
 	rate := &reportLimit{}

@@ -2,7 +2,8 @@ package data
 
 import "testing"
 
-// While a checkpoint is installed, and before a shard is recovered, memory does not tell what the log on disk has.
+// During an installation and before recovery, the state in memory does not show what the log on
+// disk holds.
 func TestNotCheckpointedWhileTheLogIsUnknown(t *testing.T) {
 	for name, s := range map[string]interface{ Checkpointed() bool }{
 		"partition that is installed": &Shard{env: &env{groups: &groupSet{sorted: []*dataGroup{{install: groupInstall{active: true}}}}}},

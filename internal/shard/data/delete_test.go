@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Every operation that may leave something of a deleted consumer group has the group swept,
-// also if it was refused: its claim may have been taken.
+// Every op that may leave state of a deleted consumer group triggers a sweep. That includes a
+// refused op, which may still have set a fence.
 func TestWhatMayLeaveSomethingOfADeletedGroup(t *testing.T) {
 	const deleted, kept = 1, 2
 	d := &deleter{groupDeleted: func(_ vsr.GroupID, key uint32) bool { return key == deleted }}

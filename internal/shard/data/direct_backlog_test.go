@@ -25,7 +25,7 @@ func TestBacklogIsWhatTheDiskTakesInASecond(t *testing.T) {
 	}
 }
 
-// hungSyncs holds back the syncs that run beside the writes, once hung says which.
+// hungSyncs holds back the background syncs that hung selects.
 type hungSyncs struct {
 	manual
 	held manual

@@ -83,7 +83,7 @@ func TestMemoryTopicKeepsNoSpares(t *testing.T) {
 	}
 }
 
-// Offsets begin anew after a purge, so the records of an old file could pass for new ones.
+// Offsets restart after a purge, so the records in a reused file could be mistaken for new ones.
 func TestNoFileIsReusedOverAPurge(t *testing.T) {
 	data, exec, d, _ := steadyShard(t, steadySpec(), 5)
 	data.Purge(1, 1, func() {})
@@ -95,8 +95,9 @@ func TestNoFileIsReusedOverAPurge(t *testing.T) {
 	}
 }
 
-// Sends, retention, checkpoints and rests, with lanes that go at any pace, and a crash at any
-// moment. It fails if a partition rests with a batch under way, or places one while it is cut.
+// The test mixes sends, retention, checkpoints and idle times, runs the I/O queues at random
+// speeds, and crashes at random moments. It fails if a partition quiesces during a direct write, or
+// starts one while its file is being cut.
 func TestReusedFilesOutliveCrashes(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -108,7 +109,7 @@ func TestReusedFilesOutliveCrashes(t *testing.T) {
 			} else {
 				d = d.PowerLoss(rng)
 			}
-			exec := &anyLane{}
+			exec := &anyQueue{}
 			c := dataConfig(t, d, exec)
 			c.DirectFrom, c.TailBytes = 1000, -1
 			data, err := Open(c, []shard.GroupSpec{steadySpec()}, 1<<20)
@@ -127,7 +128,7 @@ func TestReusedFilesOutliveCrashes(t *testing.T) {
 	}
 }
 
-func steadyStep(data *Shard, exec *anyLane, rng *rand.Rand, acknowledged *uint64) {
+func steadyStep(data *Shard, exec *anyQueue, rng *rand.Rand, acknowledged *uint64) {
 	switch n := rng.IntN(100); {
 	case n < 12:
 		data.Send(partition.SendRequest{Group: 1, Batch: record(rng.IntN(3000))}, func(r partition.SendReply) {
@@ -149,12 +150,12 @@ func steadyStep(data *Shard, exec *anyLane, rng *rand.Rand, acknowledged *uint64
 	data.Turn()
 }
 
-// anyLane keeps the order within each lane, and none between them.
-type anyLane [sched.Queues]manual
+// anyQueue keeps the order within each I/O queue, but not between them.
+type anyQueue [sched.Queues]manual
 
-func (a *anyLane) Go(l sched.Queue, job func() error, done func(error)) { a[l].Go(l, job, done) }
+func (a *anyQueue) Go(l sched.Queue, job func() error, done func(error)) { a[l].Go(l, job, done) }
 
-func (a *anyLane) runOne(rng *rand.Rand) {
+func (a *anyQueue) runOne(rng *rand.Rand) {
 	for _, l := range rng.Perm(sched.Queues) {
 		if len(a[l].jobs) > 0 {
 			a[l].run(0)
@@ -163,7 +164,7 @@ func (a *anyLane) runOne(rng *rand.Rand) {
 	}
 }
 
-func TestCheckpointSyncsWhatARestHasCut(t *testing.T) {
+func TestCheckpointSyncsWhatQuiescingHasCut(t *testing.T) {
 	data, exec, _, _ := steadyShard(t, steadySpec(), 5)
 	passTicks(data, exec, quiesceTicks+1)
 	cut := data.segments.unsynced
@@ -172,7 +173,7 @@ func TestCheckpointSyncsWhatARestHasCut(t *testing.T) {
 	}
 }
 
-func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
+func TestLargeDeletionFreesSpaceAndEndsPolls(t *testing.T) {
 	data, exec, d, _ := steadyShard(t, steadySpec(), 0)
 	for range 200 {
 		stored(t, data, exec, 1, 2000)
@@ -189,7 +190,8 @@ func TestLargeDeletionMakesRoomAndEndsPolls(t *testing.T) {
 	}
 }
 
-// A cut behind a checkpoint must not spare the next messages of a memory topic their wait for the log.
+// A job that only cuts a file must not exempt the next messages of a memory topic from waiting for
+// the log.
 func TestAWriteWithoutANewOpAnchorsNothing(t *testing.T) {
 	s := steadySpec()
 	s.Sync = false

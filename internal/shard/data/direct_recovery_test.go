@@ -15,9 +15,9 @@ import (
 
 var firstSegment = segment.Dir(1) + "/00000000000000000000.log"
 
-// harmed returns copies of a disk with a flipped bit in the placed batch of an op, and with the file cut there, each
-// under the error that names it.
-func (p *recent) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
+// harmed returns two copies of a disk, keyed by the error that each causes. One has a flipped bit
+// in the direct write of an op, and in the other the file ends within it.
+func (p *directShard) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 	at, _ := p.log.BodyRefOf(1, op)
 	flipped, cut := d.Clone(), d.Clone()
 	flipped.FlipBit(firstSegment, int64(at.Position+bulk), 0)
@@ -25,8 +25,9 @@ func (p *recent) harmed(d *memdisk.Disk, op vsr.Op) map[error]*memdisk.Disk {
 	return map[error]*memdisk.Disk{segment.ErrCorrupt: flipped, segment.ErrMissing: cut}
 }
 
-// wantHarmRefused checks that a start does not take damage to the placed batch of an op for a torn write.
-func (p *recent) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
+// wantHarmRefused checks that a start does not mistake corruption of a direct write for a torn
+// write.
+func (p *directShard) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
 	p.t.Helper()
 	for want, d := range p.harmed(d, op) {
 		if _, err := Open(dataConfig(p.t, d, &manual{}), p.specs, 1<<20); !errors.Is(err, want) || !strings.Contains(err.Error(), firstSegment) {
@@ -35,20 +36,20 @@ func (p *recent) wantHarmRefused(d *memdisk.Disk, op vsr.Op) {
 	}
 }
 
-func TestDamageOfADurablePlacedBatchIsRefused(t *testing.T) {
+func TestCorruptionOfADurableDirectWriteIsRefused(t *testing.T) {
 	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
-		p := newPlacing(t, s)
+		p := newDirectShard(t, s)
 		p.send(bulk)
 		p.ticks(directSyncTicks)
 		p.wantHarmRefused(p.disk.Kill(), 2)
 	}
 }
 
-// As with all other damage, the operator finds the files as they were.
-func TestRefusalOfAPlacedBatchChangesNoSegment(t *testing.T) {
+// As with any other corruption, the refused start leaves the files unchanged.
+func TestRefusalOfADirectWriteChangesNoSegment(t *testing.T) {
 	s := spec(1)
 	s.MessagesToSave = 1
-	p := newPlacing(t, s)
+	p := newDirectShard(t, s)
 	p.send(bulk, 10)
 	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
 	before := len(d.Bytes(firstSegment))
@@ -58,9 +59,10 @@ func TestRefusalOfAPlacedBatchChangesNoSegment(t *testing.T) {
 	}
 }
 
-// A memory topic ends before its first torn batch, and the start vouches for those that it keeps.
-func TestTornPlacedBatchIsCut(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+// A memory topic is cut before its first torn batch, and the start marks the remaining batches as
+// synced.
+func TestTornDirectWriteIsCut(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk, 10, bulk, 10, bulk)
 	for _, d := range p.harmed(p.disk.Kill(), 4) {
 		p.wantAfterStart(d, 3)
@@ -73,9 +75,9 @@ func TestTornPlacedBatchIsCut(t *testing.T) {
 	}
 }
 
-// New batches take the place of those that a start has cut, so the log drops their ops durably first.
-func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+// New batches overwrite those that a start has cut, so the log must durably drop their ops first.
+func TestCutOfADirectWriteIsDurable(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk)
 	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
 	reopened(t, d, p.specs...)
@@ -84,8 +86,8 @@ func TestCutOfAPlacedBatchIsDurable(t *testing.T) {
 }
 
 // Power is lost at each disk call of a start that cuts all that the log has above the checkpoint.
-func TestCrashWhileAPlacedBatchIsCut(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+func TestCrashWhileADirectWriteIsCut(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(1<<20, 1<<20) // the second goes through the log, into the next segment
 	files := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt].Files()
 	for k := 1; ; k++ {
@@ -102,8 +104,8 @@ func TestCrashWhileAPlacedBatchIsCut(t *testing.T) {
 }
 
 // A disk that fails to read says nothing about the batch.
-func TestUnreadPlacedBatchIsNotCut(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+func TestUnreadDirectWriteIsNotCut(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk)
 	d := p.disk.Kill()
 	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
@@ -113,15 +115,16 @@ func TestUnreadPlacedBatchIsNotCut(t *testing.T) {
 	p.wantAfterStart(d.Kill(), 2)
 }
 
-// After a failed sync a second one proves nothing: the start writes the batch again before it vouches for it.
-func TestPlacedBatchInDoubtIsWrittenAgain(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+// A second sync after a failed one proves nothing, so the start rewrites the batch before marking
+// it as synced.
+func TestDirectWriteInDoubtIsWrittenAgain(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.failSync()
 	p.wantAfterStart(p.disk.Kill(), 2)
 }
 
-func TestDurablePlacedBatchIsNotWrittenAgainAtAStart(t *testing.T) {
-	p := newPlacing(t, spec(1))
+func TestDurableDirectWriteIsNotWrittenAgainAtAStart(t *testing.T) {
+	p := newDirectShard(t, spec(1))
 	p.send(bulk)
 	d := p.disk.Kill()
 	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpWrite, Match: isSegment})
@@ -132,8 +135,8 @@ func TestDurablePlacedBatchIsNotWrittenAgainAtAStart(t *testing.T) {
 }
 
 // stagedAtTheHead has a peer's checkpoint staged, at the last op of its own log.
-func stagedAtTheHead(t *testing.T) (*recent, vsr.Offer) {
-	p, peer := newPlacing(t, spec(1)), newPlacing(t, spec(1))
+func stagedAtTheHead(t *testing.T) (*directShard, vsr.Offer) {
+	p, peer := newDirectShard(t, spec(1)), newDirectShard(t, spec(1))
 	p.send(bulk)
 	peer.send(bulk)
 	peer.save()
@@ -142,7 +145,7 @@ func stagedAtTheHead(t *testing.T) (*recent, vsr.Offer) {
 	return p, o
 }
 
-func TestResumedInstallKeepsPlacedBatches(t *testing.T) {
+func TestResumedInstallKeepsDirectWrites(t *testing.T) {
 	p, o := stagedAtTheHead(t)
 	p.send(bulk)
 	again, _ := reopened(t, p.disk.PowerLoss(nil), p.specs...)
@@ -151,10 +154,11 @@ func TestResumedInstallKeepsPlacedBatches(t *testing.T) {
 	}
 }
 
-// An installation waits for the record of a batch that is being placed, keeps that batch, and lets no other be placed.
-func TestInstallWaitsForPlacedBatches(t *testing.T) {
+// An installation waits for the log record of a running direct write, keeps that batch, and allows
+// no further direct writes.
+func TestInstallWaitsForDirectWrites(t *testing.T) {
 	p, o := stagedAtTheHead(t)
-	p.holds = func(l sched.Queue) bool { return placedSyncs(l) || l == sched.QueueSegments }
+	p.holds = func(l sched.Queue) bool { return isDirectSync(l) || l == sched.QueueSegments }
 	g := p.groups.byID[1]
 	p.store(1, bulk)
 	p.drive()
@@ -171,8 +175,9 @@ func TestInstallWaitsForPlacedBatches(t *testing.T) {
 	}
 }
 
-// What is committed of one generation says nothing about the batches that are placed in the files of another.
-func TestPlacedBatchesOfAnotherGenerationAreNotReused(t *testing.T) {
+// The committed offset of one purge generation says nothing about direct writes in the files of
+// another.
+func TestDirectWritesOfAnotherGenerationAreNotReused(t *testing.T) {
 	p, o := stagedAtTheHead(t)
 	for generation, want := range []bool{true, false} {
 		local := localSegments{config: p.cfg.machineConfig(spec(1)), spec: spec(1), staging: p.groups.byID[1].transfer.Staging()}

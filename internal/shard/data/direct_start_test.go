@@ -23,8 +23,8 @@ func startWithBulk(t *testing.T, d *memdisk.Disk, s shard.GroupSpec) (*Shard, *m
 	return data, exec, err
 }
 
-// Placed batches fill the disk and hardly the log. A start needs a spare file of the log all the same.
-func TestStartOnADiskThatPlacedBatchesHaveFilled(t *testing.T) {
+// Direct writes fill the disk while the log hardly grows. A start still needs a spare log file.
+func TestStartOnADiskThatDirectWritesHaveFilled(t *testing.T) {
 	d := memdisk.New(memdisk.Options{Capacity: 600 << 10})
 	data, exec := newData(t, d, smallBulk)
 	s := spec(1)
@@ -37,7 +37,7 @@ func TestStartOnADiskThatPlacedBatchesHaveFilled(t *testing.T) {
 	}
 }
 
-func TestStartWithNoRoomInTheLogToVouch(t *testing.T) {
+func TestStartWithAFullLogAndUnmarkedDirectWrites(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	data, exec := newData(t, d, smallBulk)
 	s := spec(1)
@@ -63,7 +63,7 @@ func TestStartWithNoRoomInTheLogToVouch(t *testing.T) {
 	}
 }
 
-func TestSmallBatchBeforeAPlacedOneLeavesNoHole(t *testing.T) {
+func TestSmallBatchBeforeADirectWriteLeavesNoHole(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	data, exec := newData(t, d, smallBulk)
 	data.Create(spec(1))

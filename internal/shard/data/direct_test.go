@@ -19,10 +19,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// bulk is the size of a payload from which a placing shard places.
+// bulk is the payload size from which a directShard makes direct writes.
 const bulk = 4 << 10
 
-// holding is an Executor that sets the jobs of some lanes aside.
+// holding is an Executor that holds back the jobs of some I/O queues.
 type holding struct {
 	now, held manual
 	holds     func(sched.Queue) bool // nil: none
@@ -36,11 +36,11 @@ func (h *holding) Go(l sched.Queue, job func() error, done func(error)) {
 	h.now.Go(l, job, done)
 }
 
-func placedWrites(l sched.Queue) bool {
+func isDirectWrite(l sched.Queue) bool {
 	return l >= sched.QueueDirectWrite && l < sched.QueueDirectSync
 }
-func placedSyncs(l sched.Queue) bool { return l >= sched.QueueDirectSync }
-func isSegment(n string) bool        { return strings.HasSuffix(n, ".log") }
+func isDirectSync(l sched.Queue) bool { return l >= sched.QueueDirectSync }
+func isSegment(n string) bool         { return strings.HasSuffix(n, ".log") }
 
 // meter counts the bytes that are written to a disk.
 type meter struct {
@@ -72,9 +72,9 @@ func (f meteredFile) WritevAt(bufs [][]byte, off int64) error {
 	return f.File.WritevAt(bufs, off)
 }
 
-// recent is a shard that places batches. Its groups begin with one small message in a checkpoint, so that their
-// segments are ready for it.
-type recent struct {
+// directShard is a shard with direct writes enabled. Each group starts with one small, checkpointed
+// message, so that its segment exists.
+type directShard struct {
 	*Shard
 	holding
 	t     *testing.T
@@ -82,8 +82,8 @@ type recent struct {
 	specs []shard.GroupSpec
 }
 
-func newPlacing(t *testing.T, specs ...shard.GroupSpec) *recent {
-	p := &recent{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
+func newDirectShard(t *testing.T, specs ...shard.GroupSpec) *directShard {
+	p := &directShard{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
 	p.Shard, _ = newData(t, p.disk.Disk, func(c *Config) { c.Disk, c.Executor, c.DirectFrom = p.disk, &p.holding, bulk })
 	for _, s := range specs {
 		p.Create(s)
@@ -99,16 +99,16 @@ func memorySpec(id vsr.GroupID) shard.GroupSpec {
 	return s
 }
 
-func (p *recent) drive() { drive(p.Shard, &p.now) }
+func (p *directShard) drive() { drive(p.Shard, &p.now) }
 
-// release lets all lanes run again.
-func (p *recent) release() {
+// release lets all I/O queues run again.
+func (p *directShard) release() {
 	p.holds = nil
 	p.held.runAll()
 	p.drive()
 }
 
-func (p *recent) ticks(n int) {
+func (p *directShard) ticks(n int) {
 	for ; n > 0 && p.Ticking(); n-- {
 		p.Tick()
 		p.drive()
@@ -116,14 +116,14 @@ func (p *recent) ticks(n int) {
 }
 
 // send stores batches in group 1, one after the other.
-func (p *recent) send(sizes ...int) {
+func (p *directShard) send(sizes ...int) {
 	p.t.Helper()
 	for _, size := range sizes {
 		stored(p.t, p.Shard, &p.now, 1, size)
 	}
 }
 
-func (p *recent) save() {
+func (p *directShard) save() {
 	p.t.Helper()
 	if err := checkpointed(p.t, p.Shard, &p.now); err != nil {
 		p.t.Fatal(err)
@@ -131,7 +131,7 @@ func (p *recent) save() {
 }
 
 // wantLog compares the kinds of the records of group 1 behind its first op.
-func (p *recent) wantLog(want string) {
+func (p *directShard) wantLog(want string) {
 	p.t.Helper()
 	var kinds []string
 	err := wal.Inspect(p.disk, datadir.LogDir(0), testVault, func(i wal.Item) error {
@@ -146,7 +146,7 @@ func (p *recent) wantLog(want string) {
 }
 
 // wantAfterStart starts from a disk and counts the messages of group 1, and again after a power loss.
-func (p *recent) wantAfterStart(d *memdisk.Disk, messages uint64) {
+func (p *directShard) wantAfterStart(d *memdisk.Disk, messages uint64) {
 	p.t.Helper()
 	for range 2 {
 		again, _ := reopened(p.t, d, p.specs...)
@@ -155,10 +155,10 @@ func (p *recent) wantAfterStart(d *memdisk.Disk, messages uint64) {
 	}
 }
 
-func TestPlacedBatchesAreWrittenOnce(t *testing.T) {
+func TestDirectWritesAreWrittenOnce(t *testing.T) {
 	const size = 100 << 10
 	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
-		p := newPlacing(t, s)
+		p := newDirectShard(t, s)
 		p.disk.written = 0
 		p.send(size, 10, size, size)
 		if p.save(); p.disk.written/size != 3 {
@@ -170,9 +170,9 @@ func TestPlacedBatchesAreWrittenOnce(t *testing.T) {
 
 // The record of a batch goes to the log after a sync that began when the batch was written. Other records of its
 // group wait behind it; those of other groups do not.
-func TestRecordsWaitForThePlacedBatch(t *testing.T) {
-	p := newPlacing(t, spec(1), spec(2))
-	p.holds = placedSyncs
+func TestRecordsWaitForTheDirectWrite(t *testing.T) {
+	p := newDirectShard(t, spec(1), spec(2))
+	p.holds = isDirectSync
 	first, _, last := p.store(1, bulk), p.store(1, 10), p.store(1, bulk)
 	p.drive()
 	p.groups.byID[1].directWriter.Persist(vsr.State{}, func() {})
@@ -188,26 +188,26 @@ func TestRecordsWaitForThePlacedBatch(t *testing.T) {
 	p.wantAfterStart(p.disk.PowerLoss(nil), 4)
 }
 
-func TestNothingIsPlacedBehindAPurgeInFlight(t *testing.T) {
-	p := newPlacing(t, spec(1))
+func TestNoDirectWriteBehindAPurgeInFlight(t *testing.T) {
+	p := newDirectShard(t, spec(1))
 	p.Purge(1, 1, func() {})
 	p.send(bulk)
 	p.wantLog("prepare prepare")
 }
 
 // The core may have replaced a prepare by the time it is appended. Then nothing says where its batch belongs.
-func TestPrepareThatTheCoreLacksIsNotPlaced(t *testing.T) {
+func TestPrepareThatTheCoreLacksGetsNoDirectWrite(t *testing.T) {
 	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Operation: partition.OpSend}, Body: record(bulk)}
-	if newPlacing(t, spec(1)).groups.byID[1].directWriter.beginDirectWrite(replaced) != nil {
+	if newDirectShard(t, spec(1)).groups.byID[1].directWriter.beginDirectWrite(replaced) != nil {
 		t.Error("it is placed")
 	}
 }
 
 // Batches in flight count towards the end of the segment.
-func TestNothingIsPlacedBehindTheEndOfASegment(t *testing.T) {
+func TestNoDirectWriteBehindTheEndOfASegment(t *testing.T) {
 	s := spec(1)
 	s.SegmentSize = 2 * bulk
-	p := newPlacing(t, s)
+	p := newDirectShard(t, s)
 	p.store(1, bulk)
 	p.store(1, bulk)
 	p.send(bulk)
@@ -215,8 +215,8 @@ func TestNothingIsPlacedBehindTheEndOfASegment(t *testing.T) {
 	p.wantAfterStart(p.disk.PowerLoss(nil), 4)
 }
 
-func TestBatchThatCannotBePlacedGoesThroughTheLog(t *testing.T) {
-	p := newPlacing(t, spec(1))
+func TestFailedDirectWriteGoesThroughTheLog(t *testing.T) {
+	p := newDirectShard(t, spec(1))
 	p.disk.Inject(memdisk.Fault{Class: memdisk.NoSpace, Match: isSegment, Keep: 100})
 	p.store(1, bulk)
 	p.send(bulk)
@@ -225,9 +225,9 @@ func TestBatchThatCannotBePlacedGoesThroughTheLog(t *testing.T) {
 }
 
 // After a failed sync the log never says that the batch is durable, not even when the node stops.
-func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
+func TestFailedSyncOfADirectWriteIsFatal(t *testing.T) {
 	for log, s := range map[string]shard.GroupSpec{"": spec(1), "placed": memorySpec(1)} {
-		p := newPlacing(t, s)
+		p := newDirectShard(t, s)
 		p.failSync()
 		if err := p.Close(); !errors.Is(err, segment.ErrSync) {
 			t.Errorf("close: %v, want %v", err, segment.ErrSync)
@@ -236,8 +236,9 @@ func TestFailedSyncOfAPlacedBatchIsFatal(t *testing.T) {
 	}
 }
 
-// failSync places a batch that can be read and never reaches the device. The shard must give up.
-func (p *recent) failSync() {
+// failSync makes a direct write that is readable but never reaches the device. The shard must stop
+// the node.
+func (p *directShard) failSync() {
 	p.t.Helper()
 	var failure error
 	p.fail = func(err error) { failure = err }
@@ -249,14 +250,15 @@ func (p *recent) failSync() {
 	}
 }
 
-// Groups beyond directWritersMax go through the log until the others are done. Those that place already go on.
-func TestPlacersAreBounded(t *testing.T) {
+// Groups beyond directWritersMax go through the log until others finish. Groups with running direct
+// writes continue.
+func TestDirectWritersAreBounded(t *testing.T) {
 	var specs []shard.GroupSpec
 	for id := range vsr.GroupID(directWritersMax + 1) {
 		specs = append(specs, spec(id+1))
 	}
-	p := newPlacing(t, specs...)
-	p.holds = placedSyncs
+	p := newDirectShard(t, specs...)
+	p.holds = isDirectSync
 	for _, s := range specs[1:] {
 		p.store(s.ID, bulk)
 	}
@@ -273,8 +275,8 @@ func TestPlacersAreBounded(t *testing.T) {
 
 func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 	for _, s := range []shard.GroupSpec{spec(1), memorySpec(1)} {
-		p := newPlacing(t, s)
-		p.holds = placedWrites
+		p := newDirectShard(t, s)
+		p.holds = isDirectWrite
 		p.store(1, bulk)
 		p.drive()
 		p.Remove(1, func() {})
@@ -287,11 +289,11 @@ func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 	}
 }
 
-// A memory topic is answered without any sync. One begins in time although batches keep coming, and the vouch
-// follows it and covers no more.
-func TestPlacedBatchesOfAMemoryTopicAreSyncedLater(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
-	p.holds = func(l sched.Queue) bool { return placedSyncs(l) || l == sched.QueueSync }
+// A memory topic acknowledges without any sync. A sync starts in time although batches keep
+// arriving, and the record that follows it marks only the batches that it covered.
+func TestDirectWritesOfAMemoryTopicAreSyncedLater(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
+	p.holds = func(l sched.Queue) bool { return isDirectSync(l) || l == sched.QueueSync }
 	calls := len(p.disk.Trace())
 	for range 2 {
 		if p.send(bulk); slices.ContainsFunc(p.disk.Trace()[calls:], func(c memdisk.Call) bool { return c.Op == memdisk.OpSync }) {
@@ -312,9 +314,9 @@ func TestPlacedBatchesOfAMemoryTopicAreSyncedLater(t *testing.T) {
 	p.wantAfterStart(p.disk.PowerLoss(nil), 5)
 }
 
-// Time passes for a placed batch even if the log needs none.
-func TestPlacedBatchAsksForTicks(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+// A direct write keeps the ticks coming even if the log needs none.
+func TestDirectWriteAsksForTicks(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk)
 	for p.writer.Ticking() {
 		p.writer.Tick()
@@ -324,8 +326,8 @@ func TestPlacedBatchAsksForTicks(t *testing.T) {
 	p.wantLog("placed vouch")
 }
 
-func TestCloseSyncsPlacedBatches(t *testing.T) {
-	p := newPlacing(t, memorySpec(1))
+func TestCloseSyncsDirectWrites(t *testing.T) {
+	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk)
 	if err := p.Close(); err != nil {
 		t.Fatal(err)

@@ -203,7 +203,7 @@ func TestGroupsBehindARemovedOneStayInTime(t *testing.T) {
 	}
 }
 
-// A new group is not told of ticks from before it was made.
+// A new group does not see the ticks from before its creation.
 func TestGroupIsAsOldAsItIs(t *testing.T) {
 	d, exec := sleeping(t, 1)
 	for range 1000 {

@@ -9,10 +9,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// The first primary of a group cannot write down that it has begun, as the disk is full for
-// long. Questions of others are dropped meanwhile, or answers to them would pile up in
-// memory; then it answers. It also fails if ticks reach the core of a group that has not
-// begun.
+// The first primary of a group cannot persist its view state, because the disk is full for a long
+// time. It must drop requests from peers meanwhile, or its responses would pile up in memory. The
+// test also fails if ticks reach the core during that time.
 func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 	net := &sent{}
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
@@ -37,7 +36,7 @@ func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 	}
 }
 
-// A group that has answered keeps no batch in memory.
+// A group keeps no batch in memory after it has responded.
 func TestAnsweredGroupKeepsNoBatch(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))

@@ -162,11 +162,11 @@ func chain(n, size int) []*vsr.Prepare {
 	return prepares
 }
 
-// testVault seals the directories of all tests while it is set: see sealed.
+// testVault, if set, encrypts the directories of all tests; see encrypted.
 var testVault *cipher.Vault
 
-// sealed has all directories of a test encrypted.
-func sealed(t testing.TB) {
+// encrypted enables encryption until the test ends.
+func encrypted(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
 }

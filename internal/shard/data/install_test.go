@@ -94,7 +94,7 @@ func TestStartAfterACheckpointInsideTheLog(t *testing.T) {
 // offeredWithinTheLog is a disk whose log goes beyond its checkpoint, with a newer checkpoint
 // from a peer that is staged. spoil changes its bytes before the peer computes their
 // checksum.
-func offeredWithinTheLog(t *testing.T, spoil func(b []byte, o vsr.Offer)) (receiver *memdisk.Disk) {
+func offeredWithinTheLog(t *testing.T, corrupt func(b []byte, o vsr.Offer)) (receiver *memdisk.Disk) {
 	t.Helper()
 	source := memdisk.New(memdisk.Options{})
 	d, exec := newData(t, source, nil)
@@ -109,7 +109,7 @@ func offeredWithinTheLog(t *testing.T, spoil func(b []byte, o vsr.Offer)) (recei
 		t.Fatal(err)
 	}
 	o, b := offerOf(t, d, 1)
-	spoil(b, o)
+	corrupt(b, o)
 	var err error
 	if o.Sum, err = replica.Checksum(bytes.NewReader(b), o.Size); err != nil {
 		t.Fatal(err)
@@ -118,10 +118,10 @@ func offeredWithinTheLog(t *testing.T, spoil func(b []byte, o vsr.Offer)) (recei
 	return receiver.PowerLoss(nil)
 }
 
-// A checkpoint that has rotted at a peer is complete when power is lost, and was not
-// verified. The next start verifies it before it restores anything, and keeps what this
-// replica has.
-func TestStartWithARottenCheckpointOfAPeer(t *testing.T) {
+// Power is lost when a checkpoint that was corrupt on the peer is staged completely but not
+// verified. The next start verifies it before restoring anything, and keeps this replica's own
+// data.
+func TestStartWithACorruptCheckpointOfAPeer(t *testing.T) {
 	files := func(b []byte, o vsr.Offer) (*partition.Checkpoint, []byte) {
 		_, c, at, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 		if err != nil {
@@ -167,7 +167,7 @@ func sourceOfOne(t *testing.T) (vsr.Offer, []byte) {
 // Bytes from a peer are a checkpoint of this very group at the op, identity and time of the
 // offer, or they are refused: a wrong time would set the clock of the group. Their size is
 // compared before a length in them is used.
-func TestDecodeTaken(t *testing.T) {
+func TestDecodeStaged(t *testing.T) {
 	o, b := sourceOfOne(t)
 	decode := func(b []byte, s shard.GroupSpec, o vsr.Offer) error {
 		_, _, _, err := decodeStaged(bytes.NewReader(b), s, o)
@@ -208,7 +208,7 @@ func TestDecodeTaken(t *testing.T) {
 	}
 }
 
-func FuzzDecodeTaken(f *testing.F) {
+func FuzzDecodeStaged(f *testing.F) {
 	p := chain(1, 1)[0]
 	f.Add([]byte{4, 0, 0, 0, 0, 0, 0, 0}, uint64(8), uint64(1))
 	row := tableRow{id: p.Group, incarnation: p.Incarnation, groupCheckpoint: groupCheckpoint{head: p.Header, blob: []byte("no checkpoint")}}
@@ -227,8 +227,8 @@ func FuzzDecodeTaken(f *testing.F) {
 	})
 }
 
-// The log begins anew behind a checkpoint from a peer, and the staged bytes do not decode or
-// are gone. The start is refused by name: nothing else has what they covered.
+// The log restarts after a peer's checkpoint, but the staged data is corrupt or missing. The start
+// fails and names the group, because nothing else holds those ops.
 func TestStartWithoutWhatTheLogBeginsBehind(t *testing.T) {
 	o, b := sourceOfOne(t)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
@@ -257,8 +257,8 @@ func TestStartWithoutWhatTheLogBeginsBehind(t *testing.T) {
 	}
 }
 
-// A checkpoint of several segments arrives as the same files; if they are sealed, with the
-// same batches.
+// A checkpoint of several segments arrives as identical files or, with encryption, as files with
+// the same batches.
 func TestCheckpointOfSeveralSegments(t *testing.T) {
 	small := spec(1)
 	small.SegmentSize = 1 << 10
@@ -301,9 +301,9 @@ func TestCheckpointOfSeveralSegments(t *testing.T) {
 	}
 }
 
-// Each flipped bit of a message that travels is found before anything is changed: rot at a
-// peer never replaces sound bytes.
-func TestRotInATransferIsFound(t *testing.T) {
+// Every flipped bit in a transferred message is detected before anything changes, so a peer's
+// corruption never replaces intact data.
+func TestCorruptionInATransferIsFound(t *testing.T) {
 	o, b := sourceOfOne(t)
 	_, c, files, err := decodeStaged(bytes.NewReader(b), spec(1), o)
 	if err != nil {
@@ -325,8 +325,8 @@ func TestRotInATransferIsFound(t *testing.T) {
 	}
 }
 
-// diskBehindAReset is the disk of a replica whose log begins anew behind a checkpoint from a
-// peer. The checkpoint, with two messages, is staged, and its files are not made yet.
+// diskBehindAReset returns the disk of a replica whose log restarts after a peer's checkpoint. The
+// checkpoint has two messages and is staged, but its files do not exist yet.
 func diskBehindAReset(t *testing.T) *memdisk.Disk {
 	t.Helper()
 	o, b := sourceOfOne(t)
@@ -368,20 +368,20 @@ func restoreAfterAFailedSync(t *testing.T, f memdisk.Fault) {
 	}
 }
 
-// A start restores files from a checkpoint of a peer, and the sync of their directory fails.
-// The next start makes the files anew: their names might not survive a power loss.
+// A start restores the files of a peer's checkpoint, and the sync of their directory fails. The
+// next start must recreate the files, because their names might not survive a power loss.
 func TestRestoredFilesWhoseNamesAreInDoubt(t *testing.T) {
 	restoreAfterAFailedSync(t, memdisk.Fault{Ops: memdisk.OpSyncDir, Match: memdisk.Named(segment.Dir(1))})
 }
 
-// A start restores files from a checkpoint of a peer, and the sync of a file fails. The next
-// start makes the file anew: its bytes might not survive a power loss.
+// A start restores the files of a peer's checkpoint, and the sync of a file fails. The next start
+// must recreate the file, because its content might not survive a power loss.
 func TestRestoredFilesWhoseBytesAreInDoubt(t *testing.T) {
 	ofGroup := func(name string) bool { return strings.HasPrefix(name, segment.Dir(1)+"/") }
 	for _, test := range []string{"clear", "sealed"} {
 		t.Run(test, func(t *testing.T) {
 			if test == "sealed" {
-				sealed(t)
+				encrypted(t)
 			}
 			restoreAfterAFailedSync(t, memdisk.Fault{Ops: memdisk.OpSync, Match: ofGroup})
 		})
@@ -399,7 +399,7 @@ func TestStartWithACheckpointThatDoesNotDecode(t *testing.T) {
 // A peer is sent the same bytes whether this disk is encrypted or not.
 func TestOfferIsInTheClear(t *testing.T) {
 	o, b := sourceOfOne(t)
-	sealed(t)
+	encrypted(t)
 	so, sb := sourceOfOne(t)
 	if o != so || !bytes.Equal(b, sb) {
 		t.Errorf("offered are %+v, want %+v", so, o)

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Partitions that are made, written to and deleted leave nothing in memory or in the log, and
-// whoever waits for one is answered.
+// Partitions that are created, written and deleted leave nothing in memory or in the log, and every
+// pending request gets a response.
 func TestRemovedGroupsAreForgotten(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	for id := vsr.GroupID(1); id <= 100; id++ {

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// The files of a deleted memory topic go while a write of the log waits for the room that they take. A full log
-// starts a checkpoint, whose job on these files waits for a sync of the log.
-func TestDeletionMakesRoomForAnUnfinishedWrite(t *testing.T) {
+// The files of a deleted memory topic are removed while a log write waits for their disk space. The
+// full log starts a checkpoint, whose job on these files waits for a sync of the log.
+func TestDeletionFreesSpaceForAnUnfinishedWrite(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	data, exec := newData(t, d, func(*Config) {})
 	data.Create(memorySpec(1))

@@ -141,9 +141,9 @@ func TestCutOfSegmentsThatWasNotSynced(t *testing.T) {
 	}
 }
 
-// The sync of a directory fails during formatting, and the next process goes on. It writes
-// FORMAT and the first superblock anew: what a single node has acknowledged then is not
-// refused after a power loss.
+// A directory sync fails during formatting, and the next process continues. It rewrites FORMAT and
+// the first superblock, so that the node still starts with its acknowledged messages after a power
+// loss.
 func TestFormatOverNamesInDoubt(t *testing.T) {
 	cfg := datadir.Config{Identity: superblock.Identity{ReplicaCount: 1, Node: [16]byte{7}}, Shards: 1, WALFileSize: 64 << 10}
 	for at := 1; ; at++ {

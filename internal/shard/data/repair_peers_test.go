@@ -6,8 +6,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A replica that is away or of an earlier release costs one timeout. One that is back gets its whole time again.
-func TestWhoIsWaitedFor(t *testing.T) {
+// A replica that is down or runs an older release costs one full timeout. Once it is back, it gets
+// the full timeout again.
+func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 	const whole = 500
 	var s rangeClient
 	for i, step := range []struct {
@@ -27,7 +28,7 @@ func TestWhoIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestNoWaiterForASweepIsDropped(t *testing.T) {
+func TestNoWaiterForAFullScanIsDropped(t *testing.T) {
 	g, refused := &dataGroup{repair: groupRepair{fullScan: &fullScan{}}}, 0
 	for range 100 {
 		new(fullScanner).whenVerified(g, func(bool) { refused++ })
@@ -37,7 +38,7 @@ func TestNoWaiterForASweepIsDropped(t *testing.T) {
 	}
 }
 
-func TestShardWithoutItsGroupsDoesNotSayNothing(t *testing.T) {
+func TestShardWithoutItsGroupsSendsNoEmptyResponse(t *testing.T) {
 	m := &repairer{env: &env{groups: &groupSet{recovering: true}}} // it has no network: an answer would panic
 	m.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
 }

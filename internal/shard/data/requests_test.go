@@ -12,14 +12,9 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// While the log has no room, requests are refused at once; what was taken before is complete
-// when there is room again.
-//
-// It fails without any of these:
-//
-//   - a write that found no room is no completion
-//   - nothing new is taken while the log is full
-//   - a full disk is tried again only after a pause
+// While the log is full, new requests are refused immediately, and accepted ones complete once
+// there is space. The test also fails if a write that hit a full disk completes, or if it is
+// retried without a pause.
 func TestNothingIsTakenWhileTheLogIsFull(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})
 	d, exec := newData(t, disk, nil)
@@ -42,16 +37,16 @@ func TestNothingIsTakenWhileTheLogIsFull(t *testing.T) {
 	stored(t, d, exec, 2, 10)
 }
 
-// The same numbered send comes twice before the first is in the log: one is stored, and the
-// other is told to ask again.
+// The same idempotent send arrives twice before the first is in the log. One is stored, and the
+// other gets a retriable error.
 //
-// It fails without any of these:
+// The test fails without any of these rules:
 //
-//   - a numbered send that is under way is recognised
-//   - it is looked up again just before it gets its op
-//   - the log makes one write at a time
-//   - an op counts as held only when its write has ended
-func TestNumberedSendTwiceInFlight(t *testing.T) {
+//   - An idempotent send in flight is recognized.
+//   - It is looked up again just before it is proposed.
+//   - The log makes one write at a time.
+//   - An op counts towards the quorum only after its write has ended.
+func TestIdempotentSendTwiceInFlight(t *testing.T) {
 	for _, turn := range []bool{false, true} { // both wait for the turn, or one is in the pipeline
 		d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 		d.Create(spec(1))
@@ -70,8 +65,8 @@ func TestNumberedSendTwiceInFlight(t *testing.T) {
 	}
 }
 
-// Sends before and after a purge, all in one pipeline: a purge that is under way already lets
-// offsets begin anew. It also fails if the group does not have its ops synced.
+// Sends before and after a purge share one pipeline, so the offsets must restart while the purge is
+// still in flight. The test also fails if the group does not sync its ops.
 func TestSendsAroundAPurgeInFlight(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})
 	d, exec := newData(t, disk, nil)

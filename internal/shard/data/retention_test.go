@@ -20,8 +20,8 @@ func retainAt(d *Shard, uptime uint64) {
 	})
 }
 
-func TestNothingIsPlacedBehindASealInFlight(t *testing.T) {
-	p := newPlacing(t, spec(1))
+func TestNoDirectWriteBehindASealInFlight(t *testing.T) {
+	p := newDirectShard(t, spec(1))
 	retainAt(p.Shard, 0)
 	p.send(bulk)
 	retainAt(p.Shard, 10)
@@ -31,7 +31,7 @@ func TestNothingIsPlacedBehindASealInFlight(t *testing.T) {
 }
 
 func TestSendBeforeASealKeepsTheSegment(t *testing.T) {
-	p := newPlacing(t, spec(1))
+	p := newDirectShard(t, spec(1))
 	retainAt(p.Shard, 0)
 	p.store(1, bulk)
 	retainAt(p.Shard, 10)
@@ -74,7 +74,7 @@ func TestManySealsKeepTheBoundOfOpenFiles(t *testing.T) {
 }
 
 func TestExpiredFilesGoAfterAFailedCheckpoint(t *testing.T) {
-	p := newPlacing(t, spec(1))
+	p := newDirectShard(t, spec(1))
 	p.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpCreate, Match: func(n string) bool { return strings.Contains(n, "checkpoint") }})
 	for _, uptime := range []uint64{0, 10, 20} {
 		retainAt(p.Shard, uptime)
@@ -87,7 +87,7 @@ func TestExpiredFilesGoAfterAFailedCheckpoint(t *testing.T) {
 }
 
 func TestDropsShareACheckpoint(t *testing.T) {
-	p := newPlacing(t, spec(1))
+	p := newDirectShard(t, spec(1))
 	before := p.ckpt.number
 	for generation := range uint64(dropCheckpointTicks) {
 		p.store(1, 10)
@@ -101,7 +101,7 @@ func TestDropsShareACheckpoint(t *testing.T) {
 }
 
 func TestStoreFromBeforeAPurgeIsRefused(t *testing.T) {
-	p := newPlacing(t, spec(1))
+	p := newDirectShard(t, spec(1))
 	p.Purge(1, 1, func() {})
 	p.store(1, 10)
 	p.drive()
@@ -142,7 +142,7 @@ func TestManyGroupsAreRarelySearched(t *testing.T) {
 func TestBusyGroupDoesNotStarveACheckpoint(t *testing.T) {
 	busy := spec(1)
 	busy.MessagesToSave = 1
-	p := newPlacing(t, busy)
+	p := newDirectShard(t, busy)
 	p.holds = func(l sched.Queue) bool { return l == sched.QueueSegments }
 	p.store(1, 10)
 	p.drive()

@@ -13,7 +13,7 @@ import (
 
 func summed(b []byte) []byte { return binary.LittleEndian.AppendUint64(bytes.Clone(b), xxh3.Hash(b)) }
 
-func TestScrubPlaceBytes(t *testing.T) {
+func TestScrubProgressBytes(t *testing.T) {
 	at := segment.Position{Generation: 4, Base: 5, Pos: 6, Offset: 7}
 	p := scrubProgress{began: 1, ended: 2, group: 3, cursor: cursor{at, 8}, ranges: []savedRange{{9, at, true}}}
 	want, _ := binary.Append([]byte("GALGOSC1"), binary.LittleEndian, []uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 4, 5, 6, 7, 1})
@@ -26,7 +26,7 @@ func TestScrubPlaceBytes(t *testing.T) {
 	}
 }
 
-func FuzzDecodeScrubPlace(f *testing.F) {
+func FuzzDecodeScrubProgress(f *testing.F) {
 	f.Add(append([]byte(scrubMagic), make([]byte, 16+2*scrubRow)...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if p := decodeScrubProgress(summed(b)); !reflect.DeepEqual(decodeScrubProgress(p.append(nil)), p) {

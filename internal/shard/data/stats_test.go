@@ -2,7 +2,7 @@ package data
 
 import "testing"
 
-func TestFiguresWakeNoGroup(t *testing.T) {
+func TestStatsWakeNoGroup(t *testing.T) {
 	d, _ := sleeping(t, 4)
 	d.Tick()
 	if f := d.Stats(); len(f.Groups) != 4 {

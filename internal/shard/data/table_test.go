@@ -119,8 +119,8 @@ func TestTableThatWasNotPaired(t *testing.T) {
 	}
 }
 
-// readTable takes the table of this cluster and shard whose checksum the log names. Any
-// other, and a missing one, is refused by the name of the file.
+// tableStore.read accepts only the table of this cluster and shard with the checksum that the log
+// names. For any other or a missing one, the error names the file.
 func TestTableMustBeTheOneNamed(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})
 	d, _ := newData(t, disk, nil)

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// Who watches a group is woken once: when enough has arrived, or when the group is gone.
+// A watch wakes exactly once: when enough bytes have arrived, or when the group is removed.
 func TestWatch(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))

@@ -47,9 +47,8 @@ func TestFormatRefusesKeys(t *testing.T) {
 	}
 }
 
-// FORMAT names the current key, so that an older one can be dropped when nothing is sealed
-// under it any more. On a full disk the node starts all the same, and the next start writes
-// it.
+// FORMAT names the current key, so that an older key can be dropped once nothing is encrypted with
+// it. On a full disk the node still starts, and the next start writes FORMAT.
 func TestFormatFollowsTheKey(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	format := func(fills ...byte) error {

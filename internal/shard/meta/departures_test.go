@@ -5,10 +5,9 @@ import (
 	"testing"
 )
 
-// A life of a replica is over when a later one was heard of, or when nothing was heard for
-// long enough by a primary that has led for as long. A late message of an earlier life is no
-// sign of the later one.
-func TestWhichLivesAreOver(t *testing.T) {
+// A boot of a node has ended if a later boot has been heard from, or after a silence during which
+// this replica was the primary. A delayed message from an earlier boot does not end the silence.
+func TestWhichBootsHaveEnded(t *testing.T) {
 	const timeout = 100
 	var a liveness
 	for _, tt := range []struct {

@@ -14,8 +14,9 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// If this fails, nodes of two releases take each other for damaged. Where only the encoding has
-// changed, raise HashVersion. Where an op has another effect, it needs another operation.
+// If this test fails, nodes of two releases would consider each other's state corrupt. If only the
+// encoding has changed, raise replica.HashVersion. If an op has a different effect, it needs a new
+// operation.
 func TestHashesOfThisVersion(t *testing.T) {
 	root, err := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 8}}.Encode()
 	if err != nil {
@@ -40,7 +41,8 @@ func TestHashesOfThisVersion(t *testing.T) {
 	}
 }
 
-// partitionWithProducers has 70 numbered sends of each, and a stored offset.
+// partitionWithProducers returns a partition with 70 idempotent sends from each producer, and a
+// committed offset.
 func partitionWithProducers(t testing.TB, producers uint64) *partition.Machine {
 	m, err := partition.New(partition.Config{Config: segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // Each verdict of the client table has one answer to the client.
-func TestAnswersOfTheClientTable(t *testing.T) {
+func TestResponsesOfTheClientTable(t *testing.T) {
 	for _, c := range []struct {
 		kind  metadata.VerdictKind
 		op    schema.Operation
