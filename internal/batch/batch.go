@@ -15,7 +15,7 @@ var le = binary.LittleEndian
 
 // ErrDamaged is wrapped by every error for a batch that fails validation. Such an error also
 // carries CodeInvalidFormat.
-var ErrDamaged = errors.New("batch: damaged")
+var ErrDamaged = errors.New("batch: corrupt")
 
 var invalidFormat = &galgo.Error{Code: galgo.CodeInvalidFormat}
 

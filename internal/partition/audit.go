@@ -17,13 +17,13 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 	case c.Low != o.Low || c.Next != o.Next:
 		return fmt.Sprintf("messages: offsets %d to %d and %d to %d", c.Low, c.Next, o.Low, o.Next)
 	case c.deleted != o.deleted:
-		return fmt.Sprintf("trimmed messages: %d and %d", c.deleted, o.deleted)
+		return fmt.Sprintf("deleted records: %d and %d", c.deleted, o.deleted)
 	case !slices.Equal(c.Segments, o.Segments):
 		return "the bounds of segments"
 	case !slices.Equal(c.consumers, o.consumers):
 		return "stored offsets"
 	case !slices.Equal(c.ownerEpochs, o.ownerEpochs):
-		return "claims of consumer groups' members"
+		return "owner epochs of consumer groups"
 	case string(c.Append(nil)) != string(o.Append(nil)):
 		return "producers"
 	}
@@ -51,9 +51,9 @@ func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base u
 	s.table.record(op, client, number, base)
 	switch verdict {
 	case Duplicate:
-		return fmt.Errorf("op %d stores number %d of client %v at offset %d, which is at offset %d already", op, number, client, base, first)
+		return fmt.Errorf("op %d stores request %d of client %v at offset %d, but that request is at offset %d already", op, number, client, base, first)
 	case TooOld:
-		return fmt.Errorf("op %d stores number %d of client %v at offset %d, which is too old to be told from one that is stored", op, number, client, base)
+		return fmt.Errorf("op %d stores request %d of client %v at offset %d, but that request is too old to be checked for a duplicate", op, number, client, base)
 	}
 	return nil
 }

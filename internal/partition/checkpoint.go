@@ -185,7 +185,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	}
 	segments, consumers, producers, ownerEpochs := le.Uint32(b[72:]), le.Uint32(b[76:]), le.Uint32(b[80:]), le.Uint32(b[84:])
 	if segments > SegmentsMax || consumers > ConsumersMax || producers > ProducersMax || ownerEpochs > ownerEpochsMax {
-		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d tenures are above the limits", ErrCheckpoint, segments, consumers, producers, ownerEpochs)
+		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d owner epochs exceed the limits", ErrCheckpoint, segments, consumers, producers, ownerEpochs)
 	}
 	d := decoder{rest: b[checkpointHeader : len(b)-checkpointTrailer]}
 	c.Segments = d.segments(segments)
@@ -199,7 +199,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		d.raised(c)
 	}
 	if d.bad || len(d.rest) > 0 {
-		return nil, fmt.Errorf("%w: group %d op %d: sections do not fill it, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
+		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
 	}
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("%w: group %d op %d: %v", ErrCheckpoint, c.Group, c.Op, err)
@@ -217,7 +217,7 @@ func checkFrame(b []byte) error {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
 	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointRaised {
-		return fmt.Errorf("%w: version %d, this program knows up to %d", ErrCheckpoint, got, checkpointRaised)
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointRaised)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: %d bytes, want %d", ErrCheckpoint, len(b), got)
@@ -341,7 +341,7 @@ func (c *Checkpoint) Validate() error {
 		return err
 	}
 	if c.deleted > c.Next-c.Low {
-		return fmt.Errorf("%d of %d messages are hidden", c.deleted, c.Next-c.Low)
+		return fmt.Errorf("%d of %d messages are deleted", c.deleted, c.Next-c.Low)
 	}
 	return c.validateTables()
 }
@@ -357,7 +357,7 @@ func (c *Checkpoint) validateTables() error {
 	}
 	for i, t := range c.ownerEpochs {
 		if i > 0 && t.key <= c.ownerEpochs[i-1].key {
-			return fmt.Errorf("tenure %d is out of order", i)
+			return fmt.Errorf("owner epoch %d is out of order", i)
 		}
 	}
 	clients := make(map[galgo.ClientID]struct{}, len(c.producers))
@@ -375,11 +375,11 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 			return fmt.Errorf("producer %v: last op %d is out of order", p.client, p.lastOp)
 		}
 		if _, twice := clients[p.client]; twice {
-			return fmt.Errorf("producer %v comes twice", p.client)
+			return fmt.Errorf("producer %v appears twice", p.client)
 		}
 		clients[p.client] = struct{}{}
 		if !p.anyForgotten && p.floor != 0 {
-			return fmt.Errorf("producer %v has a floor %d it does not know", p.client, p.floor)
+			return fmt.Errorf("producer %v has floor %d, but its flag says that it has none", p.client, p.floor)
 		}
 		for _, s := range p.ring {
 			if s.base >= c.Next {

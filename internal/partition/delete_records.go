@@ -23,7 +23,7 @@ func AppendDeleteRecords(b []byte, below uint64) []byte {
 // DecodeDeleteRecords reads the body of OpDeleteRecords.
 func DecodeDeleteRecords(b []byte) (below uint64, err error) {
 	if len(b) != deleteRecordsSize {
-		return 0, fmt.Errorf("partition: trim body has %d bytes, want %d", len(b), deleteRecordsSize)
+		return 0, fmt.Errorf("partition: delete records body has %d bytes, want %d", len(b), deleteRecordsSize)
 	}
 	return binary.LittleEndian.Uint64(b), nil
 }

@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-func (r *rig) trim(below uint64) galgo.Code {
+func (r *rig) deleteRecords(below uint64) galgo.Code {
 	return r.apply(Entry{Operation: OpDeleteRecords, Body: AppendDeleteRecords(nil, below)}).Code
 }
 
@@ -19,7 +19,7 @@ func TestTrimIsExact(t *testing.T) {
 		for range all / 3 {
 			r.send(3, 40)
 		}
-		if r.trim(all+1) != galgo.CodeInvalidOffset || r.trim(below) != galgo.CodeOK || r.trim(below/2) != galgo.CodeOK {
+		if r.deleteRecords(all+1) != galgo.CodeInvalidOffset || r.deleteRecords(below) != galgo.CodeOK || r.deleteRecords(below/2) != galgo.CodeOK {
 			t.Fatal("wrong answers")
 		}
 		for _, where := range []string{"memory", "files"} {
@@ -47,7 +47,7 @@ func TestTrimIsExact(t *testing.T) {
 func TestTrimGolden(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(3, 1)
-	r.trim(DeleteAllRecords)
+	r.deleteRecords(DeleteAllRecords)
 	b := r.m.State().Append(nil)
 	got := hex.EncodeToString(append(append(AppendDeleteRecords([]byte{OpDeleteRecords}, 0x0102), b[:8]...), b[len(b)-16:len(b)-8]...))
 	if got != "a50201000000000000"+"4750434b02000000"+"0300000000000000" {
@@ -55,7 +55,7 @@ func TestTrimGolden(t *testing.T) {
 	}
 	for _, deleted := range []byte{0, 4} {
 		b[len(b)-16] = deleted
-		if _, err := DecodeCheckpoint(reseal(b)); err == nil {
+		if _, err := DecodeCheckpoint(withChecksum(b)); err == nil {
 			t.Errorf("%d of 3 messages are hidden", deleted)
 		}
 	}

@@ -61,7 +61,7 @@ const (
 )
 
 func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	good := r.m.State().Append(nil)
 	for at := range good {
 		bad := bytes.Clone(good)
@@ -85,7 +85,7 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 
 // Each case is a checkpoint with a right checksum and one value that no machine can have.
 func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
-	spoils := map[string]func(c *Checkpoint){
+	corruptions := map[string]func(c *Checkpoint){
 		"gap between segments":      func(c *Checkpoint) { c.Segments[1].Base++ },
 		"segment ends before start": func(c *Checkpoint) { c.Segments[0].Last = c.Segments[0].Base - 1 },
 		"segment without index":     func(c *Checkpoint) { c.Segments[0].Entries = 0 },
@@ -111,15 +111,15 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 		"number beyond the end":    func(c *Checkpoint) { c.producers[0].ring[0].base = c.Next },
 		"floor that is not known":  func(c *Checkpoint) { c.producers[0].floor = 1 },
 	}
-	for what, spoil := range spoils {
-		r, _ := settledRig(t)
+	for what, corrupt := range corruptions {
+		r, _ := checkpointedRig(t)
 		r.sendAs(galgo.ClientID{1}, 1, 1, 8)
 		r.send(1, 8)
 		c := r.m.State()
 		if _, err := DecodeCheckpoint(c.Append(nil)); err != nil {
 			t.Fatalf("a sound checkpoint: %v", err)
 		}
-		spoil(c)
+		corrupt(c)
 		if _, err := DecodeCheckpoint(c.Append(nil)); !errors.Is(err, ErrCheckpoint) {
 			t.Errorf("%s: %v, want ErrCheckpoint", what, err)
 		}
@@ -139,7 +139,7 @@ func TestCheckpointWithAProducerTooMany(t *testing.T) {
 	}
 	b := r.m.State().Append(nil)
 	binary.LittleEndian.PutUint32(b[80:], 2)
-	if _, err := DecodeCheckpoint(reseal(b)); !errors.Is(err, ErrCheckpoint) {
+	if _, err := DecodeCheckpoint(withChecksum(b)); !errors.Is(err, ErrCheckpoint) {
 		t.Errorf("%v, want ErrCheckpoint", err)
 	}
 }
@@ -156,7 +156,7 @@ func FuzzDecodeCheckpoint(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		tryCheckpoint(t, b)
 		if len(b) >= checkpointHeader+checkpointTrailer { // past the frame
-			tryCheckpoint(t, reseal(bytes.Clone(b)))
+			tryCheckpoint(t, withChecksum(bytes.Clone(b)))
 		}
 	})
 }
@@ -201,9 +201,9 @@ func FuzzDecodeBodies(f *testing.F) {
 // Each case is a checkpoint with a wrong header, length, count or reserved byte. It is refused
 // although its checksum is right.
 func TestCheckpointFrame(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	good := r.m.State().Append(nil)
-	resealed := func(change func(b []byte) []byte) []byte { return reseal(change(bytes.Clone(good))) }
+	resealed := func(change func(b []byte) []byte) []byte { return withChecksum(change(bytes.Clone(good))) }
 	le := binary.LittleEndian
 	for name, c := range map[string]struct {
 		in   []byte

@@ -391,16 +391,16 @@ func fuzzRig(t tb) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// reseal gives b the length and the checksum that its other bytes ask for.
-func reseal(b []byte) []byte {
+// withChecksum gives b the length and the checksum that its other bytes ask for.
+func withChecksum(b []byte) []byte {
 	binary.LittleEndian.PutUint64(b[8:], uint64(len(b)))
 	end := len(b) - checkpointTrailer
 	binary.LittleEndian.PutUint64(b[end:], xxh3.Hash(b[:end]))
 	return b
 }
 
-// settledRig has several segments and a checkpoint of them, and no batch in memory.
-func settledRig(t *testing.T) (*rig, *memdisk.Disk) {
+// checkpointedRig has several segments and a checkpoint of them, and no batch in memory.
+func checkpointedRig(t *testing.T) (*rig, *memdisk.Disk) {
 	t.Helper()
 	d := newDisk()
 	r := newRig(t, smallConfig(d))

@@ -42,16 +42,16 @@ func sendOf(client galgo.ClientID, number uint64) sendID {
 }
 
 // indexKey adds an entry to byKey if it has an idempotency key.
-func (t *producers) indexKey(p *producer) {
+func (t *producers) indexKey(p *producerEntry) {
 	if key := p.key(); key != 0 {
 		if t.byKey == nil {
-			t.byKey = map[uint64]*producer{}
+			t.byKey = map[uint64]*producerEntry{}
 		}
 		t.byKey[key] = p
 	}
 }
 
-func (p *producer) key() uint64 {
+func (p *producerEntry) key() uint64 {
 	if len(p.ring) == 0 {
 		return 0
 	}

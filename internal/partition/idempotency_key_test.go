@@ -9,9 +9,9 @@ import (
 func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
 	table := newProducers(4, 4) // one guest; the others are retired
 	table.retired = newRetiredProducers()
-	table.record(1, guest(1), 1, 10) // below level 3
-	table.record(2, guest(2), KeyedNumber(7), 20)
-	table.record(3, guest(3), KeyedNumber(8), 30)
+	table.record(1, sessionless(1), 1, 10) // below level 3
+	table.record(2, sessionless(2), KeyedNumber(7), 20)
+	table.record(3, sessionless(3), KeyedNumber(8), 30)
 	loaded := newProducers(4, 4)
 	loaded.load(table.export())
 	loaded.retired = table.retired.export().load()
@@ -21,14 +21,14 @@ func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
 		verdict Verdict
 		base    uint64
 	}{
-		{guest(1), KeyedNumber(6), Duplicate, 10},
-		{guest(2), 1, Duplicate, 20},
-		{guest(2), KeyedNumber(7), Duplicate, 20},
-		{guest(2), KeyedNumber(7) + 1, Fresh, 0},
-		{guest(9), KeyedNumber(7), Reused, 0},
-		{guest(9), KeyedNumber(8) + 1, Reused, 0},
-		{guest(9), KeyedNumber(9), Fresh, 0},
-		{guest(9), 1, Fresh, 0},
+		{sessionless(1), KeyedNumber(6), Duplicate, 10},
+		{sessionless(2), 1, Duplicate, 20},
+		{sessionless(2), KeyedNumber(7), Duplicate, 20},
+		{sessionless(2), KeyedNumber(7) + 1, Fresh, 0},
+		{sessionless(9), KeyedNumber(7), Reused, 0},
+		{sessionless(9), KeyedNumber(8) + 1, Reused, 0},
+		{sessionless(9), KeyedNumber(9), Fresh, 0},
+		{sessionless(9), 1, Fresh, 0},
 		{galgo.ClientID{9}, KeyedNumber(7), Fresh, 0},
 	} {
 		for _, table := range []*producers{&table, &loaded} {
@@ -38,7 +38,7 @@ func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
 		}
 	}
 	table.retired.expire(retiredSessionlessKept)
-	if verdict, _ := table.check(guest(9), KeyedNumber(7)); verdict != Fresh {
+	if verdict, _ := table.check(sessionless(9), KeyedNumber(7)); verdict != Fresh {
 		t.Errorf("verdict %d for a key that is forgotten", verdict)
 	}
 }

@@ -236,14 +236,14 @@ func TestApplyPanicsOnABrokenLog(t *testing.T) {
 			*e = Entry{Op: e.Op, Operation: OpStoreOffset, Body: make([]byte, StoreOffsetSize)}
 		},
 	}
-	for name, spoil := range cases {
+	for name, corrupt := range cases {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, smallConfig(newDisk()))
 			r.send(1, 8)
 			body := makeBatch(t, 9, 1, 8)
 			r.time += 10
 			e := Entry{Op: r.m.Op() + 1, Timestamp: r.time, Operation: OpSend, Offset: r.m.Frontier().Stamp(body, r.time), Body: body}
-			spoil(r, &e)
+			corrupt(r, &e)
 			defer func() {
 				if recover() == nil {
 					t.Fatalf("applied %+v", e)
@@ -311,9 +311,9 @@ func TestConfigLimits(t *testing.T) {
 		"producers":     func(c *Config) { c.Producers = -1 },
 		"producer ring": func(c *Config) { c.ProducerRing = ProducerRingMax + 1 },
 	}
-	for name, spoil := range bad {
+	for name, corrupt := range bad {
 		cfg := smallConfig(newDisk())
-		spoil(&cfg)
+		corrupt(&cfg)
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%s: accepted %+v", name, cfg)
 		}

@@ -336,9 +336,9 @@ func TestReadAheadFollowsTheState(t *testing.T) {
 			r.store(next.Kind, next.Key, 0, false)
 			next.Strategy = galgo.FromNext()
 		}, true},
-		"records deleted": {func(r *rig, _ *PollRequest) { r.trim(2) }, false},
+		"records deleted": {func(r *rig, _ *PollRequest) { r.deleteRecords(2) }, false},
 	} {
-		r, _ := settledRig(t)
+		r, _ := checkpointedRig(t)
 		req := PollRequest{Strategy: galgo.FromFirst(), Count: 1, Kind: galgo.ConsumerSingle, Key: 2}
 		var p Plan
 		var reply Reply

@@ -29,7 +29,7 @@ func TestRefusals(t *testing.T) {
 			c.consumers, cfg.Consumers = append(c.consumers, storedOffset{2, 9, 1, 0}), 1
 		}},
 	} {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		c, logFrom := r.recovered()
 		tc.change(&r.cfg, c)
 		before := d.Clone()

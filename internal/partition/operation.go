@@ -133,7 +133,7 @@ func (c Fence) Append(b []byte) []byte {
 // DecodeFence reads the body of OpFence.
 func DecodeFence(b []byte) (Fence, error) {
 	if len(b) != FenceSize {
-		return Fence{}, fmt.Errorf("partition: claim body has %d bytes, want %d", len(b), FenceSize)
+		return Fence{}, fmt.Errorf("partition: fence body has %d bytes, want %d", len(b), FenceSize)
 	}
 	return Fence{Key: binary.LittleEndian.Uint32(b), OwnerEpoch: binary.LittleEndian.Uint64(b[4:])}, nil
 }
@@ -182,9 +182,9 @@ func DecodeSeal(b []byte) (base uint64, err error) {
 
 // checkOwnerEpoch rejects an owner epoch for a single consumer. Only members of consumer groups
 // take partitions over from each other.
-func checkOwnerEpoch(k galgo.ConsumerKind, tenure uint64) error {
-	if k == galgo.ConsumerSingle && tenure != 0 {
-		return fmt.Errorf("partition: single consumer with tenure %d, which only members of groups have", tenure)
+func checkOwnerEpoch(k galgo.ConsumerKind, epoch uint64) error {
+	if k == galgo.ConsumerSingle && epoch != 0 {
+		return fmt.Errorf("partition: single consumer with owner epoch %d; only members of consumer groups have one", epoch)
 	}
 	return checkKind(k)
 }

@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-func (r *rig) claim(key uint32, epoch uint64) galgo.Code {
+func (r *rig) fence(key uint32, epoch uint64) galgo.Code {
 	return r.apply(Entry{Operation: OpFence, Body: Fence{key, epoch}.Append(nil)}).Code
 }
 
@@ -42,12 +42,12 @@ func TestClaimsEndOlderTenures(t *testing.T) {
 		}
 	}
 	want("stored without any claim", r.storeAs(3, 2), galgo.CodeOK, 2)
-	want("claimed", r.claim(1, 5), galgo.CodeOK, 2)
+	want("claimed", r.fence(1, 5), galgo.CodeOK, 2)
 	want("stored by who had it before", r.storeAs(4, 7), galgo.CodeResourceNotFound, 2)
 	want("deleted by who had it before", r.deleteAs(4), galgo.CodeResourceNotFound, 2)
 	want("stored by who claimed it", r.storeAs(5, 6), galgo.CodeOK, 6)
-	want("claimed again", r.claim(1, 5), galgo.CodeOK, 6)
-	want("claimed by who had it before", r.claim(1, 4), galgo.CodeResourceNotFound, 6)
+	want("claimed again", r.fence(1, 5), galgo.CodeOK, 6)
+	want("claimed by who had it before", r.fence(1, 4), galgo.CodeResourceNotFound, 6)
 	want("stored by who has it since then", r.storeAs(6, 5), galgo.CodeOK, 5)
 	want("a single consumer's is another matter", r.store(galgo.ConsumerSingle, 1, 9, false), galgo.CodeOK, 5)
 	want("stored by who claimed it, after another's store", r.storeAs(5, 9), galgo.CodeResourceNotFound, 5)

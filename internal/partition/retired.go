@@ -74,7 +74,7 @@ func (t *producers) forgetRetired(now, kept uint64) {
 
 // put retires a producer, and keeps only its newest sends. A retry of an older send gets the
 // verdict TooOld.
-func (r *retiredProducers) put(p *producer) {
+func (r *retiredProducers) put(p *producerEntry) {
 	if r == nil {
 		return
 	}
@@ -94,7 +94,7 @@ func (r *retiredProducers) put(p *producer) {
 
 // take removes and returns the entry of a retired client that sends again. For an unknown client it
 // returns a new entry.
-func (r *retiredProducers) take(client galgo.ClientID) *producer {
+func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 	if r != nil {
 		t := r.tableOf(client)
 		if p := t.byClient[client]; p != nil {
@@ -103,7 +103,7 @@ func (r *retiredProducers) take(client galgo.ClientID) *producer {
 			return p
 		}
 	}
-	return &producer{client: client}
+	return &producerEntry{client: client}
 }
 
 // AdmitsProducer reports whether an idempotent send of a client may be stored at time now. A new

@@ -45,7 +45,7 @@ func TestFullTableOfRetiredProducers(t *testing.T) {
 		m.producers.record(n+1, client(n), 1, n)
 	}
 	stranger := client(1 << 40)
-	if m.AdmitsProducer(stranger, RetiredKeptLeast-1, false) || !m.AdmitsProducer(stranger, RetiredKeptLeast, false) || !m.AdmitsProducer(client(0), 1, false) || !m.AdmitsProducer(guest(1), 1, false) {
+	if m.AdmitsProducer(stranger, RetiredKeptLeast-1, false) || !m.AdmitsProducer(stranger, RetiredKeptLeast, false) || !m.AdmitsProducer(client(0), 1, false) || !m.AdmitsProducer(sessionless(1), 1, false) {
 		t.Error("want only a new client refused, and only while the oldest one may repeat a send")
 	}
 	if m.producers.retired.expire(retiredKept - 1); m.producers.find(client(0)) == nil {

@@ -57,7 +57,8 @@ func (s Sequence) verdictAfter(last Sequence) Verdict {
 // evicted, so it may start at any sequence number, unless the send is known to follow another; see
 // SendRequest.Follows.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
-	if v, base = m.CheckIdempotent(client, uint64(s)); v != Fresh {
+	v, base = m.CheckIdempotent(client, uint64(s))
+	if v != Fresh {
 		return v, base
 	}
 	if last, inFlight := m.frontier.sequences[client]; inFlight {
@@ -73,7 +74,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 }
 
 // last returns the newest send of a producer.
-func (p *producer) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
+func (p *producerEntry) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
 
 func (f *Frontier) noteSequence(client galgo.ClientID, s Sequence) {
 	if f.sequences == nil {

@@ -54,12 +54,12 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 
 // Snapshot copies all values.
 func (s *Stats) Snapshot() Snapshot {
-	waking, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
-	arrived := s.arrived.Load()                                                             // read early too, so that a fetch which waits for more bytes has seen these
+	revalidating, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
+	arrived := s.arrived.Load()                                                                   // read early too, so that a fetch which waits for more bytes has seen these
 	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
-		Arrived: arrived, Applied: applied, Behind: waking || expected > applied,
+		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
 	if s.usage != nil {

@@ -14,15 +14,15 @@ import (
 
 // groupCopy is one directory's copy of a consensus group.
 type groupCopy struct {
-	*replica
+	*directory
 	*shard.Audit
 }
 
 // compareSnapshots compares the metadata snapshots of the same op: they must have equal bytes.
 func (r *run) compareSnapshots() {
-	for i, p := range r.replicas {
+	for i, p := range r.directories {
 		for op, sum := range p.snapshots {
-			for _, q := range r.replicas[:i] {
+			for _, q := range r.directories[:i] {
 				if other, ok := q.snapshots[op]; ok && other != sum && !p.givenUp && !q.givenUp {
 					r.problem(vsr.MetadataGroup, "the snapshots of op %d differ: %s", op, sums(map[string]snapshot.Sum{p.name: sum, q.name: other}))
 				}
@@ -70,7 +70,7 @@ func (r *run) compareGroup(all []*groupCopy) Group {
 	switch {
 	case len(r.report.Problems) > before:
 		g.Verdict = Differs
-	case len(r.replicas) == 1:
+	case len(r.directories) == 1:
 		g.Verdict = Alone
 	}
 	return g

@@ -36,7 +36,7 @@ func (c *cursor) step() {
 	var err error
 	if c.record, c.at, err = c.reader.Next(); err != nil {
 		if errors.Is(err, disk.ErrNotExist) {
-			err = fmt.Errorf("%w; the checkpoint names it: replace this replica's disk", err)
+			err = fmt.Errorf("%w; the checkpoint lists this file: replace this replica's disk", err)
 		}
 		c.problem("%v", err)
 	}
@@ -95,7 +95,7 @@ func (r *run) agree(a *cursor, live []*cursor) bool {
 		switch {
 		case a == b:
 		case b.base() != a.base() && b.started:
-			r.problem(a.Group, "at offset %d batches differ: %s has one in %v, %s goes on at offset %d in %v", a.base(), a.name, a.at, b.name, b.base(), b.at)
+			r.problem(a.Group, "at offset %d batches differ: %s has one in %v, but %s continues at offset %d in %v", a.base(), a.name, a.at, b.name, b.base(), b.at)
 			return false
 		case b.base() != a.base(): // b has already dropped these messages
 		case !bytes.Equal(a.record, b.record):
@@ -103,7 +103,7 @@ func (r *run) agree(a *cursor, live []*cursor) bool {
 			r.problem(a.Group, "the batches at offset %d differ from their byte %d on: %s in %v, %s in %v", a.base(), n, a.name, a.at, b.name, b.at)
 			return false
 		case path.Base(a.at.File) != path.Base(b.at.File) || a.at.Pos != b.at.Pos:
-			r.problem(a.Group, "the batch at offset %d lies in another place: %s has it in %v, %s in %v", a.base(), a.name, a.at, b.name, b.at)
+			r.problem(a.Group, "the batch at offset %d is at different file positions: %s has it in %v, %s in %v", a.base(), a.name, a.at, b.name, b.at)
 			return false
 		}
 	}

@@ -19,26 +19,27 @@ import (
 // verifies them as Run does. It writes to their disks. Each step depends on the repairs of the
 // previous step, so each step opens the directories again.
 func Repair(ctx context.Context, sources []Source) (*Report, error) {
-	var mended []Problem
-	for _, step := range []func(*run) error{(*run).mendCopies, (*run).mendLogs, (*run).mendPartitions} {
+	var repaired []Problem
+	for _, step := range []func(*run) error{(*run).repairCopies, (*run).repairLogs, (*run).repairPartitions} {
 		r := &run{ctx: ctx}
 		for _, s := range sources {
-			p := newReplica(s)
+			p := newDirectory(s)
 			p.examine()
-			r.replicas = append(r.replicas, p)
+			r.directories = append(r.directories, p)
 		}
 		err := r.requireOneCluster()
 		if err == nil {
 			err = step(r)
 		}
 		r.close()
-		if mended = append(mended, r.report.Mended...); err != nil {
-			return nil, fmt.Errorf("repair, after %d files were mended: %w", len(mended), err)
+		repaired = append(repaired, r.report.Mended...)
+		if err != nil {
+			return nil, fmt.Errorf("repair failed after %d files were repaired: %w", len(repaired), err)
 		}
 	}
 	report, err := Run(ctx, sources)
 	if report != nil {
-		report.Mended = mended
+		report.Mended = repaired
 	}
 	return report, err
 }
@@ -47,11 +48,11 @@ func Repair(ctx context.Context, sources []Source) (*Report, error) {
 // reports that, but in a repair, a second directory of the same replica would count as a second
 // vote.
 func (r *run) requireOneCluster() error {
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		p.problems = nil
 	}
 	r.checkOneCluster()
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		if len(p.problems) > 0 {
 			return errors.New(p.problems[0].String())
 		}
@@ -59,45 +60,47 @@ func (r *run) requireOneCluster() error {
 	return r.ctx.Err()
 }
 
-func (r *run) mended(p *replica, found ...corruption.Finding) {
+func (r *run) noteRepaired(p *directory, found ...corruption.Finding) {
 	for _, f := range found {
 		r.report.Mended = append(r.report.Mended, Problem{Directory: p.name, What: f.File + ": " + f.Detail})
 	}
 }
 
-func (r *run) mendCopies() error {
-	for _, p := range r.replicas {
+func (r *run) repairCopies() error {
+	for _, p := range r.directories {
 		found, _ := datadir.RepairCopies(p.source) // Run reports any corruption that remains
-		r.mended(p, found...)
+		r.noteRepaired(p, found...)
 	}
 	return nil
 }
 
-func (r *run) mendLogs() error {
-	known := slices.DeleteFunc(slices.Clone(r.replicas), func(p *replica) bool { return !p.identified || p.id.ReplicaCount == 1 })
+func (r *run) repairLogs() error {
+	known := slices.DeleteFunc(slices.Clone(r.directories), func(p *directory) bool { return !p.identified || p.id.ReplicaCount == 1 })
 	var all []data.Stopped
 	for _, p := range known {
 		all = append(all, data.Stopped{Disk: p.source, Vault: p.vault, Identity: p.id, Shards: p.shards})
 	}
 	for i, p := range known {
 		found, err := data.RepairLogs(all[i], slices.Concat(all[:i], all[i+1:]))
-		if r.mended(p, found...); err != nil {
+		r.noteRepaired(p, found...)
+		if err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 	}
 	return nil
 }
 
-func (r *run) mendPartitions() error {
-	if r.compareMetadata(); len(r.report.Problems) > 0 { // two different clusters may have the same name
-		return fmt.Errorf("the directories do not have one history: %v", r.report.Problems[0])
+func (r *run) repairPartitions() error {
+	r.compareMetadata()
+	if len(r.report.Problems) > 0 { // two different clusters may have the same name
+		return fmt.Errorf("the directories have different metadata histories: %v", r.report.Problems[0])
 	}
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		p.openPartitions()
 	}
 	for _, id := range r.groups() {
-		for _, p := range r.replicas {
-			if err := r.mendPartition(p, id); err != nil {
+		for _, p := range r.directories {
+			if err := r.repairPartition(p, id); err != nil {
 				return fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
@@ -105,27 +108,27 @@ func (r *run) mendPartitions() error {
 	return nil
 }
 
-func (r *run) mendPartition(p *replica, id vsr.GroupID) error {
+func (r *run) repairPartition(p *directory, id vsr.GroupID) error {
 	a := p.partitions[id]
 	if a == nil {
 		return nil
 	}
 	for _, s := range a.Machine.Store().Manifest().Segments {
 		at := segment.Position{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
-		if err := r.mendSegment(p, a, at); err != nil {
+		if err := r.repairSegment(p, a, at); err != nil {
 			return err
 		}
 		index, _ := a.Machine.Store().Scan(at).On(p.source).CheckIndex() // Run reports a log that is still corrupt
-		if err := r.write(p, a, index, "made anew from its segment"); err != nil {
+		if err := r.write(p, a, index, "index rebuilt from its segment"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *run) mendSegment(p *replica, a *shard.Audit, at segment.Position) error {
+func (r *run) repairSegment(p *directory, a *shard.Audit, at segment.Position) error {
 	for x := a.Machine.Store().Scan(at).On(p.source); at.Pos < x.End() && r.ctx.Err() == nil; {
-		j, err := x.Vote(r.hear(p, a, at))
+		j, err := x.Vote(r.collectCopies(p, a, at))
 		if err == nil {
 			err = r.write(p, a, j.Patches, j.Fault)
 		}
@@ -137,9 +140,9 @@ func (r *run) mendSegment(p *replica, a *shard.Audit, at segment.Position) error
 	return r.ctx.Err()
 }
 
-func (r *run) hear(p *replica, a *shard.Audit, at segment.Position) segment.VoteInput {
+func (r *run) collectCopies(p *directory, a *shard.Audit, at segment.Position) segment.VoteInput {
 	h := segment.VoteInput{From: at, Replicas: int(p.id.ReplicaCount)}
-	for _, o := range r.replicas {
+	for _, o := range r.directories {
 		theirs := o.partitions[a.Group]
 		if o == p || theirs == nil || theirs.Incarnation != a.Incarnation {
 			continue
@@ -153,7 +156,7 @@ func (r *run) hear(p *replica, a *shard.Audit, at segment.Position) segment.Vote
 	return h
 }
 
-func (r *run) write(p *replica, a *shard.Audit, patches []segment.Patch, what string) error {
+func (r *run) write(p *directory, a *shard.Audit, patches []segment.Patch, what string) error {
 	a.Machine.Store().Patch(patches)
 	j := a.Machine.Store().NextRepair()
 	if j == nil {
@@ -162,7 +165,7 @@ func (r *run) write(p *replica, a *shard.Audit, patches []segment.Patch, what st
 	err := j.RunOn(p.source)
 	a.Machine.Store().RepairDone(j, err)
 	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
-		r.mended(p, corruption.Finding{File: j.File, Detail: what})
+		r.noteRepaired(p, corruption.Finding{File: j.File, Detail: what})
 	}
 	return err
 }

@@ -24,20 +24,20 @@ type Source struct {
 
 // run is one verification.
 type run struct {
-	ctx      context.Context
-	replicas []*replica
-	report   Report
+	ctx         context.Context
+	directories []*directory
+	report      Report
 }
 
 // Run verifies the directories of one or more replicas of a cluster, and returns their problems in
 // the report. It returns an error only if ctx ends, or if sources is empty.
 func Run(ctx context.Context, sources []Source) (*Report, error) {
 	if len(sources) == 0 {
-		return nil, errors.New("verify: no data directory is named")
+		return nil, errors.New("verify: no data directory was given")
 	}
 	r := &run{ctx: ctx, report: Report{Groups: []Group{}, Problems: []Problem{}}}
 	for _, s := range sources {
-		r.replicas = append(r.replicas, newReplica(s))
+		r.directories = append(r.directories, newDirectory(s))
 	}
 	defer r.close()
 	if err := r.examine(); err != nil {
@@ -48,13 +48,13 @@ func Run(ctx context.Context, sources []Source) (*Report, error) {
 }
 
 func (r *run) close() {
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		p.close()
 	}
 }
 
 func (r *run) examine() error {
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		p.examine()
 		if err := r.ctx.Err(); err != nil {
 			return err
@@ -62,7 +62,7 @@ func (r *run) examine() error {
 	}
 	r.checkOneCluster()
 	r.compareMetadata()
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		p.openPartitions()
 		if err := r.ctx.Err(); err != nil {
 			return err
@@ -74,7 +74,7 @@ func (r *run) examine() error {
 			return err
 		}
 	}
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		if err := p.inspectUnopenedGroups(r.ctx); err != nil {
 			return err
 		}
@@ -91,18 +91,18 @@ func (r *run) problem(group vsr.GroupID, format string, args ...any) {
 // checkOneCluster reports a directory that belongs to another cluster than the first one, and a
 // second directory of the same replica. Such directories are excluded from the comparison.
 func (r *run) checkOneCluster() {
-	var first *replica
+	var first *directory
 	byID := map[uint8]string{}
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		switch {
 		case !p.identified:
 		case first == nil:
 			first, byID[p.id.Replica] = p, p.name
 		case p.id.Cluster != first.id.Cluster || p.id.ReplicaCount != first.id.ReplicaCount:
-			p.giveUp("it is of cluster %x with %d replicas, %s is of cluster %x with %d: name the directories of one cluster",
+			p.giveUp("it belongs to cluster %x with %d replicas, but %s belongs to cluster %x with %d: pass the directories of one cluster",
 				p.id.Cluster, p.id.ReplicaCount, first.name, first.id.Cluster, first.id.ReplicaCount)
 		case byID[p.id.Replica] != "":
-			p.giveUp("it is of replica %d, as is %s: name one directory for each replica", p.id.Replica, byID[p.id.Replica])
+			p.giveUp("it belongs to replica %d, as does %s: pass one directory for each replica", p.id.Replica, byID[p.id.Replica])
 		default:
 			byID[p.id.Replica] = p.name
 		}
@@ -112,7 +112,7 @@ func (r *run) checkOneCluster() {
 // compareMetadata opens and compares the metadata group, group 0.
 func (r *run) compareMetadata() {
 	var all []*groupCopy
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		if m := p.openMetadata(); m != nil {
 			all = append(all, m)
 		}
@@ -128,7 +128,7 @@ func (r *run) compareMetadata() {
 // groups returns the ids of the partition groups that at least one directory has.
 func (r *run) groups() []vsr.GroupID {
 	all := map[vsr.GroupID]bool{}
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		for id := range p.partitions {
 			all[id] = true
 		}
@@ -139,7 +139,7 @@ func (r *run) groups() []vsr.GroupID {
 // comparePartition compares the group of a partition and adds it to the report.
 func (r *run) comparePartition(id vsr.GroupID) {
 	var all []*groupCopy
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		if a := p.partitions[id]; a != nil {
 			all = append(all, &groupCopy{p, a})
 		}
@@ -148,7 +148,7 @@ func (r *run) comparePartition(id vsr.GroupID) {
 	g := r.compareGroup(all)
 	counted := r.compareRecords(all)
 	for _, m := range all {
-		m.checkSequences()
+		m.checkDuplicates()
 		m.checkState()
 	}
 	if len(r.report.Problems) > before {
@@ -161,7 +161,7 @@ func (r *run) comparePartition(id vsr.GroupID) {
 }
 
 func (r *run) specOf(id vsr.GroupID) shard.GroupSpec {
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		if s, _, ok := p.spec(id); ok {
 			return s
 		}
@@ -172,7 +172,7 @@ func (r *run) specOf(id vsr.GroupID) shard.GroupSpec {
 // fillReport adds the directories and their problems to the report.
 func (r *run) fillReport() {
 	own := []Problem{}
-	for _, p := range r.replicas {
+	for _, p := range r.directories {
 		d := Directory{
 			Name: p.name, Cluster: hex.EncodeToString(p.id.Cluster[:]), Replica: p.id.Replica, Replicas: p.id.ReplicaCount,
 			Groups: len(p.partitions), Messages: p.counted.messages, Bytes: p.counted.bytes, Problems: len(p.problems),

@@ -12,8 +12,8 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// settledRig has several segments and a checkpoint of them, and no batch in memory.
-func settledRig(t *testing.T) (*rig, *memdisk.Disk) {
+// checkpointedRig has several segments and a checkpoint of them, and no batch in memory.
+func checkpointedRig(t *testing.T) (*rig, *memdisk.Disk) {
 	t.Helper()
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
@@ -40,7 +40,7 @@ func TestGarbageBehindTheFilesIsCut(t *testing.T) {
 	for _, redo := range []bool{false, true} {
 		for _, n := range []int{1, 7, 10, 40, 300, 5000} {
 			t.Run(fmt.Sprintf("%d bytes, operations to redo %v", n, redo), func(t *testing.T) {
-				r, d := settledRig(t)
+				r, d := checkpointedRig(t)
 				if redo { // the garbage is behind records that the log writes again
 					r.send(2, 50)
 					r.must(r.write(true))
@@ -85,7 +85,7 @@ func TestGarbageBehindTheFilesIsCut(t *testing.T) {
 // TestTornWriteBehindTheRecoveryPoint cuts the records that were being written when power
 // was lost, at many lengths, with and without zeros behind them.
 func TestTornWriteBehindTheRecoveryPoint(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	r.send(3, 120)
 	r.send(1, 700)
 	r.must(r.write(true))
@@ -110,7 +110,7 @@ func TestTornWriteBehindTheRecoveryPoint(t *testing.T) {
 // An index entry is used only if it points at the record with its offset and its time.
 // Otherwise the index is rebuilt from the log.
 func TestIndexIsRebuiltWhateverIsWrongWithIt(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	seg := r.st.segments[1]
 	name := seg.indexName
 	good := d.Bytes(name)
@@ -120,7 +120,7 @@ func TestIndexIsRebuiltWhateverIsWrongWithIt(t *testing.T) {
 	flip := func(at int) func([]byte) []byte {
 		return func(b []byte) []byte { b[at] ^= 0x10; return b }
 	}
-	spoils := map[string]func([]byte) []byte{
+	corruptions := map[string]func([]byte) []byte{
 		"empty":           func(b []byte) []byte { return nil },
 		"header only":     func(b []byte) []byte { return b[:indexHeaderSize] },
 		"cut in an entry": func(b []byte) []byte { return b[:len(b)-indexEntrySize-5] },
@@ -138,7 +138,7 @@ func TestIndexIsRebuiltWhateverIsWrongWithIt(t *testing.T) {
 		"another offset": func(e *indexEntry) { e.offset-- },
 		"a later time":   func(e *indexEntry) { e.time += 5 },
 	} {
-		spoils["naming "+what+", with a sound checksum"] = func(b []byte) []byte {
+		corruptions["naming "+what+", with a sound checksum"] = func(b []byte) []byte {
 			seed := seg.indexIdentity(r.st.cfg.IndexInterval).seed()
 			for i := uint32(1); indexPos(i) < int64(len(b)); i++ {
 				e, _ := decodeIndexEntry(b[indexPos(i):indexPos(i+1)], seed, i)
@@ -149,15 +149,15 @@ func TestIndexIsRebuiltWhateverIsWrongWithIt(t *testing.T) {
 		}
 	}
 	for at := indexHeaderSize; at < len(good); at += 5 {
-		spoils[fmt.Sprintf("bit flipped at %d", at)] = flip(at)
+		corruptions[fmt.Sprintf("bit flipped at %d", at)] = flip(at)
 	}
-	spoils["missing"] = nil
-	for what, spoil := range spoils {
+	corruptions["missing"] = nil
+	for what, corrupt := range corruptions {
 		left := d.Clone()
-		if spoil == nil {
+		if corrupt == nil {
 			left.Delete(name)
 		} else {
-			left.Put(name, spoil(slices.Clone(good)))
+			left.Put(name, corrupt(slices.Clone(good)))
 		}
 		again := *r
 		if err := again.reopen(left); err != nil {
@@ -181,7 +181,7 @@ func TestIndexIsRebuiltWhateverIsWrongWithIt(t *testing.T) {
 //   - the length in its header is checked before it is read
 //   - a record must end before the end of the written bytes
 func TestFlippedBitsAreNeverServed(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	found := 0
 	for _, seg := range r.st.segments {
 		name := seg.logName
@@ -213,7 +213,7 @@ func TestSoundRecordsInTheWrongPlace(t *testing.T) {
 	place := func(partition, base, time uint64) func(b []byte) {
 		return func(b []byte) { stampRecord(b, partition, base, time) }
 	}
-	for what, spoil := range map[string]func(b []byte){
+	for what, corrupt := range map[string]func(b []byte){
 		"another offset":    place(testPartition, 4, startTime+60),
 		"another partition": place(testPartition+1, 5, startTime+60),
 		"another time":      place(testPartition, 5, startTime+50),
@@ -228,7 +228,7 @@ func TestSoundRecordsInTheWrongPlace(t *testing.T) {
 		seg := r.st.segments[0]
 		content := d.Bytes(seg.logName)
 		size := len(r.log[0].Body)
-		spoil(content[5*size : 6*size]) // was offset 5 of partition 3 at start + 60
+		corrupt(content[5*size : 6*size]) // was offset 5 of partition 3 at start + 60
 		d.Put(seg.logName, content)
 		r.st.cfg.Files.Close()
 		if _, err := pollStore(r.st, Query{From: 3, Count: 8}); !errors.Is(err, ErrCorrupt) {
@@ -242,7 +242,7 @@ func TestSoundRecordsInTheWrongPlace(t *testing.T) {
 func TestReadFaultsAreErrors(t *testing.T) {
 	everything := Query{Count: 1000}
 	t.Run("nothing of what came before", func(t *testing.T) {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		r.st.cfg.Files.Close()
 		d.Delete(r.st.segments[1].logName)
 		var p Plan
@@ -253,14 +253,14 @@ func TestReadFaultsAreErrors(t *testing.T) {
 		}
 	})
 	t.Run("i/o error", func(t *testing.T) {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: memdisk.Named(r.st.segments[1].logName)})
 		if got, err := pollStore(r.st, everything); !errors.Is(err, memdisk.ErrIO) {
 			t.Fatalf("polled %d messages, %v; want the error of the disk", len(got), err)
 		}
 	})
 	t.Run("file gone", func(t *testing.T) {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		r.st.cfg.Files.Close()
 		d.Delete(r.st.segments[1].logName)
 		if got, err := pollStore(r.st, everything); !errors.Is(err, ErrMissing) {
@@ -268,7 +268,7 @@ func TestReadFaultsAreErrors(t *testing.T) {
 		}
 	})
 	t.Run("file cut short", func(t *testing.T) {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		r.st.cfg.Files.Close()
 		name := r.st.segments[1].logName
 		d.Put(name, d.Bytes(name)[:1000])
@@ -281,68 +281,68 @@ func TestReadFaultsAreErrors(t *testing.T) {
 // Each case has files, a checkpoint or settings with which Open refuses to start. It refuses
 // before it cuts anything.
 func TestRefusals(t *testing.T) {
-	type spoiled struct {
+	type recoveryInput struct {
 		cfg     Config
 		c       *Manifest
 		logFrom uint64
 	}
 	cases := []struct {
-		name  string
-		want  error
-		says  string
-		spoil func(r *rig, d *memdisk.Disk, s *spoiled)
+		name    string
+		want    error
+		says    string
+		corrupt func(r *rig, d *memdisk.Disk, s *recoveryInput)
 	}{
-		{"log missing", ErrMissing, "the file is not there, the checkpoint names it", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"log missing", ErrMissing, "the checkpoint lists the file, but it does not exist", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			d.Delete(r.st.segments[0].logName)
 		}},
-		{"directory missing", ErrMissing, "00000000000000000000.log", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"directory missing", ErrMissing, "00000000000000000000.log", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			if err := RemoveDir(d, r.st.cfg.Dir); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		{"log short by a byte", ErrMissing, "checkpoint has", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"log short by a byte", ErrMissing, "checkpoint has", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			name := r.st.segments[1].logName
 			d.Put(name, d.Bytes(name)[:r.st.segments[1].size-1])
 		}},
-		{"segment between the segments", ErrUnexplained, "00000000000000000002.log", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"segment between the segments", ErrUnexplained, "00000000000000000002.log", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			d.Put(r.st.cfg.Dir+"/"+fileName(0, 2, logSuffix), []byte("x"))
 		}},
-		{"sound records behind the checkpoint, none in the log", ErrUnexplained, "sound record", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"sound records behind the checkpoint, none in the log", ErrUnexplained, "valid batch", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			r.send(1, 8)
 			r.must(r.write(true))
 			s.logFrom = 0
 		}},
-		{"sound records behind the checkpoint, a gap before the log", ErrUnexplained, "restore the shard's checkpoint", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"sound records behind the checkpoint, a gap before the log", ErrUnexplained, "restore the shard's checkpoint", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			r.send(1, 8)
 			r.must(r.write(true))
 			s.logFrom = r.freed + 2
 		}},
-		{"a segment behind the checkpoint, none in the log", ErrUnexplained, "sound record", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"a segment behind the checkpoint, none in the log", ErrUnexplained, "valid batch", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			s.logFrom = 0
 			s.c = nil
 		}},
-		{"a life behind the checkpoint, none in the log", ErrUnexplained, "00000000000000000001-", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"a life behind the checkpoint, none in the log", ErrUnexplained, "00000000000000000001-", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			r.purge(1)
 			r.send(1, 8)
 			r.must(r.write(true))
 			s.logFrom = 0
 		}},
-		{"a file behind the checkpoint that cannot be read", memdisk.ErrIO, "", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"a file behind the checkpoint that cannot be read", memdisk.ErrIO, "", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			r.send(1, 8)
 			r.must(r.write(true))
 			s.logFrom = 0
 			d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead})
 		}},
-		{"directory that cannot be listed", memdisk.ErrIO, "list groups/", func(r *rig, d *memdisk.Disk, s *spoiled) {
+		{"directory that cannot be listed", memdisk.ErrIO, "list groups/", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpList})
 		}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			r, d := settledRig(t)
-			s := &spoiled{cfg: r.cfg}
+			r, d := checkpointedRig(t)
+			s := &recoveryInput{cfg: r.cfg}
 			s.c, s.logFrom = r.recovered()
-			c.spoil(r, d, s)
+			c.corrupt(r, d, s)
 			s.cfg.Disk, s.cfg.Files = d, nil
 			before := d.Clone()
 			_, err := open(s.cfg, s.c, r.freed, s.logFrom)
@@ -360,7 +360,7 @@ func TestRefusals(t *testing.T) {
 // it has removed files: after a crash the old bytes could come back.
 func TestCutThatCannotBeSynced(t *testing.T) {
 	for _, op := range []memdisk.Op{memdisk.OpSync, memdisk.OpSyncDir} {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		active := r.st.segments[len(r.st.segments)-1]
 		d.Put(active.logName, append(d.Bytes(active.logName), "garbage"...))
 		d.Put(r.st.cfg.Dir+"/"+fileName(1, 0, logSuffix), nil)
@@ -380,7 +380,7 @@ func TestCutThatCannotBeSynced(t *testing.T) {
 //   - a file begun after the checkpoint is removed, unless it has a sound record
 //   - a file that no partition makes is left alone
 func TestOpenWithoutLog(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	dir := r.st.cfg.Dir + "/"
 	old := d.Bytes(r.st.segments[0].logName)
 	r.purge(3)
@@ -419,7 +419,7 @@ func TestOpenWithoutLog(t *testing.T) {
 
 // A machine replaces a log only if it has tried to make that log itself.
 func TestNewNeverTouchesWhatIsThere(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	before := d.Clone()
 	other := newRig(t, r.cfg) // the same group, made a second time by mistake
 	other.send(1, 8)

@@ -81,11 +81,11 @@ func rewrite(cfg *Config, f disk.File, p Extent, check func([]byte) error) error
 	if err != nil {
 		return err
 	}
-	opened := stored
+	decrypted := stored
 	if cfg.Vault != nil {
-		opened = append(make([]byte, 0, cap(stored)), stored...)
+		decrypted = append(make([]byte, 0, cap(stored)), stored...)
 	}
-	if err := verifyStored(cfg, opened, p, check); err != nil {
+	if err := verifyStored(cfg, decrypted, p, check); err != nil {
 		return err
 	}
 	return f.WriteAt(stored, int64(p.Pos))
@@ -94,7 +94,7 @@ func rewrite(cfg *Config, f disk.File, p Extent, check func([]byte) error) error
 func openExtent(cfg *Config, p Extent) (disk.File, error) {
 	f, err := cfg.Disk.Open(p.file(cfg))
 	if errors.Is(err, disk.ErrNotExist) {
-		return nil, p.corruption(cfg, ErrMissing, "the file is not there")
+		return nil, p.corruption(cfg, ErrMissing, "the file does not exist")
 	}
 	return f, err
 }
@@ -107,7 +107,7 @@ func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	case n == len(b):
 		return b, nil
 	case errors.Is(err, io.EOF):
-		return nil, p.corruption(cfg, ErrMissing, fmt.Sprintf("the file has %d of them", n))
+		return nil, p.corruption(cfg, ErrMissing, fmt.Sprintf("the file has only %d of those bytes", n))
 	default:
 		return nil, err
 	}
@@ -132,7 +132,7 @@ func verifyStored(cfg *Config, b []byte, p Extent, check func([]byte) error) (er
 func (p Extent) corruption(cfg *Config, kind error, found string) error {
 	return &CorruptionError{
 		Kind: kind, Group: cfg.Group, File: p.file(cfg), Pos: p.Pos,
-		Reason: fmt.Sprintf("the write-ahead log names a batch of %d bytes here: %s", p.Size, found),
+		Reason: fmt.Sprintf("the write-ahead log refers to a batch of %d bytes at this position: %s", p.Size, found),
 	}
 }
 
@@ -143,7 +143,7 @@ func EnsureExtentFiles(cfg Config) error {
 	for _, p := range cfg.DirectWrites {
 		if name := p.file(&cfg); name != last {
 			if err := ensureFile(cfg.Disk, name); err != nil {
-				return fmt.Errorf("segment: group %d: make %s anew: %w", cfg.Group, name, err)
+				return fmt.Errorf("segment: group %d: recreate %s: %w", cfg.Group, name, err)
 			}
 			last = name
 		}

@@ -14,7 +14,7 @@ import (
 const bulk, little = 600, 20
 
 func TestSealedPlacing(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	for name, test := range map[string]func(*testing.T){
 		"written once": TestPlacedBatchIsNotWrittenAgain, "open": TestOpenKeepsPlacedBatches, "restore": TestRestoreKeepsPlacedBatches,
 		"full segment": TestFullSegmentLosesWhatWasPlacedInVain, "unlogged": TestPlacedBatchWithoutItsOp,
@@ -23,8 +23,8 @@ func TestSealedPlacing(t *testing.T) {
 	}
 }
 
-// placingRig has one batch, in a segment that is ready for placing.
-func placingRig(t *testing.T) (*rig, *memdisk.Disk) {
+// directWriteRig has one batch, in a segment that is ready for placing.
+func directWriteRig(t *testing.T) (*rig, *memdisk.Disk) {
 	d := newDisk()
 	cfg := smallConfig(d)
 	cfg.DirectWriteMin, cfg.SegmentSize = bulk, 8192
@@ -34,8 +34,8 @@ func placingRig(t *testing.T) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// place places and syncs the batch of the next op, and returns the op without applying it.
-func (r *rig) place(size int) entry {
+// writeDirect places and syncs the batch of the next op, and returns the op without applying it.
+func (r *rig) writeDirect(size int) entry {
 	r.t.Helper()
 	e := r.stamp(makeBatch(r.t, r.sent, 1, size))
 	j := r.st.BeginDirectWrite(e.Body, 0)
@@ -49,8 +49,8 @@ func (r *rig) place(size int) entry {
 	return e
 }
 
-// unplaced is a twin in which all batches have gone through the log.
-func (r *rig) unplaced() *rig {
+// withoutDirectWrites is a twin in which all batches have gone through the log.
+func (r *rig) withoutDirectWrites() *rig {
 	plain := *r
 	plain.log, plain.cfg.DirectWrites = slices.Clone(r.log), nil
 	for i := range plain.log {
@@ -73,23 +73,23 @@ func (r *rig) readBack(d *memdisk.Disk, e entry) error {
 }
 
 func TestWhatIsNotPlaced(t *testing.T) {
-	r, _ := placingRig(t)
-	body, room := make([]byte, bulk), r.cfg.SegmentSize-r.st.segments[0].size
+	r, _ := directWriteRig(t)
+	body, space := make([]byte, bulk), r.cfg.SegmentSize-r.st.segments[0].size
 	for _, c := range []struct {
 		what   string
 		body   []byte
 		ahead  uint64
-		placed bool
+		direct bool
 	}{
 		{"too small", body[1:], 0, false},
 		{"just large enough", body, 0, true},
 		{"on the last byte of another", body, bulk - 1, false},
 		{"right behind another", body, bulk, true},
-		{"where the next segment begins", body, room, false},
-		{"the last of its segment", body, room - 1, true},
+		{"where the next segment begins", body, space, false},
+		{"the last of its segment", body, space - 1, true},
 	} {
-		if placed := r.st.BeginDirectWrite(c.body, c.ahead) != nil; placed != c.placed {
-			t.Errorf("%s: placed %v", c.what, placed)
+		if direct := r.st.BeginDirectWrite(c.body, c.ahead) != nil; direct != c.direct {
+			t.Errorf("%s: placed %v", c.what, direct)
 		}
 	}
 	if (&Config{}).wantsDirectWrite(1 << 30) {
@@ -102,7 +102,7 @@ func TestWhatIsNotPlaced(t *testing.T) {
 
 // Placing waits until the name of the segment is durable, which the write of a large batch sees to.
 func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
-	r, d := placingRig(t)
+	r, d := directWriteRig(t)
 	r.purge(1)
 	for i, step := range []func(){func() {}, func() { r.send(1, little) }, func() { r.must(r.write(true)) }, func() { r.send(1, bulk) }} {
 		if step(); r.st.BeginDirectWrite(make([]byte, bulk), 0) != nil {
@@ -110,44 +110,44 @@ func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
 		}
 	}
 	r.must(r.write(true))
-	e := r.place(bulk)
+	e := r.writeDirect(bulk)
 	r.must(r.readBack(d.PowerLoss(nil), e))
 }
 
 // Writes go around placed batches: a bit that is flipped in one stays. The files end up as without placing.
 func TestPlacedBatchIsNotWrittenAgain(t *testing.T) {
-	r, d := placingRig(t)
+	r, d := directWriteRig(t)
 	flip := func(e entry) { d.FlipBit(r.st.segments[0].logName, int64(e.Direct.Pos+e.Direct.Size-1), 0) }
-	var placed []entry
+	var direct []entry
 	for i := range 3 {
-		e := r.place(bulk)
+		e := r.writeDirect(bulk)
 		flip(e)
 		if r.apply(e); i == 0 && r.st.Unwritten() > 0 {
 			t.Error("a placed batch with nothing before it waits for a write")
 		}
 		r.send(1, little)
-		placed = append(placed, e)
+		direct = append(direct, e)
 	}
 	r.must(r.write(true))
-	for _, e := range placed {
+	for _, e := range direct {
 		flip(e)
 		r.must(r.readBack(d, e))
 	}
-	r.apply(r.place(2 * bulk)) // these get their index entries with no batch to write
-	r.apply(r.place(bulk))
-	mustEqual(t, "placed", r, r.unplaced())
+	r.apply(r.writeDirect(2 * bulk)) // these get their index entries with no batch to write
+	r.apply(r.writeDirect(bulk))
+	mustEqual(t, "placed", r, r.withoutDirectWrites())
 }
 
 func TestOpenKeepsPlacedBatches(t *testing.T) {
 	for name, saved := range map[string]bool{"in a segment of the checkpoint": true, "in a newer segment": false} {
-		r, d := placingRig(t)
+		r, d := directWriteRig(t)
 		if saved {
 			r.must(r.save())
 		}
 		r.send(1, little) // leaves a hole
-		applied := r.place(bulk)
+		applied := r.writeDirect(bulk)
 		r.apply(applied)
-		open := r.place(bulk)
+		open := r.writeDirect(bulk)
 		r.cfg.DirectWrites = []Extent{applied.Direct, open.Direct}
 		r.must(r.reopen(d.PowerLoss(nil)))
 		r.must(r.save())
@@ -155,16 +155,16 @@ func TestOpenKeepsPlacedBatches(t *testing.T) {
 			t.Fatalf("%s: a batch is placed over one that the log names", name)
 		}
 		r.apply(open)
-		mustEqual(t, name, r, r.unplaced())
+		mustEqual(t, name, r, r.withoutDirectWrites())
 	}
 }
 
 func TestRestoreKeepsPlacedBatches(t *testing.T) {
 	for name, restore := range map[string]func(Config, *Manifest, io.ReaderAt) error{"in place": Restore, "anew": RestoreByRename} {
-		r, d := placingRig(t)
+		r, d := directWriteRig(t)
 		r.must(r.save())
 		c, _ := r.recovered()
-		src, e := bytesOf(t, r, d), r.place(bulk)
+		src, e := bytesOf(t, r, d), r.writeDirect(bulk)
 		r.must(r.st.Close())
 		r.cfg.DirectWrites = []Extent{e.Direct}
 		r.must(restore(r.cfg, c, bytes.NewReader(src)))
@@ -176,19 +176,19 @@ func TestRestoreKeepsPlacedBatches(t *testing.T) {
 
 // A placed op is replaced by a shorter one that fills the segment: the file is as on every other replica.
 func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
-	r, _ := placingRig(t)
-	r.place(9000)
+	r, _ := directWriteRig(t)
+	r.writeDirect(9000)
 	r.send(1, 8000)
-	mustEqual(t, "replaced", r, r.unplaced())
+	mustEqual(t, "replaced", r, r.withoutDirectWrites())
 }
 
 // A sound batch of a replaced op is not taken for the one that a peer's checkpoint has there.
 func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
-	r, _ := placingRig(t)
-	replaced := r.place(bulk)
+	r, _ := directWriteRig(t)
+	replaced := r.writeDirect(bulk)
 	before := r.st.WrittenBelow()
 	r.send(1, bulk) // committed, and not written yet
-	peer := r.unplaced()
+	peer := r.withoutDirectWrites()
 	peer.must(peer.save())
 	c, _ := peer.recovered()
 	for _, below := range []uint64{before, r.st.WrittenBelow()} {
@@ -207,13 +207,13 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 		beyond func(*rig)
 		want   error
 	}{
-		"placed":                       {func(r *rig) { r.place(bulk) }, nil},
-		"placed under another setting": {func(r *rig) { r.place(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
+		"placed":                       {func(r *rig) { r.writeDirect(bulk) }, nil},
+		"placed under another setting": {func(r *rig) { r.writeDirect(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
 		"too small to be placed":       {func(r *rig) { r.send(1, little) }, ErrUnexplained},
-		"in the index":                 {func(r *rig) { r.apply(r.place(bulk)); r.apply(r.place(bulk)) }, ErrUnexplained},
+		"in the index":                 {func(r *rig) { r.apply(r.writeDirect(bulk)); r.apply(r.writeDirect(bulk)) }, ErrUnexplained},
 		"the first of a segment":       {func(r *rig) { r.purge(1); r.send(1, bulk) }, ErrUnexplained},
 	} {
-		r, d := placingRig(t)
+		r, d := directWriteRig(t)
 		r.must(r.save())
 		c.beyond(r)
 		r.must(r.write(true))
@@ -221,7 +221,7 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 		if err := r.reopen(d.Kill()); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		} else if err == nil {
-			mustEqual(t, name, r, r.unplaced())
+			mustEqual(t, name, r, r.withoutDirectWrites())
 		}
 	}
 }
@@ -229,7 +229,7 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 // The system reports lost bytes to one sync of a file. The other, of a checkpoint or of placed batches, fails too.
 func TestFailedSyncIsSharedWithPlacedBatches(t *testing.T) {
 	for first := range 2 {
-		r, d := placingRig(t)
+		r, d := directWriteRig(t)
 		j := r.st.BeginDirectWrite(make([]byte, bulk), 0)
 		r.must(j.Run(false))
 		r.st.DirectWriteDone(j)

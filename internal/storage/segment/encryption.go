@@ -101,15 +101,15 @@ func encryptionKey(b []byte) cipher.ID { return cipher.ID(b[encryptedOverhead : 
 func checkEncrypted(b []byte) error {
 	switch got, want := batch.Batch(b).Checksum(), encryptedSum(b); {
 	case got != want:
-		return fmt.Errorf("sealed batch: checksum %016x, want %016x", got, want)
+		return fmt.Errorf("encrypted batch: checksum %016x, want %016x", got, want)
 	case !isEncrypted(b):
-		return errors.New("a batch in the clear among sealed ones")
+		return errors.New("unencrypted batch in an encrypted segment")
 	case batch.Batch(b).MessageCount() == 0:
-		return errors.New("sealed batch of no messages")
+		return errors.New("encrypted batch without messages")
 	}
 	for _, c := range b[encryptedReserved:encryptedCiphertext] {
 		if c != 0 {
-			return errors.New("sealed batch: reserved bytes are not zero")
+			return errors.New("encrypted batch: reserved bytes are not zero")
 		}
 	}
 	return nil

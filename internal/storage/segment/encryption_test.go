@@ -20,14 +20,14 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// sealed makes all rigs of the test encrypt their segments.
-func sealed(t testing.TB) {
+// encrypted makes all rigs of the test encrypt their segments.
+func encrypted(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
 }
 
-// opened decrypts the content of a log if r encrypts. It returns that of other files as it is.
-func opened(t tb, r *rig, name string, content []byte) []byte {
+// decrypted decrypts the content of a log if r encrypts. It returns that of other files as it is.
+func decrypted(t tb, r *rig, name string, content []byte) []byte {
 	n, _ := ParseName(path.Base(name))
 	if r.cfg.Vault == nil || n.Index {
 		return content
@@ -54,7 +54,7 @@ func opened(t tb, r *rig, name string, content []byte) []byte {
 
 // TestSealedSegments runs the tests of this package that touch segments with encryption.
 func TestSealedSegments(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	for name, test := range map[string]func(*testing.T){
 		"garbage": TestGarbageBehindTheFilesIsCut, "torn": TestTornWriteBehindTheRecoveryPoint,
 		"index": TestIndexIsRebuiltWhateverIsWrongWithIt, "flipped bits": TestFlippedBitsAreNeverServed, "wrong place": TestSoundRecordsInTheWrongPlace,
@@ -143,7 +143,7 @@ func TestSealedBatchRefusesEveryFlippedBit(t *testing.T) {
 // No file has the payload, the headers or the id of a message, nor a checksum of them, by which
 // equal messages could be recognised.
 func TestSealedSegmentsTellNothing(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
 	secrets := [][]byte{[]byte("nobody else may read"), []byte("a header of users"), bytes.Repeat([]byte{0xa7}, 16)}
@@ -168,7 +168,7 @@ func TestSealedSegmentsTellNothing(t *testing.T) {
 // A batch with a right checksum that does not open is a CorruptionError that names the file and
 // says what to do. A batch that was sealed with an older key opens if that key is known.
 func TestSealedBatchThatDoesNotOpen(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	r, d := savedRig(t)
 	poll := func(v *cipher.Vault) ([]polled, error) {
 		cfg := r.cfg
@@ -203,7 +203,7 @@ func TestSealedBatchThatDoesNotOpen(t *testing.T) {
 
 // A poll decrypts only the batches that it returns, not those before them.
 func TestPollOpensNoMoreThanItAnswersWith(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	r, d := savedRig(t)
 	name := r.st.segments[0].logName
 	b := d.Bytes(name)
@@ -248,7 +248,7 @@ func bytesOf(t testing.TB, r *rig, d *memdisk.Disk) []byte {
 // restore the checkpoint of the other.
 func TestCheckpointsOfSealedAndClearAreEqual(t *testing.T) {
 	clear, clearDisk := savedRig(t)
-	sealed(t)
+	encrypted(t)
 	r, d := savedRig(t)
 	want := bytesOf(t, clear, clearDisk)
 	if got := bytesOf(t, r, d); !bytes.Equal(got, want) || !reflect.DeepEqual(r.checkpoint, clear.checkpoint) {
@@ -297,7 +297,7 @@ func TestCheckpointsOfSealedAndClearAreEqual(t *testing.T) {
 // If power fails at any write of a restore, the checkpoint that the replica had before can
 // still be read: batches that it has already are not written again.
 func TestRestoreOfASealedCheckpointHarmsNoOther(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	old, _ := savedRig(t)
 	oldCheckpoint := old.checkpoint
 	before := old.poll(0, 1000)
@@ -340,7 +340,7 @@ func TestRestoreOfASealedCheckpointHarmsNoOther(t *testing.T) {
 
 // Inspect verifies a sealed log without a key and opens it with one.
 func TestInspectOfASealedSegment(t *testing.T) {
-	sealed(t)
+	encrypted(t)
 	r, d := savedRig(t)
 	name, key := r.st.segments[0].logName, ciphertest.Ring(1).Current()
 	for what, v := range map[string]*cipher.Vault{"none": nil, "its own": testVault, "another": ciphertest.Ring(2).Vault([16]byte{9})} {

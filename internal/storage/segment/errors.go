@@ -12,16 +12,16 @@ import (
 var (
 	// ErrCorrupt means that bytes before the recovery point differ from the bytes that were
 	// written.
-	ErrCorrupt = errors.New("damaged")
+	ErrCorrupt = errors.New("corrupt")
 	// ErrMissing means that a file which the checkpoint lists is absent or too short.
 	ErrMissing = errors.New("missing")
 	// ErrUnexplained means that neither the checkpoint nor the write-ahead log accounts for a
 	// segment file, or for a batch in it. This happens when the newest checkpoint was lost, or
 	// belongs to other files.
-	ErrUnexplained = errors.New("not explained by checkpoint and log")
+	ErrUnexplained = errors.New("not covered by the checkpoint or the write-ahead log")
 	// ErrStale means that a Plan or a Scanner can no longer be read: its segments were dropped, the
 	// store was closed, or a batch in memory is corrupt. The caller makes a new one.
-	ErrStale = errors.New("segment: plan is stale, poll again")
+	ErrStale = errors.New("segment: the read plan is stale; poll again")
 )
 
 // CorruptionError reports which file of a group is corrupt, at which position, and what to do. It
@@ -47,11 +47,11 @@ func (e *CorruptionError) Unwrap() error { return e.Kind }
 func (e *CorruptionError) nextStep() string {
 	switch {
 	case errors.Is(e.Kind, ErrUnexplained):
-		return "nothing was changed: restore the shard's checkpoint and log, or move the file away if it is not of this group"
+		return "no file was changed: restore the shard's checkpoint and log, or move the file away if it does not belong to this group"
 	case errors.Is(e.Kind, cipher.ErrKeyUnknown):
 		return "add that key to system.encryption.older_keys"
 	case errors.Is(e.Kind, cipher.ErrKeyMissing):
-		return "set system.encryption.enabled to true, and the key"
+		return "set system.encryption.enabled to true, and configure the key"
 	}
 	return "restore the file from a replica or a backup"
 }

@@ -386,7 +386,7 @@ func filesOf(t tb, r *rig) string {
 				content = content[:end]
 			}
 		}
-		content = opened(t, r, name, content)
+		content = decrypted(t, r, name, content)
 		fmt.Fprintf(&out, "\n  %s %d %x", path.Base(name), len(content), xxh3.Hash(content))
 	}
 	return out.String()

@@ -61,7 +61,7 @@ type Report struct {
 func Inspect(d disk.Disk, name string, vault *cipher.Vault, each func(RecordInfo)) (Report, error) {
 	n, ok := ParseName(path.Base(name))
 	if !ok || n.Index {
-		return Report{}, fmt.Errorf("segment: %s is not the name of a segment's log", name)
+		return Report{}, fmt.Errorf("segment: %s is not the name of a segment's log file", name)
 	}
 	r := Report{Name: n, File: name, Keys: map[cipher.ID]uint64{}}
 	src := diskSource{d}
@@ -94,9 +94,9 @@ func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]b
 		seg: &segment{group: group, base: n.Base, logName: name}, file: bytes.NewReader(log), partition: head.partition, end: uint64(len(log)), next: n.Base,
 		encryptor: &encryptor{vault: vault, group: group, generation: n.Generation}, readSize: windowMin, buffer: reusedBuffer(),
 	}
-	opened := make([]byte, len(log))
-	_, err := w.copyFrom(opened, 0)
-	return opened, err
+	decrypted := make([]byte, len(log))
+	_, err := w.copyFrom(decrypted, 0)
+	return decrypted, err
 }
 
 // walk verifies the log and returns an index entry for every record.
@@ -105,11 +105,11 @@ func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInf
 		seg: &segment{base: r.Base, logName: r.File}, file: file, end: r.Size, next: r.Base, readSize: windowMax, buffer: reusedBuffer(),
 	}
 	fmt.Sscanf(path.Base(path.Dir(r.File)), "%d", &w.seg.group)
-	sealed, err := r.learnPartition(file)
+	encrypted, err := r.learnPartition(file)
 	if err != nil {
 		return nil, err
 	}
-	if sealed {
+	if encrypted {
 		w.encryptor = &encryptor{vault: vault, group: w.seg.group, generation: r.Generation}
 	}
 	w.partition = r.Partition
@@ -134,13 +134,13 @@ func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInf
 
 // noteKey counts a record under its encryption key. If decrypt is set, it also tries to decrypt the
 // record.
-func (r *Report) noteKey(w *walker, b []byte, open bool) {
+func (r *Report) noteKey(w *walker, b []byte, decrypt bool) {
 	if w.encryptor == nil {
 		r.Keys[cipher.ID{}]++
 		return
 	}
 	r.Keys[encryptionKey(b)]++
-	if !open || r.Problem != nil {
+	if !decrypt || r.Problem != nil {
 		return
 	}
 	_, r.Problem = w.decrypt(b)
@@ -148,7 +148,7 @@ func (r *Report) noteKey(w *walker, b []byte, open bool) {
 
 // learnPartition reads the partition id from the first record, and whether the log is encrypted.
 // Without a checkpoint, there is no other source for either.
-func (r *Report) learnPartition(file io.ReaderAt) (sealed bool, err error) {
+func (r *Report) learnPartition(file io.ReaderAt) (encrypted bool, err error) {
 	var buf [batch.HeaderSize]byte
 	if r.Size < uint64(len(buf)) {
 		return false, nil
@@ -183,7 +183,7 @@ func (r *Report) checkRest(file io.ReaderAt, err error) error {
 			return fmt.Errorf("segment: read %s at byte %d: %w", r.File, pos, err)
 		}
 		if len(bytes.Trim(buf, "\x00")) > 0 {
-			r.Problem = errors.Join(r.Problem, fmt.Errorf("%w, but only if galgo verify names it too: behind the checkpoint a crash, or a stop while large batches come, may leave such bytes", err))
+			r.Problem = errors.Join(r.Problem, fmt.Errorf("%w, but only if galgo verify reports it too: a crash, or a stop during direct writes, can leave such bytes after the checkpoint", err))
 			return nil
 		}
 	}
@@ -204,7 +204,7 @@ func (r *Report) compareIndex(src source, records []indexEntry) error {
 	}
 	id, err := decodeIndexHeader(b)
 	if err != nil || id.base != r.Base || id.generation != r.Generation {
-		r.IndexProblem = "the header is damaged or of another segment"
+		r.IndexProblem = "the header is corrupt or belongs to another segment"
 		return nil
 	}
 	rest := b[indexHeaderSize:]
@@ -214,14 +214,14 @@ func (r *Report) compareIndex(src source, records []indexEntry) error {
 			records = records[1:]
 		}
 		if err != nil || len(records) == 0 || records[0] != e {
-			r.IndexProblem = fmt.Sprintf("entry %d does not verify or points at no sound record", r.IndexEntries)
+			r.IndexProblem = fmt.Sprintf("entry %d is corrupt or does not point at a valid batch", r.IndexEntries)
 			return nil
 		}
 		r.IndexEntries++
 		rest = rest[indexEntrySize:]
 	}
 	if len(rest) > 0 {
-		r.IndexProblem = fmt.Sprintf("%d bytes behind the last entry", len(rest))
+		r.IndexProblem = fmt.Sprintf("%d extra bytes after the last entry", len(rest))
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 // A damaged log or index is in the report, up to where the log is sound. Nothing is changed. An
 // index that is shorter than its header is reported too.
 func TestInspectSegment(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	seg := r.st.segments[1]
 	records := 0
 	report, err := Inspect(d, seg.logName, nil, func(i RecordInfo) { records++ })
@@ -25,7 +25,7 @@ func TestInspectSegment(t *testing.T) {
 		t.Fatalf("report %+v, %v\nwant %+v", report, err, want)
 	}
 	good := d.Bytes(seg.logName)
-	spoil := func(what string, log []byte, check func(Report) bool) {
+	corrupt := func(what string, log []byte, check func(Report) bool) {
 		t.Helper()
 		left := d.Clone()
 		left.Put(seg.logName, log)
@@ -38,17 +38,17 @@ func TestInspectSegment(t *testing.T) {
 			t.Fatalf("%s: the look changed the disk: %s", what, diff)
 		}
 	}
-	spoil("cut", good[:len(good)-1], func(r Report) bool {
+	corrupt("cut", good[:len(good)-1], func(r Report) bool {
 		return r.Problem != nil && r.ValidBytes < r.Size && strings.Contains(r.Problem.Error(), seg.logName)
 	})
-	spoil("garbage behind", append(append([]byte{}, good...), 1, 2, 3), func(r Report) bool { return r.Problem != nil && r.ValidBytes == seg.size })
-	spoil("zeros behind", append(append([]byte{}, good...), make([]byte, 9000)...), func(r Report) bool {
+	corrupt("garbage behind", append(append([]byte{}, good...), 1, 2, 3), func(r Report) bool { return r.Problem != nil && r.ValidBytes == seg.size })
+	corrupt("zeros behind", append(append([]byte{}, good...), make([]byte, 9000)...), func(r Report) bool {
 		return r.Problem == nil && r.Zeros && r.ValidBytes == seg.size
 	})
 	flipped := append([]byte{}, good...)
 	flipped[300] ^= 1
-	spoil("flipped", flipped, func(r Report) bool { return r.Problem != nil && r.ValidBytes == 0 && r.IndexProblem != "" })
-	spoil("empty", nil, func(r Report) bool { return r.Problem == nil && r.Records == 0 })
+	corrupt("flipped", flipped, func(r Report) bool { return r.Problem != nil && r.ValidBytes == 0 && r.IndexProblem != "" })
+	corrupt("empty", nil, func(r Report) bool { return r.Problem == nil && r.Records == 0 })
 
 	index := d.Bytes(seg.indexName)
 	for what, b := range map[string][]byte{"index cut": index[:len(index)-3], "index of another": d.Bytes(r.st.segments[0].indexName), "index empty": nil} {

@@ -65,7 +65,7 @@ func TestOnlyTheJobInFlightIsDone(t *testing.T) {
 		r := newRig(t, smallConfig(newDisk()))
 		func() {
 			defer func() {
-				if got := fmt.Sprint(recover()); !strings.Contains(got, name+" is done that is not in flight") {
+				if got := fmt.Sprint(recover()); !strings.Contains(got, name+" was reported done, but is not in flight") {
 					t.Errorf("%s: %s", name, got)
 				}
 			}()
@@ -77,7 +77,7 @@ func TestOnlyTheJobInFlightIsDone(t *testing.T) {
 // If the index of a segment is missing, the job that appends to it makes it, with its header.
 // An index that exists and cannot be opened is left alone.
 func TestIndexOfALaterWrite(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	active := r.st.segments[len(r.st.segments)-1]
 	r.st.cfg.Files.Close()
 	before := d.Clone()
@@ -193,7 +193,7 @@ func TestFilesThatGoAreNotKeptOpen(t *testing.T) {
 // cannot be synced, and if there is a directory with the name of a segment.
 func TestRemovalThatFails(t *testing.T) {
 	for op, want := range map[memdisk.Op]error{memdisk.OpList: memdisk.ErrIO, memdisk.OpSyncDir: ErrSync} {
-		r, d := settledRig(t)
+		r, d := checkpointedRig(t)
 		d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: op})
 		if err := RemoveDir(d, r.st.cfg.Dir); !errors.Is(err, want) {
 			t.Errorf("removal with a failed %v: %v, want %v", op, err, want)
@@ -203,7 +203,7 @@ func TestRemovalThatFails(t *testing.T) {
 	r := newRig(t, smallConfig(d))
 	odd := r.st.cfg.Dir + "/" + fileName(0, 0, logSuffix)
 	r.must(d.MkdirAll(odd))
-	if err := RemoveDir(d, r.st.cfg.Dir); err == nil || !strings.Contains(err.Error(), "which no partition makes") {
+	if err := RemoveDir(d, r.st.cfg.Dir); err == nil || !strings.Contains(err.Error(), "which is not a segment file") {
 		t.Errorf("removal beside the directory %s: %v", odd, err)
 	}
 }
@@ -253,7 +253,7 @@ func TestOneJobAtATime(t *testing.T) {
 
 // Files are not removed while a reader mends an index: the reader could make the file again.
 func TestRemovalWaitsForMending(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	seg := r.st.segments[0]
 	seg.indexMu.Lock()
 	j := r.st.Remove()
@@ -314,10 +314,10 @@ func TestFilesGoOldestFirst(t *testing.T) {
 
 // A file that no partition makes is left, with the directory, and the error names it.
 func TestRemovalLeavesWhatIsNotOurs(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	notes := r.st.cfg.Dir + "/notes.txt"
 	d.Put(notes, []byte("of an operator"))
-	if err := RemoveDir(d, r.st.cfg.Dir); err == nil || !strings.Contains(err.Error(), "notes.txt, which no partition makes") {
+	if err := RemoveDir(d, r.st.cfg.Dir); err == nil || !strings.Contains(err.Error(), "notes.txt, which is not a segment file") {
 		t.Errorf("removal beside a foreign file: %v", err)
 	}
 	if got := segmentFiles(d); len(got) != 0 || d.Bytes(notes) == nil {

@@ -67,7 +67,8 @@ func (r *Reply) reset() {
 	clear(r.Chunks)
 	kept, total := r.buffers[:0], 0
 	for _, b := range r.buffers {
-		if total += cap(b); total <= replyBuffersMax {
+		total += cap(b)
+		if total <= replyBuffersMax {
 			kept = append(kept, b)
 		}
 	}
@@ -108,7 +109,8 @@ func (r *Reply) add(p *Plan, b []byte, h *recordHead) (full bool) {
 		to = from + left
 	}
 	if len(b) > p.bytes-r.Bytes { // the whole record does not fit, but some messages may
-		if to = r.fit(p, b, from, to); to == from {
+		to = r.fit(p, b, from, to)
+		if to == from {
 			return true
 		}
 	}
@@ -140,13 +142,14 @@ func (p *Plan) wants(h *recordHead) bool {
 // fit returns the end of the longest prefix of the frames from..to that fits into the reply. An
 // empty reply takes at least one frame of any size, so that a consumer never gets stuck.
 func (r *Reply) fit(p *Plan, b []byte, from, to uint32) uint32 {
-	room := p.bytes - r.Bytes - batch.HeaderSize
+	space := p.bytes - r.Bytes - batch.HeaderSize
 	n := uint32(0)
 	for it := batch.Batch(b).Frames(); n < to && it.Next(); n++ {
 		if n < from {
 			continue
 		}
-		if room -= len(it.Frame()); room < 0 && (n > from || r.Count > 0) {
+		space -= len(it.Frame())
+		if space < 0 && (n > from || r.Count > 0) {
 			break
 		}
 	}
@@ -230,7 +233,7 @@ func (p *Plan) open(s *segment, name string) (readable, error) {
 	case s.gone.Load():
 		return nil, ErrStale
 	case errors.Is(err, disk.ErrNotExist):
-		return nil, &CorruptionError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file is not there"}
+		return nil, &CorruptionError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file does not exist"}
 	}
 	return nil, err
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// behind polls, and reads ahead of the answer. It returns nil if Ahead declines.
-func (r *rig) behind(req Query) (a *ReadAhead, next uint64) {
+// readAhead polls, and reads ahead of the answer. It returns nil if Ahead declines.
+func (r *rig) readAhead(req Query) (a *ReadAhead, next uint64) {
 	var p Plan
 	var reply Reply
 	r.st.Plan(req, &p)
@@ -20,13 +20,13 @@ func (r *rig) behind(req Query) (a *ReadAhead, next uint64) {
 
 // Polls end within batches, at the ends of segments, at the tail and at the last message.
 func TestWhatIsReadAheadIsWhatThePollWouldRead(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	r.send(3, 40) // and something in memory
 	served, declined := 0, 0
 	for _, limit := range []Query{{Count: 1}, {Count: 2}, {Count: 5}, {Count: 1000, Bytes: 900}, {Count: 1000, Bytes: 3000}} {
 		for start := range r.st.Next() {
 			limit.From = start
-			a, next := r.behind(limit)
+			a, next := r.readAhead(limit)
 			var p Plan
 			var got, want Reply
 			limit.From = next
@@ -70,9 +70,9 @@ func TestWhatIsReadAheadIsForNoOtherPoll(t *testing.T) {
 			r.st.Evict(0)
 		}, false},
 	} {
-		r, _ := settledRig(t)
+		r, _ := checkpointedRig(t)
 		req := Query{Count: 1}
-		a, next := r.behind(req)
+		a, next := r.readAhead(req)
 		req.From = next
 		tc.meanwhile(r, &req)
 		var p Plan
@@ -84,9 +84,9 @@ func TestWhatIsReadAheadIsForNoOtherPoll(t *testing.T) {
 }
 
 func TestDamageIsNotReadAhead(t *testing.T) {
-	r, d := settledRig(t)
+	r, d := checkpointedRig(t)
 	d.FlipBit(r.st.segments[0].logName, int64(len(r.log[0].Body)+len(r.log[1].Body)-1), 0)
-	a, next := r.behind(Query{Count: 1})
+	a, next := r.readAhead(Query{Count: 1})
 	var p Plan
 	r.st.Plan(Query{From: next, Count: 1}, &p)
 	if a.Serve(&p, new(Reply)) || p.Read(new(Reply)) == nil {
@@ -96,7 +96,7 @@ func TestDamageIsNotReadAhead(t *testing.T) {
 
 // An open file would keep its blocks.
 func TestLateReadLeavesNoFileOfARemovedGroupOpen(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	var p Plan
 	r.st.Plan(Query{Count: 1}, &p)
 	j := r.st.Remove()

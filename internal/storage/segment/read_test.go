@@ -91,7 +91,7 @@ func TestPlansOutliveWhatHappens(t *testing.T) {
 	}
 	for _, e := range events {
 		t.Run(e.name, func(t *testing.T) {
-			r, _ := settledRig(t)
+			r, _ := checkpointedRig(t)
 			r.send(3, 40) // and something in memory
 			r.st.cfg.Files.Close()
 			want := r.poll(0, 1000)
@@ -328,7 +328,7 @@ func TestFilesAreSharedAndBounded(t *testing.T) {
 // A machine is neither closed nor removed while a job is in flight, and a closed one starts no
 // job.
 func TestCloseMakesPlansStaleAndWaitsForJobs(t *testing.T) {
-	r, _ := settledRig(t)
+	r, _ := checkpointedRig(t)
 	r.send(1, 8)
 	j := r.st.NextWrite(true)
 	if err := r.st.Close(); err == nil || r.st.Remove() != nil {

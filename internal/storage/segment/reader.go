@@ -105,7 +105,7 @@ func (r *Reader) endSegment() error {
 	r.Close()
 	if err == nil && r.st.tail.fileEnd(s) == s.size && !continues(end, s.last+1) {
 		err = &CorruptionError{Kind: ErrCorrupt, Group: s.group, File: s.logName, Pos: s.size,
-			Reason: fmt.Sprintf("the log ends at offset %d, the checkpoint says %d", end, s.last+1)}
+			Reason: fmt.Sprintf("the segment ends at offset %d, but the checkpoint says %d", end, s.last+1)}
 	}
 	return err
 }
@@ -113,7 +113,7 @@ func (r *Reader) endSegment() error {
 func (r *Reader) compareIndex(s *segment) error {
 	b, err := readAll(r.st.cfg.source(byName), s.indexName)
 	if errors.Is(err, disk.ErrNotExist) {
-		r.problem(fmt.Errorf("%s: the index is not there; the server makes it anew", s.indexName))
+		r.problem(fmt.Errorf("%s: the index is missing; the server rebuilds it", s.indexName))
 		return nil
 	}
 	if err != nil {
@@ -121,17 +121,17 @@ func (r *Reader) compareIndex(s *segment) error {
 	}
 	want := s.indexIdentity(r.st.cfg.IndexInterval)
 	if id, err := decodeIndexHeader(b); err != nil || id != want {
-		r.problem(fmt.Errorf("%s: the header is damaged or of another segment; the server makes the index anew", s.indexName))
+		r.problem(fmt.Errorf("%s: the index header is corrupt or belongs to another segment; the server rebuilds the index", s.indexName))
 		return nil
 	}
 	for i := range min(s.onDisk, uint32(len(r.entries))) {
 		from := indexPos(i)
 		if int64(len(b)) < from+indexEntrySize {
-			r.problem(fmt.Errorf("%s: it has %d entries of %d; the server makes it anew", s.indexName, i, s.onDisk))
+			r.problem(fmt.Errorf("%s: the index has only %d of %d entries; the server rebuilds it", s.indexName, i, s.onDisk))
 			return nil
 		}
 		if e, err := decodeIndexEntry(b[from:from+indexEntrySize], want.seed(), i); err != nil || e != r.entries[i] {
-			r.problem(fmt.Errorf("%s at byte %d: entry %d does not point at the record at byte %d; the server makes the index anew", s.indexName, from, i, r.entries[i].pos))
+			r.problem(fmt.Errorf("%s at byte %d: entry %d does not point at the batch at byte %d; the server rebuilds the index", s.indexName, from, i, r.entries[i].pos))
 			return nil
 		}
 	}

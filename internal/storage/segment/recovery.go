@@ -76,10 +76,10 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 			continue
 		}
 		if !ok {
-			return r.corruption(ErrMissing, s.logName, 0, "the file is not there, the checkpoint names it")
+			return r.corruption(ErrMissing, s.logName, 0, "the checkpoint lists the file, but it does not exist")
 		}
 		if size < s.size {
-			return r.corruption(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, the checkpoint has %d bytes", s.size))
+			return r.corruption(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, but the checkpoint has %d bytes", s.size))
 		}
 	}
 	return nil
@@ -119,7 +119,7 @@ func (r *recovery) inspectFile(f namedFile) error {
 	case f.size == 0: // an emptied file that has reappeared
 	default:
 		return r.corruption(ErrUnexplained, path.Join(r.st.cfg.Dir, f.file), 0,
-			fmt.Sprintf("the checkpoint has offsets %d to %d and no segment at %d", r.st.low, r.st.next, f.Base))
+			fmt.Sprintf("the checkpoint covers offsets %d to %d, but has no segment that starts at %d", r.st.low, r.st.next, f.Base))
 	}
 	r.removals = append(r.removals, f)
 	return nil
@@ -173,7 +173,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	if b == nil || pos > 0 && r.mayBeUnlogged(f, len(b)) {
 		return nil
 	}
-	return r.corruption(ErrUnexplained, name, pos, fmt.Sprintf("a sound record at offset %d lies beyond the checkpoint at op %d, and the log cannot redo it", next, r.op))
+	return r.corruption(ErrUnexplained, name, pos, fmt.Sprintf("a valid batch at offset %d follows the checkpoint at op %d, and the write-ahead log cannot replay it", next, r.op))
 }
 
 // mayBeUnlogged reports whether a valid record of this size can be at the recovery point without
@@ -195,7 +195,7 @@ func (r *recovery) apply() error {
 	cfg := &r.st.cfg
 	for _, t := range r.truncations {
 		if err := truncateFile(cfg.Disk, t); err != nil {
-			return fmt.Errorf("segment: group %d: cut %s to %d bytes: %w", cfg.Group, t.name, t.size, err)
+			return fmt.Errorf("segment: group %d: truncate %s to %d bytes: %w", cfg.Group, t.name, t.size, err)
 		}
 	}
 	for _, f := range r.removals {

@@ -75,7 +75,7 @@ func (st *Store) Remove() *RemoveJob {
 // is in flight. Existing plans then fail with ErrStale.
 func (st *Store) Close() error {
 	if st.inFlight() {
-		return fmt.Errorf("segment: group %d: closed with a job in flight, wait for it", st.cfg.Group)
+		return fmt.Errorf("segment: group %d: cannot close the store while a job is in flight", st.cfg.Group)
 	}
 	st.end()
 	return nil
@@ -123,7 +123,7 @@ func (j *RemoveJob) Run() error {
 // RemoveDone reports the result of a RemoveJob's Run. After an error, the removal is due again.
 func (st *Store) RemoveDone(j *RemoveJob, err error) {
 	if st.removing != j {
-		panic(fmt.Sprintf("segment: group %d: a removal is done that is not in flight", st.cfg.Group))
+		panic(fmt.Sprintf("segment: group %d: a removal was reported done, but is not in flight", st.cfg.Group))
 	}
 	st.removing = nil
 	if err == nil && !j.whole {
@@ -158,7 +158,7 @@ func RemoveDir(d disk.Disk, dir string) error {
 		}
 	}
 	if len(foreign) > 0 {
-		return fmt.Errorf("segment: %s holds %s, which no partition makes: move it away to have the directory removed", dir, foreign[0])
+		return fmt.Errorf("segment: %s holds %s, which is not a segment file: move it away so that the directory can be removed", dir, foreign[0])
 	}
 	if err := d.Remove(dir); err != nil && !errors.Is(err, disk.ErrNotExist) {
 		return fmt.Errorf("segment: remove %s: %w", dir, err)

@@ -153,7 +153,7 @@ func (j *RepairJob) write(f disk.File, d disk.Disk) error {
 			run, rest = append(run, rest[0].bytes...), rest[1:]
 		}
 		if err := f.WriteAt(run, int64(pos)); err != nil {
-			return fmt.Errorf("segment: group %d: mend %s at byte %d: %w", j.cfg.Group, j.File, pos, err)
+			return fmt.Errorf("segment: group %d: repair %s at byte %d: %w", j.cfg.Group, j.File, pos, err)
 		}
 	}
 	if err := errors.Join(f.Sync(), d.SyncDir(j.cfg.Dir)); err != nil {

@@ -55,7 +55,7 @@ func Verify(cfg Config, m *Manifest, src io.ReaderAt) error {
 			}
 		}
 		if !continues(w.next, s.Last+1) {
-			return w.corruption(fmt.Sprintf("it ends at offset %d, the checkpoint says %d", w.next, s.Last+1))
+			return w.corruption(fmt.Sprintf("the segment ends at offset %d, but the checkpoint says %d", w.next, s.Last+1))
 		}
 		pos, time = pos+int64(s.Size)+indexPos(s.Entries), w.time
 	}

@@ -140,7 +140,8 @@ func (x *Scanner) Copy(from Position) (c Copy, corrupt *Position, err error) {
 				}
 			})
 		}
-		if corrupt = take(); corrupt != nil && len(c.Batches) == 0 {
+		corrupt = take()
+		if corrupt != nil && len(c.Batches) == 0 {
 			r.skipCorrupt()
 			take()
 		}

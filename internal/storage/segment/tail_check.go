@@ -15,7 +15,7 @@ import (
 // calls CheckTail.
 
 // ErrTailCorrupt means that a job wrote nothing, because one of its batches is corrupt in memory.
-var ErrTailCorrupt = errors.New("segment: a batch has changed in memory, and is read from the log again")
+var ErrTailCorrupt = errors.New("segment: a batch is corrupt in memory, and will be reloaded from the write-ahead log")
 
 // changed reports whether a batch no longer matches the hash in its prepare. One hash over all
 // bytes is faster than the checksums of its messages.

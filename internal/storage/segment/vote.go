@@ -84,11 +84,11 @@ func (c *tally) run() {
 		}
 		right := c.elect(own, votes)
 		if right == nil {
-			c.Undecided, c.Disputed, c.Fault = new(c.Next), true, c.describe("replicas have different batches, and none has a majority")
+			c.Undecided, c.Disputed, c.Fault = new(c.Next), true, c.describe("the replicas have different batches, and no version has a majority")
 			return
 		}
 		if own != nil && !bytes.Equal(own, right) {
-			fault = c.describe("the batch has right checksums, but most replicas have another")
+			fault = c.describe("the batch has valid checksums, but a majority of replicas has a different one")
 		}
 		if fault != "" {
 			c.patch(right, fault)
@@ -104,18 +104,18 @@ func (c *tally) describe(what string) string {
 
 // own returns the local batch if it is valid in the page cache or on the device. fault is not empty
 // if either read failed, so that the batch must be rewritten.
-func (c *tally) own() (sound []byte, fault string) {
+func (c *tally) own() (valid []byte, fault string) {
 	for _, r := range []*salvageReader{c.cache, c.device} {
 		r.moveTo(c.Next.Pos, c.Next.Offset)
 		r.time = 0 // the batch before may have been outvoted
 		b, err := r.batch()
 		if err == nil {
-			sound = b
+			valid = b
 		} else if damage, ok := err.(*CorruptionError); ok {
 			fault, c.KeyUnknown = c.describe(damage.Reason), errors.Is(damage, cipher.ErrKeyUnknown)
 		}
 	}
-	return sound, fault
+	return valid, fault
 }
 
 func (c *tally) votes() (votes []vote) {
@@ -185,6 +185,6 @@ func (c *tally) skipLost(fault string) {
 		}
 	}
 	if c.Next.Pos < c.cache.end {
-		c.Fault += fmt.Sprintf("; the next sound batch has offset %d", c.Next.Offset)
+		c.Fault += fmt.Sprintf("; the next valid batch has offset %d", c.Next.Offset)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// shelved returns a machine with a batch for each payload in its file, of which the first has a damaged header.
-func shelved(t *testing.T, payloads ...[]byte) (*Store, [][]byte) {
+// withCorruptBatch returns a machine with a batch for each payload in its file, of which the first has a damaged header.
+func withCorruptBatch(t *testing.T, payloads ...[]byte) (*Store, [][]byte) {
 	t.Helper()
 	d := memdisk.New(memdisk.Options{})
 	r := newRig(t, Config{Group: 1, Disk: d, TailBytes: -1})
@@ -36,7 +36,7 @@ func stampedAt(offset uint64, payload []byte) []byte {
 }
 
 func TestCopiesAreVerified(t *testing.T) {
-	m, all := shelved(t, []byte("a"), []byte("b"))
+	m, all := withCorruptBatch(t, []byte("a"), []byte("b"))
 	flipped := bytes.Clone(all[0])
 	flipped[len(flipped)-1] ^= 1
 	for name, tc := range map[string]struct {
@@ -57,7 +57,7 @@ func TestCopiesAreVerified(t *testing.T) {
 }
 
 func TestPatchGoesWithItsSegment(t *testing.T) {
-	m, all := shelved(t, []byte("a"))
+	m, all := withCorruptBatch(t, []byte("a"))
 	x, h := m.Scan(Position{}), VoteInput{Replicas: 3, Copies: []Copy{{Batches: all[0]}}}
 	j, _ := x.Vote(h)
 	m.Purge(1, 2)
@@ -73,7 +73,7 @@ func TestPatchGoesWithItsSegment(t *testing.T) {
 }
 
 func TestBatchInAPayloadIsNotServed(t *testing.T) {
-	m, all := shelved(t, stampedAt(1, []byte("inner")), []byte("b"))
+	m, all := withCorruptBatch(t, stampedAt(1, []byte("inner")), []byte("b"))
 	var plan Plan
 	var reply Reply
 	m.Plan(Query{From: 1, Count: 1, Lenient: true}, &plan)

@@ -41,7 +41,7 @@ func (w *walker) record() ([]byte, recordHead, error) {
 		return nil, recordHead{}, nil
 	}
 	if w.end-w.pos < batch.HeaderSize {
-		return nil, recordHead{}, w.corruption(fmt.Sprintf("%d bytes at the end are no record", w.end-w.pos))
+		return nil, recordHead{}, w.corruption(fmt.Sprintf("the last %d bytes are too few for a batch header", w.end-w.pos))
 	}
 	b, err := w.bytes(batch.HeaderSize)
 	if err != nil {
@@ -78,10 +78,10 @@ func (w *walker) decrypt(b []byte) ([]byte, error) {
 	}
 	from := w.pos - uint64(len(b)) - w.at
 	end := from + uint64(len(b))
-	room := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the start of the next record, so it is restored below
-	saved := [cipher.TagSize]byte(room)
+	space := w.window[end : end+cipher.TagSize : end+cipher.TagSize] // may hold the start of the next record, so it is restored below
+	saved := [cipher.TagSize]byte(space)
 	err := w.encryptor.decrypt(w.window[from : end : end+cipher.TagSize])
-	copy(room, saved[:])
+	copy(space, saved[:])
 	if err != nil {
 		e := w.corruptionAt(w.pos-uint64(len(b)), err.Error())
 		if e, ok := e.(*CorruptionError); ok {
@@ -97,13 +97,13 @@ func (w *walker) decrypt(b []byte) ([]byte, error) {
 func (w *walker) checkHead(r *recordHead) error {
 	switch {
 	case r.length < batch.HeaderSize || r.length > RecordMax || r.length > w.end-w.pos:
-		return w.corruption(fmt.Sprintf("record of %d bytes, %d are left", r.length, w.end-w.pos))
+		return w.corruption(fmt.Sprintf("batch header gives a length of %d bytes, with %d bytes left", r.length, w.end-w.pos))
 	case !continues(w.next, r.base):
-		return w.corruption(fmt.Sprintf("record at offset %d, want %d", r.base, w.next))
+		return w.corruption(fmt.Sprintf("batch at offset %d, want %d", r.base, w.next))
 	case r.partition != w.partition:
-		return w.corruption(fmt.Sprintf("record of partition %d, want %d", r.partition, w.partition))
+		return w.corruption(fmt.Sprintf("batch of partition %d, want %d", r.partition, w.partition))
 	case r.time <= w.time:
-		return w.corruption(fmt.Sprintf("record stamped %d µs behind one stamped %d", r.time, w.time))
+		return w.corruption(fmt.Sprintf("batch timestamp %d µs is not after the previous one, %d", r.time, w.time))
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (w *walker) fault(err error) error {
 	}
 	if errors.Is(err, io.EOF) {
 		return &CorruptionError{Kind: ErrMissing, Group: w.seg.group, File: w.seg.logName, Pos: w.pos,
-			Reason: fmt.Sprintf("file ends before byte %d, up to which it was written", w.end)}
+			Reason: fmt.Sprintf("the file ends before byte %d, up to which it was written", w.end)}
 	}
 	return fmt.Errorf("segment: group %d: read %s at byte %d: %w", w.seg.group, w.seg.logName, w.pos, err)
 }

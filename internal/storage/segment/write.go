@@ -20,7 +20,7 @@ const reserveFrom = 256 << 10
 
 // ErrSync means that a sync failed. The bytes that it covered may be lost, and a later sync can
 // succeed without writing them. The caller must stop the process.
-var ErrSync = errors.New("segment: sync failed, stop and recover from the log")
+var ErrSync = errors.New("segment: sync failed; stop and recover from the write-ahead log")
 
 // WriteJob writes committed batches to their segment files, in few large writes, and creates the
 // files that it needs. It syncs no file.
@@ -163,7 +163,7 @@ func (j *WriteJob) makeDir() error {
 	again := j.mkdirAgain || j.triedDir
 	j.triedDir = true
 	if err := j.cfg.Disk.MkdirAll(j.cfg.Dir); err != nil {
-		return fmt.Errorf("segment: group %d: make %s: %w", j.cfg.Group, j.cfg.Dir, err)
+		return fmt.Errorf("segment: group %d: create %s: %w", j.cfg.Group, j.cfg.Dir, err)
 	}
 	if again {
 		if err := j.cfg.Disk.SyncDir(path.Dir(j.cfg.Dir)); err != nil {
@@ -300,7 +300,7 @@ func appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
 // the caller decides how often to retry.
 func (st *Store) WriteDone(j *WriteJob, err error) {
 	if st.job != job(j) {
-		panic(fmt.Sprintf("segment: group %d: a write is done that is not in flight", st.cfg.Group))
+		panic(fmt.Sprintf("segment: group %d: a write was reported done, but is not in flight", st.cfg.Group))
 	}
 	st.job = nil
 	st.written(j, err == nil)

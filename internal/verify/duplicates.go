@@ -17,7 +17,7 @@ type sendOrPurge struct {
 
 // observe is called for each committed operation as it is applied. It collects the idempotent sends
 // and the purges of partitions for checkDuplicates.
-func (p *replica) observe(q *vsr.Prepare) {
+func (p *directory) observe(q *vsr.Prepare) {
 	switch {
 	case q.Group == vsr.MetadataGroup:
 	case q.Operation == partition.OpPurge:
@@ -29,7 +29,7 @@ func (p *replica) observe(q *vsr.Prepare) {
 
 // checkDuplicates reports an idempotent send that was stored twice, although the partition should
 // have deduplicated it.
-func (m *groupCopy) checkSequences() {
+func (m *groupCopy) checkDuplicates() {
 	s := m.Machine.DuplicateChecker(m.Checkpoint)
 	for _, e := range m.sends[m.Group] {
 		if e.purge {

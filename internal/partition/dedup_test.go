@@ -6,7 +6,7 @@ import (
 	"galgo"
 )
 
-func guest(n byte) galgo.ClientID { return NewProducer(SessionlessProducer, []byte{n}).ID }
+func sessionless(n byte) galgo.ClientID { return NewProducer(SessionlessProducer, []byte{n}).ID }
 
 func TestProducerKinds(t *testing.T) {
 	for id, kind := range map[string]ProducerKind{
@@ -26,13 +26,13 @@ func TestGuestsHaveAQuarterOfTheTable(t *testing.T) {
 	op := uint64(0)
 	send := func(id galgo.ClientID) { op++; table.record(op, id, 1, op) }
 	for n := range byte(20) {
-		send(guest(n))
+		send(sessionless(n))
 	}
 	for n := range byte(6) {
 		send(galgo.ClientID{1, n})
 	}
 	for n := range byte(20) {
-		send(guest(100 + n))
+		send(sessionless(100 + n))
 	}
 	for name, got := range map[string]*producers{"live": &table, "loaded": func() *producers {
 		again := newProducers(8, 4)
@@ -48,7 +48,7 @@ func TestGuestsHaveAQuarterOfTheTable(t *testing.T) {
 			}
 		}
 	}
-	if v, _ := table.check(guest(119), 1); v != Duplicate {
+	if v, _ := table.check(sessionless(119), 1); v != Duplicate {
 		t.Error("the newest guest is forgotten")
 	}
 }

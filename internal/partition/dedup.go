@@ -13,8 +13,8 @@ type sent struct {
 	base   uint64 // offset of its first message
 }
 
-// producer holds the recent idempotent sends of one client, in the order in which they were stored.
-type producer struct {
+// producerEntry holds the recent idempotent sends of one client, in the order in which they were stored.
+type producerEntry struct {
 	client galgo.ClientID
 	lastOp uint64 // last op that stored a send of this client
 	// floor is the highest number that has been dropped from the ring; it is valid if anyForgotten
@@ -26,7 +26,7 @@ type producer struct {
 	start        int
 	retiredAt    uint64 // µs; see retiredProducers
 
-	newer, older *producer // by lastOp
+	newer, older *producerEntry // by lastOp
 }
 
 // producers is the deduplication table: it recognises retries of recent idempotent sends. Its
@@ -37,12 +37,12 @@ type producer struct {
 // Sessionless producers may fill at most a quarter of the table. Each of their requests is a new
 // producer, so they would otherwise soon evict the long-lived clients.
 type producers struct {
-	byClient       map[galgo.ClientID]*producer
-	newest, oldest *producer
+	byClient       map[galgo.ClientID]*producerEntry
+	newest, oldest *producerEntry
 	limit, ring    int
 	sessionless    int
-	byKey          map[uint64]*producer // sessionless producers, by the hash of their idempotency key
-	retired        *retiredProducers    // nil before OpRaise
+	byKey          map[uint64]*producerEntry // sessionless producers, by the hash of their idempotency key
+	retired        *retiredProducers         // nil before OpRaise
 }
 
 // Verdict is the result of checking an idempotent send against the earlier ones.
@@ -69,11 +69,11 @@ const (
 )
 
 func newProducers(limit, ring int) producers {
-	return producers{byClient: make(map[galgo.ClientID]*producer), limit: limit, ring: ring}
+	return producers{byClient: make(map[galgo.ClientID]*producerEntry), limit: limit, ring: ring}
 }
 
 // find returns the entry of a client, retired or not; nil if there is none.
-func (t *producers) find(client galgo.ClientID) *producer {
+func (t *producers) find(client galgo.ClientID) *producerEntry {
 	if p := t.byClient[client]; p != nil || t.retired == nil {
 		return p
 	}
@@ -121,7 +121,7 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 
 // touch moves the entry of a client to the newest end of the list and returns it. It creates the
 // entry if necessary, which may evict another.
-func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
+func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
 	p := t.byClient[client]
 	if p == nil {
 		p = t.retired.take(client)
@@ -138,7 +138,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producer {
 	return p
 }
 
-func (t *producers) add(p *producer) {
+func (t *producers) add(p *producerEntry) {
 	t.byClient[p.client] = p
 	if ProducerOf(p.client).Sessionless() {
 		t.sessionless++
@@ -162,7 +162,7 @@ func (t *producers) evictIfFull(forSessionless bool) {
 	t.retired.put(gone)
 }
 
-func (t *producers) remove(p *producer) {
+func (t *producers) remove(p *producerEntry) {
 	t.unlink(p)
 	delete(t.byClient, p.client)
 	if ProducerOf(p.client).Sessionless() {
@@ -171,7 +171,7 @@ func (t *producers) remove(p *producer) {
 	}
 }
 
-func (t *producers) link(p *producer) {
+func (t *producers) link(p *producerEntry) {
 	p.older, p.newer = t.newest, nil
 	if t.newest != nil {
 		t.newest.newer = p
@@ -181,7 +181,7 @@ func (t *producers) link(p *producer) {
 	t.newest = p
 }
 
-func (t *producers) unlink(p *producer) {
+func (t *producers) unlink(p *producerEntry) {
 	if p.newer != nil {
 		p.newer.older = p.older
 	} else {
@@ -215,7 +215,7 @@ func (t *producers) export() []producerState {
 // load fills an empty table with the result of export.
 func (t *producers) load(states []producerState) {
 	for _, s := range states {
-		p := &producer{
+		p := &producerEntry{
 			client: s.client, lastOp: s.lastOp, floor: s.floor, anyForgotten: s.anyForgotten,
 			ring: slices.Clone(s.ring), retiredAt: s.retiredAt,
 		}

@@ -11,7 +11,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	repl "galgo/internal/replica"
+	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
@@ -31,8 +31,8 @@ import (
 // filesKept is the number of idle segment files that stay open for each directory.
 const filesKept = 16
 
-// replica is a data directory, and the state that recovery builds from it.
-type replica struct {
+// directory is a data directory, and the state that recovery builds from it.
+type directory struct {
 	name     string
 	source   disk.Disk
 	disk     *overlay.Disk // overlay on source that takes the writes of recovery
@@ -41,7 +41,7 @@ type replica struct {
 	id         superblock.Identity
 	keys       *cipher.Ring
 	vault      *cipher.Vault // nil if the directory is not encrypted, or no key was given
-	life       superblock.Boot
+	boot       superblock.Boot
 	identified bool // id was read
 	givenUp    bool // recovery has failed, or cannot be attempted
 	shards     int
@@ -59,15 +59,15 @@ type replica struct {
 // count holds the number of messages that were read, and the size of their batches.
 type count struct{ messages, bytes uint64 }
 
-func newReplica(s Source) *replica {
+func newDirectory(s Source) *directory {
 	d := overlay.New(s.Disk)
-	return &replica{
+	return &directory{
 		name: s.Name, source: s.Disk, disk: d, keys: s.Keys, files: segment.NewFileCache(d, filesKept),
 		snapshots: map[uint64]snapshot.Sum{}, partitions: map[vsr.GroupID]*shard.Audit{}, sends: map[vsr.GroupID][]sendOrPurge{},
 	}
 }
 
-func (p *replica) close() {
+func (p *directory) close() {
 	if p.meta != nil {
 		_ = p.meta.Close() // it wrote to the overlay only: an error loses nothing
 	}
@@ -79,7 +79,7 @@ func (p *replica) close() {
 
 // problem records a problem of the directory. If several checks find the same problem, it is
 // recorded once.
-func (p *replica) problem(format string, args ...any) {
+func (p *directory) problem(format string, args ...any) {
 	found := Problem{Directory: p.name, What: fmt.Sprintf(format, args...)}
 	if !slices.ContainsFunc(p.problems, func(q Problem) bool { return q.What == found.What }) {
 		p.problems = append(p.problems, found)
@@ -87,20 +87,20 @@ func (p *replica) problem(format string, args ...any) {
 }
 
 // giveUp records a problem that prevents the recovery of the directory.
-func (p *replica) giveUp(format string, args ...any) {
+func (p *directory) giveUp(format string, args ...any) {
 	p.problem(format, args...)
 	p.givenUp = true
 }
 
 // examine verifies the files that can be read without recovery.
-func (p *replica) examine() {
+func (p *directory) examine() {
 	var err error
 	if p.id, err = superblock.ReadIdentity(p.disk); err != nil {
 		p.giveUp("%v", err)
 	} else {
 		p.identified = true
 		p.unlock()
-		p.checkLife()
+		p.checkBoot()
 	}
 	p.checkSuperblock()
 	p.countShards()
@@ -117,7 +117,7 @@ func (p *replica) examine() {
 
 // unlock sets the vault if the directory is encrypted. If a key is missing or wrong, the code
 // that reads the encrypted files reports it.
-func (p *replica) unlock() {
+func (p *directory) unlock() {
 	if cipher.ID(p.id.Key) == (cipher.ID{}) {
 		p.keys = nil
 		return
@@ -127,20 +127,20 @@ func (p *replica) unlock() {
 	}
 }
 
-func (p *replica) checkLife() {
-	life, lived, err := superblock.ReadBoot(p.disk)
-	p.life = life
+func (p *directory) checkBoot() {
+	boot, found, err := superblock.ReadBoot(p.disk)
+	p.boot = boot
 	switch {
 	case err != nil:
 		p.problem("%v", err)
-	case !lived && p.id.ReplicaCount > 1:
-		p.problem("%s is not there, in the directory of a replica among %d: it has never taken part, or the file is lost", superblock.BootName, p.id.ReplicaCount)
-	case life.Outdated:
-		p.problem("%s says that the disk is of the past: it has forgotten what the replica promised since; replace it", superblock.BootName)
+	case !found && p.id.ReplicaCount > 1:
+		p.problem("%s is missing from the directory of one of %d replicas: the node has never joined the cluster, or the file is lost", superblock.BootName, p.id.ReplicaCount)
+	case boot.Outdated:
+		p.problem("%s marks the data directory as an outdated copy, which lacks data that the replica has acknowledged; replace it", superblock.BootName)
 	}
 }
 
-func (p *replica) checkSuperblock() {
+func (p *directory) checkSuperblock() {
 	store, err := superblock.Open(p.disk, layout.Metadata)
 	if err != nil {
 		p.giveUp("%v", err)
@@ -165,7 +165,7 @@ func (p *replica) checkSuperblock() {
 }
 
 // countShards counts the shards of the directory. Their names must be 0, 1, 2 and so on.
-func (p *replica) countShards() {
+func (p *directory) countShards() {
 	entries, err := p.disk.List(layout.Shards)
 	if err != nil {
 		p.giveUp("%v", err)
@@ -184,7 +184,7 @@ func (p *replica) countShards() {
 }
 
 // readLogs reads every record of every log.
-func (p *replica) readLogs() {
+func (p *directory) readLogs() {
 	dirs := []string{layout.MetadataLog}
 	for i := range p.shards {
 		dirs = append(dirs, layout.ShardLog(uint32(i)))
@@ -209,7 +209,7 @@ func splitErrors(err error) []error {
 }
 
 // readCheckpoints verifies every checkpoint file, also those that newer ones have replaced.
-func (p *replica) readCheckpoints() {
+func (p *directory) readCheckpoints() {
 	p.readStore(layout.MetadataSnapshots, snapshot.ExtMetadata, func(s *snapshot.Snapshot) {
 		if p.vault == nil { // encrypted files differ between replicas even if their content is equal
 			p.snapshots[s.Op] = s.Sum
@@ -220,7 +220,7 @@ func (p *replica) readCheckpoints() {
 	}
 }
 
-func (p *replica) readStore(dir, ext string, visit func(*snapshot.Snapshot)) {
+func (p *directory) readStore(dir, ext string, visit func(*snapshot.Snapshot)) {
 	store := snapshot.NewStore(p.disk, dir, ext, p.vault)
 	found, err := store.List()
 	if err != nil {
@@ -244,17 +244,17 @@ func (inert) Go(sched.Queue, func() error, func(error)) {}
 func (inert) Now() uint64                               { return 0 }
 func (inert) Send(vsr.Message)                          {}
 
-func (p *replica) replication() repl.Replication {
-	r := repl.Replication{Replica: p.id.Replica, Replicas: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
+func (p *directory) replication() replica.Replication {
+	r := replica.Replication{Replica: p.id.Replica, Replicas: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
 	if r.Replicas > 1 {
-		r.Boot, r.Network = p.life.Number+1, inert{}
+		r.Boot, r.Network = p.boot.Number+1, inert{}
 	}
 	return r
 }
 
 // openMetadata recovers the metadata group as the server does at startup. It returns nil if the
 // server would refuse to start.
-func (p *replica) openMetadata() *groupCopy {
+func (p *directory) openMetadata() *groupCopy {
 	if p.givenUp {
 		return nil
 	}
@@ -273,7 +273,7 @@ func (p *replica) openMetadata() *groupCopy {
 }
 
 // openPartitions recovers the partitions that the metadata lists.
-func (p *replica) openPartitions() {
+func (p *directory) openPartitions() {
 	if p.meta == nil {
 		return
 	}
@@ -290,7 +290,7 @@ func (p *replica) openPartitions() {
 	}
 }
 
-func (p *replica) openShard(i int, view *metadata.View) error {
+func (p *directory) openShard(i int, view *metadata.View) error {
 	var specs []shard.GroupSpec
 	for q := range view.AllPartitions() {
 		if s, _, ok := p.spec(vsr.GroupID(q.Group)); ok && int(q.Group%uint64(p.shards)) == i {
@@ -313,7 +313,7 @@ func (p *replica) openShard(i int, view *metadata.View) error {
 	return err
 }
 
-func (p *replica) spec(id vsr.GroupID) (shard.GroupSpec, *schema.TopicOptions, bool) {
+func (p *directory) spec(id vsr.GroupID) (shard.GroupSpec, *schema.TopicOptions, bool) {
 	if p.meta == nil {
 		return shard.GroupSpec{}, nil, false
 	}
@@ -322,7 +322,7 @@ func (p *replica) spec(id vsr.GroupID) (shard.GroupSpec, *schema.TopicOptions, b
 
 // inspectUnopenedGroups verifies each segment of the partitions that could not be recovered, so
 // that the report lists all their corruption, and not only the error that stopped the recovery.
-func (p *replica) inspectUnopenedGroups(ctx context.Context) error {
+func (p *directory) inspectUnopenedGroups(ctx context.Context) error {
 	groups, err := p.source.List(layout.Groups)
 	if err != nil && !errors.Is(err, disk.ErrNotExist) {
 		p.problem("%v", err)
@@ -347,12 +347,12 @@ func (p *replica) inspectUnopenedGroups(ctx context.Context) error {
 }
 
 // has reports whether the metadata has the group.
-func (p *replica) has(group uint64) bool {
+func (p *directory) has(group uint64) bool {
 	_, _, ok := p.spec(vsr.GroupID(group))
 	return ok
 }
 
-func (p *replica) inspectSegment(name string) {
+func (p *directory) inspectSegment(name string) {
 	if n, ok := segment.ParseName(path.Base(name)); !ok || n.Index {
 		return
 	}
@@ -362,5 +362,16 @@ func (p *replica) inspectSegment(name string) {
 	}
 	if err != nil {
 		p.problem("%v", err)
+	}
+}
+
+// checkCopies verifies the second copies that a cluster member keeps of its local files.
+func (p *directory) checkCopies() {
+	corrupt, err := datadir.CorruptCopies(p.disk)
+	if err != nil {
+		p.problem("%v", err)
+	}
+	for _, name := range corrupt {
+		p.problem("%s is corrupt; check the device. The node rewrites the file when it next starts", name)
 	}
 }
