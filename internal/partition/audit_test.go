@@ -10,7 +10,7 @@ import (
 
 // A number that the machine knows, or that is too old for it to know, must not be stored
 // again. After a purge all numbers are new.
-func TestSequences(t *testing.T) {
+func TestDuplicateChecker(t *testing.T) {
 	m, err := New(Config{Config: segment.Config{Group: 1, Disk: newDisk()}, Producers: 2, ProducerRing: 2})
 	if err != nil {
 		t.Fatal(err)

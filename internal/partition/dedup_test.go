@@ -21,7 +21,7 @@ func TestProducerKinds(t *testing.T) {
 }
 
 // Guests have a quarter of the table at most, whoever came first; a table that was loaded goes on the same way.
-func TestGuestsHaveAQuarterOfTheTable(t *testing.T) {
+func TestSessionlessProducersHaveAQuarterOfTheTable(t *testing.T) {
 	table := newProducers(8, 4)
 	op := uint64(0)
 	send := func(id galgo.ClientID) { op++; table.record(op, id, 1, op) }

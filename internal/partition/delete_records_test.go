@@ -11,7 +11,7 @@ func (r *rig) deleteRecords(below uint64) galgo.Code {
 	return r.apply(Entry{Operation: OpDeleteRecords, Body: AppendDeleteRecords(nil, below)}).Code
 }
 
-func TestTrimIsExact(t *testing.T) {
+func TestDeleteRecordsIsExact(t *testing.T) {
 	const all = 60
 	for below := uint64(0); below <= all; below++ {
 		d := newDisk()
@@ -44,7 +44,7 @@ func TestTrimIsExact(t *testing.T) {
 	}
 }
 
-func TestTrimGolden(t *testing.T) {
+func TestDeleteRecordsGolden(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(3, 1)
 	r.deleteRecords(DeleteAllRecords)

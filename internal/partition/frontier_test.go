@@ -69,7 +69,7 @@ func TestFrontier(t *testing.T) {
 //   - an inherited batch must start where the last one ended, at a later time
 //   - an inherited purge sets the next offset to 0
 //   - deleting an offset that is not stored is refused
-func TestFrontierKeepsItsPlace(t *testing.T) {
+func TestFrontierNeverMovesBack(t *testing.T) {
 	batch := func() []byte { return makeBatch(t, 0, 1, 8) }
 	stamps := func(m *Machine, ts, want uint64) []byte {
 		t.Helper()

@@ -6,7 +6,7 @@ import (
 	"galgo"
 )
 
-func TestIdempotencyKeyOfAnotherGuest(t *testing.T) {
+func TestIdempotencyKeyOfAnotherProducer(t *testing.T) {
 	table := newProducers(4, 4) // one guest; the others are retired
 	table.retired = newRetiredProducers()
 	table.record(1, sessionless(1), 1, 10) // below level 3

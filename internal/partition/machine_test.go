@@ -115,7 +115,7 @@ func TestStoredOffsets(t *testing.T) {
 	check("full, known one", r.store(c, 12, 4, false), galgo.CodeOK, 99)
 }
 
-func TestPurgeStartsAnew(t *testing.T) {
+func TestPurgeRestartsAtOffsetZero(t *testing.T) {
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
 	a := galgo.ClientID{1}

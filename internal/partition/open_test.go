@@ -50,7 +50,7 @@ func TestEncryptedSegments(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"crash at every call": TestCrashAtEveryCall, "crash during recovery": TestCrashDuringRecovery, "faults": TestFaultsOfTheDisk,
 		"remove": TestRemoveAtEveryCall, "refusals": TestRefusals, "polls": TestPollsEveryStart, "histories": TestRandomHistories,
-		"purge": TestPurgeStartsAnew,
+		"purge": TestPurgeRestartsAtOffsetZero,
 	} {
 		t.Run(name, test)
 	}
@@ -85,7 +85,7 @@ func TestCheckpointIsOfItsBeginning(t *testing.T) {
 	mustEqual(t, "after a power loss", r, r.twin())
 }
 
-func TestSettledAboveWhatIsAppliedPanics(t *testing.T) {
+func TestCheckpointAboveAppliedOpPanics(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(1, 8)
 	defer func() {

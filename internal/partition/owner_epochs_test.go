@@ -28,7 +28,7 @@ func (r *rig) deleteAs(epoch uint64) galgo.Code {
 //   - a store and a deletion claim the partition as well
 //   - claims are in the checkpoint, and a start loads them
 //   - claims survive purges and deleted offsets, and end when the group is deleted
-func TestClaimsEndOlderTenures(t *testing.T) {
+func TestFormerOwnersAreFenced(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(10, 8)
 	want := func(what string, code, wanted galgo.Code, offset int) {
@@ -76,7 +76,7 @@ func TestClaimsEndOlderTenures(t *testing.T) {
 }
 
 // A full table takes no further group, and still records claims of the groups that it has.
-func TestTenuresAreBounded(t *testing.T) {
+func TestOwnerEpochsAreBounded(t *testing.T) {
 	var all ownerEpochs
 	for key := range uint32(ownerEpochsMax) {
 		all.set(key, 9)
@@ -88,7 +88,7 @@ func TestTenuresAreBounded(t *testing.T) {
 	}
 }
 
-func TestSingleConsumersHaveNoTenure(t *testing.T) {
+func TestSingleConsumersHaveNoOwnerEpoch(t *testing.T) {
 	if _, err := DecodeStoreOffset(StoreOffset{Kind: galgo.ConsumerSingle, OwnerEpoch: 1}.Append(nil)); err == nil {
 		t.Error("a store of a single consumer with a tenure")
 	}

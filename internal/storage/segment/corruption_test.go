@@ -207,9 +207,9 @@ func TestFlippedBitsAreNeverServed(t *testing.T) {
 	mustPollEqual(t, "all bits set right", r, r.twin())
 }
 
-// TestSoundRecordsInTheWrongPlace: a misdirected write leaves a record whose checksums are
+// TestMisdirectedWritesAreDetected: a misdirected write leaves a record whose checksums are
 // right. It is refused if its offset, its partition or its time does not fit its place.
-func TestSoundRecordsInTheWrongPlace(t *testing.T) {
+func TestMisdirectedWritesAreDetected(t *testing.T) {
 	place := func(partition, base, time uint64) func(b []byte) {
 		return func(b []byte) { stampRecord(b, partition, base, time) }
 	}
@@ -460,9 +460,9 @@ func TestDirectoryIsSyncedAgain(t *testing.T) {
 	}
 }
 
-// TestHalfMadeLogIsMadeAnew: a log that a failed attempt has left is replaced by the machine
+// TestHalfCreatedLogIsReplaced: a log that a failed attempt has left is replaced by the machine
 // that made the attempt. For that the attempt is recorded before the file is made.
-func TestHalfMadeLogIsMadeAnew(t *testing.T) {
+func TestHalfCreatedLogIsReplaced(t *testing.T) {
 	d := &halfCreate{Disk: newDisk()}
 	r := newRig(t, smallConfig(d))
 	r.send(1, 8)

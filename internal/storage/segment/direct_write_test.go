@@ -13,11 +13,11 @@ import (
 // Sizes of payloads that a placing rig does and does not place.
 const bulk, little = 600, 20
 
-func TestSealedPlacing(t *testing.T) {
+func TestEncryptedDirectWrites(t *testing.T) {
 	encrypted(t)
 	for name, test := range map[string]func(*testing.T){
-		"written once": TestPlacedBatchIsNotWrittenAgain, "open": TestOpenKeepsPlacedBatches, "restore": TestRestoreKeepsPlacedBatches,
-		"full segment": TestFullSegmentLosesWhatWasPlacedInVain, "unlogged": TestPlacedBatchWithoutItsOp,
+		"written once": TestDirectWriteIsNotRepeated, "open": TestRecoverKeepsDirectWrites, "restore": TestRestoreKeepsDirectWrites,
+		"full segment": TestFullSegmentDropsReplacedDirectWrite, "unlogged": TestDirectWriteWithoutItsOp,
 	} {
 		t.Run(name, test)
 	}
@@ -72,7 +72,7 @@ func (r *rig) readBack(d *memdisk.Disk, e entry) error {
 	return err
 }
 
-func TestWhatIsNotPlaced(t *testing.T) {
+func TestConditionsForDirectWrite(t *testing.T) {
 	r, _ := directWriteRig(t)
 	body, space := make([]byte, bulk), r.cfg.SegmentSize-r.st.segments[0].size
 	for _, c := range []struct {
@@ -101,7 +101,7 @@ func TestWhatIsNotPlaced(t *testing.T) {
 }
 
 // Placing waits until the name of the segment is durable, which the write of a large batch sees to.
-func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
+func TestDirectWriteWaitsForDurableName(t *testing.T) {
 	r, d := directWriteRig(t)
 	r.purge(1)
 	for i, step := range []func(){func() {}, func() { r.send(1, little) }, func() { r.must(r.write(true)) }, func() { r.send(1, bulk) }} {
@@ -115,7 +115,7 @@ func TestSegmentIsNamedBeforeABatchIsPlaced(t *testing.T) {
 }
 
 // Writes go around placed batches: a bit that is flipped in one stays. The files end up as without placing.
-func TestPlacedBatchIsNotWrittenAgain(t *testing.T) {
+func TestDirectWriteIsNotRepeated(t *testing.T) {
 	r, d := directWriteRig(t)
 	flip := func(e entry) { d.FlipBit(r.st.segments[0].logName, int64(e.Direct.Pos+e.Direct.Size-1), 0) }
 	var direct []entry
@@ -138,7 +138,7 @@ func TestPlacedBatchIsNotWrittenAgain(t *testing.T) {
 	mustEqual(t, "placed", r, r.withoutDirectWrites())
 }
 
-func TestOpenKeepsPlacedBatches(t *testing.T) {
+func TestRecoverKeepsDirectWrites(t *testing.T) {
 	for name, saved := range map[string]bool{"in a segment of the checkpoint": true, "in a newer segment": false} {
 		r, d := directWriteRig(t)
 		if saved {
@@ -159,7 +159,7 @@ func TestOpenKeepsPlacedBatches(t *testing.T) {
 	}
 }
 
-func TestRestoreKeepsPlacedBatches(t *testing.T) {
+func TestRestoreKeepsDirectWrites(t *testing.T) {
 	for name, restore := range map[string]func(Config, *Manifest, io.ReaderAt) error{"in place": Restore, "anew": RestoreByRename} {
 		r, d := directWriteRig(t)
 		r.must(r.save())
@@ -175,7 +175,7 @@ func TestRestoreKeepsPlacedBatches(t *testing.T) {
 }
 
 // A placed op is replaced by a shorter one that fills the segment: the file is as on every other replica.
-func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
+func TestFullSegmentDropsReplacedDirectWrite(t *testing.T) {
 	r, _ := directWriteRig(t)
 	r.writeDirect(9000)
 	r.send(1, 8000)
@@ -183,7 +183,7 @@ func TestFullSegmentLosesWhatWasPlacedInVain(t *testing.T) {
 }
 
 // A sound batch of a replaced op is not taken for the one that a peer's checkpoint has there.
-func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
+func TestReadLocalStopsAtCommittedOffset(t *testing.T) {
 	r, _ := directWriteRig(t)
 	replaced := r.writeDirect(bulk)
 	before := r.st.WrittenBelow()
@@ -202,7 +202,7 @@ func TestPresentStopsAtWhatIsCommitted(t *testing.T) {
 
 // The log has nothing above the checkpoint, and the segment has. That is cut if it may have been placed just before
 // a crash. If it must have been committed, the log is lost.
-func TestPlacedBatchWithoutItsOp(t *testing.T) {
+func TestDirectWriteWithoutItsOp(t *testing.T) {
 	for name, c := range map[string]struct {
 		beyond func(*rig)
 		want   error
@@ -227,7 +227,7 @@ func TestPlacedBatchWithoutItsOp(t *testing.T) {
 }
 
 // The system reports lost bytes to one sync of a file. The other, of a checkpoint or of placed batches, fails too.
-func TestFailedSyncIsSharedWithPlacedBatches(t *testing.T) {
+func TestFailedSyncIsSharedWithDirectWrites(t *testing.T) {
 	for first := range 2 {
 		r, d := directWriteRig(t)
 		j := r.st.BeginDirectWrite(make([]byte, bulk), 0)

@@ -52,12 +52,12 @@ func decrypted(t tb, r *rig, name string, content []byte) []byte {
 	}
 }
 
-// TestSealedSegments runs the tests of this package that touch segments with encryption.
-func TestSealedSegments(t *testing.T) {
+// TestEncryptedSegments runs the tests of this package that touch segments with encryption.
+func TestEncryptedSegments(t *testing.T) {
 	encrypted(t)
 	for name, test := range map[string]func(*testing.T){
 		"garbage": TestGarbageBehindTheFilesIsCut, "torn": TestTornWriteBehindTheRecoveryPoint,
-		"index": TestIndexIsRebuiltWhateverIsWrongWithIt, "flipped bits": TestFlippedBitsAreNeverServed, "wrong place": TestSoundRecordsInTheWrongPlace,
+		"index": TestIndexIsRebuiltWhateverIsWrongWithIt, "flipped bits": TestFlippedBitsAreNeverServed, "wrong place": TestMisdirectedWritesAreDetected,
 		"refusals": TestRefusals, "without log": TestOpenWithoutLog,
 		"bytes of a reply": TestReplyKeepsToItsBytes, "plans": TestPlansOutliveWhatHappens, "write under way": TestReadWhileTheWriteIsUnderWay,
 		"tiny batches": TestManyTinyBatchesInOneWrite, "readers": TestReadersBesideTheLoop, "few entries": TestSearchReadsFewEntries,
@@ -81,8 +81,8 @@ func savedRig(t testing.TB) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// TestSealedBatchGolden pins the format of a sealed batch. It is as long as the batch.
-func TestSealedBatchGolden(t *testing.T) {
+// TestEncryptedBatchGolden pins the format of a sealed batch. It is as long as the batch.
+func TestEncryptedBatchGolden(t *testing.T) {
 	const golden = "03000000000000000900000000000000870000000000000000401e18240a06003801000000000000" + "SUM" + "01000000" + "7365616c" + "5a04d7392599e0b1"
 	v := ciphertest.Ring(1).Vault([16]byte{9})
 	s := &encryptor{vault: v, group: testGroup, generation: 2}
@@ -112,7 +112,7 @@ func checksumBytes(b []byte) []byte {
 
 // If any bit of a sealed batch is flipped, its checksum is wrong. If the checksum is made right
 // again, the batch does not open. Neither does it open for another group, generation or node.
-func TestSealedBatchRefusesEveryFlippedBit(t *testing.T) {
+func TestEncryptedBatchRefusesEveryFlippedBit(t *testing.T) {
 	s := &encryptor{vault: ciphertest.Ring(1).Vault([16]byte{9}), group: testGroup, generation: 2}
 	batch := makeBatch(t, 5, 2, 8)
 	stampRecord(batch, testPartition, 9, 135)
@@ -142,7 +142,7 @@ func TestSealedBatchRefusesEveryFlippedBit(t *testing.T) {
 
 // No file has the payload, the headers or the id of a message, nor a checksum of them, by which
 // equal messages could be recognised.
-func TestSealedSegmentsTellNothing(t *testing.T) {
+func TestEncryptedSegmentsLeakNothing(t *testing.T) {
 	encrypted(t)
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
@@ -167,7 +167,7 @@ func TestSealedSegmentsTellNothing(t *testing.T) {
 
 // A batch with a right checksum that does not open is a CorruptionError that names the file and
 // says what to do. A batch that was sealed with an older key opens if that key is known.
-func TestSealedBatchThatDoesNotOpen(t *testing.T) {
+func TestBatchThatCannotBeDecrypted(t *testing.T) {
 	encrypted(t)
 	r, d := savedRig(t)
 	poll := func(v *cipher.Vault) ([]polled, error) {
@@ -202,7 +202,7 @@ func TestSealedBatchThatDoesNotOpen(t *testing.T) {
 }
 
 // A poll decrypts only the batches that it returns, not those before them.
-func TestPollOpensNoMoreThanItAnswersWith(t *testing.T) {
+func TestPollDecryptsOnlyWhatItReturns(t *testing.T) {
 	encrypted(t)
 	r, d := savedRig(t)
 	name := r.st.segments[0].logName
@@ -246,7 +246,7 @@ func bytesOf(t testing.TB, r *rig, d *memdisk.Disk) []byte {
 // Decrypted, the checkpoint of a replica that encrypts is equal to that of a replica that does
 // not, from whatever byte on it is read, and also if its index is damaged. Each replica can
 // restore the checkpoint of the other.
-func TestCheckpointsOfSealedAndClearAreEqual(t *testing.T) {
+func TestCheckpointsAreEqualWithAndWithoutEncryption(t *testing.T) {
 	clear, clearDisk := savedRig(t)
 	encrypted(t)
 	r, d := savedRig(t)
@@ -296,7 +296,7 @@ func TestCheckpointsOfSealedAndClearAreEqual(t *testing.T) {
 
 // If power fails at any write of a restore, the checkpoint that the replica had before can
 // still be read: batches that it has already are not written again.
-func TestRestoreOfASealedCheckpointHarmsNoOther(t *testing.T) {
+func TestEncryptedRestoreKeepsOldCheckpoint(t *testing.T) {
 	encrypted(t)
 	old, _ := savedRig(t)
 	oldCheckpoint := old.checkpoint
@@ -339,7 +339,7 @@ func TestRestoreOfASealedCheckpointHarmsNoOther(t *testing.T) {
 }
 
 // Inspect verifies a sealed log without a key and opens it with one.
-func TestInspectOfASealedSegment(t *testing.T) {
+func TestInspectEncryptedSegment(t *testing.T) {
 	encrypted(t)
 	r, d := savedRig(t)
 	name, key := r.st.segments[0].logName, ciphertest.Ring(1).Current()

@@ -252,7 +252,7 @@ func TestOneJobAtATime(t *testing.T) {
 }
 
 // Files are not removed while a reader mends an index: the reader could make the file again.
-func TestRemovalWaitsForMending(t *testing.T) {
+func TestRemovalWaitsForIndexRebuild(t *testing.T) {
 	r, _ := checkpointedRig(t)
 	seg := r.st.segments[0]
 	seg.indexMu.Lock()

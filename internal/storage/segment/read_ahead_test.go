@@ -19,7 +19,7 @@ func (r *rig) readAhead(req Query) (a *ReadAhead, next uint64) {
 }
 
 // Polls end within batches, at the ends of segments, at the tail and at the last message.
-func TestWhatIsReadAheadIsWhatThePollWouldRead(t *testing.T) {
+func TestReadAheadEqualsPoll(t *testing.T) {
 	r, _ := checkpointedRig(t)
 	r.send(3, 40) // and something in memory
 	served, declined := 0, 0
@@ -49,7 +49,7 @@ func TestWhatIsReadAheadIsWhatThePollWouldRead(t *testing.T) {
 	}
 }
 
-func TestWhatIsReadAheadIsForNoOtherPoll(t *testing.T) {
+func TestReadAheadServesNoOtherPoll(t *testing.T) {
 	for name, tc := range map[string]struct {
 		meanwhile func(r *rig, next *Query)
 		served    bool
@@ -83,7 +83,7 @@ func TestWhatIsReadAheadIsForNoOtherPoll(t *testing.T) {
 	}
 }
 
-func TestDamageIsNotReadAhead(t *testing.T) {
+func TestCorruptionIsNotReadAhead(t *testing.T) {
 	r, d := checkpointedRig(t)
 	d.FlipBit(r.st.segments[0].logName, int64(len(r.log[0].Body)+len(r.log[1].Body)-1), 0)
 	a, next := r.readAhead(Query{Count: 1})

@@ -356,7 +356,7 @@ func TestLengthOfARecordIsBounded(t *testing.T) {
 
 // Bytes that are missing or wrong in a segment that is gone are reported as ErrStale, not as
 // damage.
-func TestWhatIsGoneIsNoDamage(t *testing.T) {
+func TestDroppedSegmentIsStaleNotCorrupt(t *testing.T) {
 	w := walker{seg: &segment{}}
 	if err := w.fault(io.EOF); !errors.Is(err, ErrMissing) {
 		t.Errorf("end of file: %v, want ErrMissing", err)

@@ -3,7 +3,7 @@ package segment
 import "testing"
 
 // The batch of an op that a view change has replaced lies behind the last message, at this replica alone.
-func TestSealCutsTheFile(t *testing.T) {
+func TestSealTruncatesTheFile(t *testing.T) {
 	d := newDisk()
 	cfg := smallConfig(d)
 	cfg.DirectWriteMin = 1
