@@ -13,7 +13,7 @@ import (
 )
 
 // script runs everything that a partition can go through: sends that fill segments,
-// stored offsets, numbered sends, purges, truncations, and checkpoints with and without
+// stored offsets, idempotent sends, purges, truncations, and checkpoints with and without
 // operations after them. It stops at the first job that fails.
 func script(r *rig) error {
 	steps := []func() error{
@@ -53,14 +53,15 @@ func sendAndWrite(r *rig, n, size int) error {
 }
 
 // TestCrashAtEveryCall ends the script at each disk call in turn, loses power, and
-// recovers: state, answers and bytes must be those of a machine that never crashed. Then
+// recovers: state, poll results and bytes must be those of a machine that never crashed. Then
 // it crashes a second time, and that changes nothing.
 //
 // It fails without any of these:
 //   - a checkpoint first writes all unwritten batches
 //   - it syncs the logs and the indexes of all segments written since the last sync
 //   - it syncs the directory if files were made, also by an earlier write
-//   - files are removed only when a checkpoint without them is settled
+//   - files are removed only when a checkpoint without them is durable
+//   - after a restart, the next batch is stamped after the checkpoint and the replayed batches
 //   - a rest that is shorter than a header is no record
 func TestCrashAtEveryCall(t *testing.T) {
 	mixtures := 2
@@ -191,7 +192,7 @@ func TestFaultsOfTheDisk(t *testing.T) {
 	}
 }
 
-// scriptWithRetries runs the script. After a failed job it writes again, as a host does,
+// scriptWithRetries runs the script. After a failed job it writes again, as a shard does,
 // unless a sync failed.
 func scriptWithRetries(r *rig) error {
 	err := script(r)

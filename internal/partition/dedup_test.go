@@ -20,7 +20,7 @@ func TestProducerKinds(t *testing.T) {
 	}
 }
 
-// Guests have a quarter of the table at most, whoever came first; a table that was loaded goes on the same way.
+// Sessionless producers get at most a quarter of the table, in any order of arrival, and also after a load.
 func TestSessionlessProducersHaveAQuarterOfTheTable(t *testing.T) {
 	table := newProducers(8, 4)
 	op := uint64(0)

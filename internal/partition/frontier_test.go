@@ -9,11 +9,11 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// The next batch is stamped behind those in flight, and a numbered send in flight is known.
+// The next batch is stamped after those in flight, and an idempotent send in flight is known.
 //
 // It fails without any of these:
 //   - the time of each batch must be above that of the one before
-//   - Abandon forgets the sends in flight and sets the next offset back
+//   - ResetFrontier forgets the sends in flight and sets the next offset back
 //   - an inherited send is in flight
 //   - an applied send is stored, and no longer in flight
 func TestFrontier(t *testing.T) {

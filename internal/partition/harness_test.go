@@ -100,7 +100,7 @@ func loaded(manifest segment.Manifest) *Machine {
 	return m
 }
 
-// apply gives the operation the next place in the log and applies it.
+// apply appends the operation to the log and applies it.
 func (r *rig) apply(e Entry) Result {
 	e.Op = r.m.Op() + 1
 	r.log = append(r.log, e)
@@ -109,7 +109,7 @@ func (r *rig) apply(e Entry) Result {
 
 func (r *rig) send(count, size int) Result { return r.sendAs(galgo.ClientID{}, 0, count, size) }
 
-// sendAs sends a numbered batch, or one without number if the client is zero.
+// sendAs sends an idempotent batch, or a plain one if the client is zero.
 func (r *rig) sendAs(client galgo.ClientID, number uint64, count, size int) Result {
 	body := makeBatch(r.t, r.sent, count, size)
 	r.sent += uint64(count)
@@ -201,7 +201,7 @@ func (r *rig) reopen(d disk.Disk) error {
 	return nil
 }
 
-// recovered returns what a host finds at a start: the checkpoint, and the lowest op of its log.
+// recovered returns what a shard finds at a start: the checkpoint, and the lowest op of its log.
 func (r *rig) recovered() (*Checkpoint, uint64) {
 	logFrom := uint64(0)
 	if r.freed < uint64(len(r.log)) {
@@ -236,7 +236,7 @@ type polled struct {
 	time           uint64
 }
 
-// poll polls, and checks what must hold for every answer.
+// poll polls, and checks what must hold for every reply.
 func (r *rig) poll(s galgo.PollingStrategy, count uint32) []polled {
 	r.t.Helper()
 	got, err := pollMachine(r.m, PollRequest{Strategy: s, Count: count, Kind: galgo.ConsumerSingle, Key: 1})
@@ -303,7 +303,7 @@ func checkReply(p *Plan, r *Reply, req PollRequest, got []polled) error {
 	return nil
 }
 
-// mustEqual fails unless two rigs have the same state, answer polls alike and, after a
+// mustEqual fails unless two rigs have the same state, return the same polls and, after a
 // checkpoint, have the same bytes in their files.
 func mustEqual(t tb, what string, got, want *rig) {
 	t.Helper()
@@ -340,7 +340,7 @@ func mustPollEqual(t tb, what string, got, want *rig) {
 }
 
 // filesOf lists a group's files with their lengths and the hashes of their contents. It leaves
-// out the zeros behind the last record of a preallocated log.
+// out the zeros after the last record of a preallocated log.
 func filesOf(t tb, r *rig) string {
 	t.Helper()
 	d := r.cfg.Disk.(*memdisk.Disk)

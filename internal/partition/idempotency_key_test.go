@@ -7,7 +7,7 @@ import (
 )
 
 func TestIdempotencyKeyOfAnotherProducer(t *testing.T) {
-	table := newProducers(4, 4) // one guest; the others are retired
+	table := newProducers(4, 4) // one sessionless producer; the others are retired
 	table.retired = newRetiredProducers()
 	table.record(1, sessionless(1), 1, 10) // below level 3
 	table.record(2, sessionless(2), KeyedNumber(7), 20)

@@ -286,7 +286,7 @@ func TestProducers(t *testing.T) {
 	verdict(1, 70, Duplicate, 13)
 	verdict(3, 1, Duplicate, 11)
 	before := r.m.State().Append(nil)
-	r.send(1, 8) // not numbered: leaves the table alone
+	r.send(1, 8) // not idempotent: leaves the table alone
 	after, _ := DecodeCheckpoint(r.m.State().Append(nil))
 	was, _ := DecodeCheckpoint(before)
 	if len(after.producers) != 4 || after.producers[3].lastOp != was.producers[3].lastOp {

@@ -57,7 +57,7 @@ func (m *model) purge(gen uint64) {
 	*m = model{stored: map[string]uint64{}, gen: gen, segment: m.segment}
 }
 
-// poll searches all messages for the answer.
+// poll searches all messages for the reply.
 func (m *model) poll(req PollRequest) []polled {
 	retained := m.messages[m.low:]
 	end := uint64(len(m.messages))

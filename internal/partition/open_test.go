@@ -57,7 +57,7 @@ func TestEncryptedSegments(t *testing.T) {
 }
 
 // A checkpoint is the state at its beginning: operations applied while its segments are
-// synced, or before the host takes it, are not in it.
+// synced, or before the shard takes it, are not in it.
 //
 // It fails without any of these:
 //   - segments that the checkpoint itself writes are synced

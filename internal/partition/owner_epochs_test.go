@@ -19,15 +19,15 @@ func (r *rig) deleteAs(epoch uint64) galgo.Code {
 	return r.apply(Entry{Operation: OpDeleteOffset, Body: DeleteOffset{Kind: galgo.ConsumerGroup, Key: 1, OwnerEpoch: epoch}.Append(nil)}).Code
 }
 
-// Once a member of a consumer group has claimed the partition, requests of earlier owners are
+// Once a member of a consumer group has presented its owner epoch, requests of earlier owners are
 // refused. Otherwise the stored offset could go back after the new owner has read it, and
 // messages would be processed again.
 //
 // It fails without any of these:
-//   - stores, deletions and claims of earlier owners are refused
-//   - a store and a deletion claim the partition as well
-//   - claims are in the checkpoint, and a start loads them
-//   - claims survive purges and deleted offsets, and end when the group is deleted
+//   - stores, deletions and fences of earlier owners are refused
+//   - a store and a deletion fence as well
+//   - owner epochs are in the checkpoint, and Open loads them
+//   - owner epochs survive purges and deleted offsets, and end when the group is deleted
 func TestFormerOwnersAreFenced(t *testing.T) {
 	r := newRig(t, smallConfig(newDisk()))
 	r.send(10, 8)
@@ -75,7 +75,7 @@ func TestFormerOwnersAreFenced(t *testing.T) {
 	want("and again", r.deleteAs(GroupDeleted), galgo.CodeConsumerOffsetNotFound, -1)
 }
 
-// A full table takes no further group, and still records claims of the groups that it has.
+// A full table takes no further group, and still records owner epochs of the groups that it has.
 func TestOwnerEpochsAreBounded(t *testing.T) {
 	var all ownerEpochs
 	for key := range uint32(ownerEpochsMax) {

@@ -29,19 +29,16 @@ func checkpointedRig(t *testing.T) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// Open cuts the log and the index of a segment where the checkpoint says, whatever is
+// Recover cuts the log and the index of a segment where the checkpoint says, whatever is
 // behind, and messages sent after that have the right offsets.
 //
-// It fails without any of these:
-//   - the cut is synced
-//   - after a start the next batch is stamped behind the checkpoint
-//   - applied batches that were not stamped here move that place
+// It also fails if the truncation is not synced.
 func TestGarbageBehindTheFilesIsCut(t *testing.T) {
 	for _, redo := range []bool{false, true} {
 		for _, n := range []int{1, 7, 10, 40, 300, 5000} {
 			t.Run(fmt.Sprintf("%d bytes, operations to redo %v", n, redo), func(t *testing.T) {
 				r, d := checkpointedRig(t)
-				if redo { // the garbage is behind records that the log writes again
+				if redo { // the garbage is after records that the log writes again
 					r.send(2, 50)
 					r.must(r.write(true))
 				}
@@ -83,7 +80,7 @@ func TestGarbageBehindTheFilesIsCut(t *testing.T) {
 }
 
 // TestTornWriteBehindTheRecoveryPoint cuts the records that were being written when power
-// was lost, at many lengths, with and without zeros behind them.
+// was lost, at many lengths, with and without zeros after them.
 func TestTornWriteBehindTheRecoveryPoint(t *testing.T) {
 	r, d := checkpointedRig(t)
 	r.send(3, 120)
@@ -238,7 +235,7 @@ func TestMisdirectedWritesAreDetected(t *testing.T) {
 }
 
 // If a segment cannot be read to its end, a poll returns an error and no messages, never a
-// shorter answer.
+// shorter reply.
 func TestReadFaultsAreErrors(t *testing.T) {
 	everything := Query{Count: 1000}
 	t.Run("nothing of what came before", func(t *testing.T) {
@@ -278,7 +275,7 @@ func TestReadFaultsAreErrors(t *testing.T) {
 	})
 }
 
-// Each case has files, a checkpoint or settings with which Open refuses to start. It refuses
+// Each case has files, a checkpoint or settings with which Recover refuses to start. It refuses
 // before it cuts anything.
 func TestRefusals(t *testing.T) {
 	type recoveryInput struct {
@@ -356,7 +353,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// Open fails if the sync of a file that it has cut fails, or that of the directory from which
+// Recover fails if the sync of a file that it has cut fails, or that of the directory from which
 // it has removed files: after a crash the old bytes could come back.
 func TestCutThatCannotBeSynced(t *testing.T) {
 	for _, op := range []memdisk.Op{memdisk.OpSync, memdisk.OpSyncDir} {
@@ -371,13 +368,13 @@ func TestCutThatCannotBeSynced(t *testing.T) {
 	}
 }
 
-// TestOpenWithoutLog: if the log holds nothing of the group, Open still removes the files of
+// TestOpenWithoutLog: if the log holds nothing of the group, Recover still removes the files of
 // which the checkpoint says that they are not needed, durably.
 //
 // It fails without any of these:
 //   - a file from before the last purge is removed
 //   - a file below the first retained offset is removed
-//   - a file begun after the checkpoint is removed, unless it has a sound record
+//   - a file begun after the checkpoint is removed, unless it has a valid record
 //   - a file that no partition makes is left alone
 func TestOpenWithoutLog(t *testing.T) {
 	r, d := checkpointedRig(t)
@@ -417,7 +414,7 @@ func TestOpenWithoutLog(t *testing.T) {
 	}
 }
 
-// A machine replaces a log only if it has tried to make that log itself.
+// A store replaces a log only if it has tried to make that log itself.
 func TestNewNeverTouchesWhatIsThere(t *testing.T) {
 	r, d := checkpointedRig(t)
 	before := d.Clone()
@@ -460,7 +457,7 @@ func TestDirectoryIsSyncedAgain(t *testing.T) {
 	}
 }
 
-// TestHalfCreatedLogIsReplaced: a log that a failed attempt has left is replaced by the machine
+// TestHalfCreatedLogIsReplaced: a log that a failed attempt has left is replaced by the store
 // that made the attempt. For that the attempt is recorded before the file is made.
 func TestHalfCreatedLogIsReplaced(t *testing.T) {
 	d := &halfCreate{Disk: newDisk()}

@@ -10,7 +10,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// Sizes of payloads that a placing rig does and does not place.
+// Sizes of payloads that are above and below the threshold for direct writes.
 const bulk, little = 600, 20
 
 func TestEncryptedDirectWrites(t *testing.T) {
@@ -23,7 +23,7 @@ func TestEncryptedDirectWrites(t *testing.T) {
 	}
 }
 
-// directWriteRig has one batch, in a segment that is ready for placing.
+// directWriteRig has one batch, in a segment that is ready for direct writes.
 func directWriteRig(t *testing.T) (*rig, *memdisk.Disk) {
 	d := newDisk()
 	cfg := smallConfig(d)
@@ -34,7 +34,7 @@ func directWriteRig(t *testing.T) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// writeDirect places and syncs the batch of the next op, and returns the op without applying it.
+// writeDirect writes and syncs the batch of the next op, and returns the op without applying it.
 func (r *rig) writeDirect(size int) entry {
 	r.t.Helper()
 	e := r.stamp(makeBatch(r.t, r.sent, 1, size))
@@ -59,7 +59,7 @@ func (r *rig) withoutDirectWrites() *rig {
 	return plain.twin()
 }
 
-// readBack returns an error unless the disk has the placed batch of an op.
+// readBack returns an error unless the disk has the directly written batch of an op.
 func (r *rig) readBack(d *memdisk.Disk, e entry) error {
 	cfg := r.cfg
 	cfg.Disk = d
@@ -100,7 +100,7 @@ func TestConditionsForDirectWrite(t *testing.T) {
 	}
 }
 
-// Placing waits until the name of the segment is durable, which the write of a large batch sees to.
+// Direct writes wait until the segment's name is durable. The write of a large batch syncs the name.
 func TestDirectWriteWaitsForDurableName(t *testing.T) {
 	r, d := directWriteRig(t)
 	r.purge(1)
@@ -114,7 +114,7 @@ func TestDirectWriteWaitsForDurableName(t *testing.T) {
 	r.must(r.readBack(d.PowerLoss(nil), e))
 }
 
-// Writes go around placed batches: a bit that is flipped in one stays. The files end up as without placing.
+// Writes skip directly written batches, so a bit flipped in one stays. The files equal those without direct writes.
 func TestDirectWriteIsNotRepeated(t *testing.T) {
 	r, d := directWriteRig(t)
 	flip := func(e entry) { d.FlipBit(r.st.segments[0].logName, int64(e.Direct.Pos+e.Direct.Size-1), 0) }
@@ -174,7 +174,7 @@ func TestRestoreKeepsDirectWrites(t *testing.T) {
 	}
 }
 
-// A placed op is replaced by a shorter one that fills the segment: the file is as on every other replica.
+// A directly written batch is replaced by a shorter one that fills the segment: the file is as on every other replica.
 func TestFullSegmentDropsReplacedDirectWrite(t *testing.T) {
 	r, _ := directWriteRig(t)
 	r.writeDirect(9000)
@@ -182,7 +182,7 @@ func TestFullSegmentDropsReplacedDirectWrite(t *testing.T) {
 	mustEqual(t, "replaced", r, r.withoutDirectWrites())
 }
 
-// A sound batch of a replaced op is not taken for the one that a peer's checkpoint has there.
+// A valid batch of a replaced op is not taken for the one that a peer's checkpoint has there.
 func TestReadLocalStopsAtCommittedOffset(t *testing.T) {
 	r, _ := directWriteRig(t)
 	replaced := r.writeDirect(bulk)
@@ -200,7 +200,7 @@ func TestReadLocalStopsAtCommittedOffset(t *testing.T) {
 	}
 }
 
-// The log has nothing above the checkpoint, and the segment has. That is cut if it may have been placed just before
+// The log has nothing above the checkpoint, and the segment has. That is cut if it may have been written directly just before
 // a crash. If it must have been committed, the log is lost.
 func TestDirectWriteWithoutItsOp(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -226,7 +226,7 @@ func TestDirectWriteWithoutItsOp(t *testing.T) {
 	}
 }
 
-// The system reports lost bytes to one sync of a file. The other, of a checkpoint or of placed batches, fails too.
+// The system reports lost bytes to one sync of a file. The other, of a checkpoint or of direct writes, fails too.
 func TestFailedSyncIsSharedWithDirectWrites(t *testing.T) {
 	for first := range 2 {
 		r, d := directWriteRig(t)

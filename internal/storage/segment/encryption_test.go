@@ -81,7 +81,7 @@ func savedRig(t testing.TB) (*rig, *memdisk.Disk) {
 	return r, d
 }
 
-// TestEncryptedBatchGolden pins the format of a sealed batch. It is as long as the batch.
+// TestEncryptedBatchGolden pins the format of an encrypted batch. It is as long as the batch.
 func TestEncryptedBatchGolden(t *testing.T) {
 	const golden = "03000000000000000900000000000000870000000000000000401e18240a06003801000000000000" + "SUM" + "01000000" + "7365616c" + "5a04d7392599e0b1"
 	v := ciphertest.Ring(1).Vault([16]byte{9})
@@ -110,8 +110,8 @@ func checksumBytes(b []byte) []byte {
 	return sum[:]
 }
 
-// If any bit of a sealed batch is flipped, its checksum is wrong. If the checksum is made right
-// again, the batch does not open. Neither does it open for another group, generation or node.
+// If any bit of an encrypted batch is flipped, its checksum is wrong. If the checksum is made right
+// again, the batch does not decrypt. Neither does it decrypt for another group, generation or node.
 func TestEncryptedBatchRefusesEveryFlippedBit(t *testing.T) {
 	s := &encryptor{vault: ciphertest.Ring(1).Vault([16]byte{9}), group: testGroup, generation: 2}
 	batch := makeBatch(t, 5, 2, 8)
@@ -165,8 +165,8 @@ func TestEncryptedSegmentsLeakNothing(t *testing.T) {
 	}
 }
 
-// A batch with a right checksum that does not open is a CorruptionError that names the file and
-// says what to do. A batch that was sealed with an older key opens if that key is known.
+// A batch with a right checksum that does not decrypt is a CorruptionError that names the file and
+// says what to do. A batch that was encrypted with an older key decrypts if that key is known.
 func TestBatchThatCannotBeDecrypted(t *testing.T) {
 	encrypted(t)
 	r, d := savedRig(t)
@@ -244,7 +244,7 @@ func bytesOf(t testing.TB, r *rig, d *memdisk.Disk) []byte {
 }
 
 // Decrypted, the checkpoint of a replica that encrypts is equal to that of a replica that does
-// not, from whatever byte on it is read, and also if its index is damaged. Each replica can
+// not, from whatever byte on it is read, and also if its index is corrupt. Each replica can
 // restore the checkpoint of the other.
 func TestCheckpointsAreEqualWithAndWithoutEncryption(t *testing.T) {
 	clear, clearDisk := savedRig(t)
@@ -338,7 +338,7 @@ func TestEncryptedRestoreKeepsOldCheckpoint(t *testing.T) {
 	}
 }
 
-// Inspect verifies a sealed log without a key and opens it with one.
+// Inspect verifies an encrypted log without a key and decrypts it with one.
 func TestInspectEncryptedSegment(t *testing.T) {
 	encrypted(t)
 	r, d := savedRig(t)

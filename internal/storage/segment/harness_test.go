@@ -26,7 +26,7 @@ const (
 	startTime     = 1_700_000_000_000_000
 )
 
-// testVault encrypts the segments of all rigs while it is set: see sealed.
+// testVault encrypts the segments of all rigs while it is set: see encrypted.
 var testVault *cipher.Vault
 
 // smallConfig has segments and index intervals of a few batches.
@@ -335,7 +335,7 @@ func checkReply(p *Plan, r *Reply, req Query, got []polled) error {
 	return nil
 }
 
-// mustEqual fails unless two rigs have the same state, answer polls alike and, after a
+// mustEqual fails unless two rigs have the same state, return the same polls and, after a
 // checkpoint, have the same bytes in their files.
 func mustEqual(t tb, what string, got, want *rig) {
 	t.Helper()
@@ -371,7 +371,7 @@ func mustPollEqual(t tb, what string, got, want *rig) {
 }
 
 // filesOf lists a group's files with their lengths and the hashes of their contents. It leaves
-// out the zeros behind the last record of a preallocated log.
+// out the zeros after the last record of a preallocated log.
 func filesOf(t tb, r *rig) string {
 	t.Helper()
 	d := r.cfg.Disk.(*memdisk.Disk)

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// A damaged log or index is in the report, up to where the log is sound. Nothing is changed. An
+// A corrupt log or index is in the report, up to where the log is valid. Nothing is changed. An
 // index that is shorter than its header is reported too.
 func TestInspectSegment(t *testing.T) {
 	r, d := checkpointedRig(t)

@@ -31,12 +31,12 @@ func TestWriteJobIsBounded(t *testing.T) {
 }
 
 // If making the directory fails and the same job runs again, the job syncs the name of the
-// directory. If that sync fails, the machine writes nothing more.
+// directory. If that sync fails, the store writes nothing more.
 //
 // It fails without any of these:
 //   - the job returns the error of that sync
-//   - a failed sync in a write stops the machine, as one in a checkpoint does
-//   - a stopped machine starts no job
+//   - a failed sync in a write stops the store, as one in a checkpoint does
+//   - a stopped store starts no job
 func TestDirectoryIsSyncedWhenAJobRunsAgain(t *testing.T) {
 	d := &halfMkdir{Disk: newDisk()}
 	r := newRig(t, smallConfig(d))
@@ -55,7 +55,7 @@ func TestDirectoryIsSyncedWhenAJobRunsAgain(t *testing.T) {
 	}
 }
 
-// A host that ends a job that is not in flight is broken: the machine panics.
+// A shard that ends a job that is not in flight is broken: the store panics.
 func TestOnlyTheJobInFlightIsDone(t *testing.T) {
 	for name, done := range map[string]func(m *Store){
 		"a write":   func(m *Store) { m.WriteDone(&WriteJob{}, nil) },
@@ -93,7 +93,7 @@ func TestIndexOfALaterWrite(t *testing.T) {
 	}
 }
 
-// Jobs append to an index and readers mend it, but only one at a time writes to it.
+// Jobs append to an index and readers rebuild it, but only one at a time writes to it.
 //
 // It also fails if index entries leave memory before they are synced.
 func TestIndexHasOneWriter(t *testing.T) {
@@ -141,8 +141,8 @@ func TestSegmentsThatAreGoneAreNotSynced(t *testing.T) {
 	}
 }
 
-// A removal that fails is due again. It stays due if the host reports an older checkpoint as
-// settled after a newer one.
+// A removal that fails is due again. It stays due if the shard reports an older checkpoint as
+// durable after a newer one.
 func TestRemovalIsDueUntilItIsDone(t *testing.T) {
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
@@ -159,12 +159,12 @@ func TestRemovalIsDueUntilItIsDone(t *testing.T) {
 }
 
 // A removed file is not kept open: the system would not free its space. Neither are the files
-// of a machine that was closed.
+// of a store that was closed.
 //
 // It fails without any of these:
 //   - files held open for writing are released before they are removed
 //   - a removed file is dropped from the cache of open files
-//   - so are the files of a machine that has ended
+//   - so are the files of a store that has ended
 func TestFilesThatGoAreNotKeptOpen(t *testing.T) {
 	for name, end := range map[string]func(r *rig) error{
 		"purged":                 func(r *rig) error { r.purge(1); return r.save() },
@@ -251,7 +251,7 @@ func TestOneJobAtATime(t *testing.T) {
 	r.must(err)
 }
 
-// Files are not removed while a reader mends an index: the reader could make the file again.
+// Files are not removed while a reader rebuilds an index: the reader could make the file again.
 func TestRemovalWaitsForIndexRebuild(t *testing.T) {
 	r, _ := checkpointedRig(t)
 	seg := r.st.segments[0]
@@ -276,7 +276,7 @@ func TestRemovalWaitsForIndexRebuild(t *testing.T) {
 
 // Files are removed oldest first, and each index before its log, so that an interrupted
 // removal leaves complete segments without a gap. Purged segments are removed with the first
-// settled checkpoint after the purge.
+// durable checkpoint after the purge.
 func TestFilesGoOldestFirst(t *testing.T) {
 	d := memdisk.New(memdisk.Options{Trace: true})
 	r := newRig(t, smallConfig(d))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// readAhead polls, and reads ahead of the answer. It returns nil if Ahead declines.
+// readAhead polls, and reads ahead of the reply. It returns nil if ReadAhead declines.
 func (r *rig) readAhead(req Query) (a *ReadAhead, next uint64) {
 	var p Plan
 	var reply Reply
@@ -35,7 +35,7 @@ func TestReadAheadEqualsPoll(t *testing.T) {
 				continue
 			}
 			served++
-			if a.Follow(&p, &got, ReplyMax) { // its memory is used again, and that of the answer is not
+			if a.Follow(&p, &got, ReplyMax) { // its memory is used again, and that of the reply is not
 				a.Read()
 			}
 			r.must(p.Read(&want))

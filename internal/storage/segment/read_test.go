@@ -74,7 +74,7 @@ func TestReplyKeepsToItsBytes(t *testing.T) {
 }
 
 // TestPlansOutliveWhatHappens: whatever is applied after a plan was made, the plan returns the
-// messages of that moment, or ErrStale if their files are gone or the machine has ended. It
+// messages of that moment, or ErrStale if their files are gone or the store has ended. It
 // never returns fewer messages.
 func TestPlansOutliveWhatHappens(t *testing.T) {
 	req := Query{Count: 1000}
@@ -325,7 +325,7 @@ func TestFilesAreSharedAndBounded(t *testing.T) {
 	none.release()
 }
 
-// A machine is neither closed nor removed while a job is in flight, and a closed one starts no
+// A store is neither closed nor removed while a job is in flight, and a closed one starts no
 // job.
 func TestCloseMakesPlansStaleAndWaitsForJobs(t *testing.T) {
 	r, _ := checkpointedRig(t)
@@ -355,7 +355,7 @@ func TestLengthOfARecordIsBounded(t *testing.T) {
 }
 
 // Bytes that are missing or wrong in a segment that is gone are reported as ErrStale, not as
-// damage.
+// corruption.
 func TestDroppedSegmentIsStaleNotCorrupt(t *testing.T) {
 	w := walker{seg: &segment{}}
 	if err := w.fault(io.EOF); !errors.Is(err, ErrMissing) {
@@ -372,7 +372,7 @@ func TestDroppedSegmentIsStaleNotCorrupt(t *testing.T) {
 	}
 }
 
-// A reader that mends an index makes no file if the segment was removed while it read the log.
+// A reader that rebuilds an index makes no file if the segment was removed while it read the log.
 func TestNoIndexOfASegmentThatIsGone(t *testing.T) {
 	var seg *segment
 	d := memdisk.New(memdisk.Options{OnCall: func(c memdisk.Call) {

@@ -2,7 +2,7 @@ package segment
 
 import "testing"
 
-// The batch of an op that a view change has replaced lies behind the last message, at this replica alone.
+// The batch of an op that a view change has replaced lies after the last message, at this replica alone.
 func TestSealTruncatesTheFile(t *testing.T) {
 	d := newDisk()
 	cfg := smallConfig(d)

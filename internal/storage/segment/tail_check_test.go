@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// withSummedBatch returns a machine with one batch in memory, as a log hands it over.
+// withSummedBatch returns a store with one batch in memory, as a log hands it over.
 func withSummedBatch(t testing.TB, messages, size int) *Store {
 	r := newRig(t, speedConfig())
 	e := r.stamp(makeBatch(t, 0, messages, size))

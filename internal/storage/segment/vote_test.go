@@ -11,7 +11,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// withCorruptBatch returns a machine with a batch for each payload in its file, of which the first has a damaged header.
+// withCorruptBatch returns a store with a batch for each payload in its file, of which the first has a corrupt header.
 func withCorruptBatch(t *testing.T, payloads ...[]byte) (*Store, [][]byte) {
 	t.Helper()
 	d := memdisk.New(memdisk.Options{})
