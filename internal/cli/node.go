@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -11,6 +12,9 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/node/host"
+	"galgo/internal/node/runtimetune"
+	"galgo/internal/node/systemd"
 	"galgo/internal/observe/logging"
 	"galgo/internal/observe/tracing"
 	"galgo/internal/protocol/transport"
@@ -27,9 +31,9 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	signal.Ignore(syscall.SIGPIPE)
 	hangups := catchHangups()
 	c, sources, err := config.Load(in)
-	allowed := allowedMemory(os.DirFS("/"))
+	allowed := host.AllowedMemory(os.DirFS("/"))
 	if err == nil {
-		fitMemory(&c, &sources, allowed)
+		runtimetune.FitConfig(&c, &sources, allowed)
 	}
 	logs, logErr := logging.New(c.System.Logging, c.System.Path, stderr, nil)
 	if logErr != nil {
@@ -43,12 +47,8 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 	if err != nil {
 		return err
 	}
-	tuneGC(c, allowed, in.Env)
-	tuneProcs(in.Env)
+	defer runtimetune.Start(ctx, c, allowed, in.Env, logs.Logger())()
 	transport.AllowRawCalls()
-	if !given(in.Env, "GOMEMLIMIT") {
-		defer watchMemory(ctx, memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: logs.Logger()})()
-	}
 	if c.DisplayConfig {
 		io.WriteString(logs.Console(), config.Display(c, sources))
 	}
@@ -60,8 +60,8 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 // systemd.
 func runSupervised(ctx context.Context, c config.Config, environ []string, logs *logging.Logs, serves func(*node.Node)) error {
 	e := env{program: Program{Environ: environ}}
-	s := newSupervisor(e.getenv, logs.Logger())
-	defer s.begin(ctx)()
+	s := systemd.New(e.getenv, logs.Logger())
+	defer s.Start(ctx)()
 	if err := waitUntilFree(ctx, logs.Logger(), func() error { return findOccupied(c) }); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -69,13 +69,14 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 		if len(c.Cluster.Nodes) > 1 {
 			// The nodes of a cluster wait for each other. Report readiness early, or a script that
 			// starts them in sequence would block on the first.
-			s.notify("READY=1\nSTATUS=waits for the other nodes")
+			s.Ready("waits for the other nodes")
 		}
 		return logToFile(logs)
 	}
 	ready := func(n *node.Node) {
 		serves(n)
-		s.serves(n)
+		s.SetLiveness(func(ctx context.Context) bool { return n.Live(ctx).OK })
+		s.Ready(fmt.Sprint("serves clients at ", n.Addr()))
 	}
 	tracer, stopTracing := tracing.Start(Version, logs.Logger())
 	defer stopTracing()

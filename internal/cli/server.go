@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"galgo/internal/config"
+	"galgo/internal/node/host"
+	"galgo/internal/node/runtimetune"
 )
 
 // serverInput has the flags of galgo server.
@@ -109,7 +111,7 @@ type setting struct {
 func printConfig(e *env, in config.LoadInput) error {
 	c, sources, err := config.Load(in)
 	if err == nil {
-		fitMemory(&c, &sources, allowedMemory(os.DirFS("/")))
+		runtimetune.FitConfig(&c, &sources, host.AllowedMemory(os.DirFS("/")))
 	}
 	for _, w := range sources.Warnings {
 		e.say("warning: %s", w)

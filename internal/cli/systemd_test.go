@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"io"
-	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -15,14 +14,14 @@ import (
 	"galgo/internal/config"
 )
 
-// systemd is the socket to which a service tells how it is.
-type systemd struct {
+// notifySocket is the socket on which systemd would receive notifications.
+type notifySocket struct {
 	*testing.T
 	socket *net.UnixConn
 	name   string
 }
 
-func newSystemd(t *testing.T) systemd {
+func newNotifySocket(t *testing.T) notifySocket {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "galgo") // that of the test may be too long for a socket
 	if err != nil {
@@ -35,10 +34,10 @@ func newSystemd(t *testing.T) systemd {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { socket.Close() })
-	return systemd{t, socket, name}
+	return notifySocket{t, socket, name}
 }
 
-func (s systemd) next() string {
+func (s notifySocket) next() string {
 	s.Helper()
 	b := make([]byte, 4096)
 	n, err := s.socket.Read(b)
@@ -48,7 +47,7 @@ func (s systemd) next() string {
 	return string(b[:n])
 }
 
-func (s systemd) await(state string) {
+func (s notifySocket) await(state string) {
 	s.Helper()
 	for !strings.HasPrefix(s.next(), state) {
 	}
@@ -62,7 +61,7 @@ func lonely(t *testing.T) []string {
 
 // TestSystemdIsTold: a server says that it serves, that it is alive, and that it stops.
 func TestSystemdIsTold(t *testing.T) {
-	s := newSystemd(t)
+	s := newNotifySocket(t)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	t.Chdir(t.TempDir())
@@ -81,20 +80,6 @@ func TestSystemdIsTold(t *testing.T) {
 	s.await("STOPPING=1")
 	if err := <-ended; err != nil {
 		t.Fatal(err)
-	}
-}
-
-// TestNoSignOfLifeFromAHangingNode: systemd then starts it again.
-func TestNoSignOfLifeFromAHangingNode(t *testing.T) {
-	d := newSystemd(t)
-	s := newSupervisor((&env{program: Program{Environ: []string{"NOTIFY_SOCKET=" + d.name}}}).getenv, slog.New(slog.DiscardHandler))
-	defer s.begin(t.Context())()
-	s.ping(t.Context())
-	s.live.Store(func(context.Context) bool { return false })
-	s.ping(t.Context())
-	s.notify("STATUS=next")
-	if first, second := d.next(), d.next(); first != "WATCHDOG=1" || second != "STATUS=next" {
-		t.Errorf("systemd got %q and %q, want one sign of life, from before the node hung", first, second)
 	}
 }
 
@@ -123,16 +108,5 @@ func TestUnitTellsPanicsFromMistakes(t *testing.T) {
 	out, _ := cmd.CombinedOutput()
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); !ok || !status.Signaled() {
 		t.Errorf("a panic ends with %v, want a signal:\n%s", cmd.ProcessState, out)
-	}
-}
-
-func TestSystemdThatDoesNotRead(t *testing.T) {
-	t.Parallel()
-	var log strings.Builder
-	e := env{program: Program{Environ: []string{"NOTIFY_SOCKET=" + newSystemd(t).name}}}
-	s := newSupervisor(e.getenv, slog.New(slog.NewTextHandler(&log, nil)))
-	defer s.socket.Close()
-	for !strings.Contains(log.String(), "cannot notify systemd") {
-		s.notify("WATCHDOG=1")
 	}
 }

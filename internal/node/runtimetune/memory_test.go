@@ -1,4 +1,4 @@
-package cli
+package runtimetune
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 
 	"galgo/internal/config"
+	"galgo/internal/node/host"
 )
 
 // machine is a file system that tells of memory.
@@ -51,7 +52,7 @@ func TestAllowedMemory(t *testing.T) {
 		{"nothing", map[string]string{"proc/meminfo": ""}, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := allowedMemory(machine(tc.files)); got != tc.want {
+			if got := host.AllowedMemory(machine(tc.files)); got != tc.want {
 				t.Errorf("got %d MiB, want %d", got>>20, tc.want>>20)
 			}
 		})
@@ -86,7 +87,7 @@ func TestMemoryIsShared(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c, s := load(tc.set...)
-			fitMemory(&c, &s, tc.allowed)
+			FitConfig(&c, &s, tc.allowed)
 			if got := int64(c.System.MemoryBudget); got != tc.budget {
 				t.Errorf("budget %d MiB, want %d", got>>20, tc.budget>>20)
 			}

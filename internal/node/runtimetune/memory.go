@@ -1,13 +1,10 @@
-package cli
+package runtimetune
 
 import (
 	"context"
 	"io/fs"
 	"log/slog"
 	"runtime/debug"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"galgo/internal/config"
@@ -15,28 +12,21 @@ import (
 	"galgo/internal/node/host"
 )
 
-// allowedMemory returns how many bytes of memory the process may use, 0 if that is not known.
-func allowedMemory(root fs.FS) int64 { return host.AllowedMemory(root) }
-
-// gcPercent is the GOGC of a server. Most garbage is received batches of about 1 MB. While the heap
+// GCPercent is the GOGC of a server. Most garbage is received batches of about 1 MB. While the heap
 // is small, collecting them costs more than it saves; once it is large, the memory limit applies.
 // At 100, durable sends are 20 % slower; at 200 the server uses 5 % more CPU; 400 uses 20 % more
 // memory and is no faster.
-const gcPercent = 300
+const GCPercent = 300
 
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
 // much memory it may use, 0 if that is not known.
 func tuneGC(c config.Config, allowed int64, environ []string) {
-	if !given(environ, "GOGC") {
-		debug.SetGCPercent(gcPercent)
+	if !isSet(environ, "GOGC") {
+		debug.SetGCPercent(GCPercent)
 	}
-	if !given(environ, "GOMEMLIMIT") {
+	if !isSet(environ, "GOMEMLIMIT") {
 		debug.SetMemoryLimit(memoryLimit(c, allowed))
 	}
-}
-
-func given(environ []string, name string) bool {
-	return slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
 }
 
 // overheadBytes is the allowance for memory that no setting limits: metadata tables, indexes, and
@@ -57,15 +47,15 @@ func memoryLimit(c config.Config, allowed int64) int64 {
 // what the runtime does not count: the executable, and the kernel's socket and file buffers.
 func heapLimit(allowed int64) int64 { return allowed - allowed/8 }
 
-// fitMemory sizes the request budget for the memory that the process may use. By default the budget
+// FitConfig sizes the request budget for the memory that the process may use. By default the budget
 // is half of what the partition tails leave, because completed requests remain as garbage for a
 // while.
-func fitMemory(c *config.Config, s *config.Sources, allowed int64) {
+func FitConfig(c *config.Config, s *config.Sources, allowed int64) {
 	if allowed == 0 {
 		return
 	}
-	room := max(0, heapLimit(allowed)-node.TailsBytes)
-	c.FitBudget(s, config.ByteSize(room/2), config.ByteSize(room), config.ByteSize(allowed))
+	available := max(0, heapLimit(allowed)-node.TailsBytes)
+	c.FitBudget(s, config.ByteSize(available/2), config.ByteSize(available), config.ByteSize(allowed))
 	c.FitPartitions(s, config.ByteSize(allowed))
 }
 
@@ -79,14 +69,6 @@ type memoryWatch struct {
 }
 
 const memoryInterval = 10 * time.Second
-
-// watchMemory checks the memory limit periodically until stop is called.
-func watchMemory(ctx context.Context, w memoryWatch) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var looking sync.WaitGroup
-	looking.Go(func() { w.run(ctx) })
-	return func() { cancel(); looking.Wait() }
-}
 
 func (w *memoryWatch) run(ctx context.Context) {
 	again := time.NewTicker(memoryInterval)
@@ -102,7 +84,7 @@ func (w *memoryWatch) run(ctx context.Context) {
 }
 
 func (w *memoryWatch) check() {
-	allowed := allowedMemory(w.root)
+	allowed := host.AllowedMemory(w.root)
 	if allowed == 0 || allowed == w.allowed {
 		return
 	}

@@ -1,4 +1,4 @@
-package cli
+package runtimetune
 
 import "runtime"
 
@@ -13,7 +13,7 @@ const (
 // tuneProcs sets GOMAXPROCS, unless the environment sets it.
 func tuneProcs(environ []string) {
 	now := runtime.GOMAXPROCS(0)
-	if n := procsFor(now, runtime.NumCPU()); n != now && !given(environ, "GOMAXPROCS") {
+	if n := procsFor(now, runtime.NumCPU()); n != now && !isSet(environ, "GOMAXPROCS") {
 		runtime.GOMAXPROCS(n)
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package runtimetune
 
 import (
 	"math"
@@ -19,9 +19,9 @@ func TestCollectGarbage(t *testing.T) {
 		percent int
 		limit   int64
 	}{
-		{nil, gcPercent, 1<<30 + 256<<20 + 512<<20},
+		{nil, GCPercent, 1<<30 + 256<<20 + 512<<20},
 		{[]string{"GOGC=off"}, 100, 1<<30 + 256<<20 + 512<<20},
-		{[]string{"A=b", "GOMEMLIMIT=1GiB"}, gcPercent, math.MaxInt64},
+		{[]string{"A=b", "GOMEMLIMIT=1GiB"}, GCPercent, math.MaxInt64},
 	} {
 		debug.SetGCPercent(100)
 		debug.SetMemoryLimit(math.MaxInt64)

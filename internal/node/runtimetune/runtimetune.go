@@ -1,0 +1,35 @@
+// Package runtimetune adapts the Go runtime of a server process to its configuration and to the
+// memory and CPUs that it may use. It sets GOGC, GOMEMLIMIT and GOMAXPROCS, and never overrides one
+// that the environment sets. These settings affect the whole process, so only galgo server applies
+// them, and a node that is embedded in another program does not.
+package runtimetune
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"galgo/internal/config"
+)
+
+// Start tunes the runtime, and keeps the memory limit in line with that of the container until stop
+// is called. allowed is the memory that the process may use now, 0 if that is not known.
+func Start(ctx context.Context, c config.Config, allowed int64, environ []string, log *slog.Logger) (stop func()) {
+	tuneGC(c, allowed, environ)
+	tuneProcs(environ)
+	if isSet(environ, "GOMEMLIMIT") {
+		return func() {}
+	}
+	w := memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: log}
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { w.run(ctx) })
+	return func() { cancel(); watching.Wait() }
+}
+
+func isSet(environ []string, name string) bool {
+	return slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
+}
