@@ -100,12 +100,12 @@ func (p partitionRef) extent(ctx context.Context, told client.Partition) (r offs
 	switch {
 	case err != nil:
 		return r, err
-	case last.unread() > 0 && first.offset <= last.offset:
-		return offsetRange{p.partition, first.offset, last.offset + 1, last.time}, nil
+	case last.Unread() > 0 && first.Offset <= last.Offset:
+		return offsetRange{p.partition, first.Offset, last.Offset + 1, last.Time}, nil
 	case told.MessagesCount > 0:
 		return r, fmt.Errorf("partition %d has %s, but a poll gets none: try again, and see the server's log", p.partition, count(told.MessagesCount, "message"))
 	}
-	return offsetRange{Partition: p.partition, First: last.end, End: last.end}, nil
+	return offsetRange{Partition: p.partition, First: last.End, End: last.End}, nil
 }
 
 type exporter struct {

@@ -174,13 +174,13 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		if err != nil {
 			return all, total, err
 		}
-		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: next.unread()}
+		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: next.Unread()}
 		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
 			v.Lag, v.NoCommit = 0, true
 		}
 		if v.Lag > 0 {
-			age := position.Age(next.time, now)
-			v.Oldest, v.Age = timeOf(next.time), &age
+			age := position.Age(next.Time, now)
+			v.Oldest, v.Age = timeOf(next.Time), &age
 		}
 		all, total = append(all, v), total+v.Lag
 	}

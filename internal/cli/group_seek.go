@@ -52,12 +52,12 @@ like a new group, and retention does not wait for it.`,
 }
 
 // seekTo returns the target position of a group in a partition; from is its current offset.
-type seekTo func(ctx context.Context, p partitionRef, from uint64) (spot, error)
+type seekTo func(ctx context.Context, p partitionRef, from uint64) (position.Spot, error)
 
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(s galgo.PollingStrategy) {
-		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (spot, error) { return p.find(ctx, s) })
+		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) { return p.find(ctx, s) })
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
@@ -74,9 +74,9 @@ func (f *seekFlags) target() (seekTo, error) {
 		at(galgo.FromFirst())
 	}
 	if f.end {
-		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (spot, error) {
+		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) {
 			s, err := p.find(ctx, galgo.FromLast())
-			return spot{offset: s.end, end: s.end}, err
+			return position.Spot{Offset: s.End, End: s.End}, err
 		})
 	}
 	if f.offset != "" {
@@ -98,7 +98,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
-		given = append(given, func(ctx context.Context, p partitionRef, from uint64) (spot, error) {
+		given = append(given, func(ctx context.Context, p partitionRef, from uint64) (position.Spot, error) {
 			return p.find(ctx, galgo.FromOffset(moved(from, n)))
 		})
 	}
@@ -205,13 +205,13 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		if err != nil {
 			return nil, err
 		}
-		to, err := target(ctx, p, from.offset)
+		to, err := target(ctx, p, from.Offset)
 		if err != nil {
 			return nil, err
 		}
 		steps = append(steps, seekStep{
-			Partition: p.partition, From: from.offset, To: to.offset,
-			Again: position.Repeated(from.offset, to.offset), Passed: position.Skipped(from.offset, to.offset),
+			Partition: p.partition, From: from.Offset, To: to.Offset,
+			Again: position.Repeated(from.Offset, to.Offset), Passed: position.Skipped(from.Offset, to.Offset),
 			at: p,
 		})
 	}

@@ -87,7 +87,7 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			Current   uint64 `json:"current_offset"`
 			Stored    uint64 `json:"stored_offset"`
 			Lag       uint64 `json:"lag"`
-		}{p.consumer.ID.String(), o.PartitionID, max(next.end, 1) - 1, o.Stored, next.unread()}
+		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, next.Unread()}
 		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
 		t.add(v.Consumer, v.Partition, v.Current, v.Stored, numberCell(v.Lag))
 		return e.print(v, t)

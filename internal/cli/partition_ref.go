@@ -21,16 +21,6 @@ func (p partitionRef) withPartition(partition uint32) partitionRef {
 	return p
 }
 
-// spot is where a poll would begin.
-type spot struct {
-	offset uint64 // of the first message; end if there is none
-	end    uint64 // the offset that the next message to be sent will get
-	time   uint64 // at which the server stored the first message, µs; 0 if there is none
-}
-
-// unread is how many messages can be read from the spot on. Those that retention has removed do not count.
-func (s spot) unread() uint64 { return position.Spot{Offset: s.offset, End: s.end}.Unread() }
-
 // read polls messages without changing any consumer's offset.
 func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, count uint32) (*client.Batch, error) {
 	return p.client.Poll(ctx, client.PollRequest{
@@ -40,31 +30,31 @@ func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, coun
 }
 
 // find returns the position at which a poll would begin.
-func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (spot, error) {
+func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (position.Spot, error) {
 	b, err := p.read(ctx, from, 1)
 	if err != nil {
-		return spot{}, err
+		return position.Spot{}, err
 	}
 	for m := range b.Messages() {
-		return spot{m.Offset, max(b.CurrentOffset, m.Offset) + 1, m.ServerTimestamp}, nil
+		return position.Spot{Offset: m.Offset, End: max(b.CurrentOffset, m.Offset) + 1, Time: m.ServerTimestamp}, nil
 	}
 	end := b.CurrentOffset + 1
 	if b.CurrentOffset == 0 { // ambiguous: the partition has one message, or none
 		if from.Kind == galgo.PollFirst {
-			return spot{}, nil
+			return position.Spot{}, nil
 		}
 		first, err := p.find(ctx, galgo.FromFirst())
 		if err != nil {
-			return spot{}, err
+			return position.Spot{}, err
 		}
-		end = first.end
+		end = first.End
 	}
-	return spot{offset: end, end: end}, nil
+	return position.Spot{Offset: end, End: end}, nil
 }
 
 // next returns the position of the first message that a consumer has not read. If the consumer has
 // no offset in this partition, stored is false and all messages are unread.
-func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s spot, o client.Offset, stored bool, err error) {
+func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s position.Spot, o client.Offset, stored bool, err error) {
 	o, stored, err = p.client.Offset(ctx, consumer, p.stream, p.topic, p.partition)
 	if err != nil {
 		return s, o, stored, err

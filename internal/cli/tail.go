@@ -151,11 +151,11 @@ func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) er
 	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {
 		end, err := p.find(ctx, galgo.FromLast())
 		if err != nil || last == 0 {
-			return galgo.FromOffset(end.end), err
+			return galgo.FromOffset(end.End), err
 		}
-		begin, err := p.find(ctx, galgo.FromOffset(end.end-min(end.end, last)))
-		left += end.end - min(begin.offset, end.end)
-		return galgo.FromOffset(begin.offset), err
+		begin, err := p.find(ctx, galgo.FromOffset(end.End-min(end.End, last)))
+		left += end.End - min(begin.Offset, end.End)
+		return galgo.FromOffset(begin.Offset), err
 	})
 	if err != nil {
 		return err
