@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"galgo/internal/cli/bench"
 	"runtime"
 	"slices"
 	"strings"
@@ -31,10 +32,10 @@ func newBenchNode(t *testing.T) benchNode {
 }
 
 // run runs a benchmark of small messages. Each of its rows must have counted so many of them.
-func (n benchNode) run(line string, rows int, messages uint64) []sideReport {
+func (n benchNode) run(line string, rows int, messages uint64) []bench.Result {
 	n.t.Helper()
 	r := must(n.t, n.environ, "bench "+line+" -m 10 --keep --reuse --set enforce_fsync=false -o json")
-	var v struct{ Results []sideReport }
+	var v struct{ Results []bench.Result }
 	if err := json.Unmarshal([]byte(r.stdout), &v); err != nil || len(v.Results) != rows {
 		n.t.Fatalf("%s: %s, %v; want %d results", line, r.stdout, err, rows)
 	}

@@ -1,4 +1,4 @@
-package cli
+package bench
 
 import (
 	"math/bits"
@@ -58,7 +58,8 @@ func (h *histogram) quantile(q float64) time.Duration {
 	}
 	seen := uint64(0)
 	for i, n := range h.buckets {
-		if seen += n; seen >= rank && n > 0 {
+		seen += n
+		if seen >= rank && n > 0 {
 			return min(time.Duration(bucketTop(i)), h.max)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package bench
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 // pollPause is how long a consumer waits after polls without messages.
 const pollPause = 100 * time.Microsecond
 
-// benchReaders are the consumers of a benchmark. Each partition is polled by one of them.
-type benchReaders struct {
-	each   []benchReader
+// readerPool are the consumers of a benchmark. Each partition is polled by one of them.
+type readerPool struct {
+	each   []reader
 	polls  *pool
 	delays *pool // from send to poll; nil if the messages are those of an earlier run
 	pace   *pacer
@@ -29,9 +29,9 @@ type benchReaders struct {
 	sending atomic.Int64
 }
 
-// benchReader is one consumer.
-type benchReader struct {
-	all    *benchReaders
+// reader is one consumer.
+type reader struct {
+	all    *readerPool
 	number int
 	client *client.Client
 	next   []client.PollRequest // for each of its partitions
@@ -41,9 +41,9 @@ type benchReader struct {
 // withReaders makes a consumer of each connection and calls run. If live is set they read the
 // messages sent from now on, and otherwise the existing ones. With a consumer group, the group
 // exists until run returns.
-func (b *bench) withReaders(ctx context.Context, connections []*client.Client, live bool, run func(*benchReaders) error) (err error) {
+func (b *Bench) withReaders(ctx context.Context, connections []*client.Client, live bool, run func(*readerPool) error) (err error) {
 	n := len(connections)
-	all := &benchReaders{each: make([]benchReader, n), polls: b.newPool("consumers", n), want: b.f.count}
+	all := &readerPool{each: make([]reader, n), polls: b.newPool("consumers", n), want: b.cfg.Count}
 	ends := map[uint32]uint64{}
 	if live {
 		all.delays = &pool{name: "send to poll", workers: make([]worker, n)}
@@ -55,7 +55,7 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 	}
 	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
 	assignments := make([][]uint32, n)
-	if b.f.group {
+	if b.cfg.Group {
 		// A new group has no offsets or members left over from other runs.
 		consumer = galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("bench-" + rand.Text())}
 		if _, err := b.admin.CreateConsumerGroup(ctx, b.stream, b.topic, consumer.ID.Name); err != nil {
@@ -66,19 +66,19 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 			return err
 		}
 	} else {
-		for p := range b.f.partitions {
+		for p := range b.cfg.Partitions {
 			assignments[int(p)%n] = append(assignments[int(p)%n], p)
 		}
 	}
 	for i, c := range connections {
-		all.each[i] = benchReader{all: all, number: i, client: c}
+		all.each[i] = reader{all: all, number: i, client: c}
 		for _, p := range assignments[i] {
 			from := galgo.FromFirst()
 			if end, ok := ends[p]; ok {
 				from = galgo.FromOffset(end)
 			}
 			all.each[i].next = append(all.each[i].next, client.PollRequest{
-				Consumer: consumer, Stream: b.stream, Topic: b.topic, Partition: p, Strategy: from, Count: uint32(b.f.batch), AutoCommit: b.f.group,
+				Consumer: consumer, Stream: b.stream, Topic: b.topic, Partition: p, Strategy: from, Count: uint32(b.cfg.BatchSize), AutoCommit: b.cfg.Group,
 			})
 		}
 	}
@@ -87,7 +87,7 @@ func (b *bench) withReaders(ctx context.Context, connections []*client.Client, l
 
 // join makes all connections members of a group, and returns their assignments once every partition
 // is assigned. So the benchmark measures no rebalance.
-func (b *bench) join(ctx context.Context, members []*client.Client, group galgo.Identifier) ([][]uint32, error) {
+func (b *Bench) join(ctx context.Context, members []*client.Client, group galgo.Identifier) ([][]uint32, error) {
 	for _, c := range members {
 		if err := c.JoinConsumerGroup(ctx, b.stream, b.topic, group); err != nil {
 			return nil, err
@@ -103,30 +103,30 @@ func (b *bench) join(ctx context.Context, members []*client.Client, group galgo.
 			assignments[i] = a.Partitions
 		}
 		owned := len(slices.Concat(assignments...))
-		if owned == int(b.f.partitions) {
+		if owned == int(b.cfg.Partitions) {
 			return assignments, nil
 		}
-		if time.Since(start) > b.e.globals.timeout {
-			return nil, fmt.Errorf("group %s has assigned %d of %d partitions after %v: try a longer --timeout", group.Name, owned, b.f.partitions, b.e.globals.timeout)
+		if time.Since(start) > b.cfg.Timeout {
+			return nil, fmt.Errorf("group %s has assigned %d of %d partitions after %v: try a longer --timeout", group.Name, owned, b.cfg.Partitions, b.cfg.Timeout)
 		}
 	}
 }
 
-func (b *bench) deleteGroup(ctx context.Context, group galgo.Identifier) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.e.globals.timeout)
+func (b *Bench) deleteGroup(ctx context.Context, group galgo.Identifier) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), b.cfg.Timeout)
 	defer cancel()
 	return b.admin.DeleteConsumerGroup(ctx, b.stream, b.topic, group)
 }
 
 // run runs all consumers until they have finished.
-func (all *benchReaders) run(ctx context.Context) error {
+func (all *readerPool) run(ctx context.Context) error {
 	return all.polls.run(ctx, func(ctx context.Context, i int, _ *worker) error { return all.each[i].drain(ctx) })
 }
 
-func (r *benchReader) finished() bool { return len(r.next) == 0 || r.all.got.Load() >= r.all.want }
+func (r *reader) finished() bool { return len(r.next) == 0 || r.all.got.Load() >= r.all.want }
 
 // drain polls until the consumers have all messages, or this consumer's partitions can get no more.
-func (r *benchReader) drain(ctx context.Context) error {
+func (r *reader) drain(ctx context.Context) error {
 	for !r.finished() {
 		found, _, err := r.round(ctx)
 		if err != nil {
@@ -140,7 +140,7 @@ func (r *benchReader) drain(ctx context.Context) error {
 }
 
 // catchUp polls until it has seen the last message of each partition.
-func (r *benchReader) catchUp(ctx context.Context) error {
+func (r *reader) catchUp(ctx context.Context) error {
 	for {
 		if _, behind, err := r.round(ctx); err != nil || !behind {
 			return err
@@ -150,7 +150,7 @@ func (r *benchReader) catchUp(ctx context.Context) error {
 
 // pollUntil polls until the next send is due, so that the messages of other clients are not delayed
 // by the rate limit.
-func (r *benchReader) pollUntil(ctx context.Context, due time.Time) error {
+func (r *reader) pollUntil(ctx context.Context, due time.Time) error {
 	for !r.finished() && time.Now().Before(due) {
 		if err := r.catchUp(ctx); err != nil {
 			return err
@@ -162,7 +162,7 @@ func (r *benchReader) pollUntil(ctx context.Context, due time.Time) error {
 
 // round polls each partition once, and drops those that are fully read and can get no more. It
 // reports whether any partition had messages, and whether any of those has more.
-func (r *benchReader) round(ctx context.Context) (found, behind bool, err error) {
+func (r *reader) round(ctx context.Context) (found, behind bool, err error) {
 	final := r.all.sending.Load() == 0 // read before the polls, so that they see every message that was sent
 	for i := 0; i < len(r.next) && !r.finished(); i++ {
 		if err := r.poll(ctx, &r.next[i]); err != nil {
@@ -179,7 +179,7 @@ func (r *benchReader) round(ctx context.Context) (found, behind bool, err error)
 }
 
 // poll polls one batch, and advances request to the next.
-func (r *benchReader) poll(ctx context.Context, request *client.PollRequest) error {
+func (r *reader) poll(ctx context.Context, request *client.PollRequest) error {
 	start := time.Now()
 	if err := r.client.PollInto(ctx, *request, &r.batch); err != nil {
 		return err
