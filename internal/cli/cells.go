@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/when"
 )
 
 // dualCell is a table cell with two forms. A terminal gets the human-readable form. A pipe gets the
@@ -26,10 +27,10 @@ func inBytes(title string) dualCell   { return dualCell{title + " (B)", title} }
 func inPercent(title string) dualCell { return dualCell{title + " (%)", title} }
 
 func dateCell(µs uint64) dualCell {
-	if date := dateOf(µs); date != noTime {
-		return dualCell{timeOf(µs), date}
+	if date := dateOf(µs); date != when.Unset {
+		return dualCell{when.Timestamp(µs), date}
 	}
-	return dualCell{noTime, noTime}
+	return dualCell{when.Unset, when.Unset}
 }
 
 // optionCell is the value of a topic option, followed by a remark.

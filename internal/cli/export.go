@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 const exportPollCount = 1000
@@ -78,7 +79,7 @@ func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := &exportPlan{Version: exportVersion, Stream: p.stream.String(), Topic: d.Name, CreatedAt: timeOf(d.CreatedAt)}
+	plan := &exportPlan{Version: exportVersion, Stream: p.stream.String(), Topic: d.Name, CreatedAt: when.Timestamp(d.CreatedAt)}
 	for _, partition := range d.Partitions {
 		r, err := p.withPartition(partition.ID).extent(ctx, partition)
 		if err != nil {

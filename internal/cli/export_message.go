@@ -96,7 +96,7 @@ func (l *messageLine) payload() ([]byte, error) {
 }
 
 func (l *messageLine) origin() (µs uint64, err error) {
-	if l.Origin == "" || l.Origin == noTime {
+	if l.Origin == "" || l.Origin == when.Unset {
 		return l.OriginMicros, nil
 	}
 	t, ok := when.ParseZoned(l.Origin)

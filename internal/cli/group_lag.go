@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/position"
+	"galgo/internal/when"
 )
 
 func groupLagCommand() *command {
@@ -180,7 +181,7 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		}
 		if v.Lag > 0 {
 			age := position.Age(next.Time, now)
-			v.Oldest, v.Age = timeOf(next.Time), &age
+			v.Oldest, v.Age = when.Timestamp(next.Time), &age
 		}
 		all, total = append(all, v), total+v.Lag
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/when"
 )
 
 // This file formats quantities for people. Commands accept each of these forms as input. Ids and
@@ -109,4 +110,4 @@ const dateLayout = "2006-01-02 15:04:05 UTC"
 
 // dateOf formats a time, given in µs since the epoch, to the second. The root user's creation time
 // of 1 µs is shown as not set.
-func dateOf(µs uint64) string { return formatTime(µs-µs%1e6, dateLayout) }
+func dateOf(µs uint64) string { return when.Format(µs-µs%1e6, dateLayout) }

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/when"
 )
 
 func TestWordsCanBeGivenBack(t *testing.T) {
@@ -22,7 +23,7 @@ func TestWordsCanBeGivenBack(t *testing.T) {
 		}
 	}
 	now := time.UnixMicro(someTime).Add(26 * time.Hour).In(time.FixedZone("east", 7200))
-	for _, printed := range []string{dateOf(someTime), timeOf(someTime), humanAge(26*3600+61) + " ago"} {
+	for _, printed := range []string{dateOf(someTime), when.Timestamp(someTime), humanAge(26*3600+61) + " ago"} {
 		if back, err := parseWhen("time", printed, now); back != someTime {
 			t.Errorf("%q comes back as %d, %v", printed, back, err)
 		}

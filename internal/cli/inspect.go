@@ -2,18 +2,13 @@ package cli
 
 import (
 	"context"
-	"encoding/hex"
-	"errors"
 	"fmt"
-	"maps"
-	"path"
-	"slices"
+	"strconv"
 
+	"galgo/internal/cli/inspect"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
-	"galgo/internal/storage/disk"
-	"galgo/internal/storage/layout"
 	"galgo/internal/storage/superblock"
 )
 
@@ -36,30 +31,6 @@ are given: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
 	}
 }
 
-// inspection is an open data directory and the problems found in it.
-type inspection struct {
-	e         *env
-	disk      *readOnly
-	problems  []error
-	keyFile   string
-	vault     *cipher.Vault        // nil: encrypted data is not decrypted
-	encrypted map[cipher.ID]uint64 // number of items encrypted with each key
-}
-
-// loadKeys loads the keys, if any are given and the directory is encrypted.
-func (in *inspection) loadKeys() error {
-	ring, err := in.e.keys(in.keyFile)
-	if err != nil {
-		return err
-	}
-	id, err := superblock.ReadIdentity(in.disk)
-	if err != nil || cipher.ID(id.Key) == (cipher.ID{}) {
-		return nil // the command itself reports the error
-	}
-	in.vault = ring.Vault(id.Node)
-	return nil
-}
-
 // keys returns the keys of a file, or else those that a server would have with this environment. It
 // returns nil if there are none.
 func (e *env) keys(file string) (*cipher.Ring, error) {
@@ -79,37 +50,10 @@ func keyFileFlag(fs *flagSet, file *string) {
 	fs.StringVar(file, "key-file", "", "file with the encryption keys, one per line")
 }
 
-// countKey counts n items that are encrypted with key.
-func (in *inspection) countKey(key cipher.ID, n uint64) {
-	if key == (cipher.ID{}) {
-		return
-	}
-	if in.encrypted == nil {
-		in.encrypted = map[cipher.ID]uint64{}
-	}
-	in.encrypted[key] += n
-}
+// inspectRun runs one check, and returns its report for JSON and as a table.
+type inspectRun func(context.Context, *inspect.Inspector) (any, table, error)
 
-// printKeysInUse prints which keys are still needed.
-func (in *inspection) printKeysInUse() {
-	for _, id := range slices.SortedFunc(maps.Keys(in.encrypted), func(a, b cipher.ID) int { return slices.Compare(a[:], b[:]) }) {
-		in.e.say("%d items are encrypted with key %v.", in.encrypted[id], id)
-	}
-	if len(in.encrypted) > 0 && in.vault == nil {
-		in.e.say("They were verified but not decrypted; --key-file decrypts them.")
-	}
-}
-
-// problem records a problem and returns its text for the report; "" if err is nil.
-func (in *inspection) problem(err error) string {
-	if err == nil {
-		return ""
-	}
-	in.problems = append(in.problems, err)
-	return err.Error()
-}
-
-func inspectSubcommand(name, short string, flags func(*flagSet), look func(context.Context, *inspection) error) *command {
+func inspectSubcommand(name, short string, flags func(*flagSet), run inspectRun) *command {
 	keyFile := ""
 	return &command{
 		use: name + " [DIRECTORY]", short: short, args: between(0, 1),
@@ -119,150 +63,142 @@ func inspectSubcommand(name, short string, flags func(*flagSet), look func(conte
 				flags(fs)
 			}
 		},
-		run: func(ctx context.Context, e *env, args []string) (err error) {
+		run: func(ctx context.Context, e *env, args []string) error {
 			dir := dataDirDefault
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			in := &inspection{e: e, keyFile: keyFile}
-			if in.disk, err = openReadOnly(dir); err != nil {
-				return err
-			}
-			defer in.disk.Close()
-			if err := in.loadKeys(); err != nil {
-				return err
-			}
-			if err := look(ctx, in); err != nil {
-				return err
-			}
-			return in.verdict(dir)
+			return e.inspectDirectory(ctx, dir, keyFile, run)
 		},
 	}
 }
 
-func (in *inspection) verdict(dir string) error {
-	in.printKeysInUse()
-	if len(in.problems) == 0 {
-		in.e.say("Nothing is wrong in %s.", dir)
-		return nil
-	}
-	for _, p := range in.problems {
-		in.e.say("%v", p)
-	}
-	return fmt.Errorf("%d problems in %s", len(in.problems), dir)
-}
-
-// dirs lists the directories in dir. There are none if dir does not exist.
-func (in *inspection) dirs(dir string) ([]string, error) {
-	entries, err := in.disk.List(dir)
-	if errors.Is(err, disk.ErrNotExist) {
-		return nil, nil
-	}
-	var all []string
-	for _, e := range entries {
-		if e.Dir {
-			all = append(all, path.Join(dir, e.Name))
-		}
-	}
-	return all, err
-}
-
-type superblockReport struct {
-	Format   string        `json:"format"`
-	Outcome  string        `json:"outcome"`
-	Sequence uint64        `json:"sequence"`
-	Slots    [2]string     `json:"slots"`
-	Identity *identityView `json:"identity,omitempty"`
-	State    *stateView    `json:"state,omitempty"`
-}
-
-type identityView struct {
-	Cluster     string `json:"cluster"`
-	Node        string `json:"node"`
-	Replica     uint8  `json:"replica"`
-	Replicas    uint8  `json:"replica_count"`
-	CreatedAt   string `json:"created_at"`
-	MemberSince uint64 `json:"member_since_op"`
-	Key         string `json:"key,omitempty"`
-}
-
-type stateView struct {
-	View          uint32 `json:"view"`
-	LogView       uint32 `json:"log_view"`
-	CommitMax     uint64 `json:"commit_max"`
-	CheckpointOp  uint64 `json:"checkpoint_op"`
-	CheckpointSum string `json:"checkpoint_sum"`
-}
-
-func inspectSuperblock(_ context.Context, in *inspection) error {
-	r := superblockReport{Format: "present"}
-	t := table{{"Property", "Value"}}
-	id, idErr := superblock.ReadIdentity(in.disk)
-	if idErr != nil {
-		r.Format = in.problem(idErr)
-	}
-	t.add(superblock.IdentityName, r.Format)
-	if idErr == nil {
-		r.Identity = identityOf(id)
-		t.add("Cluster", r.Identity.Cluster)
-		t.add("Node", r.Identity.Node)
-		t.add("Replica", fmt.Sprintf("%d of %d", id.Replica, id.ReplicaCount))
-		t.add("Created", r.Identity.CreatedAt)
-		if r.Identity.Key != "" {
-			t.add("Sealed under key", r.Identity.Key)
-		}
-	}
-	state, err := in.readState(&r, &t)
+func (e *env) inspectDirectory(ctx context.Context, dir, keyFile string, run inspectRun) error {
+	in, err := inspect.Open(dir)
 	if err != nil {
 		return err
 	}
-	if state != nil && idErr == nil {
-		in.problem(state.CheckNode(layout.Metadata, id.Cluster, id.Replica, id.ReplicaCount))
-	}
-	if state == nil && r.Outcome == superblock.Empty.String() && idErr == nil {
-		in.problem(fmt.Errorf("superblock: %s is empty although the %s file, which is written after it, exists: the superblock was lost", layout.Metadata, superblock.IdentityName))
-	}
-	return in.e.print(r, t)
-}
-
-func identityOf(id superblock.Identity) *identityView {
-	key := ""
-	if cipher.ID(id.Key) != (cipher.ID{}) {
-		key = cipher.ID(id.Key).String()
-	}
-	return &identityView{
-		Key: key, Cluster: hex.EncodeToString(id.Cluster[:]), Node: hex.EncodeToString(id.Node[:]),
-		Replica: id.Replica, Replicas: id.ReplicaCount, CreatedAt: timeOf(id.CreatedAt), MemberSince: id.MemberSince,
-	}
-}
-
-// readState reads both slots of the superblock. It returns nil if no slot has a state.
-func (in *inspection) readState(r *superblockReport, t *table) (*superblock.State, error) {
-	store, err := superblock.Open(in.disk, layout.Metadata)
+	defer in.Close()
+	keys, err := e.keys(keyFile)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	o := store.Latest()
-	r.Outcome, r.Sequence = o.Kind.String(), o.Sequence
-	t.add("Superblock", o.Kind)
-	for i, slot := range o.Slots {
-		r.Slots[i] = slot.String()
+	in.UseKeys(keys)
+	report, t, err := run(ctx, in)
+	if err != nil {
+		return err
+	}
+	if err := e.print(report, t); err != nil {
+		return err
+	}
+	encrypted := false
+	for key, items := range in.KeysInUse() {
+		e.say("%d items are encrypted with key %v.", items, key)
+		encrypted = true
+	}
+	if encrypted && !in.Decrypts() {
+		e.say("They were verified but not decrypted; --key-file decrypts them.")
+	}
+	if len(in.Problems()) == 0 {
+		e.say("Nothing is wrong in %s.", dir)
+		return nil
+	}
+	for _, p := range in.Problems() {
+		e.say("%v", p)
+	}
+	return fmt.Errorf("%d problems in %s", len(in.Problems()), dir)
+}
+
+func inspectSuperblock(_ context.Context, in *inspect.Inspector) (any, table, error) {
+	r, err := in.Superblock()
+	t := table{{"Property", "Value"}}
+	t.add(superblock.IdentityName, r.Format)
+	if id := r.Identity; id != nil {
+		t.add("Cluster", id.Cluster)
+		t.add("Node", id.Node)
+		t.add("Replica", fmt.Sprintf("%d of %d", id.Replica, id.Replicas))
+		t.add("Created", id.CreatedAt)
+		if id.Key != "" {
+			t.add("Sealed under key", id.Key)
+		}
+	}
+	t.add("Superblock", r.Outcome)
+	for i, slot := range r.Slots {
 		t.add(fmt.Sprintf("superblock.%c", 'a'+i), slot)
 	}
-	in.problem(o.Err(layout.Metadata))
-	if o.Kind != superblock.Present {
-		return nil, nil
+	if s := r.State; s != nil {
+		t.add("View", s.View)
+		t.add("Log view", s.LogView)
+		t.add("Commit max", s.CommitMax)
+		t.add("Checkpoint op", s.CheckpointOp)
+		t.add("Checkpoint sum", s.CheckpointSum)
 	}
-	s, err := superblock.DecodeState(o.Payload)
-	if err != nil {
-		in.problem(err)
-		return nil, nil
+	return r, t, err
+}
+
+func inspectWALCommand() *command {
+	records := false
+	return inspectSubcommand("wal", "Verify the write-ahead logs",
+		func(fs *flagSet) { fs.BoolVar(&records, "records", false, "list every record, not only the files") },
+		func(ctx context.Context, in *inspect.Inspector) (any, table, error) {
+			if records {
+				return inspectWALRecords(ctx, in)
+			}
+			files, err := in.WAL(ctx, nil)
+			t := table{{"File", "Bytes", "Records", "Highest Op", "Problem"}}
+			for _, f := range files {
+				t.add(f.File, numberCell(uint64(f.Bytes)), numberCell(uint64(f.Records)), f.Highest, f.Problem)
+			}
+			return files, t, err
+		})
+}
+
+func inspectWALRecords(ctx context.Context, in *inspect.Inspector) (any, table, error) {
+	all, t := []inspect.LogRecord{}, table{{"Position", "Kind", "Group", "Op", "View", "Operation", "Bytes", "Problem"}}
+	_, err := in.WAL(ctx, func(r inspect.LogRecord) {
+		all = append(all, r)
+		t.add(r.Position, r.Kind, r.Group, r.Op, r.View, r.Operation, numberCell(uint64(r.Bytes)), r.Problem)
+	})
+	return all, t, err
+}
+
+func inspectSnapshots(_ context.Context, in *inspect.Inspector) (any, table, error) {
+	all, err := in.Checkpoints()
+	t := table{{"File", "Bytes", "Op", "Created", "Sections", "Checksum", "Problem"}}
+	for _, r := range all {
+		t.add(r.File, numberCell(uint64(r.Bytes)), r.Op, r.CreatedAt, r.Sections, r.Sum, r.Problem)
 	}
-	r.State = &stateView{s.View, s.LogView, s.CommitMax, s.CheckpointOp, hex.EncodeToString(s.CheckpointSum[:])}
-	t.add("View", s.View)
-	t.add("Log view", s.LogView)
-	t.add("Commit max", s.CommitMax)
-	t.add("Checkpoint op", s.CheckpointOp)
-	t.add("Checkpoint sum", r.State.CheckpointSum)
-	return &s, nil
+	return all, t, err
+}
+
+func inspectSegmentCommand() *command {
+	group := ""
+	return inspectSubcommand("segment", "Verify the messages of the partitions",
+		func(fs *flagSet) {
+			fs.StringVar(&group, "group", "", "check only this consensus group (default: all)")
+		},
+		func(ctx context.Context, in *inspect.Inspector) (any, table, error) {
+			var only *uint64
+			if group != "" {
+				n, err := strconv.ParseUint(group, 10, 64)
+				if err != nil {
+					return nil, nil, usagef("--group %q: want a number", group)
+				}
+				only = &n
+			}
+			all, err := in.Segments(ctx, only)
+			return all, segmentTable(all), err
+		})
+}
+
+func segmentTable(all []inspect.SegmentReport) table {
+	t := table{{"File", "Partition", "Bytes", "Sound", "Messages", "Offsets", "Last Time", "Index", "Problem"}}
+	for _, r := range all {
+		offsets := "-"
+		if r.Messages > 0 {
+			offsets = fmt.Sprintf("%d-%d", r.FirstOffset, r.LastOffset)
+		}
+		t.add(r.File, r.Partition, numberCell(r.Bytes), numberCell(r.Sound), numberCell(r.Messages), offsets, r.LastTime, orElse(r.IndexProblem, strconv.Itoa(r.IndexEntries)), r.Problem)
+	}
+	return t
 }

@@ -74,19 +74,6 @@ func printable(s string) string {
 	return s
 }
 
-// timeOf returns a time, given in µs since the epoch, as text.
-func timeOf(µs uint64) string { return formatTime(µs, "2006-01-02T15:04:05.000000Z") }
-
-// noTime is printed for a time that is not set.
-const noTime = "-"
-
-func formatTime(µs uint64, layout string) string {
-	if µs == 0 || µs > 1<<62 {
-		return noTime
-	}
-	return time.UnixMicro(int64(µs)).UTC().Format(layout)
-}
-
 // durationOf formats a duration, given in µs, for JSON output.
 func durationOf(µs uint64) string {
 	if µs == galgo.Never {

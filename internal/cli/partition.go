@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 func partitionCommand() *command {
@@ -35,7 +36,7 @@ type partitionView struct {
 func partitionsOf(partitions []client.Partition) []partitionView {
 	all := make([]partitionView, len(partitions))
 	for i, p := range partitions {
-		all[i] = partitionView{p.ID, timeOf(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount}
+		all[i] = partitionView{p.ID, when.Timestamp(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount}
 	}
 	return all
 }

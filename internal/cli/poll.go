@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/record"
+	"galgo/internal/when"
 )
 
 type pollFlags struct {
@@ -228,7 +229,7 @@ const undecodableKey = "(undecodable)"
 
 func polledOf(m galgo.Message) polled {
 	p := polled{
-		Offset: m.Offset, Timestamp: timeOf(m.ServerTimestamp), Origin: timeOf(m.Timestamp),
+		Offset: m.Offset, Timestamp: when.Timestamp(m.ServerTimestamp), Origin: when.Timestamp(m.Timestamp),
 		ID: idText(m.ID), Length: len(m.Payload), Payload: textOf(m.Payload),
 	}
 	if others, key := record.CutKey(m.UserHeaders); key != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 func statsCommand() *command {
@@ -53,7 +54,7 @@ type stats struct {
 func statsOf(s client.Stats) stats {
 	return stats{
 		ServerVersion: s.ServerVersion, Hostname: s.Hostname, OSName: s.OSName, OSVersion: s.OSVersion, KernelVersion: s.KernelVersion,
-		ProcessID: s.ProcessID, StartTime: timeOf(s.StartTime), RunTimeMicros: s.RunTime, Threads: s.ThreadsCount,
+		ProcessID: s.ProcessID, StartTime: when.Timestamp(s.StartTime), RunTimeMicros: s.RunTime, Threads: s.ThreadsCount,
 		CPUPercent: s.CPUUsage, TotalCPUPercent: s.TotalCPUUsage,
 		Memory: s.MemoryUsage, TotalMemory: s.TotalMemory, AvailableMemory: s.AvailableMemory,
 		ReadBytes: s.ReadBytes, WrittenBytes: s.WrittenBytes, FreeDisk: s.FreeDiskSpace, TotalDisk: s.TotalDiskSpace,

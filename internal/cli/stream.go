@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 func streamCommand() *command {
@@ -32,7 +33,7 @@ type stream struct {
 }
 
 func streamOf(s client.Stream) stream {
-	return stream{s.ID, timeOf(s.CreatedAt), s.Name, s.Size, s.MessagesCount, s.TopicsCount}
+	return stream{s.ID, when.Timestamp(s.CreatedAt), s.Name, s.Size, s.MessagesCount, s.TopicsCount}
 }
 
 func streamTable(streams ...client.Stream) table {

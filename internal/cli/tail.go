@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 const (
@@ -99,7 +100,7 @@ func (p *tailPrinter) print(m tailed) error {
 		return nil
 	}
 	if !p.json {
-		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", timeOf(m.ServerTimestamp), m.partition, m.Offset, printable(string(m.Payload)))
+		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, printable(string(m.Payload)))
 		return err
 	}
 	enc := json.NewEncoder(&jsonEscaper{to: p.out})

@@ -85,7 +85,7 @@ func tokenList(ctx context.Context, e *env, _ []string) error {
 		for _, token := range tokens {
 			v, shown := tokenView{token.Name, "never"}, any("never")
 			if token.ExpiresAt != 0 {
-				v.Expires, shown = timeOf(token.ExpiresAt), dateCell(token.ExpiresAt)
+				v.Expires, shown = when.Timestamp(token.ExpiresAt), dateCell(token.ExpiresAt)
 			}
 			all = append(all, v)
 			t.add(v.Name, shown)

@@ -8,6 +8,7 @@ import (
 	"galgo/client"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/when"
 )
 
 func topicCommand() *command {
@@ -136,7 +137,7 @@ type topic struct {
 
 func topicOf(t client.Topic) topic {
 	v := topic{
-		ID: t.ID, CreatedAt: timeOf(t.CreatedAt), Name: t.Name, Size: t.Size, MaxSize: limitOf(t.MaxSize),
+		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, Size: t.Size, MaxSize: limitOf(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: durationOf(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
 		Options: make(map[string]string),
 	}

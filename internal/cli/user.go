@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/when"
 )
 
 func userCommand() *command {
@@ -90,7 +91,7 @@ type userView struct {
 }
 
 func userOf(u client.User) userView {
-	return userView{ID: u.ID, CreatedAt: timeOf(u.CreatedAt), Status: u.Status.String(), Username: u.Name}
+	return userView{ID: u.ID, CreatedAt: when.Timestamp(u.CreatedAt), Status: u.Status.String(), Username: u.Name}
 }
 
 func printUser(e *env, d client.UserDetails, names scopeNames) error {

@@ -122,3 +122,18 @@ func ParseAge(s string) (age time.Duration, ok bool) {
 	}
 	return age, ok
 }
+
+// Unset is the formatted form of a time that is not set.
+const Unset = "-"
+
+// Timestamp formats a time, given in µs since the epoch, in RFC 3339 with microseconds.
+func Timestamp(µs uint64) string { return Format(µs, "2006-01-02T15:04:05.000000Z") }
+
+// Format formats a time, given in µs since the epoch, in UTC. It returns Unset for 0 and for values
+// that are too large to be a time.
+func Format(µs uint64, layout string) string {
+	if µs == 0 || µs > 1<<62 {
+		return Unset
+	}
+	return time.UnixMicro(int64(µs)).UTC().Format(layout)
+}

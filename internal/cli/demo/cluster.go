@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 	"galgo/internal/freeport"
 )
 
-// demoNode is a server process of the demo. It can be killed and restarted.
-type demoNode struct {
+// node is a server process of the demo. It can be killed and restarted.
+type node struct {
 	id      int
 	name    string
 	address string
@@ -28,11 +28,11 @@ type demoNode struct {
 	ended   chan struct{} // closed when the process has exited
 }
 
-// demoCluster is all servers of the demo.
-type demoCluster []*demoNode
+// cluster is all servers of the demo.
+type cluster []*node
 
-// newDemoCluster configures a cluster with its data below dir, on free ports. It starts nothing.
-func newDemoCluster(dir string, size int, environ []string) (demoCluster, error) {
+// newCluster configures a cluster with its data below dir, on free ports. It starts nothing.
+func newCluster(dir string, size int, environ []string) (cluster, error) {
 	env := slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
 		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // meant for other servers
 	})
@@ -47,9 +47,9 @@ func newDemoCluster(dir string, size int, environ []string) (demoCluster, error)
 	if err != nil {
 		return nil, err
 	}
-	var f demoCluster
+	var f cluster
 	for i := range size {
-		n := &demoNode{
+		n := &node{
 			id: i, name: "node-" + strconv.Itoa(i), address: freeport.Loopback(ports[2*i]),
 			log: filepath.Join(dir, "node-"+strconv.Itoa(i)+".log"),
 		}
@@ -65,7 +65,7 @@ func newDemoCluster(dir string, size int, environ []string) (demoCluster, error)
 	return f, nil
 }
 
-func (f demoCluster) addresses(first int) (addresses []string) {
+func (f cluster) addresses(first int) (addresses []string) {
 	for i := range f {
 		addresses = append(addresses, f[(first+i)%len(f)].address)
 	}
@@ -73,7 +73,7 @@ func (f demoCluster) addresses(first int) (addresses []string) {
 }
 
 // start starts the server. On Linux its process dies with this one.
-func (n *demoNode) start() error {
+func (n *node) start() error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (n *demoNode) start() error {
 }
 
 // waitReady waits until the server accepts connections.
-func (n *demoNode) waitReady(ctx context.Context) error {
+func (n *node) waitReady(ctx context.Context) error {
 	for {
 		conn, err := net.Dial("tcp", n.address)
 		if err == nil {
@@ -115,7 +115,7 @@ func (n *demoNode) waitReady(ctx context.Context) error {
 }
 
 // kill kills the process, to simulate a crash.
-func (n *demoNode) kill() {
+func (n *node) kill() {
 	if n.cmd != nil {
 		n.cmd.Process.Kill()
 		<-n.ended
@@ -124,7 +124,7 @@ func (n *demoNode) kill() {
 }
 
 // start starts all servers and waits until they accept connections.
-func (f demoCluster) start(ctx context.Context) error {
+func (f cluster) start(ctx context.Context) error {
 	for _, n := range f {
 		if err := n.start(); err != nil {
 			return err
@@ -137,7 +137,7 @@ func (f demoCluster) start(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (f demoCluster) kill() {
+func (f cluster) kill() {
 	for _, n := range f {
 		n.kill()
 	}

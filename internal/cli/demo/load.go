@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"context"
@@ -10,22 +10,22 @@ import (
 	"galgo/client"
 )
 
-// demoPartition has the counts of the producer and the consumer of one partition.
-type demoPartition struct {
+// partitionLoad has the counts of the producer and the consumer of one partition.
+type partitionLoad struct {
 	id    uint32
 	acked atomic.Int64 // messages acknowledged
 	read  atomic.Int64 // messages read, each checked
 	pause atomic.Int64 // longest time between two acknowledgements, in ns
 }
 
-const demoBatch = 10
+const batchSize = 10
 
 // produce sends numbered messages, one batch at a time, until ctx is done. It waits for the
 // acknowledgement of the last batch.
-func (p *demoPartition) produce(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+func (p *partitionLoad) produce(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	last := time.Now()
-	for next := 0; ctx.Err() == nil; next += demoBatch {
-		batch := make([]galgo.Message, demoBatch)
+	for next := 0; ctx.Err() == nil; next += batchSize {
+		batch := make([]galgo.Message, batchSize)
 		for i := range batch {
 			batch[i].Payload = fmt.Appendf(nil, "partition %d, message %d", p.id, next+i)
 		}
@@ -37,14 +37,14 @@ func (p *demoPartition) produce(ctx context.Context, c *client.Client, stream, t
 			p.pause.Store(int64(took))
 		}
 		last = now
-		p.acked.Add(demoBatch)
+		p.acked.Add(batchSize)
 	}
 	return nil
 }
 
 // consume reads the partition from its beginning and compares each message with the one that was sent.
 // It ends when ctx has ended and all acknowledged messages were read.
-func (p *demoPartition) consume(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+func (p *partitionLoad) consume(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	for next := int64(0); ; {
 		if ctx.Err() != nil && next >= p.acked.Load() {
 			return nil
@@ -62,7 +62,7 @@ func (p *demoPartition) consume(ctx context.Context, c *client.Client, stream, t
 }
 
 // poll reads and checks the messages from an offset on, and returns how many there were.
-func (p *demoPartition) poll(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, next int64) (n int64, err error) {
+func (p *partitionLoad) poll(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, next int64) (n int64, err error) {
 	b, err := c.Poll(ctx, client.PollRequest{
 		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: stream, Topic: topic,
 		Partition: p.id, Strategy: galgo.FromOffset(uint64(next)), Count: 1000,
@@ -81,13 +81,14 @@ func (p *demoPartition) poll(ctx context.Context, c *client.Client, stream, topi
 }
 
 // readAll reads and checks all acknowledged messages at one node.
-func (p *demoPartition) readAll(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+func (p *partitionLoad) readAll(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 	for next := int64(0); next < p.acked.Load(); {
 		n, err := p.poll(ctx, c, stream, topic, next)
 		if err != nil {
 			return err
 		}
-		if next += n; n == 0 {
+		next += n
+		if n == 0 {
 			select {
 			case <-ctx.Done():
 				return fmt.Errorf("partition %d has %d messages of %d that were acknowledged", p.id, next, p.acked.Load())

@@ -1,0 +1,259 @@
+// Package demo is the engine of galgo demo. It runs a cluster of local server processes under load,
+// kills the primary repeatedly, and checks through the client and on disk that every acknowledged
+// message survives exactly once and in order.
+package demo
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/inspect"
+)
+
+// Config describes a run.
+type Config struct {
+	Nodes        int
+	Duration     time.Duration
+	KillInterval time.Duration
+	Dir          string   // an existing directory for the data and logs of the nodes
+	Environ      []string // of the nodes; variables of galgo and Iggy are dropped
+	// Printf prints one line of progress. It is called from several goroutines.
+	Printf func(format string, args ...any)
+}
+
+// Result has the totals of a successful run.
+type Result struct {
+	Nodes        int
+	Acknowledged int64 // messages
+	Read         int64 // messages
+	Kills        int32
+	LongestPause time.Duration // between two acknowledgements in one partition
+}
+
+type demo struct {
+	cfg        Config
+	cluster    cluster
+	partitions []*partitionLoad
+	began      time.Time
+	kills      atomic.Int32
+}
+
+const (
+	partitionCount = 3
+	downtime       = 1500 * time.Millisecond // between the kill of a node and its restart
+	checkTimeout   = 30 * time.Second        // timeout for all nodes to have all messages at the end
+)
+
+// Run starts the nodes as child processes of the current executable, and kills them all before it
+// returns. It fails if any acknowledged message is lost, duplicated or reordered.
+func Run(ctx context.Context, cfg Config) (_ Result, err error) {
+	d := &demo{cfg: cfg}
+	if d.cluster, err = newCluster(cfg.Dir, cfg.Nodes, cfg.Environ); err != nil {
+		return Result{}, err
+	}
+	defer d.cluster.kill()
+	d.began = time.Now()
+	if err := d.cluster.start(ctx); err != nil {
+		return Result{}, err
+	}
+	d.event("%d nodes have formed a cluster, after %v", cfg.Nodes, time.Since(d.began).Round(time.Millisecond))
+	if err := d.exercise(ctx); err != nil {
+		return Result{}, err
+	}
+	acked, read, pause := d.counts()
+	return Result{cfg.Nodes, acked, read, d.kills.Load(), pause}, nil
+}
+
+// event prints a line with the elapsed time.
+func (d *demo) event(format string, args ...any) {
+	d.cfg.Printf("%6.1fs  %s", time.Since(d.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+func (d *demo) dial(ctx context.Context, first int) (*client.Client, error) {
+	a := d.cluster.addresses(first)
+	return client.Dial(ctx, a[0], client.WithAddresses(a[1:]...), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute))
+}
+
+// exercise runs the load and kills primaries for the duration of the demo, and then checks all
+// nodes.
+func (d *demo) exercise(ctx context.Context) error {
+	admin, err := d.dial(ctx, 0)
+	if err != nil {
+		return err
+	}
+	defer admin.Close()
+	stream, topic := galgo.NamedID("demo"), galgo.NamedID("events")
+	if _, err := admin.CreateStream(ctx, "demo"); err != nil {
+		return err
+	}
+	if _, err := admin.CreateTopic(ctx, stream, client.TopicSpec{Name: "events", Partitions: partitionCount}); err != nil {
+		return err
+	}
+	failing, fail := context.WithCancel(ctx)
+	defer fail()
+	running, stop := context.WithTimeout(failing, d.cfg.Duration)
+	defer stop()
+	if err := d.load(running, stream, topic, func(ctx context.Context) error { return d.killPrimaries(ctx, admin) }); err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return d.checkMessages(ctx, stream, topic)
+}
+
+// load runs a producer and a consumer for each partition, and killPrimaries at the same time. The
+// consumers end when they have read everything that the producers have sent.
+func (d *demo) load(ctx context.Context, stream, topic galgo.Identifier, killPrimaries func(context.Context) error) error {
+	all, groupCtx := errgroup.WithContext(ctx)
+	produced, done := context.WithCancel(context.WithoutCancel(ctx))
+	defer done()
+	producers := new(errgroup.Group)
+	for i := range partitionCount {
+		p := &partitionLoad{id: uint32(i)}
+		d.partitions = append(d.partitions, p)
+		writer, err := d.dial(ctx, i)
+		if err != nil {
+			return err
+		}
+		defer writer.Close()
+		reader, err := d.dial(ctx, i+1)
+		if err != nil {
+			return err
+		}
+		defer reader.Close()
+		producers.Go(func() error { return p.produce(groupCtx, writer, stream, topic) })
+		all.Go(func() error { return p.consume(produced, reader, stream, topic) })
+	}
+	all.Go(func() error {
+		defer done()
+		return producers.Wait()
+	})
+	all.Go(func() error { return killPrimaries(groupCtx) })
+	all.Go(func() error { d.report(groupCtx); return nil })
+	return all.Wait()
+}
+
+// report prints the counts once a second.
+func (d *demo) report(ctx context.Context) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			acked, read, _ := d.counts()
+			d.event("acknowledged %d, read %d, primary killed %d times", acked, read, d.kills.Load())
+		}
+	}
+}
+
+func (d *demo) counts() (acked, read int64, pause time.Duration) {
+	for _, p := range d.partitions {
+		acked += p.acked.Load()
+		read += p.read.Load()
+		pause = max(pause, time.Duration(p.pause.Load()))
+	}
+	return acked, read, pause
+}
+
+// killPrimaries kills the node that leads the metadata group and starts it again, every KillInterval.
+func (d *demo) killPrimaries(ctx context.Context, c *client.Client) error {
+	for {
+		if !sleep(ctx, d.cfg.KillInterval) {
+			return nil
+		}
+		n, err := d.leader(ctx, c)
+		if err != nil || n == nil {
+			return err
+		}
+		n.kill()
+		d.kills.Add(1)
+		d.event("%s, the primary, is killed", n.name)
+		sleep(ctx, downtime)
+		if err := n.start(); err != nil {
+			return err
+		}
+		if err := n.waitReady(context.WithoutCancel(ctx)); err != nil {
+			return err
+		}
+		d.event("%s is back", n.name)
+	}
+}
+
+// leader returns the node that leads the metadata group, or nil if ctx has ended.
+func (d *demo) leader(ctx context.Context, c *client.Client) (*node, error) {
+	for {
+		m, err := c.ClusterMetadata(context.WithoutCancel(ctx))
+		if err != nil {
+			return nil, err
+		}
+		for i, n := range m.Nodes {
+			if n.Role == client.RoleLeader {
+				return d.cluster[i], nil
+			}
+		}
+		if !sleep(ctx, 10*time.Millisecond) {
+			return nil, nil
+		}
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C:
+		return true
+	}
+}
+
+// checkMessages reads all messages again from each node, and then verifies the files.
+func (d *demo) checkMessages(ctx context.Context, stream, topic galgo.Identifier) error {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	for _, n := range d.cluster {
+		c, err := client.Dial(ctx, n.address, client.WithPassword("iggy", "iggy"))
+		if err != nil {
+			return fmt.Errorf("%s: %w", n.name, err)
+		}
+		for _, p := range d.partitions {
+			if err := p.readAll(ctx, c, stream, topic); err != nil {
+				c.Close()
+				return fmt.Errorf("%s: %w", n.name, err)
+			}
+		}
+		if err := c.Close(); err != nil {
+			return err
+		}
+		d.event("%s has everything, in order", n.name)
+	}
+	return d.verify(ctx)
+}
+
+// verify kills all nodes and compares their files.
+func (d *demo) verify(ctx context.Context) error {
+	d.cluster.kill()
+	var dirs []string
+	for _, n := range d.cluster {
+		dirs = append(dirs, n.dir)
+	}
+	r, err := inspect.Verify(ctx, dirs, nil)
+	if err != nil {
+		return err
+	}
+	if !r.Sound {
+		return fmt.Errorf("the files of the nodes failed verification: %s; see galgo verify", r.Problems[0].String())
+	}
+	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.cluster[0].name)
+	return nil
+}
