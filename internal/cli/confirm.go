@@ -56,7 +56,8 @@ func (e *env) confirm(ctx context.Context, what string) error {
 		fmt.Fprintln(e.program.Stderr)
 		return ctx.Err()
 	case a := <-answer:
-		if a = strings.ToLower(strings.TrimSpace(a)); a != "y" && a != "yes" {
+		a = strings.ToLower(strings.TrimSpace(a))
+		if a != "y" && a != "yes" {
 			return errors.New("nothing is deleted: the answer was not yes")
 		}
 		return nil

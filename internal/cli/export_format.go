@@ -145,7 +145,8 @@ func (r *exportReader) truncated(where string) error {
 
 // decode returns the message of a line; nil for a marker or a blank line.
 func (r *exportReader) decode(line []byte) (*inputMessage, error) {
-	if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff"))); len(line) == 0 {
+	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff")))
+	if len(line) == 0 {
 		return nil, nil
 	}
 	var l struct {

@@ -113,7 +113,8 @@ func (m *importer) open(ctx context.Context) error {
 		m.partitions = append(m.partitions, importedPartition{partitionRef: stored.partitionRef, stored: stored, next: r.End})
 		begins = append(begins, strconv.FormatUint(stored.next, 10))
 	}
-	if m.resumeWith = "--resume"; m.append || m.from != nil {
+	m.resumeWith = "--resume"
+	if m.append || m.from != nil {
 		m.resumeWith += " --from-offsets " + strings.Join(begins, ",")
 	}
 	return nil

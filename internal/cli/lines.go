@@ -12,7 +12,8 @@ import (
 func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
 	for {
 		part, err := in.ReadSlice('\n')
-		if line = append(line, part...); len(line) > limit {
+		line = append(line, part...)
+		if len(line) > limit {
 			return nil, fmt.Errorf("a line of the input is longer than %s", humanLimit(uint64(limit)))
 		}
 		if !errors.Is(err, bufio.ErrBufferFull) {

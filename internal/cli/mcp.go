@@ -89,7 +89,8 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 // is given a restricted user, and it must not inherit the permissions of a saved galgo login.
 func (e *env) assistantCredentials() (credentials, error) {
 	if g := &e.globals; g.username == "" && g.token == "" {
-		if g.token = e.getenv("GALGO_TOKEN"); g.token == "" {
+		g.token = e.getenv("GALGO_TOKEN")
+		if g.token == "" {
 			g.username = orElse(e.getenv("GALGO_USERNAME"), e.getenv("IGGY_USERNAME"))
 		}
 	}

@@ -165,7 +165,8 @@ func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) er
 	for some := true; some && left > 0; {
 		some, err = m.round(ctx, func(t tailed) error {
 			left -= min(left, 1)
-			if held = append(held, t); uint64(len(held)) >= 2*last {
+			held = append(held, t)
+			if uint64(len(held)) >= 2*last {
 				held = append(held[:0], held[uint64(len(held))-last:]...)
 			}
 			return nil

@@ -115,7 +115,8 @@ func ParseAge(s string) (age time.Duration, ok bool) {
 		if !known || err != nil || n*float64(unit) > float64(ageMax) {
 			return 0, false
 		}
-		if age += time.Duration(n * float64(unit)); age > ageMax {
+		age += time.Duration(n * float64(unit))
+		if age > ageMax {
 			return 0, false
 		}
 		s, ok = s[len(part[0]):], true
