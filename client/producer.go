@@ -49,7 +49,7 @@ type Producer struct {
 type producerBatch struct {
 	messages  []galgo.Message
 	bytes     int
-	done      chan struct{} // closed when placed or err is set
+	done      chan struct{} // closed when placement or err is set
 	placement Placement
 	err       error
 }
@@ -121,12 +121,12 @@ func (r Receipt) Wait(ctx context.Context) (Placement, error) {
 // payload and the headers of the message until its Receipt is done.
 func (p *Producer) Send(ctx context.Context, m galgo.Message) (Receipt, error) {
 	for {
-		r, room, err := p.add(m)
-		if room == nil {
+		r, drained, err := p.add(m)
+		if drained == nil {
 			return r, err
 		}
 		select {
-		case <-room:
+		case <-drained:
 		case <-ctx.Done():
 			return Receipt{}, context.Cause(ctx)
 		}

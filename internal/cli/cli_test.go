@@ -241,9 +241,9 @@ func TestPing(t *testing.T) {
 func TestExitStatus(t *testing.T) {
 	deny := func(c galgo.Code) clienttest.Answer { return clienttest.Deny(c) }
 	cases := []struct {
-		name   string
-		answer clienttest.Answer
-		want   Exit
+		name  string
+		reply clienttest.Answer
+		want  Exit
 	}{
 		{"done", clienttest.OK(nil), ExitOK},
 		{"not found", clienttest.Reject(galgo.CodeStreamIDNotFound), ExitNotFound},
@@ -256,7 +256,7 @@ func TestExitStatus(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			s, environ := start(t)
-			s.Script(wire.CommandUpdateStream, tc.answer)
+			s.Script(wire.CommandUpdateStream, tc.reply)
 			if r := run([]string{"stream", "update", "1", "x", "--timeout", "200ms"}, environ, ""); r.status != int(tc.want) {
 				t.Fatalf("exit %d, want %d: %s", r.status, tc.want, r.stderr)
 			}

@@ -168,8 +168,8 @@ func (a *nodeStatus) took() string {
 // queryTimeout limits the login and the queries at one node.
 const queryTimeout = 5 * time.Second
 
-// queryNodes connects to all nodes concurrently, and calls ask for each.
-func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Option, ask func(context.Context, *client.Client, *nodeStatus) error) {
+// queryNodes connects to all nodes concurrently, and calls query for each.
+func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Option, query func(context.Context, *client.Client, *nodeStatus) error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	options = append(options, client.WithRetryBudget(queryTimeout))
@@ -180,7 +180,7 @@ func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Opt
 		all.Go(func() {
 			c, err := client.Dial(ctx, a.Address, options...)
 			if err == nil {
-				err = ask(ctx, c, a)
+				err = query(ctx, c, a)
 				c.Close()
 			}
 			if err != nil {

@@ -33,11 +33,11 @@ func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 		if d == nil {
 			continue
 		}
-		round := "has not completed yet"
+		scrub := "has not completed yet"
 		if !d.Scrubbed.IsZero() {
-			round = "last completed at " + d.Scrubbed.Format(time.RFC3339)
+			scrub = "last completed at " + d.Scrubbed.Format(time.RFC3339)
 		}
-		e.say("%s: the scrub %s; %d repaired since the start, %d not repaired", name, round, d.Mended, len(d.Waiting))
+		e.say("%s: the scrub %s; %d repaired since the start, %d not repaired", name, scrub, d.Mended, len(d.Waiting))
 		for _, f := range d.Lately {
 			e.say("%s: repaired: %s", name, findingText(f))
 		}

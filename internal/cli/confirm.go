@@ -40,22 +40,22 @@ func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(cont
 	return change(limited)
 }
 
-const answerMax = 1024
+const replyMax = 1024
 
 // confirm prompts the user, and returns an error unless the reply is yes.
 func (e *env) confirm(ctx context.Context, what string) error {
 	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escapeLines(what))
-	answer := make(chan string, 1)
+	reply := make(chan string, 1)
 	go func() { // an interrupt does not unblock a read
-		b := make([]byte, answerMax)
+		b := make([]byte, replyMax)
 		n, _ := e.program.Stdin.Read(b) // a terminal returns whole lines; an error counts as no
-		answer <- string(b[:n])
+		reply <- string(b[:n])
 	}()
 	select {
 	case <-ctx.Done():
 		fmt.Fprintln(e.program.Stderr)
 		return ctx.Err()
-	case a := <-answer:
+	case a := <-reply:
 		a = strings.ToLower(strings.TrimSpace(a))
 		if a != "y" && a != "yes" {
 			return errors.New("nothing is deleted: the answer was not yes")

@@ -37,7 +37,7 @@ func openTerminal(t *testing.T) (person, program *os.File) {
 
 // atTerminal runs a command at a terminal. If it asks whether to go on, answer is called. It returns the exit
 // status and what was shown.
-func atTerminal(t *testing.T, ctx context.Context, environ []string, line string, answer func(person io.Writer)) (int, string) {
+func atTerminal(t *testing.T, ctx context.Context, environ []string, line string, reply func(person io.Writer)) (int, string) {
 	t.Helper()
 	person, program := openTerminal(t)
 	ended := make(chan int, 1)
@@ -55,7 +55,7 @@ func atTerminal(t *testing.T, ctx context.Context, environ []string, line string
 		}
 		shown.Write(b)
 		if strings.HasSuffix(shown.String(), "[y/N] ") {
-			answer(person)
+			reply(person)
 		}
 	}
 }
@@ -83,9 +83,9 @@ func TestDeletingAsksAtATerminal(t *testing.T) {
 		{"topic delete 0 0", "topic invoices of stream shop: 5 partitions, 3 messages, "},
 		{"stream delete 0", "stream shop: 1 topic, 3 messages, "},
 	} {
-		for _, answer := range []string{"", "n", "delete"} {
-			if status, shown := atTerminal(t, t.Context(), environ, tc.line, say(answer)); status != int(ExitError) || !strings.Contains(shown, "This deletes "+tc.asks) || !strings.Contains(shown, "nothing is deleted") {
-				t.Errorf("galgo %s, answer %q: exit %d, %q, want %q and nothing deleted", tc.line, answer, status, shown, tc.asks)
+		for _, reply := range []string{"", "n", "delete"} {
+			if status, shown := atTerminal(t, t.Context(), environ, tc.line, say(reply)); status != int(ExitError) || !strings.Contains(shown, "This deletes "+tc.asks) || !strings.Contains(shown, "nothing is deleted") {
+				t.Errorf("galgo %s, answer %q: exit %d, %q, want %q and nothing deleted", tc.line, reply, status, shown, tc.asks)
 			}
 		}
 	}
@@ -127,9 +127,9 @@ func TestAmountsInWords(t *testing.T) {
 
 func TestOldLetterIsExplainedAtATerminal(t *testing.T) {
 	_, environ := start(t)
-	for flag, told := range map[string]bool{"-p": true, "--partition-id": false} {
+	for flag, details := range map[string]bool{"-p": true, "--partition-id": false} {
 		status, shown := atTerminal(t, t.Context(), environ, "message send orders events hello "+flag+" 0", nil)
-		if status != 0 || strings.Contains(shown, "--password") != told {
+		if status != 0 || strings.Contains(shown, "--password") != details {
 			t.Errorf("%s: exit %d, %q", flag, status, shown)
 		}
 	}

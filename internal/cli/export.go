@@ -92,7 +92,7 @@ func planExport(ctx context.Context, p partitionRef) (*exportPlan, error) {
 
 // extent returns the offset range of a partition. A server that cannot read a partition returns an
 // empty poll, so extent cross-checks with the message count in the topic's details.
-func (p partitionRef) extent(ctx context.Context, told client.Partition) (r offsetRange, err error) {
+func (p partitionRef) extent(ctx context.Context, details client.Partition) (r offsetRange, err error) {
 	first, err := p.find(ctx, galgo.FromFirst())
 	if err != nil {
 		return r, err
@@ -103,8 +103,8 @@ func (p partitionRef) extent(ctx context.Context, told client.Partition) (r offs
 		return r, err
 	case last.Unread() > 0 && first.Offset <= last.Offset:
 		return offsetRange{p.partition, first.Offset, last.Offset + 1, last.Time}, nil
-	case told.MessagesCount > 0:
-		return r, fmt.Errorf("partition %d has %s, but a poll gets none: try again, and see the server's log", p.partition, count(told.MessagesCount, "message"))
+	case details.MessagesCount > 0:
+		return r, fmt.Errorf("partition %d has %s, but a poll gets none: try again, and see the server's log", p.partition, count(details.MessagesCount, "message"))
 	}
 	return offsetRange{Partition: p.partition, First: last.End, End: last.End}, nil
 }

@@ -127,14 +127,14 @@ func getHealth(ctx context.Context, url string) (s healthResponse, err error) {
 	if err != nil {
 		return s, err
 	}
-	answer, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return s, fmt.Errorf("GET %s: %w", url, err)
 	}
-	defer answer.Body.Close()
-	err = json.NewDecoder(io.LimitReader(answer.Body, healthResponseMax)).Decode(&s)
-	if err != nil || s.Phase == "" || s.OK != (answer.StatusCode == http.StatusOK) {
-		return s, fmt.Errorf("GET %s: the response, with status %d, is not a galgo health report", url, answer.StatusCode)
+	defer response.Body.Close()
+	err = json.NewDecoder(io.LimitReader(response.Body, healthResponseMax)).Decode(&s)
+	if err != nil || s.Phase == "" || s.OK != (response.StatusCode == http.StatusOK) {
+		return s, fmt.Errorf("GET %s: the response, with status %d, is not a galgo health report", url, response.StatusCode)
 	}
 	return s, nil
 }

@@ -24,12 +24,12 @@ of another are refused: write name:7 for the name, id:7 for the id.`
 // query the server use resolve instead, because digits may be a name.
 func parseID(what, s string) (id galgo.Identifier, err error) {
 	name, named := strings.CutPrefix(s, namePrefix)
-	digits, numbered := strings.CutPrefix(s, idPrefix)
+	digits, isNumber := strings.CutPrefix(s, idPrefix)
 	switch {
 	case named:
 		id = galgo.NamedID(name)
 		err = id.Validate()
-	case numbered && isID(digits):
+	case isNumber && isID(digits):
 		id, err = galgo.ParseIdentifier(digits)
 	default:
 		id, err = galgo.ParseIdentifier(s)

@@ -57,15 +57,15 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	if len(p.batch) == 0 {
 		return nil
 	}
-	placed, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
+	placement, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
 	if err != nil {
 		return fmt.Errorf("messages from line %d on: %w", p.first.line, err)
 	}
 	done.add(len(p.batch))
-	if err := p.checkBaseOffset(ctx, placed.BaseOffset); err != nil {
+	if err := p.checkBaseOffset(ctx, placement.BaseOffset); err != nil {
 		return err
 	}
-	p.next = placed.BaseOffset + uint64(len(p.batch))
+	p.next = placement.BaseOffset + uint64(len(p.batch))
 	p.batch, p.first, p.bytes = nil, inputMessage{}, 0
 	return nil
 }

@@ -99,15 +99,15 @@ func (e *env) assistantCredentials() (credentials, error) {
 
 // locateHTTP returns the URLs of the nodes whose addresses were given.
 func (e *env) locateHTTP(ctx context.Context, by credentials, t client.Transport, scheme string) (urls []string, _ error) {
-	var roster client.ClusterMetadata
+	var membership client.ClusterMetadata
 	if err := e.withLogin(ctx, by.option(), func(ctx context.Context, c *client.Client) (err error) {
-		roster, err = c.ClusterMetadata(ctx)
+		membership, err = c.ClusterMetadata(ctx)
 		return err
 	}); err != nil {
 		return nil, fmt.Errorf("%w. %s", err, strings.Join(hintsFor(err), " "))
 	}
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
-		if at, ok := httpAddress(roster.Nodes, t, address); ok {
+		if at, ok := httpAddress(membership.Nodes, t, address); ok {
 			urls = append(urls, scheme+"://"+at)
 		}
 	}
