@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-// Guests with keys do not make the partition forget the numbered sends of clients with a session.
+// Sessionless clients with keys do not make a partition forget the idempotent sends of sessions.
 func TestGuestsDoNotCrowdOutProducers(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)

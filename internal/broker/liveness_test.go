@@ -7,7 +7,7 @@ import (
 	"galgo/internal/clock"
 )
 
-// The end of a request that was served counts as a sign of life.
+// The end of a request counts as activity.
 func TestServedIsASign(t *testing.T) {
 	l := liveness{clock: clock.System{}, began: time.Now().Add(-time.Hour)}
 	l.serving.Store(true)

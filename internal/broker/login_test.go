@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Protocols that can say so are told why somebody with the right secret gets no session.
+// A refusal of the right secret has a cause, for protocols that can report it.
 func TestCausesOfRefusals(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", false, nil)
@@ -34,7 +34,7 @@ func TestCausesOfRefusals(t *testing.T) {
 	}
 }
 
-// A session stays in the log when its connection is lost, unless nobody comes back to it.
+// A session stays in the client table when its connection is lost, unless it cannot be resumed.
 func TestSessionsThatNobodyComesBackTo(t *testing.T) {
 	r := newRig(t)
 	for _, returns := range []bool{true, false} {
@@ -45,7 +45,7 @@ func TestSessionsThatNobodyComesBackTo(t *testing.T) {
 		client := galgo.ClientID{7}
 		r.signedIn(c, client)
 		c.Disconnect()
-		for { // another goroutine tells the node
+		for { // The detacher runs on another goroutine.
 			at, kept := r.node.View().Client(client)
 			if kept && !at.Detached {
 				time.Sleep(time.Millisecond)

@@ -64,7 +64,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// Many ask for the same at the same time: it happens once, and who is answered is told of that one.
+// Concurrent requests with one key take effect once, and every response is that of the one change.
 func TestOnceAtTheSameTime(t *testing.T) {
 	r := newRig(t)
 	who := r.root()
@@ -84,7 +84,7 @@ func TestOnceAtTheSameTime(t *testing.T) {
 	}
 }
 
-// A guest that sends again under its key has stored one batch.
+// A sessionless client that retries a send under its key stores one batch.
 func TestGuestSendsOnce(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)

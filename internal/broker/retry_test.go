@@ -11,8 +11,8 @@ import (
 	"galgo/internal/partition"
 )
 
-// A request is repeated until it is decided, or for some seconds. What may have been done in any run is never told as
-// something that was not.
+// A request is retried until it is decided, or for some seconds. An unknown outcome of any attempt
+// is never reported as "not accepted".
 func TestInsist(t *testing.T) {
 	const refused, open, ok = galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted, galgo.CodeOK
 	for name, tc := range map[string]struct {
@@ -47,7 +47,7 @@ func TestInsist(t *testing.T) {
 	}
 }
 
-// Insisting ends with the connection.
+// Retries end with the connection.
 func TestInsistEndsWithTheContext(t *testing.T) {
 	c, _ := newRig(t).connect()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -12,7 +12,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// A change with a secret is told from others with the same key, although the log has no sum of the secret.
+// A change with a secret is distinguished from others with the same key, although the log has no
+// checksum of the secret.
 func TestOnceWithSecrets(t *testing.T) {
 	r := newRig(t)
 	who := r.root()
@@ -40,7 +41,7 @@ func TestOnceWithSecrets(t *testing.T) {
 	}
 }
 
-// A login that is answered too late leaves nothing in the client table.
+// A login that commits after its timeout leaves nothing in the client table.
 func TestOnceThatIsGivenUp(t *testing.T) {
 	r := newRig(t)
 	who := r.root()
@@ -70,7 +71,8 @@ func TestOnceThatIsGivenUp(t *testing.T) {
 	}
 }
 
-// Another user who knows the key of a guest cannot take its client id, and with it the numbers of its requests.
+// Another user who knows an idempotency key cannot log in under its client id and use up its
+// request numbers.
 func TestNobodySignsInAsAGuest(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "eve", "secret", true, nil)

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// A poll that has no room for more messages than there are does not wait for them, however much it asks for.
+// A long poll that is already full does not wait, whatever minimum it asks for.
 func TestPollThatIsFullDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)

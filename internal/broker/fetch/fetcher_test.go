@@ -11,7 +11,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// What is damaged must not look like the end of the data.
+// Corruption must not look like the end of the partition.
 func TestUnreadablePoll(t *testing.T) {
 	f := New(Config{Warn: func(string, ...slog.Attr) {}}).NewFetcher(nil)
 	for name, tc := range map[string]struct {

@@ -314,7 +314,7 @@ func TestNoCoordinatorOfTransactions(t *testing.T) {
 	c.code(a.ErrorCode, kerr.TransactionalIDAuthorizationFailed)
 }
 
-// Nobody asks the next coordinator about the group, and its dead member ends all the same.
+// The next coordinator gets no request for the group, and still expires its dead member.
 func TestGroupOfADeposedCoordinator(t *testing.T) {
 	nodes := kafkatest.StartCluster(t)
 	c := newCrew(t, nodes[0])
