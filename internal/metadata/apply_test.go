@@ -33,7 +33,7 @@ func kinds(changes []Change) (kinds []ChangeKind) {
 	return kinds
 }
 
-func TestCreateStreamAnswersWithIt(t *testing.T) {
+func TestCreateStreamReturnsTheStream(t *testing.T) {
 	r := newRig(t)
 	payload, out := r.must(schema.OperationCreateStream, createStreamBody("s"))
 	got, err := schema.DecodeStreamDetails(payload)
@@ -110,7 +110,7 @@ func TestLowestFreeIDsAlsoAfterARestart(t *testing.T) {
 	}
 }
 
-func TestCreateTopicAnswersWithIt(t *testing.T) {
+func TestCreateTopicReturnsTheTopic(t *testing.T) {
 	r := newRig(t)
 	r.createStream("s")
 	payload, out := r.must(schema.OperationCreateTopic, createTopicBody(name("s"), "t", 2))

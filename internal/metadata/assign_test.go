@@ -178,10 +178,10 @@ func TestAssignmentsAreNamedByTheirGeneration(t *testing.T) {
 	})
 }
 
-// A later owner of a partition has a later tenure than all owners before it, on every replica: also on
-// one that has started from a snapshot and does not know the first generations. A member that keeps a
-// partition keeps its tenure.
-func TestTenuresGrowWithOwners(t *testing.T) {
+// A later owner of a partition has a higher owner epoch than all earlier ones, on every replica,
+// including one that has started from a snapshot and does not know the first generations. A member
+// that keeps a partition keeps its epoch.
+func TestOwnerEpochsGrowWithOwners(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type holding struct {
 			client galgo.ClientID
@@ -412,7 +412,7 @@ func TestDetachedSessionsDoNotJoin(t *testing.T) {
 	}
 }
 
-func TestPartitionCountDealsAnew(t *testing.T) {
+func TestPartitionCountReassigns(t *testing.T) {
 	r := groupsRig(t, 3, 2)
 	r.mustJoin(1)
 	r.mustJoin(2, 2)

@@ -57,8 +57,8 @@ func TestMembershipsOfAClientAreBounded(t *testing.T) {
 	}
 }
 
-// New partitions take room in every consumer group with members, which can be more than growthMax in
-// all. They are refused before the state outgrows a checkpoint.
+// New partitions take space in every consumer group with members, which can add up to more than
+// growthMax. They are rejected before the state outgrows a checkpoint.
 func TestPartitionsOfGroupsDoNotOutgrowACheckpoint(t *testing.T) {
 	const partitions = 1000
 	r := groupsRig(t, partitions, 1)
@@ -70,12 +70,14 @@ func TestPartitionsOfGroupsDoNotOutgrowACheckpoint(t *testing.T) {
 			s.groups.put(g)
 		})
 	}
-	r.leaveRoom(growthMax + 1)
+	r.leaveSpace(growthMax + 1)
 	r.wantCode(galgo.CodeTooManyPartitions, schema.OperationCreatePartitions, partitionsBody(id(0), id(0), partitions))
 }
 
-// leaveRoom pretends that the state is n bytes below its limit.
-func (r *rig) leaveRoom(n int) { r.change(func(s *state) { s.users.bytes += StateMax - n - s.size() }) }
+// leaveSpace pretends that the state is n bytes below its limit.
+func (r *rig) leaveSpace(n int) {
+	r.change(func(s *state) { s.users.bytes += StateMax - n - s.size() })
+}
 
 func TestJoinDoesNotOutgrowACheckpoint(t *testing.T) {
 	r := groupsRig(t, 1, 1)
@@ -84,12 +86,12 @@ func TestJoinDoesNotOutgrowACheckpoint(t *testing.T) {
 		topic.Partitions = PartitionsMax
 		s.catalog.topics.set(topic.key(), &topic)
 	})
-	r.leaveRoom(growthMax + 1)
+	r.leaveSpace(growthMax + 1)
 	err := r.joinAs(clientID(1), 0)
 	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidOptionValue {
 		t.Errorf("%v, want %v", err, galgo.CodeInvalidOptionValue)
 	}
-	r.leaveRoom(8 << 20)
+	r.leaveSpace(8 << 20)
 	r.mustJoin(1)
 }
 

@@ -117,7 +117,7 @@ func (r *rig) wantKept(out Output) {
 	}
 }
 
-func TestBundleEndsWhileItsAnswerCanBeKept(t *testing.T) {
+func TestBundleEndsWhileItsReplyCanBeCached(t *testing.T) {
 	options, err := codec.NewOptions([]galgo.Header{
 		{Key: galgo.StringValue(galgo.OptionMessageExpiry), Value: galgo.Uint64Value(1 << 40)},
 		{Key: galgo.StringValue(galgo.OptionSegmentSize), Value: galgo.Uint64Value(galgo.SegmentSizeMin)},

@@ -35,11 +35,11 @@ func (r *rig) wantDetached(what string, want ...uint64) {
 	}
 }
 
-// A departure detaches the sessions that were at the node, in the lives that it names, when it was
+// A departure detaches the sessions that were at the node, up to its boot number, when it was
 // proposed. Sessions at other nodes stay, and so do clients that have signed in since.
 //
 // It fails without any of these:
-//   - a login records the node and the life that have its connection
+//   - a login records the node and the boot number that have its connection
 //   - sessions opened after the departure was proposed are left out
 //   - detached sessions leave their consumer groups
 //   - a session is found under its present node, not under a former one

@@ -453,7 +453,7 @@ func (p *pair) drawRequest(t *rapid.T) (schema.Operation, schema.Body) {
 // Besides the rules that other tests name, it fails without any of these:
 //   - only tokens that have expired are swept
 //   - tables subtract the size of a record that is replaced or removed
-//   - a departure of a node's numbered lives leaves out sessions of life 0
+//   - a departure of a cluster node leaves out sessions with boot number 0
 //   - a session that has ended is in no index
 func TestMachineAgreesWithTheOracle(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

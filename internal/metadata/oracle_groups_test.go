@@ -295,8 +295,8 @@ func dumpIndexes(v *View) string {
 		}
 	}
 	for replica := range uint8(2) {
-		for _, life := range []uint64{0, 2} {
-			v.s.clients.attachedAt(replica, life, func(c *Client) bool {
+		for _, boot := range []uint64{0, 2} {
+			v.s.clients.attachedAt(replica, boot, func(c *Client) bool {
 				fmt.Fprintf(&b, "%x attached at %v\n", c.ID[:1], c.Home)
 				return true
 			})
@@ -311,9 +311,9 @@ func dumpIndexes(v *View) string {
 func (o *oracle) dumpIndexes() string {
 	var members, revoking, attached []string
 	for replica := range uint8(2) {
-		for life := range uint64(3) {
+		for boot := range uint64(3) {
 			for _, c := range o.clients {
-				if c.home == (Home{replica, life}) && !c.detached {
+				if c.home == (Home{replica, boot}) && !c.detached {
 					attached = append(attached, fmt.Sprintf("%x attached at %v\n", c.id[:1], c.home))
 				}
 			}

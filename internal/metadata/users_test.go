@@ -60,7 +60,7 @@ func manager() *galgo.Permissions {
 }
 
 // The answer to the creation of a user has its permissions sorted by id, as the state keeps them.
-func TestCreateUserAnswersWithIt(t *testing.T) {
+func TestCreateUserReturnsTheUser(t *testing.T) {
 	r := newRig(t)
 	p := scoped()
 	p.Streams = append(p.Streams, galgo.StreamPermissions{StreamID: 2, ReadStream: true})
@@ -349,8 +349,7 @@ func TestStateIsBounded(t *testing.T) {
 	r.createUser("bob", nil)
 }
 
-// The client table does not outgrow a snapshot file either: replies for which there is no room are not
-// kept.
+// The client table does not outgrow a snapshot file either: replies that do not fit are not cached.
 func TestClientTableIsBounded(t *testing.T) {
 	r := newRig(t)
 	s := r.sessions[clientID(1)]
@@ -488,7 +487,7 @@ func TestTokenCreationRepeated(t *testing.T) {
 
 // An answer that is too long for the client table is given once. A repeated request is told that it was
 // run.
-func TestLongAnswersAreNotKept(t *testing.T) {
+func TestLongRepliesAreNotCached(t *testing.T) {
 	r := newRig(t)
 	p := &galgo.Permissions{Streams: []galgo.StreamPermissions{{StreamID: 1}}}
 	for n := range uint32(ReplyMax / 9) {

@@ -96,7 +96,7 @@ func TestAllocationsOfAnOp(t *testing.T) {
 }
 
 // Slices that were given back keep no body alive, and Reuse of an empty Ready drops no slices.
-func TestReuseKeepsTheRoomAndNothingElse(t *testing.T) {
+func TestReuseKeepsOnlyTheCapacity(t *testing.T) {
 	trio := newTrio()
 	if err := trio.commit(8); err != nil {
 		t.Fatal(err)

@@ -236,9 +236,9 @@ func TestHeartbeatTellsBackupsTheCommitPoint(t *testing.T) {
 	}
 }
 
-// With CommitTicks, a commit point that no prepare carries is told soon, and once. The primary
-// does not doze until then.
-func TestCommitPointIsToldSoon(t *testing.T) {
+// With CommitTicks, a commit point that no prepare carries is announced soon, and once. The primary
+// is not idle until then.
+func TestCommitPointIsAnnouncedSoon(t *testing.T) {
 	g := newGroup(3)
 	g.cores[0].timing.HeartbeatTicks, g.cores[0].timing.CommitTicks = 100, 2
 	g.cores[0].heard = true // else its first heartbeat comes at once
@@ -261,7 +261,7 @@ func TestCommitPointIsToldSoon(t *testing.T) {
 	}
 }
 
-func TestCommitPointIsToldOnDemand(t *testing.T) {
+func TestCommitPointIsAnnouncedOnDemand(t *testing.T) {
 	for name, c := range map[string]struct {
 		before func(c *Core)
 		sends  int

@@ -104,7 +104,7 @@ func TestFrameBytes(t *testing.T) {
 }
 
 func TestFrameRefusals(t *testing.T) {
-	resealed := func(m Message, change func(b []byte)) []byte {
+	refinalized := func(m Message, change func(b []byte)) []byte {
 		m = enveloped(m)
 		b := encode(&m)
 		change(b)
@@ -117,22 +117,22 @@ func TestFrameRefusals(t *testing.T) {
 		in   []byte
 		want error
 	}{
-		"magic":              {resealed(commit, func(b []byte) { b[16]++ }), ErrFrameMagic},
-		"version":            {resealed(commit, func(b []byte) { b[20] = 2 }), ErrFrameVersion},
-		"no kind":            {resealed(commit, func(b []byte) { b[21] = 0 }), ErrFrameKind},
-		"unknown kind":       {resealed(commit, func(b []byte) { b[21] = 200 }), ErrFrameKind},
-		"gap in the kinds":   {resealed(commit, func(b []byte) { b[21] = 8 }), ErrFrameKind},
-		"flag of a vote":     {resealed(commit, func(b []byte) { b[22] = 1 }), ErrFrameField},
-		"from":               {resealed(commit, func(b []byte) { b[23] = ReplicasMax }), ErrFrameField},
-		"to":                 {resealed(commit, func(b []byte) { b[24] = ReplicasMax }), ErrFrameField},
-		"boots of no vote":   {resealed(commit, func(b []byte) { b[25] = 1 }), ErrFrameField},
-		"reserved":           {resealed(commit, func(b []byte) { b[27] = 1 }), ErrFrameField},
-		"log_view":           {resealed(commit, func(b []byte) { b[60] = 6 }), ErrFrameField},
-		"size above fields":  {resealed(commit, func(b []byte) { b[28]++ }), ErrFrameSize},
-		"size of 4 GiB":      {resealed(samples()[1], func(b []byte) { copy(b[28:], "\xff\xff\xff\xff") }), ErrFrameSize},
-		"half a header":      {resealed(samples()[6], func(b []byte) { b[28]++ }), ErrFrameSize},
-		"too many headers":   {resealed(Message{Kind: MessageHeaders, Rest: &Rest{Headers: make([]Header, HeadersMax+1)}}, func([]byte) {}), ErrFrameSize},
-		"too many refs":      {resealed(Message{Kind: MessageRequestPrepares, Rest: &Rest{Refs: make([]Ref, RefsMax+1)}}, func([]byte) {}), ErrFrameSize},
+		"magic":              {refinalized(commit, func(b []byte) { b[16]++ }), ErrFrameMagic},
+		"version":            {refinalized(commit, func(b []byte) { b[20] = 2 }), ErrFrameVersion},
+		"no kind":            {refinalized(commit, func(b []byte) { b[21] = 0 }), ErrFrameKind},
+		"unknown kind":       {refinalized(commit, func(b []byte) { b[21] = 200 }), ErrFrameKind},
+		"gap in the kinds":   {refinalized(commit, func(b []byte) { b[21] = 8 }), ErrFrameKind},
+		"flag of a vote":     {refinalized(commit, func(b []byte) { b[22] = 1 }), ErrFrameField},
+		"from":               {refinalized(commit, func(b []byte) { b[23] = ReplicasMax }), ErrFrameField},
+		"to":                 {refinalized(commit, func(b []byte) { b[24] = ReplicasMax }), ErrFrameField},
+		"boots of no vote":   {refinalized(commit, func(b []byte) { b[25] = 1 }), ErrFrameField},
+		"reserved":           {refinalized(commit, func(b []byte) { b[27] = 1 }), ErrFrameField},
+		"log_view":           {refinalized(commit, func(b []byte) { b[60] = 6 }), ErrFrameField},
+		"size above fields":  {refinalized(commit, func(b []byte) { b[28]++ }), ErrFrameSize},
+		"size of 4 GiB":      {refinalized(samples()[1], func(b []byte) { copy(b[28:], "\xff\xff\xff\xff") }), ErrFrameSize},
+		"half a header":      {refinalized(samples()[6], func(b []byte) { b[28]++ }), ErrFrameSize},
+		"too many headers":   {refinalized(Message{Kind: MessageHeaders, Rest: &Rest{Headers: make([]Header, HeadersMax+1)}}, func([]byte) {}), ErrFrameSize},
+		"too many refs":      {refinalized(Message{Kind: MessageRequestPrepares, Rest: &Rest{Refs: make([]Ref, RefsMax+1)}}, func([]byte) {}), ErrFrameSize},
 		"a body of another":  {append(encode(&samples()[1:2][0])[:EnvelopeSize+24+HeaderSize], "ORDER-1"...), ErrBodyChecksum},
 		"data of another":    {append(encode(&samples()[17:18][0])[:EnvelopeSize+8+56+16], "STATE"...), ErrFrameChecksum},
 		"another op is said": {encode(&Message{Kind: MessagePrepare, Op: 11, Identity: samples()[1].Identity, Prepare: samples()[1].Prepare}), ErrFrameField},

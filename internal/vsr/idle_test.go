@@ -7,7 +7,7 @@ import (
 )
 
 // An idle group has work at each heartbeat, and at hardly any other tick.
-func TestGroupAtRestDozes(t *testing.T) {
+func TestGroupAtRestIsIdle(t *testing.T) {
 	g := newGroup(3)
 	for _, c := range g.cores {
 		c.timing = Timing{CommitTicks: 1}.complete()
@@ -39,8 +39,8 @@ func TestGroupAtRestDozes(t *testing.T) {
 	}
 }
 
-// Any input ends a doze: what it causes may have to be repeated by a timer.
-func TestWhatHappensEndsADoze(t *testing.T) {
+// Any input ends the idle period, because a timer may have to resend the messages that it causes.
+func TestInputEndsTheIdlePeriod(t *testing.T) {
 	for name, happens := range map[string]func(c *Core){
 		"a message":  func(c *Core) { c.Step(told(MessagePrepareOk, 1, 0)) },
 		"an op":      func(c *Core) { propose(t, c, "a") },
@@ -67,7 +67,7 @@ func TestWhatHappensEndsADoze(t *testing.T) {
 	}
 }
 
-// A replica that takes a checkpoint does not doze: it has to repeat its requests.
+// A replica that is fetching a checkpoint is not idle, because it must retry its requests.
 func TestWhoTakesACheckpointStaysAwake(t *testing.T) {
 	c := fresh(1, 3)
 	c.beginTransfer(0)
@@ -76,8 +76,8 @@ func TestWhoTakesACheckpointStaysAwake(t *testing.T) {
 	}
 }
 
-// A backup that has not applied everything does not doze: it has to stop answering reads after
-// an election timeout.
+// A backup with unapplied ops is not idle, because it must stop serving reads after an election
+// timeout.
 func TestBackupThatHasNotAppliedStaysAwake(t *testing.T) {
 	c := fresh(1, 3)
 	c.Step(carrying(told(MessagePrepare, 0, 0), after(nil, 0, "a")))

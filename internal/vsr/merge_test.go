@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// logOf makes headers from words like "a b c": each op is named by its letter and
-// follows the one before. A word "b@3" is sealed in view 3, "b^2" when op 2 was
-// committed.
+// logOf creates a chain of headers from words like "a b c", one op for each letter. "b@3" is
+// proposed in view 3, and "b^2" when op 2 was committed.
 func logOf(words string) []Header {
 	var headers []Header
 	parent := Identity{}
@@ -134,8 +133,8 @@ func TestMergeHasNoOrder(t *testing.T) {
 	}
 }
 
-// A vote is dropped if another voter knows of a later life of its sender.
-func TestVotesOfEarlierLivesAreDropped(t *testing.T) {
+// A vote is dropped if another voter knows a later boot number of its sender.
+func TestVotesOfEarlierBootsAreDropped(t *testing.T) {
 	old, voter := ballot(1, 1, 0, "a"), ballot(2, 1, 0, "")
 	old.Boot, voter.Boot = 3, 1
 	voter.Boots = []uint64{0, 3, 1}

@@ -2,14 +2,14 @@ package vsr
 
 import "testing"
 
-// present is the answer of a replica to the last roll call of c.
+// present is a replica's response to the last quorum check of c.
 func present(c *Core, from uint8, view View) Message {
 	m := told(MessageGone, from, view)
 	m.Op, m.Identity = quorumCheckOp, c.quorumCheckIdentity()
 	return m
 }
 
-func TestRollCallEnds(t *testing.T) {
+func TestQuorumCheckEnds(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		self     uint8
@@ -72,7 +72,7 @@ func TestPrimaryOnlyAsksAfterAPause(t *testing.T) {
 	}
 }
 
-func TestWhoAnswersARollCall(t *testing.T) {
+func TestWhoRespondsToAQuorumCheck(t *testing.T) {
 	woken := fresh(2, 3)
 	woken.NotePauses(1)
 	for name, tt := range map[string]struct {

@@ -156,8 +156,8 @@ func TestStartViewsAreNotRepeatedWithEachCommit(t *testing.T) {
 	}
 }
 
-// A heartbeat counts as a sign of life once, also if it first came when the replica could not
-// follow its view. Those of a new primary count, however many an earlier one has sent.
+// A heartbeat resets the election timer only once, even if it first arrived when the replica could
+// not follow its view. Those of a new primary count, however many an earlier primary has sent.
 func TestHeartbeatsAreNewsOncePerView(t *testing.T) {
 	c := fresh(2, 3)
 	beat := func(view View, from uint8, n uint64) {

@@ -19,13 +19,13 @@ func wantPanic(t *testing.T, says string, f func()) {
 	f()
 }
 
-// A header is refused for each field that is wrong, also if its identity is right; so is a
-// body of another length. A body above the limit is not sealed in the first place.
+// A header is rejected for each invalid field, even if its identity is right; so is a body of
+// another length. A body above the limit cannot be finalized at all.
 func TestDecodeHeaderRefuses(t *testing.T) {
 	p := Prepare{Body: []byte("x")}
 	p.Finalize()
 	good := p.AppendHeader(nil)
-	resealed := func(change func(b []byte)) []byte {
+	refinalized := func(change func(b []byte)) []byte {
 		b := append([]byte(nil), good...)
 		change(b)
 		id := sum128(b[16:])
@@ -37,17 +37,17 @@ func TestDecodeHeaderRefuses(t *testing.T) {
 		want error
 	}{
 		"a byte short":         {good[:HeaderSize-1], ErrHeaderShort},
-		"version 2":            {resealed(func(b []byte) { b[173] = 2 }), ErrHeaderVersion},
-		"first reserved byte":  {resealed(func(b []byte) { b[174] = 1 }), ErrHeaderReserved},
-		"last reserved byte":   {resealed(func(b []byte) { b[191] = 1 }), ErrHeaderReserved},
-		"body above the limit": {resealed(func(b []byte) { binary.LittleEndian.PutUint32(b[164:], BodyMax+1) }), ErrHeaderSize},
+		"version 2":            {refinalized(func(b []byte) { b[173] = 2 }), ErrHeaderVersion},
+		"first reserved byte":  {refinalized(func(b []byte) { b[174] = 1 }), ErrHeaderReserved},
+		"last reserved byte":   {refinalized(func(b []byte) { b[191] = 1 }), ErrHeaderReserved},
+		"body above the limit": {refinalized(func(b []byte) { binary.LittleEndian.PutUint32(b[164:], BodyMax+1) }), ErrHeaderSize},
 		"a flipped operation":  {append(append([]byte(nil), good[:172]...), append([]byte{good[172] ^ 1}, good[173:]...)...), ErrHeaderChecksum},
 	} {
 		if _, err := DecodeHeader(c.in); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
-	if _, err := DecodeHeader(resealed(func([]byte) {})); err != nil {
+	if _, err := DecodeHeader(refinalized(func([]byte) {})); err != nil {
 		t.Errorf("resealed as it was: %v", err)
 	}
 	h := p.Header
@@ -179,7 +179,7 @@ func prepares(t *testing.T, n int) []Message {
 // A backup takes the next prepare of its primary and nothing else, and no more than a window
 // of uncommitted ops.
 func TestBackupDropsWhatDoesNotFit(t *testing.T) {
-	sealed := func(m *Message, change func(*Prepare)) {
+	finalized := func(m *Message, change func(*Prepare)) {
 		p := *m.Prepare
 		change(&p)
 		p.Finalize()
@@ -193,11 +193,11 @@ func TestBackupDropsWhatDoesNotFit(t *testing.T) {
 		"no replica of the group":  func(_ *Core, m *Message) { m.From = 3 },
 		"no prepare":               func(_ *Core, m *Message) { m.Prepare = nil },
 		"a recovering replica":     func(c *Core, _ *Message) { c.status = StatusRecovering },
-		"prepare of another group": func(_ *Core, m *Message) { sealed(m, func(p *Prepare) { p.Group = 8 }) },
-		"of another cluster":       func(_ *Core, m *Message) { sealed(m, func(p *Prepare) { p.Cluster[0] = 1 }) },
-		"of another incarnation":   func(_ *Core, m *Message) { sealed(m, func(p *Prepare) { p.Incarnation++ }) },
-		"a gap":                    func(_ *Core, m *Message) { sealed(m, func(p *Prepare) { p.Op = 2 }) },
-		"another parent":           func(_ *Core, m *Message) { sealed(m, func(p *Prepare) { p.Parent[0] = 1 }) },
+		"prepare of another group": func(_ *Core, m *Message) { finalized(m, func(p *Prepare) { p.Group = 8 }) },
+		"of another cluster":       func(_ *Core, m *Message) { finalized(m, func(p *Prepare) { p.Cluster[0] = 1 }) },
+		"of another incarnation":   func(_ *Core, m *Message) { finalized(m, func(p *Prepare) { p.Incarnation++ }) },
+		"a gap":                    func(_ *Core, m *Message) { finalized(m, func(p *Prepare) { p.Op = 2 }) },
+		"another parent":           func(_ *Core, m *Message) { finalized(m, func(p *Prepare) { p.Parent[0] = 1 }) },
 	} {
 		c := fresh(1, 3)
 		m := prepares(t, 1)[0]
@@ -374,8 +374,8 @@ func TestTimeOutlivesACut(t *testing.T) {
 	}
 }
 
-// A replica that is not Normal takes neither a commit point nor a sign of life from prepares
-// and heartbeats: its log may not be the one that the primary speaks of.
+// A replica that is not in StatusNormal neither learns a commit point nor resets its election timer
+// from prepares and heartbeats, because its log may differ from the primary's.
 func TestNormalCaseNeedsANormalReplica(t *testing.T) {
 	recovering := New(config(1, 3), Recovered{})
 	changing := fresh(1, 3)
@@ -452,8 +452,8 @@ func TestQuestionOfThePrimary(t *testing.T) {
 	}
 }
 
-// The vote of a restarted replica takes the place of the one from its earlier life.
-func TestVoteOfALaterLifeCounts(t *testing.T) {
+// The vote of a restarted replica replaces the one from its earlier boot.
+func TestVoteOfALaterBootCounts(t *testing.T) {
 	a := after(nil, 0, "a")
 	c := fresh(1, 5)
 	c.enterViewChange(1)

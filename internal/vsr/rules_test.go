@@ -2,7 +2,7 @@ package vsr
 
 import "testing"
 
-// after seals an op of the test group behind another.
+// after creates the prepare that follows another in the test group.
 func after(before *Prepare, view View, name string) *Prepare {
 	p := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: 1, Timestamp: 1, View: view, Operation: 160}, Body: []byte(name)}
 	if before != nil {
@@ -12,7 +12,7 @@ func after(before *Prepare, view View, name string) *Prepare {
 	return p
 }
 
-// told is a message of another replica in its first life.
+// told is a message from another replica with boot number 1.
 func told(kind MessageKind, from uint8, view View) Message {
 	return Message{Kind: kind, From: from, Group: 7, Incarnation: 3, Boot: 1, View: view, LogView: view, Rest: &Rest{}}
 }
@@ -96,7 +96,7 @@ func TestCutBeforeItWasHandedOut(t *testing.T) {
 	}
 }
 
-// An op that was sealed in this view is not appended until log_view = view is durable.
+// An op that was proposed in this view is not appended until log_view = view is durable.
 func TestOwnOpsWaitForTheInstall(t *testing.T) {
 	c := fresh(2, 3)
 	a := after(nil, 0, "a")
@@ -118,9 +118,9 @@ func TestOwnOpsWaitForTheInstall(t *testing.T) {
 	}
 }
 
-// Acknowledgements of a replica are withdrawn as soon as a later life of it is heard of: its
+// A replica's acknowledgements are withdrawn as soon as it has a later boot number, because its
 // disk may have been replaced.
-func TestAcknowledgementsOfAnEarlierLifeAreUnsaid(t *testing.T) {
+func TestAcknowledgementsOfAnEarlierBootAreWithdrawn(t *testing.T) {
 	c := fresh(0, 3)
 	op, id := propose(t, c, "a")
 	ok := told(MessagePrepareOk, 1, 0)
@@ -144,8 +144,8 @@ func TestAcknowledgementsOfAnEarlierLifeAreUnsaid(t *testing.T) {
 	}
 }
 
-// A primary-elect drops a vote if another voter knows of a later life of its sender.
-func TestPrimaryElectDropsVotesOfEarlierLives(t *testing.T) {
+// A primary-elect drops a vote if another voter knows a later boot number of its sender.
+func TestPrimaryElectDropsVotesOfEarlierBoots(t *testing.T) {
 	c := fresh(0, 5)
 	c.enterViewChange(5)
 	c.StateDurable(State{View: 5})
@@ -172,9 +172,9 @@ func replacedOfFive() *Core {
 	return New(config(4, 5), Recovered{State: State{Doubt: DoubtAll}})
 }
 
-// A replaced replica adopts a view only after a view-change quorum of others has told it their
-// views in this life, and only the latest of them.
-func TestReplacedReplicaWaitsForAQuorumOfAnswers(t *testing.T) {
+// A replica whose disk was replaced adopts a view only after a view-change quorum of others has
+// reported their views since its startup, and only the latest of them.
+func TestReplacedReplicaWaitsForAQuorumOfResponses(t *testing.T) {
 	answer := func(from uint8, view View) Message {
 		m := told(MessagePresentView, from, view)
 		m.Echo = 1
@@ -239,8 +239,8 @@ func TestNoAcknowledgementInDoubt(t *testing.T) {
 	}
 }
 
-// A heartbeat that the network delivers again is no sign of life.
-func TestRepeatedHeartbeatIsNoLife(t *testing.T) {
+// A duplicated heartbeat does not reset the election timer.
+func TestDuplicateHeartbeatIsIgnored(t *testing.T) {
 	for _, c := range []struct {
 		second    uint64
 		suspected bool
@@ -720,8 +720,8 @@ type fixed uint64
 
 func (f fixed) Uint64N(n uint64) uint64 { return min(uint64(f), n-1) }
 
-// A vote that cannot tell is replaced by a later one of the same replica that can. Any other
-// vote stays.
+// An "unknown" vote is replaced by a later, definite vote of the same replica. Any other vote
+// stays.
 func TestVoteThatCannotTellGivesWay(t *testing.T) {
 	a := after(nil, 0, "a")
 	b := after(a, 0, "b")

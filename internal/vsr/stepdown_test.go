@@ -45,7 +45,7 @@ func TestCaughtUp(t *testing.T) {
 		c.now++
 	}
 	if c.CaughtUp(1) {
-		t.Error("who is silent is caught up")
+		t.Error("a silent replica counts as caught up")
 	}
 	c.peers[1].heardAt = c.now
 	c.peers[1].installed = false

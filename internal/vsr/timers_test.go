@@ -4,7 +4,7 @@ import "testing"
 
 // Views that never begin make the election timeout longer. Once a primary is followed the
 // timeout is the usual one again, for the backups and for the primary.
-func TestPatienceEndsWhenAPrimaryIsFollowed(t *testing.T) {
+func TestTimeoutBackoffEndsWhenAViewRuns(t *testing.T) {
 	most := fresh(0, 3).timing.ElectionTicks * 5 / 4
 
 	t.Run("backup", func(t *testing.T) {

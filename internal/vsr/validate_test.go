@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// saneMessage returns a message of a kind and its receiver, whose log has two ops, the first committed.
-func saneMessage(t *testing.T, kind MessageKind) (*Core, Message) {
+// validMessage returns a message of a kind and its receiver, whose log has two ops, the first committed.
+func validMessage(t *testing.T, kind MessageKind) (*Core, Message) {
 	a := after(nil, 0, "a")
 	b := after(a, 0, "b")
 	c, m := fresh(1, 3), told(kind, 0, 0)
@@ -32,7 +32,7 @@ func saneMessage(t *testing.T, kind MessageKind) (*Core, Message) {
 	return c, m
 }
 
-func TestInsaneMessagesAreRefused(t *testing.T) {
+func TestInvalidMessagesAreRefused(t *testing.T) {
 	const huge = math.MaxUint64 - 1
 	for i, tt := range []struct {
 		kind   MessageKind
@@ -95,7 +95,7 @@ func TestInsaneMessagesAreRefused(t *testing.T) {
 		{MessageHash, "applied", func(m *Message) { m.Low = 2 }},
 		{MessageChunk, "outside", func(m *Message) { m.Offset = huge }},
 	} {
-		c, m := saneMessage(t, tt.kind)
+		c, m := validMessage(t, tt.kind)
 		if err := c.Check(&m); err != nil {
 			t.Fatalf("%d, unchanged: %v", i, err)
 		}

@@ -107,9 +107,9 @@ func TestErrorsName(t *testing.T) {
 	}
 }
 
-// TestAnswerDecodersRefuse what a count promises and the bytes do not hold, and
+// TestResponseDecodersRefuse what a count promises and the bytes do not hold, and
 // bytes behind the end.
-func TestAnswerDecodersRefuse(t *testing.T) {
+func TestResponseDecodersRefuse(t *testing.T) {
 	for name, c := range map[string]struct {
 		body   []byte
 		decode func([]byte) (any, error)

@@ -45,7 +45,7 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// The format of sealed bytes does not change.
+// The format of encrypted bytes does not change.
 func TestGolden(t *testing.T) {
 	const golden = "edd3310ad6c6aec44142434445464748494a4b4c4d4e4f505152535455565758b0c68b0f57a353c7f8a84b0f16415fa18811fae08e92b6"
 	k := key(t, 7)
@@ -82,7 +82,7 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// Sealed bytes do not open, not even in part, if any bit is changed, if they are cut, or
+// Decryption fails, without a partial result, if any bit is changed, if the bytes are truncated, or
 // with other additional data.
 func TestNothingElseOpens(t *testing.T) {
 	ring := NewRing(key(t, 1))
@@ -112,8 +112,8 @@ func TestNothingElseOpens(t *testing.T) {
 	}
 }
 
-// Each sealing draws a new random nonce, also for the same bytes, at the same time, and
-// with a new Key of the same secret, as after a restart.
+// Each encryption draws a new random nonce, even for the same bytes, concurrently, or with a new
+// Key of the same secret, as after a restart.
 func TestNoncesAreNotRepeated(t *testing.T) {
 	const goroutines, each = 8, 2000
 	var mu sync.Mutex
@@ -183,8 +183,8 @@ func TestAdmit(t *testing.T) {
 	}
 }
 
-// After a change of the key new bytes are sealed with the current key. Older bytes name
-// the id of their key, and open as long as it is in the ring.
+// After a key rotation, new bytes are encrypted with the current key. Older bytes carry the id of
+// their key, and decrypt as long as it is in the ring.
 func TestRotation(t *testing.T) {
 	old, young := key(t, 1), key(t, 2)
 	before := NewRing(old).Encrypt(nil, []byte("before"), nil)
@@ -203,7 +203,7 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// Bytes that were not sealed do not open.
+// Arbitrary bytes fail to decrypt.
 func FuzzOpen(f *testing.F) {
 	ring := NewRing(key(f, 1))
 	f.Add(ring.Encrypt(nil, []byte("sealed"), []byte("about")), []byte("about"))
@@ -216,7 +216,7 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-func BenchmarkSeal(b *testing.B) {
+func BenchmarkEncrypt(b *testing.B) {
 	ring := NewRing(key(b, 1))
 	for name, size := range map[string]int{"512B": 512, "64KiB": 64 << 10, "1MiB": 1 << 20} {
 		b.Run(name, func(b *testing.B) {
@@ -245,7 +245,7 @@ func TestParseRing(t *testing.T) {
 	}
 }
 
-// The three ways to seal make the same bytes. A piece does not open as another kind, with
+// The three ways to encrypt produce the same bytes. An item fails to decrypt as another kind, with
 // other numbers, or for another owner.
 func TestVault(t *testing.T) {
 	fixed := NewRing(key(t, 1)).WithNonces(func(b []byte) {

@@ -15,18 +15,18 @@ import (
 	"galgo/internal/storage/cipher/ciphertest"
 )
 
-// testVault seals the files of all stores while it is set: see sealStores.
+// testVault encrypts the files of all stores while it is set; see encryptStores.
 var testVault *cipher.Vault
 
-// sealStores makes all stores of a test write sealed files.
-func sealStores(t testing.TB) {
+// encryptStores makes all stores of a test write encrypted files.
+func encryptStores(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault(sixteen(9))
 	t.Cleanup(func() { testVault = nil })
 }
 
 // Stores with a vault pass the tests of stores without one.
-func TestSealedStore(t *testing.T) {
-	sealStores(t)
+func TestEncryptedStore(t *testing.T) {
+	encryptStores(t)
 	for name, test := range map[string]func(*testing.T){
 		"write and read": TestWriteAndRead, "power loss": TestPowerLossAtEveryCall, "kill": TestKillAtEveryCall, "lying device": TestLyingDevice,
 		"each stage": TestWriteFailsAtEachStage, "prune": TestPruneCrashes,
@@ -35,8 +35,8 @@ func TestSealedStore(t *testing.T) {
 	}
 }
 
-// The bytes of a sealed file do not change.
-func TestSealedGolden(t *testing.T) {
+// The bytes of an encrypted file do not change.
+func TestEncryptedGolden(t *testing.T) {
 	const head = "47414c474f534e50" + "02000000" + "02000000" + "101112131415161718191a1b1c1d1e1f" + "2100000000000000" + "3100000000000000" + "4100000000000000" + "eb00000000000000"
 	const sum = "3adc38b38481e9f32a3a96c0bbfdcbdd"
 	sections := []Section{{Kind: 1, Version: 5, Data: [][]byte{[]byte("a"), []byte("bc")}}, {Kind: 2, Version: 1}}
@@ -51,10 +51,10 @@ func TestSealedGolden(t *testing.T) {
 	}
 }
 
-// A sealed file verifies without a key, says which key it needs, and opens only with it.
-// A store with a key refuses a file in the clear.
-func TestSealedFileNeedsItsKey(t *testing.T) {
-	sealStores(t)
+// An encrypted file verifies without a key, says which key it needs, and decrypts only with that
+// key. A store with a key rejects an unencrypted file.
+func TestEncryptedFileNeedsItsKey(t *testing.T) {
+	encryptStores(t)
 	d := newDisk()
 	h := testHeader
 	_, err := newStore(t, d).Write(h.Op, h, testSections())
@@ -98,7 +98,7 @@ func TestSealedFileNeedsItsKey(t *testing.T) {
 
 // A section opens only in its place, and only in a file of its group and op, even if all
 // checksums are right. Nothing of the data can be read in the file.
-func TestSealedSectionsAreBoundToTheirPlace(t *testing.T) {
+func TestEncryptedSectionsAreBoundToTheirPosition(t *testing.T) {
 	vault := ciphertest.Ring(1).Vault(sixteen(9))
 	c, err := build(testHeader, testSections(), vault)
 	must(t, err)
@@ -132,8 +132,8 @@ func TestSealedSectionsAreBoundToTheirPlace(t *testing.T) {
 	}
 }
 
-// Damage to any bit of a sealed file is found without a key.
-func TestEveryBitFlipOfASealedFileIsFound(t *testing.T) {
+// A flip of any bit of an encrypted file is detected without a key.
+func TestEveryBitFlipOfAnEncryptedFileIsFound(t *testing.T) {
 	c, err := build(testHeader, testSections(), ciphertest.Ring(1).Vault(sixteen(9)))
 	must(t, err)
 	good := bytes.Join(c.pieces, nil)

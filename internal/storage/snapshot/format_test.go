@@ -127,8 +127,8 @@ func with(b []byte, at int, v ...byte) []byte {
 	return b
 }
 
-// reseal returns a copy of a changed file with the right checksums in header and trailer.
-func reseal(b []byte) []byte {
+// fixChecksums returns a copy of a changed file with the right checksums in header and trailer.
+func fixChecksums(b []byte) []byte {
 	b = bytes.Clone(b)
 	binary.LittleEndian.PutUint64(b[64:], xxh3.Hash(b[:64]))
 	sum := xxh3.Hash128(b[:len(b)-16]).Bytes()
@@ -165,12 +165,12 @@ func TestDecodeErrors(t *testing.T) {
 		{"a flipped last section", with(good, n-17, 'M'), ErrChecksum, "section 3 (kind 3) has checksum"},
 		{"a flipped trailer", with(good, n-1, good[n-1]^1), ErrChecksum, "file has checksum"},
 		{"a byte too many", append(bytes.Clone(good), 0), ErrMalformed, "1 bytes after the end"},
-		{"too many sections", reseal(with(good, 12, le.AppendUint32(nil, SectionsMax+1)...)), ErrLimit, "1025 sections of at most 1024"},
-		{"a size above the limit", reseal(with(good, 56, le.AppendUint64(nil, 1<<63)...)), ErrLimit, "9223372036854775808 bytes of at most"},
-		{"a section fewer than there are", reseal(with(good, 12, 3)), ErrMalformed, "28 bytes between the last section and the trailer"},
-		{"a section more than there are", reseal(with(good, 12, 5)), ErrMalformed, "section 4 at byte"},
-		{"a section that passes the end", reseal(with(good, headerSize+15, 0xff)), ErrMalformed, "section 0 at byte 72 passes the end"},
-		{"a section sum that was never right", reseal(with(good, headerSize+16, 0xff)), ErrChecksum, "section 0 (kind 1) has checksum"},
+		{"too many sections", fixChecksums(with(good, 12, le.AppendUint32(nil, SectionsMax+1)...)), ErrLimit, "1025 sections of at most 1024"},
+		{"a size above the limit", fixChecksums(with(good, 56, le.AppendUint64(nil, 1<<63)...)), ErrLimit, "9223372036854775808 bytes of at most"},
+		{"a section fewer than there are", fixChecksums(with(good, 12, 3)), ErrMalformed, "28 bytes between the last section and the trailer"},
+		{"a section more than there are", fixChecksums(with(good, 12, 5)), ErrMalformed, "section 4 at byte"},
+		{"a section that passes the end", fixChecksums(with(good, headerSize+15, 0xff)), ErrMalformed, "section 0 at byte 72 passes the end"},
+		{"a section sum that was never right", fixChecksums(with(good, headerSize+16, 0xff)), ErrChecksum, "section 0 (kind 1) has checksum"},
 	} {
 		s, err := Decode("dir/file.snap", c.in)
 		if s != nil || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.say) || !strings.Contains(err.Error(), "dir/file.snap") {
@@ -252,12 +252,12 @@ func FuzzDecode(f *testing.F) {
 	good := encode(f, testHeader, testSections())
 	f.Add(good)
 	f.Add(encode(f, Header{}, nil))
-	f.Add(reseal(with(good, 12, 5)))
+	f.Add(fixChecksums(with(good, 12, 5)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// As found, and with checksums that let the structure be reached.
 		tryDecode(t, b)
 		if len(b) >= sizeMin {
-			tryDecode(t, reseal(b))
+			tryDecode(t, fixChecksums(b))
 		}
 	})
 }

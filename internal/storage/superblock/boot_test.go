@@ -9,7 +9,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-func TestLifeGolden(t *testing.T) {
+func TestBootGolden(t *testing.T) {
 	const want = "47414c474f4c494601000100000000000807060504030201"
 	b := Boot{0x0102030405060708, true}.Append(nil)
 	if got := hex.EncodeToString(b[:24]); got != want || len(b) != BootSize {
@@ -30,8 +30,8 @@ func TestLifeGolden(t *testing.T) {
 	}
 }
 
-// A life that was written survives a power loss.
-func TestLifeIsDurable(t *testing.T) {
+// A written boot record survives a power loss.
+func TestBootIsDurable(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	if _, there, err := ReadBoot(d); there || err != nil {
 		t.Errorf("an empty disk: %v, %v", there, err)

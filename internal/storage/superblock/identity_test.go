@@ -28,16 +28,16 @@ func TestIdentityGolden(t *testing.T) {
 	}
 }
 
-func sealedIdentity() *Identity {
+func encryptedIdentity() *Identity {
 	id := testIdentity
 	id.Key = [8]byte{0x71, 2, 3, 4, 5, 6, 7, 8}
 	return &id
 }
 
-// The identity of a sealed directory has version 2 and the id of the key. For a directory
-// in the clear the bytes are those of version 1.
-func TestIdentityOfASealedDirectory(t *testing.T) {
-	id := sealedIdentity()
+// The identity of an encrypted directory has version 2 and the id of the key. That of an
+// unencrypted directory has the bytes of version 1.
+func TestIdentityOfAnEncryptedDirectory(t *testing.T) {
+	id := encryptedIdentity()
 	b, clear := id.Append(nil), testIdentity.Append(nil)
 	want := append(with(clear[:64], 8, 2), id.Key[:]...)
 	want = binary.LittleEndian.AppendUint64(want, xxh3.Hash(want))
@@ -54,17 +54,17 @@ func TestIdentityOfASealedDirectory(t *testing.T) {
 // The identity is replaced when the key changes. After a power loss at any call the file
 // holds the old one or the new one.
 func TestReplacedIdentityAtEveryCall(t *testing.T) {
-	young := *sealedIdentity()
+	young := *encryptedIdentity()
 	young.Key[0] ^= 1
 	for k := 1; ; k++ {
 		made := memdisk.New(memdisk.Options{})
-		must(t, WriteIdentity(made, *sealedIdentity()))
+		must(t, WriteIdentity(made, *encryptedIdentity()))
 		d := memdisk.CrashAt(k, rng(uint64(k)))
 		d.Put(IdentityName, made.Bytes(IdentityName))
 		err := ReplaceIdentity(d, young)
 		for seed := range uint64(mixtures) {
 			got, readErr := ReadIdentity(d.PowerLoss(rng(seed)))
-			if readErr != nil || got != young && (got != *sealedIdentity() || err == nil) {
+			if readErr != nil || got != young && (got != *encryptedIdentity() || err == nil) {
 				t.Fatalf("call %d, %v: %+v, %v", k, err, got, readErr)
 			}
 		}
@@ -77,8 +77,8 @@ func TestReplacedIdentityAtEveryCall(t *testing.T) {
 // An identity that is damaged, or of an unknown version, is refused by name, and the file
 // is never replaced. The version is compared before length and checksum.
 func TestIdentityErrors(t *testing.T) {
-	good, sealed := testIdentity.Append(nil), sealedIdentity().Append(nil)
-	resum := func(b []byte) []byte { return reseal(b) }
+	good, encrypted := testIdentity.Append(nil), encryptedIdentity().Append(nil)
+	resum := func(b []byte) []byte { return fixChecksum(b) }
 	for _, c := range []struct {
 		name string
 		in   []byte
@@ -94,9 +94,9 @@ func TestIdentityErrors(t *testing.T) {
 		{"reserved bytes", resum(with(good, 13, 1)), ErrIdentityCorrupt, "reserved"},
 		{"version 3, checksum elsewhere", with(good, 8, 3), ErrIdentityVersion, "format version 3, this galgo knows them up to 2"},
 		{"version 3, another length", with(good, 8, 3)[:20], ErrIdentityVersion, "start the version of galgo that wrote"},
-		{"sealed, cut", sealed[:79], ErrIdentityCorrupt, "79 bytes, want 80"},
-		{"sealed, flipped key", with(sealed, 66, 0x77), ErrIdentityCorrupt, "checksum"},
-		{"sealed, without a key", resum(append(append(bytes.Clone(sealed[:64]), make([]byte, 8)...), sealed[72:]...)), ErrIdentityCorrupt, "version 2 without a key"},
+		{"sealed, cut", encrypted[:79], ErrIdentityCorrupt, "79 bytes, want 80"},
+		{"sealed, flipped key", with(encrypted, 66, 0x77), ErrIdentityCorrupt, "checksum"},
+		{"sealed, without a key", resum(append(append(bytes.Clone(encrypted[:64]), make([]byte, 8)...), encrypted[72:]...)), ErrIdentityCorrupt, "version 2 without a key"},
 	} {
 		_, err := DecodeIdentity(c.in)
 		if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.say) || !strings.Contains(err.Error(), IdentityName) {
@@ -155,7 +155,7 @@ func TestIdentityCheck(t *testing.T) {
 
 func FuzzDecodeIdentity(f *testing.F) {
 	f.Add(testIdentity.Append(nil))
-	f.Add(sealedIdentity().Append(nil))
+	f.Add(encryptedIdentity().Append(nil))
 	f.Add([]byte(identityMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		id, err := DecodeIdentity(b)

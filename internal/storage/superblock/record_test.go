@@ -37,8 +37,8 @@ func record(sequence uint64, payload string) []byte {
 	return appendRecord(nil, sequence, []byte(payload))
 }
 
-// reseal puts the right checksum on a record that was changed.
-func reseal(b []byte) []byte {
+// fixChecksum puts the right checksum on a record that was changed.
+func fixChecksum(b []byte) []byte {
 	end := len(b) - 8
 	return binary.LittleEndian.AppendUint64(b[:end:end], xxh3.Hash(b[:end]))
 }
@@ -149,7 +149,7 @@ func FuzzDecodeSlots(f *testing.F) {
 				continue
 			}
 			// The two reserved fields are not looked at, as the format says.
-			want := reseal(with(with(in, 6, 0, 0), 16, make([]byte, 8)...))
+			want := fixChecksum(with(with(in, 6, 0, 0), 16, make([]byte, 8)...))
 			if got := appendRecord(nil, s.Sequence, s.Payload); !bytes.Equal(got, want) {
 				t.Fatalf("slot %d encodes to %x, was %x", i, got, in)
 			}

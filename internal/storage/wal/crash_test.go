@@ -60,7 +60,7 @@ func workload(d *memdisk.Disk, h *history) error {
 // It fails without any of these, in a write:
 //   - a batch is synced before it is acknowledged
 //   - a file is synced before the next one is begun
-//   - data leaves room for a mark at the end of each file
+//   - data leaves space for a mark at the end of each file
 //   - a new file is large enough for its first record
 //
 // in making and freeing files:
@@ -76,7 +76,7 @@ func workload(d *memdisk.Disk, h *history) error {
 //   - the remains of a record are noticed, and cut
 //   - if the next file says where the present one ended, the log goes on there
 //   - a state is copied out of the read buffer
-//   - the copy of a tail ends with a mark, as its witness
+//   - the copy of a tail ends with a mark, for its sync marker
 //   - a spare becomes that copy only if it has the right size, and its old name is
 //     durably gone
 func TestCrashAtEachCall(t *testing.T) {

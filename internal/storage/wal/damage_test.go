@@ -45,8 +45,8 @@ func refused(t *testing.T, what string, d *memdisk.Disk, kind error) *Error {
 	return e
 }
 
-// recycledLog returns a log whose current file was used before: old records lie behind
-// the end. All that was written since is witnessed by a mark.
+// recycledLog returns a log whose current file was used before, so old records follow its end. A
+// mark covers everything that was written since.
 func recycledLog(t *testing.T) (*memdisk.Disk, *Log, *history, *prepares) {
 	t.Helper()
 	d := memdisk.New(memdisk.Options{})
@@ -161,12 +161,12 @@ func TestCutIsNeverUndone(t *testing.T) {
 	}
 }
 
-// Each bit of a log is flipped, where a later record witnesses it. The log is refused, or
+// Each bit of a log is flipped, where a later sync marker covers it. The log is refused, or
 // nothing is lost.
 //
 // It fails without any of these:
 //   - a place below the "synced" of a later record is damaged, not torn
-//   - only a frame that verifies is a witness
+//   - only a frame that verifies counts as a sync marker
 //   - the checksum of a frame, and the hash of a body, are compared
 func TestEveryBitFlip(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
@@ -212,8 +212,7 @@ func TestEveryBitFlip(t *testing.T) {
 	}
 }
 
-// A write that the device lost, or put elsewhere, is found once a later record witnesses
-// it.
+// A lost or misdirected write is detected once a later sync marker covers it.
 func TestLostAndMisdirectedWrites(t *testing.T) {
 	for _, f := range []memdisk.Fault{
 		{Class: memdisk.LostWrite},
@@ -308,15 +307,15 @@ func TestRecordOfALaterVersionIsRefused(t *testing.T) {
 	l, _ := mustOpen(t, d)
 	p := newPrepares()
 	must(t, l.Write([]Record{p.next(1, 10)}, true))
-	reseal := func(change func(record []byte)) *memdisk.Disk {
+	fixChecksum := func(change func(record []byte)) *memdisk.Disk {
 		return damaged(d, fileNamed(1), func(b []byte) {
 			r := b[blockSize:]
 			change(r)
 			finalizeFrame(r[:frameSize+vsr.HeaderSize], l.cur.salt)
 		})
 	}
-	refused(t, "kind", reseal(func(r []byte) { r[12] = byte(KindDirectSynced + 1) }), ErrVersion)
-	refused(t, "prepare header", reseal(func(r []byte) { r[frameSize+173]++ }), ErrVersion)
+	refused(t, "kind", fixChecksum(func(r []byte) { r[12] = byte(KindDirectSynced + 1) }), ErrVersion)
+	refused(t, "prepare header", fixChecksum(func(r []byte) { r[frameSize+173]++ }), ErrVersion)
 }
 
 // After Reclaim the first files may be gone if the log says that they are not needed, and
@@ -377,13 +376,13 @@ func TestEmptiedFirstFileAfterReclaim(t *testing.T) {
 	}
 }
 
-// A mark also witnesses records that were written without a sync: damage to them is found.
+// A mark also covers records that were written without a sync: damage to them is found.
 //
 // It fails without any of these:
 //   - a mark is written only behind a sync
-//   - its witness is what was synced before it was written
-//   - the search for witnesses goes on behind bytes that do not verify
-func TestMarkWitnessesWhatWasNotSynced(t *testing.T) {
+//   - its sync marker is what was synced before it was written
+//   - the search for sync markers continues after bytes that do not verify
+func TestMarkCoversUnsyncedWrites(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	at := l.end
@@ -396,10 +395,9 @@ func TestMarkWitnessesWhatWasNotSynced(t *testing.T) {
 	}
 }
 
-// Damage to the first record of a later file is not taken for a torn tail: a record
-// behind it, in the same file or in a later one, says that it was synced.
-//
-// It fails unless all files with records are searched for witnesses.
+// Corruption of the first record of a later file is not mistaken for a torn tail, because a later
+// record, in the same file or another, has a sync marker for it. The test fails unless all files
+// with records are searched for sync markers.
 func TestRotAtTheFrontOfAFile(t *testing.T) {
 	for _, files := range []int{2, 3} {
 		d := memdisk.New(memdisk.Options{})
@@ -417,8 +415,8 @@ func TestRotAtTheFrontOfAFile(t *testing.T) {
 	}
 }
 
-// A witness is found at any distance behind the damage.
-func TestRotFarBeforeItsWitness(t *testing.T) {
+// A sync marker is found at any distance after the corruption.
+func TestCorruptionFarBeforeItsSyncMarker(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	o := testOptions()
 	o.FileSize = 8 * windowSize
@@ -459,7 +457,7 @@ func TestFirstRecordFollowsNothing(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	must(t, l.Write([]Record{newPrepares().next(1, 5)}, true))
-	_, rec := mustOpen(t, resealed(d, l, blockSize, func(r []byte) { r[56]++ }))
+	_, rec := mustOpen(t, withChangedRecord(d, l, blockSize, func(r []byte) { r[56]++ }))
 	if rec.Cut == nil || rec.Cut.At.Offset != blockSize || len(rec.Groups) != 0 {
 		t.Errorf("cut %+v, groups %+v; want the record cut", rec.Cut, rec.Groups)
 	}
@@ -485,9 +483,9 @@ func TestRecordsOfTwoLogsDoNotMix(t *testing.T) {
 	}
 }
 
-// resealed returns a copy of d with a record of the first file changed, and its checksum
+// withChangedRecord returns a copy of d with a record of the first file changed, and its checksum
 // made right again.
-func resealed(d *memdisk.Disk, l *Log, at int64, change func(record []byte)) *memdisk.Disk {
+func withChangedRecord(d *memdisk.Disk, l *Log, at int64, change func(record []byte)) *memdisk.Disk {
 	return damaged(d, fileNamed(1), func(b []byte) {
 		r := b[at:]
 		change(r)
@@ -496,7 +494,7 @@ func resealed(d *memdisk.Disk, l *Log, at int64, change func(record []byte)) *me
 }
 
 // A record that does not continue its group is not valid, even if its checksum is right.
-// It is cut at the tail, and it is damage where a later record witnesses it.
+// It is cut at the tail, and it is damage where a later sync marker covers it.
 //
 // It fails without any of these:
 //   - an op has the next number, and the last op as its parent
@@ -530,10 +528,10 @@ func TestReplayChecksWhatRecordsSay(t *testing.T) {
 		"truncate too far": func(r []byte) { asNumber(r, KindTruncate, 9) },
 		"floor of nothing": func(r []byte) { put(func(p *vsr.Prepare) { p.Op = 9 })(r); r[12] = byte(KindFloor) },
 	} {
-		if e := refused(t, name, resealed(marked, l, at, change), ErrDamaged); e.Offset != at {
+		if e := refused(t, name, withChangedRecord(marked, l, at, change), ErrDamaged); e.Offset != at {
 			t.Errorf("%s: %v, want damage at %d", name, e, at)
 		}
-		tail := resealed(marked, l, at, change)
+		tail := withChangedRecord(marked, l, at, change)
 		tail = damaged(tail, fileNamed(1), func(b []byte) { clear(b[at+disk.Sector:]) })
 		l, rec := mustOpen(t, tail)
 		op1, id1 := l.Last(1)
@@ -554,9 +552,9 @@ func asNumber(r []byte, kind Kind, n uint64) {
 	binary.LittleEndian.PutUint64(r[frameSize:], n)
 }
 
-// A client can put bytes into a message that look like a record at just the right place,
-// but it cannot guess the salt. So they do not count as a witness, and a torn tail stays
-// one.
+// A client can craft a message whose bytes look like a record at just the right position, but it
+// cannot guess the salt. So those bytes do not count as a sync marker, and a torn tail is still
+// truncated.
 func TestForgedFrameInABody(t *testing.T) {
 	if a, b := (&Options{Salt: 1}).salt(1), (&Options{Salt: 2}).salt(1); a == b {
 		t.Fatalf("salts of two logs are both %016x", a)

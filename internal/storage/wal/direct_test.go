@@ -20,8 +20,8 @@ func setDirectSynced(g vsr.GroupID, op vsr.Op) Record {
 	return Record{Kind: KindDirectSynced, Group: g, Op: op}
 }
 
-// wantPlaced compares what the log says of group 1 with the ops of prepares.placed that should be there.
-func wantPlaced(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
+// wantDirect compares what the log says of group 1 with the ops of prepares.placed that should be there.
+func wantDirect(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
 	t.Helper()
 	var want []DirectOp
 	for op := vsr.Op(10); op > 0; op-- {
@@ -39,15 +39,15 @@ func wantPlaced(t *testing.T, what string, l *Log, synced, doubtful []vsr.Op) {
 	}
 }
 
-// The records of placed ops do not change: see TestGoldenBytes.
-func TestPlacedGoldenBytes(t *testing.T) { wantPlacedGolden(t, "placed1.hex") }
+// The records of direct writes do not change; see TestGoldenBytes.
+func TestDirectGoldenBytes(t *testing.T) { wantDirectGolden(t, "placed1.hex") }
 
-func TestSealedPlacedGoldenBytes(t *testing.T) {
-	sealLogs(t)
-	wantPlacedGolden(t, "sealed_placed1.hex")
+func TestEncryptedDirectGoldenBytes(t *testing.T) {
+	encryptLogs(t)
+	wantDirectGolden(t, "sealed_placed1.hex")
 }
 
-func wantPlacedGolden(t *testing.T, name string) {
+func wantDirectGolden(t *testing.T, name string) {
 	d, p := memdisk.New(memdisk.Options{}), newPrepares()
 	l, _ := mustOpen(t, d)
 	recs := []Record{p.installed(1, false), setDirectSynced(1, 1), p.installed(1, true), p.installed(1, false)}
@@ -58,19 +58,20 @@ func wantPlacedGolden(t *testing.T, name string) {
 		t.Errorf("the header is in the clear: %v", told)
 	}
 	l, _ = mustOpen(t, d.PowerLoss(nil))
-	wantPlaced(t, name, l, []vsr.Op{1, 2}, []vsr.Op{3})
+	wantDirect(t, name, l, []vsr.Op{1, 2}, []vsr.Op{3})
 }
 
-// The index of placed ops follows vouches, truncations, releases and resets, and a start finds the same.
-func TestIndexOfPlacedOps(t *testing.T) {
+// The index of direct writes follows KindDirectSynced records, truncations, releases and resets,
+// and Open rebuilds the same index.
+func TestIndexOfDirectOps(t *testing.T) {
 	d, p := memdisk.New(memdisk.Options{}), newPrepares()
 	l, _ := mustOpen(t, d)
 	write := func(what string, synced, doubtful []vsr.Op, recs ...Record) {
 		t.Helper()
 		must(t, l.Write(recs, true))
-		wantPlaced(t, what, l, synced, doubtful)
+		wantDirect(t, what, l, synced, doubtful)
 		again, _ := mustOpen(t, d.Clone().PowerLoss(nil))
-		wantPlaced(t, what+", after a start", again, synced, doubtful)
+		wantDirect(t, what+", after a start", again, synced, doubtful)
 	}
 	ops := []Record{p.installed(1, true), p.next(1, 10), p.installed(1, false), p.installed(1, false), p.installed(1, false)}
 	write("written", []vsr.Op{1}, []vsr.Op{3, 4, 5}, ops...)
@@ -80,12 +81,13 @@ func TestIndexOfPlacedOps(t *testing.T) {
 	p.rewind(*ops[1].Header)
 	write("replaced behind the vouch", []vsr.Op{1}, []vsr.Op{4}, p.next(1, 10), p.installed(1, false))
 	l.Release(1, 1)
-	wantPlaced(t, "released", l, nil, []vsr.Op{4})
+	wantDirect(t, "released", l, nil, []vsr.Op{4})
 	write("reset", nil, nil, newHistory().resetTo(p, 1, 9))
 }
 
-// Read fetches a placed body through Options.Bodies, whose error is no damage of the log. Header does not need it.
-func TestReadOfAPlacedOp(t *testing.T) {
+// Read fetches a directly written body through Options.Bodies, whose errors are not corruption of
+// the log. Header does not need the body.
+func TestReadOfADirectOp(t *testing.T) {
 	rec, o := newPrepares().installed(1, true), testOptions()
 	var fault error
 	o.Bodies = func(h *vsr.Header, at BodyRef) ([]byte, error) {

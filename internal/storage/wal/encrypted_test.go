@@ -19,33 +19,33 @@ import (
 
 var testNode = [16]byte{9}
 
-// sealLogs makes all logs of a test encrypted ones.
-func sealLogs(t testing.TB) {
+// encryptLogs makes all logs of a test encrypted ones.
+func encryptLogs(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault(testNode)
 	t.Cleanup(func() { testVault = nil })
 }
 
-// Sealed logs pass the tests of logs in the clear.
-func TestSealedLog(t *testing.T) {
-	sealLogs(t)
+// Encrypted logs pass the tests of unencrypted logs.
+func TestEncryptedLog(t *testing.T) {
+	encryptLogs(t)
 	for name, test := range map[string]func(*testing.T){
 		"crash at each call": TestCrashAtEachCall, "crash in recovery": TestCrashInRecovery, "cut is never undone": TestCutIsNeverUndone,
 		"every bit flip": TestEveryBitFlip, "lost and misdirected": TestLostAndMisdirectedWrites, "model": TestAgainstModel,
 		"refusals": TestRefusals, "truncate": TestTruncate, "reset": TestReset, "large record": TestLargeRecord,
 		"write without sync": TestWriteWithoutSync, "syncs beside writes": TestSyncsBesideWrites, "readers beside the writer": TestReadersBesideTheWriter,
-		"rot at the front": TestRotAtTheFrontOfAFile, "rot before its witness": TestRotFarBeforeItsWitness, "torn": TestInspectTornTail,
-		"reclaim": TestReclaimCarriesStateAndFloor, "front after reclaim": TestFrontAfterReclaim, "carried": TestCarriedRecordsAreWitnessed,
+		"rot at the front": TestRotAtTheFrontOfAFile, "rot before its witness": TestCorruptionFarBeforeItsSyncMarker, "torn": TestInspectTornTail,
+		"reclaim": TestReclaimCarriesStateAndFloor, "front after reclaim": TestFrontAfterReclaim, "carried": TestSyncMarkerCoversCarriedRecords,
 		"carried is compared": TestCarriedIsCompared, "identity": TestReadComparesIdentity, "two logs": TestRecordsOfTwoLogsDoNotMix,
 		"failed sync": TestFailedSyncPoisons, "no space": TestNoSpaceIsACleanRefusal, "copy on write": TestFullDiskThatCopiesOnWrite,
-		"placed index": TestIndexOfPlacedOps, "placed read": TestReadOfAPlacedOp, "retired": TestFreeTakesWhatIsRetired,
+		"placed index": TestIndexOfDirectOps, "placed read": TestReadOfADirectOp, "retired": TestFreeTakesWhatIsRetired,
 	} {
 		t.Run(name, test)
 	}
 }
 
-// The format of a sealed log does not change: see TestGoldenBytes.
-func TestSealedGoldenBytes(t *testing.T) {
-	sealLogs(t)
+// The format of an encrypted log does not change; see TestGoldenBytes.
+func TestEncryptedGoldenBytes(t *testing.T) {
+	encryptLogs(t)
 	wantGolden(t, "sealed1.hex")
 }
 
@@ -63,10 +63,10 @@ func secrets(p *prepares) (recs []Record, told [][]byte) {
 	return recs, told
 }
 
-// No file of a sealed log holds bytes of a body or of a prepare header in the clear:
-// neither after a write, nor in what Reclaim writes again, nor in the copy of a tail.
-func TestSealedLogTellsNothing(t *testing.T) {
-	sealLogs(t)
+// No file of an encrypted log holds plaintext of a body or a prepare header: neither after a write,
+// nor in the records that Reclaim rewrites, nor in the copy of a tail.
+func TestEncryptedLogHasNoPlaintext(t *testing.T) {
+	encryptLogs(t)
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	p := newPrepares()
@@ -98,10 +98,9 @@ func TestSealedLogTellsNothing(t *testing.T) {
 	}
 }
 
-// A sealed log opens only with its key, and on its node. Otherwise it is refused with the
-// next step to take, and nothing is changed or cut, whether or not a mark witnesses the
-// records.
-func TestSealedLogRefusals(t *testing.T) {
+// An encrypted log opens only with its key, and on its node. Otherwise it is refused with advice,
+// and nothing is changed or truncated, whether or not a mark covers the records.
+func TestEncryptedLogRefusals(t *testing.T) {
 	node := ciphertest.Ring(1).Vault(testNode)
 	write := func(v *cipher.Vault, mark bool) *memdisk.Disk {
 		testVault = v
@@ -143,10 +142,10 @@ func TestSealedLogRefusals(t *testing.T) {
 	}
 }
 
-// Sealed bytes do not open as those of another group or kind, even if all checksums are
-// right. Such a record is refused, not cut, even at the tail.
-func TestSealedRecordIsBoundToItsPlace(t *testing.T) {
-	sealLogs(t)
+// An encrypted record fails to decrypt as one of another group or kind, even if all checksums are
+// valid. Such a record is refused and never truncated, even at the tail.
+func TestEncryptedRecordIsBoundToGroupAndKind(t *testing.T) {
+	encryptLogs(t)
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	p := newPrepares()
@@ -166,7 +165,7 @@ func TestSealedRecordIsBoundToItsPlace(t *testing.T) {
 			l, _ = mustOpen(t, d)
 			must(t, l.Write([]Record{newPrepares().next(1, 0)}, true))
 		}
-		c := resealed(d, l, blockSize, change)
+		c := withChangedRecord(d, l, blockSize, change)
 		before := c.Clone()
 		if _, _, err := Open(c, testDir, testOptions()); !errors.Is(err, cipher.ErrDecrypt) {
 			t.Errorf("%s: %v", name, err)
@@ -177,9 +176,9 @@ func TestSealedRecordIsBoundToItsPlace(t *testing.T) {
 	}
 }
 
-// A read of a sealed log finds damage to any byte of its record, and names the op.
-func TestSealedReadFindsDamage(t *testing.T) {
-	sealLogs(t)
+// A read of an encrypted log detects corruption of any byte of the record, and names the op.
+func TestEncryptedReadFindsCorruption(t *testing.T) {
+	encryptLogs(t)
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	p := newPrepares()
@@ -203,9 +202,9 @@ func TestSealedReadFindsDamage(t *testing.T) {
 	}
 }
 
-// After a change of the key new records are sealed under the new key, and old ones open
-// as long as the old key is there.
-func TestSealedLogUnderTwoKeys(t *testing.T) {
+// After a key rotation, new records are encrypted with the new key, and old ones decrypt as long as
+// the old key is configured.
+func TestEncryptedLogWithTwoKeys(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	h, p := newHistory(), newPrepares()
 	defer func() { testVault = nil }()
@@ -224,10 +223,10 @@ func TestSealedLogUnderTwoKeys(t *testing.T) {
 	}
 }
 
-// Without a key Inspect verifies a sealed log, and says under which key each record is
-// sealed. With the key it shows the same as for a log in the clear.
-func TestInspectOfASealedLog(t *testing.T) {
-	sealLogs(t)
+// Without a key, Inspect verifies an encrypted log and reports the key of each record. With the key
+// it shows the same as for an unencrypted log.
+func TestInspectOfAnEncryptedLog(t *testing.T) {
+	encryptLogs(t)
 	vault := testVault
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
@@ -269,10 +268,10 @@ func TestInspectOfASealedLog(t *testing.T) {
 	}
 }
 
-// Whether a record is torn or damaged is decided by checksums over the sealed bytes, so
-// it is the same with and without a key.
+// Checksums over the encrypted bytes decide whether a record is torn or corrupt, so the result is
+// the same with and without a key.
 func TestTornOrRottenNeedsNoKey(t *testing.T) {
-	sealLogs(t)
+	encryptLogs(t)
 	vault := testVault
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 3))

@@ -16,7 +16,7 @@ import (
 // It fails without any of these:
 //   - each method looks whether the log is poisoned
 //   - a batch is in the index only after its sync
-//   - a start copies a tail that nothing witnesses: it may be only in the cache
+//   - a start copies a tail that no sync marker covers: it may be only in the cache
 func TestFailedSyncPoisons(t *testing.T) {
 	for _, f := range []memdisk.Fault{
 		{Class: memdisk.SyncFailure},
@@ -185,8 +185,8 @@ func TestNoSpaceIsACleanRefusal(t *testing.T) {
 	must(t, h.write(l, true, p.next(1, 200)))
 	must(t, l.Mark())
 
-	// With a mark at its end the log opens on a full disk. Without one Open needs room for
-	// a file: it says how much, and changes nothing.
+	// With a mark at its end, the log opens on a full disk. Without one, Open needs space for a
+	// file: it says how much, and changes nothing.
 	if _, err := h.recoverAndCheck(d.Clone(), h.durable, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -228,9 +228,9 @@ func (d halfCreate) Create(name string, size int64) (disk.File, error) {
 	return f, err
 }
 
-// A file that a failed attempt left behind is replaced by the next one. Want of room for
-// a spare does not poison the log.
-func TestHalfMadeFileIsMadeAnew(t *testing.T) {
+// A file that a failed attempt left behind is replaced by the next attempt. A full disk during the
+// creation of a spare does not poison the log.
+func TestHalfMadeFileIsRecreated(t *testing.T) {
 	d := halfCreate{memdisk.New(memdisk.Options{})}
 	l, _ := mustOpen(t, d)
 	for _, try := range []func() error{

@@ -93,7 +93,7 @@ func TestParseFrame(t *testing.T) {
 	}
 }
 
-// The limits of a frame hold even if the file has room for more.
+// The limits of a frame apply even if the file has space for more.
 func TestParseFrameOfALargeFile(t *testing.T) {
 	le := binary.LittleEndian
 	for name, c := range map[string]struct {

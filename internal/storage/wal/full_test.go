@@ -15,7 +15,7 @@ import (
 //
 // It fails without any of these:
 //   - an unfinished write is finished before the next one, and before Retire looks at the index
-//   - want of room for a header, a name or a removal does not poison the log
+//   - a full disk at a header, a name or a removal does not poison the log
 func TestFullDiskThatCopiesOnWrite(t *testing.T) {
 	unfinished := 0
 	for seed := range uint64(60) {
@@ -105,8 +105,8 @@ func (r *fullRun) write() error {
 	return err
 }
 
-// Whichever sync fails for want of room, the log is poisoned.
-func TestSyncWithoutRoomPoisons(t *testing.T) {
+// Any fsync that fails with a full disk poisons the log.
+func TestSyncOnAFullDiskPoisons(t *testing.T) {
 	for at := 2; ; at++ { // the first comes before there is a log
 		d := memdisk.New(memdisk.Options{})
 		d.Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpSync | memdisk.OpSyncDir, At: at})
@@ -120,8 +120,8 @@ func TestSyncWithoutRoomPoisons(t *testing.T) {
 	}
 }
 
-// A freed file that there was no room to remove is removed by the next Reclaim.
-func TestRemovalWithoutRoomIsTriedAgain(t *testing.T) {
+// A freed file whose removal failed on a full disk is removed by the next Reclaim.
+func TestRemovalOnAFullDiskIsRetried(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	p := newPrepares()
@@ -141,8 +141,9 @@ func TestRemovalWithoutRoomIsTriedAgain(t *testing.T) {
 	}
 }
 
-// A file whose recycling had no room, at whichever call, does not take its room until the next start.
-func TestRecyclingWithoutRoomLeavesNoFile(t *testing.T) {
+// If recycling a file fails at any call on a full disk, the file does not keep its space until the
+// next start.
+func TestRecyclingOnAFullDiskLeavesNoFile(t *testing.T) {
 	for at := 1; ; at++ {
 		d := memdisk.New(memdisk.Options{})
 		l, _ := mustOpen(t, d)

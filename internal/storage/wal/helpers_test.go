@@ -18,7 +18,7 @@ const testDir = "shards/0/wal"
 
 var testCluster = [16]byte{0xc1, 2, 3}
 
-// testVault seals the logs of all tests while it is set: see sealLogs.
+// testVault encrypts the logs of all tests while it is set; see encryptLogs.
 var testVault *cipher.Vault
 
 func testOptions() Options {
@@ -41,7 +41,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// prepares makes sealed prepares for each group, one after the other.
+// prepares creates consecutive finalized prepares for each group.
 type prepares struct {
 	last map[vsr.GroupID]vsr.Header
 	seed byte

@@ -13,22 +13,22 @@ import (
 	"galgo/internal/vsr"
 )
 
-func openMending(d disk.Disk) (*Log, *Recovered, error) {
+func openRepairable(d disk.Disk) (*Log, *Recovered, error) {
 	o := testOptions()
 	o.Repairable = true
 	return Open(d, testDir, o)
 }
 
-// mendable is a closed log of two files, with records of several kinds.
-type mendable struct {
+// repairable is a closed log of two files, with records of several kinds.
+type repairable struct {
 	disk     *memdisk.Disk
 	history  *history
 	prepares map[vsr.Identity]*vsr.Prepare
 }
 
-func newMendable(t *testing.T) mendable {
-	m, p := mendable{memdisk.New(memdisk.Options{}), newHistory(), map[vsr.Identity]*vsr.Prepare{}}, newPrepares()
-	l, _, err := openMending(m.disk)
+func newRepairable(t *testing.T) repairable {
+	m, p := repairable{memdisk.New(memdisk.Options{}), newHistory(), map[vsr.Identity]*vsr.Prepare{}}, newPrepares()
+	l, _, err := openRepairable(m.disk)
 	must(t, err)
 	for i := 0; l.Stats().Files < 2 || l.end < blockSize+3*disk.Sector; i++ {
 		recs := []Record{p.next(1, 60), p.next(2, 301), {Kind: KindState, Group: 3, State: []byte{byte(i)}}, {Kind: KindTruncate, Group: 1, Op: vsr.Op(i + 1)}}
@@ -42,8 +42,8 @@ func newMendable(t *testing.T) mendable {
 }
 
 // heals opens a damaged copy, fills its holes, and wants all records back after a power loss, without the copies.
-func (m mendable) heals(d *memdisk.Disk) (holes int, err error) {
-	l, rec, err := openMending(d)
+func (m repairable) heals(d *memdisk.Disk) (holes int, err error) {
+	l, rec, err := openRepairable(d)
 	if err != nil {
 		return 0, err
 	}
@@ -65,14 +65,15 @@ func (m mendable) heals(d *memdisk.Disk) (holes int, err error) {
 	return holes, err
 }
 
-func clearAndSealed(t *testing.T, test func(*testing.T, mendable)) {
-	t.Run("clear", func(t *testing.T) { test(t, newMendable(t)) })
-	t.Run("sealed", func(t *testing.T) { sealLogs(t); test(t, newMendable(t)) })
+func plainAndEncrypted(t *testing.T, test func(*testing.T, repairable)) {
+	t.Run("clear", func(t *testing.T) { test(t, newRepairable(t)) })
+	t.Run("sealed", func(t *testing.T) { encryptLogs(t); test(t, newRepairable(t)) })
 }
 
-// Whatever part of a file rots, also its header, and the last records together with all their witnesses.
-func TestAnyDamageIsMended(t *testing.T) {
-	clearAndSealed(t, func(t *testing.T, m mendable) {
+// Corruption of any part of a file is repaired, including its header, and the last records together
+// with all their sync markers.
+func TestAnyCorruptionIsRepaired(t *testing.T) {
+	plainAndEncrypted(t, func(t *testing.T, m repairable) {
 		holes := 0
 		try := func(name, what string, at int, change func([]byte)) {
 			n, err := m.heals(damaged(m.disk, name, change))
@@ -103,9 +104,10 @@ func headsNamed(sequence uint64) string {
 	return strings.TrimSuffix(fileNamed(sequence), fileSuffix) + headsSuffix
 }
 
-// A directory of an earlier release has no copies. Its bodies are mended all the same, and its first start makes them.
+// A directory of an earlier release has no heads files. Its bodies are still repaired, and the
+// first Open creates the heads files.
 func TestLogWithoutHeads(t *testing.T) {
-	clearAndSealed(t, func(t *testing.T, m mendable) {
+	plainAndEncrypted(t, func(t *testing.T, m repairable) {
 		want := m.disk.Bytes(headsNamed(1))
 		must(t, m.disk.Remove(headsNamed(1)))
 		if n, err := m.heals(damaged(m.disk, fileNamed(1), func(b []byte) { b[blockSize+310]++ })); n != 1 || err != nil {
@@ -113,10 +115,10 @@ func TestLogWithoutHeads(t *testing.T) {
 		}
 		d := damaged(m.disk, fileNamed(1), func(b []byte) { b[blockSize+30]++; b[100]++ })
 		before := d.Clone()
-		if _, _, err := openMending(d); !errors.Is(err, ErrDamaged) || memdisk.Diff(before, d) != "" {
+		if _, _, err := openRepairable(d); !errors.Is(err, ErrDamaged) || memdisk.Diff(before, d) != "" {
 			t.Errorf("a frame: %v, changed: %q", err, memdisk.Diff(before, d))
 		}
-		_, _, err := openMending(m.disk)
+		_, _, err := openRepairable(m.disk)
 		if got := m.disk.Bytes(headsNamed(1)); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("a start makes %d bytes of heads, the writes made %d: %v", len(got), len(want), err)
 		}
@@ -125,9 +127,9 @@ func TestLogWithoutHeads(t *testing.T) {
 
 // A write was lost in a crash, and its copy was not. Another record took its place, and rots.
 func TestStaleHeadIsNotRestored(t *testing.T) {
-	m := newMendable(t)
+	m := newRepairable(t)
 	write := func(d *memdisk.Disk, state string) (*Log, int64) {
-		l, _, err := openMending(d)
+		l, _, err := openRepairable(d)
 		must(t, err)
 		at := l.end
 		must(t, l.Write([]Record{{Kind: KindState, Group: 3, State: []byte(state)}}, true))
@@ -139,27 +141,27 @@ func TestStaleHeadIsNotRestored(t *testing.T) {
 	must(t, l.Close())
 	d := damaged(m.disk, fileNamed(2), func(b []byte) { b[at]++ })
 	d.Put(headsNamed(2), lost.Bytes(headsNamed(2)))
-	if _, rec, err := openMending(d); !errors.Is(err, ErrDamaged) {
+	if _, rec, err := openRepairable(d); !errors.Is(err, ErrDamaged) {
 		t.Errorf("open: %+v, %v", rec, err)
 	}
 }
 
 func TestTornBodyIsNoHole(t *testing.T) {
-	m := newMendable(t)
-	l, _, err := openMending(damaged(m.disk, fileNamed(1), func(b []byte) { b[blockSize+310]++ }))
+	m := newRepairable(t)
+	l, _, err := openRepairable(damaged(m.disk, fileNamed(1), func(b []byte) { b[blockSize+310]++ }))
 	must(t, err)
 	at := l.end
 	must(t, l.Write([]Record{newPrepares().next(9, 100)}, true))
-	_, rec, err := openMending(damaged(l.d.(*memdisk.Disk), l.cur.name, func(b []byte) { b[at+310]++ }))
+	_, rec, err := openRepairable(damaged(l.d.(*memdisk.Disk), l.cur.name, func(b []byte) { b[at+310]++ }))
 	if err != nil || rec.Cut == nil || len(rec.Holes) != 1 {
 		t.Errorf("open: %+v, %v; want the earlier hole, and a cut", rec, err)
 	}
 }
 
-func TestMendTakesOnlyTheLoggedBody(t *testing.T) {
-	clearAndSealed(t, func(t *testing.T, m mendable) {
+func TestRepairTakesOnlyTheLoggedBody(t *testing.T) {
+	plainAndEncrypted(t, func(t *testing.T, m repairable) {
 		d := damaged(m.disk, fileNamed(1), func(b []byte) { b[blockSize+310]++ })
-		l, rec, err := openMending(d)
+		l, rec, err := openRepairable(d)
 		must(t, err)
 		before, p := d.Clone(), *m.prepares[rec.Holes[0].Identity]
 		p.Body = make([]byte, len(p.Body))
@@ -171,9 +173,9 @@ func TestMendTakesOnlyTheLoggedBody(t *testing.T) {
 	})
 }
 
-// Copies that rot never keep a sound log from opening.
+// Corrupt heads files never keep an intact log from opening.
 func TestDamagedHeadsDoNoHarm(t *testing.T) {
-	clearAndSealed(t, func(t *testing.T, m mendable) {
+	plainAndEncrypted(t, func(t *testing.T, m repairable) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		for range 200 {
 			d := damaged(m.disk, headsNamed(1+rng.Uint64N(2)), func(b []byte) { b[rng.IntN(len(b))]++ })
@@ -184,16 +186,17 @@ func TestDamagedHeadsDoNoHarm(t *testing.T) {
 	})
 }
 
-// A mark that only a copy witnesses is not written again: if that write were torn, the log would count as damaged.
-func TestWitnessedMarkIsLeftAlone(t *testing.T) {
-	m := newMendable(t)
-	l, _, err := openMending(m.disk)
+// A mark that is covered only by a sync marker in a heads file is not rewritten: if that write were
+// torn, the log would look corrupt.
+func TestCoveredMarkIsNotRewritten(t *testing.T) {
+	m := newRepairable(t)
+	l, _, err := openRepairable(m.disk)
 	must(t, err)
 	end := l.end
 	must(t, l.Write([]Record{{Kind: KindState, Group: 3}}, false))
 	d := damaged(m.disk, l.cur.name, func(b []byte) { clear(b[end:]) })
 	d.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpWrite, Times: memdisk.Forever, Match: func(name string) bool { return name == l.cur.name }})
-	_, _, err = openMending(d)
+	_, _, err = openRepairable(d)
 	must(t, err)
 }
 
@@ -214,7 +217,7 @@ func TestHoleCostsNoReadForEachRecord(t *testing.T) {
 
 func FuzzHeads(f *testing.F) {
 	d := memdisk.New(memdisk.Options{})
-	l, _, err := openMending(d)
+	l, _, err := openRepairable(d)
 	must(f, err)
 	must(f, l.Write([]Record{newPrepares().next(1, 10), {Kind: KindState, Group: 1}}, true))
 	f.Add(d.Bytes(headsNamed(1)))

@@ -67,7 +67,7 @@ func TestWriteOfWhatDoesNotContinuePanics(t *testing.T) {
 	}
 }
 
-// resized returns a sealed header that names another length for the same body.
+// resized returns a finalized header with another length for the same body.
 func resized(h vsr.Header) *vsr.Header {
 	h.Size++
 	var b [vsr.HeaderSize]byte

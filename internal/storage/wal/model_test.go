@@ -163,12 +163,12 @@ func FuzzOpen(f *testing.F) {
 	f.Add(whole[blockSize:], uint16(0), uint16(0))
 	f.Add(whole[blockSize:], uint16(20), uint16(1))
 	f.Add(whole[blockSize:], uint16(600), uint16(0))
-	f.Fuzz(func(t *testing.T, body []byte, at, reseal uint16) {
+	f.Fuzz(func(t *testing.T, body []byte, at, fixChecksum uint16) {
 		c := d.Clone()
 		b := c.Bytes(fileNamed(1))
 		clear(b[blockSize:])
 		copy(b[blockSize:], body)
-		fuzzSeal(b, int64(at)*alignment, reseal, l.o.salt(1))
+		fuzzChecksum(b, int64(at)*alignment, fixChecksum, l.o.salt(1))
 		c.Put(fileNamed(1), b)
 		first, rec, err := Open(c, testDir, testOptions())
 		if err != nil {
@@ -190,9 +190,9 @@ func FuzzOpen(f *testing.F) {
 	})
 }
 
-// fuzzSeal gives a mutated frame the right checksum if mode is odd, so that the fuzzer
+// fuzzChecksum gives a mutated frame the right checksum if mode is odd, so that the fuzzer
 // gets past it.
-func fuzzSeal(b []byte, at int64, mode uint16, salt uint64) {
+func fuzzChecksum(b []byte, at int64, mode uint16, salt uint64) {
 	at += blockSize
 	if mode%2 == 0 || at+frameSize > int64(len(b)) {
 		return

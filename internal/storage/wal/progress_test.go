@@ -23,7 +23,7 @@ func duringSync(t *testing.T, f func(*Log)) (*memdisk.Disk, *Log) {
 
 // A sync makes durable what was written when it began. What is written during the sync
 // needs another.
-func TestSyncVouchesForWhatWasWrittenBefore(t *testing.T) {
+func TestSyncCoversOnlyEarlierWrites(t *testing.T) {
 	p := newPrepares()
 	late := true
 	_, l := duringSync(t, func(l *Log) {
@@ -49,7 +49,7 @@ func TestSyncVouchesForWhatWasWrittenBefore(t *testing.T) {
 }
 
 // A record that is written during a sync does not say that the sync succeeded.
-func TestRecordsWrittenDuringASyncDoNotWitnessIt(t *testing.T) {
+func TestSyncMarkerExcludesARunningSync(t *testing.T) {
 	p := newPrepares()
 	var before, said Position
 	_, l := duringSync(t, func(l *Log) {

@@ -100,7 +100,7 @@ func TestReadChecksWhatRecordsSay(t *testing.T) {
 	} {
 		f, err := d.Open(fileNamed(1))
 		must(t, err)
-		must(t, f.WriteAt(resealed(d, l, blockSize, change).Bytes(fileNamed(1)), 0))
+		must(t, f.WriteAt(withChangedRecord(d, l, blockSize, change).Bytes(fileNamed(1)), 0))
 		if _, err := l.Read(1, 1); !errors.Is(err, ErrDamaged) {
 			t.Errorf("another %s: %v, want ErrDamaged", name, err)
 		}

@@ -320,9 +320,8 @@ func TestForgottenWithItsState(t *testing.T) {
 	}
 }
 
-// A group that was forgotten on a full disk is still forgotten when there is room again.
-//
-// It also fails unless a floor is written only for groups whose first op is gone.
+// A group that was forgotten on a full disk is still forgotten when there is space again. The test
+// also fails unless a floor is written only for groups whose first op is gone.
 func TestForgottenOnAFullDisk(t *testing.T) {
 	d := memdisk.New(memdisk.Options{Capacity: 2 * FileSizeMin})
 	l, _ := mustOpen(t, d)
@@ -368,11 +367,9 @@ func TestCarriedIsCompared(t *testing.T) {
 	}
 }
 
-// What Reclaim writes again is witnessed before the old copy is freed.
-//
-// It fails unless the mark comes behind a sync, and the highest witness behind a place
-// counts.
-func TestCarriedRecordsAreWitnessed(t *testing.T) {
+// A sync marker covers the records that Reclaim rewrites before their old copy is freed. The test
+// fails unless the mark follows a sync, and the highest sync marker after a position is used.
+func TestSyncMarkerCoversCarriedRecords(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	p := newPrepares()

@@ -97,11 +97,9 @@ func TestSpareWhoseNameIsInDoubt(t *testing.T) {
 	wantLast(t, rec, last)
 }
 
-// The same for the file that a start puts in the place of the last one. If the sync after
-// its rename failed, the next start must replace it once more, even if all that it holds
-// has a witness.
-//
-// It fails unless that file looks torn until its name is durable.
+// The same for the file that replaces the last one at startup. If the directory fsync after its
+// rename failed, the next Open must replace it again, even if sync markers cover all its records.
+// The test fails unless that file looks torn until its name is durable.
 func TestTailWhoseNameIsInDoubt(t *testing.T) {
 	for name, tear := range map[string]func(*testing.T, *Log, *prepares){
 		"nothing witnesses the last record": func(*testing.T, *Log, *prepares) {},
@@ -111,7 +109,7 @@ func TestTailWhoseNameIsInDoubt(t *testing.T) {
 		},
 		"the first write into a file was torn": func(t *testing.T, l *Log, p *prepares) {
 			for l.cur.sequence == 1 {
-				must(t, l.Write([]Record{p.next(7, 3000)}, true)) // leaves room in the first file
+				must(t, l.Write([]Record{p.next(7, 3000)}, true)) // leaves space in the first file
 			}
 			must(t, l.cur.f.WriteAt([]byte{0xEE}, blockSize+frameSize+vsr.HeaderSize))
 			must(t, l.cur.f.Sync())

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// releasedLog has several files of which nothing is needed but the header of a placed op.
+// releasedLog has several files, of which only the header of a direct write is still needed.
 func releasedLog(t *testing.T) (*Log, *memdisk.Disk, *prepares) {
 	d, p := memdisk.New(memdisk.Options{}), newPrepares()
 	l, _ := mustOpen(t, d)

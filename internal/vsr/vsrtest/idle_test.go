@@ -6,15 +6,15 @@ import (
 	"testing"
 )
 
-// A group that dozes does the same at the same ticks as one that is kept awake, and its replicas
+// A group that skips idle ticks does the same at the same ticks as one that is kept awake, and its replicas
 // report the same state of themselves.
 //
 // It fails without any of these:
-//   - a replica that installs, repairs or takes a checkpoint does not doze
-//   - a primary that has something to send, or may soon hear no quorum, does not doze
-//   - a doze ends with the next heartbeat or the election timeout
-//   - an input ends a doze
-func TestDozingChangesNothing(t *testing.T) {
+//   - a replica that installs, repairs or takes a checkpoint is not idle
+//   - a primary that has something to send, or may soon hear no quorum, is not idle
+//   - an idle period ends with the next heartbeat or the election timeout
+//   - an input ends an idle period
+func TestSkippingIdleTicksChangesNothing(t *testing.T) {
 	for seed := range uint64(80) {
 		dozing, awake := newSchedule(seed), newSchedule(seed)
 		awake.cluster.wakeful = true
@@ -35,7 +35,7 @@ func TestDozingChangesNothing(t *testing.T) {
 	}
 }
 
-// idle lets time pass without new work, so that cores come to doze.
+// idle lets time pass without new work, so that the cores become idle.
 func (s *schedule) idle() {
 	for range s.rng.IntN(60) {
 		for i := range s.cluster.replicas {

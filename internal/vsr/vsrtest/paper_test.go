@@ -194,9 +194,9 @@ func TestPaper43ARestartedReplicaAsks(t *testing.T) {
 	wantSeen(t, seen, "1>0 request_start_view v=0 boot=2", "echo=2", "1 normal view=0")
 }
 
-// §4.3: an answer to a question of an earlier life is ignored. The replica's log may have grown
-// since, and would be cut to what the answer names.
-func TestPaper43OnlyAnAnswerToThisLifeCounts(t *testing.T) {
+// §4.3: a response to a request from an earlier boot is ignored. The replica's log may have grown
+// since, and would be truncated to the head in that response.
+func TestPaper43OnlyAResponseToThisBootCounts(t *testing.T) {
 	var s Script
 	playAll(t, &s, `new n=3
 		propose 0 a

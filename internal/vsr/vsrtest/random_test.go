@@ -56,7 +56,7 @@ func TestRandomSchedules(t *testing.T) {
 	}
 	t.Logf("%d schedules: %d ops chosen, %d views, %d checkpoints installed, %d logs damaged, %d primaries gave up", n, ops, views, installed, rotten, stepped)
 	if stepped == 0 && n >= seedsUsual {
-		t.Error("no primary gave its place up: the checker does not reach that part")
+		t.Error("no primary stepped down: the checker does not reach that part")
 	}
 	for k := vsr.MessageSuspect; k <= vsr.MessageHeaders; k++ {
 		if k.String() != "unknown" {
@@ -101,7 +101,7 @@ const (
 	actHeal
 	actCheckpoint
 	actReplace
-	actRot
+	actCorrupt
 	actLinkDown
 	actPower
 	actIsolate
@@ -127,7 +127,7 @@ func newSchedule(seed uint64) *schedule {
 	s.weights = [actions]int{
 		actDeliver: 300, actWrite: 100, actTick: 40 + rng.IntN(160), actPropose: 20 + rng.IntN(60), actDrop: s.some(40),
 		actDuplicate: s.some(20), actCrash: s.some(6), actRestart: 8, actCut: s.some(8), actHeal: 4, actCheckpoint: s.some(8),
-		actReplace: s.some(3), actRot: s.some(4), actLinkDown: s.some(3), actPower: s.some(2),
+		actReplace: s.some(3), actCorrupt: s.some(4), actLinkDown: s.some(3), actPower: s.some(2),
 		actWork: 60 + rng.IntN(200), actTickOne: s.some(60), actStash: s.some(10), actArrive: 1 + s.some(6), actNoState: s.some(3),
 		actSuspect: s.some(4),
 	}
@@ -142,7 +142,7 @@ func newSchedule(seed uint64) *schedule {
 		s.weights[actCheckpoint], s.weights[actReplace] = 40, 3
 		s.weights[actCrash], s.weights[actRestart] = 6, 4
 	case 4, 5: // logs are damaged, and views come and go
-		s.weights[actRot], s.weights[actCrash], s.weights[actRestart] = 60, 8, 10
+		s.weights[actCorrupt], s.weights[actCrash], s.weights[actRestart] = 60, 8, 10
 		s.weights[actSuspect] = 6
 	case 6, 7: // one replica after the other is cut off, with ops that no other has
 		s.weights[actIsolate], s.weights[actSuspect], s.weights[actCut] = 4+rng.IntN(16), 2, 0
@@ -240,7 +240,7 @@ func (s *schedule) step(a action) {
 		}
 	case actReplace:
 		s.replace(i)
-	case actRot:
+	case actCorrupt:
 		s.rot(r)
 	case actLinkDown:
 		if r.core != nil {
@@ -364,7 +364,7 @@ func (s *schedule) replace(i uint8) {
 	}
 }
 
-// rot makes the end of a log unreadable while its replica is down.
+// corrupt makes the end of a log unreadable while its replica is down.
 func (s *schedule) rot(r *replica) {
 	low, high := max(r.disk.checkpoint.op, r.disk.freed), r.disk.head()
 	if r.core != nil || high <= low || !s.mayLose(r.id) {
