@@ -182,11 +182,11 @@ func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err erro
 	if err != nil {
 		return Login{}, err
 	}
-	ticket, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
+	login, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
 	if !ok {
 		return Login{}, loginEnded()
 	}
-	return r.sign(&ticket)
+	return r.sign(&login)
 }
 
 // Renew exchanges a valid token for one that expires later. Both belong to the same login, and a
@@ -202,9 +202,9 @@ func (r *Request) Renew(token string) (Login, error) {
 	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
-	ticket := r.token.verified
-	ticket.Op = max(ticket.Op, checkedAt) // this login may have changed the password since it began
-	return r.sign(&ticket)
+	login := r.token.verified
+	login.Op = max(login.Op, checkedAt) // this login may have changed the password since it began
+	return r.sign(&login)
 }
 
 // DeleteToken deletes an access token. That ends the logins made with it, except the caller's.

@@ -107,16 +107,16 @@ type claims struct {
 	issuer   *issuer // nil for a login token
 }
 
-func (r *Request) sign(ticket *authn.Claims) (Login, error) {
+func (r *Request) sign(login *authn.Claims) (Login, error) {
 	t, now := r.Server.tokens, time.Now()
 	lifetime := time.Duration(min(t.Expiry, config.Expiry(longestExpiry.Microseconds()))) * time.Microsecond
 	c := claims{Claims: jwt.Claims{
-		ID: ticket.ID, Subject: strconv.FormatUint(uint64(ticket.Actor.User), 10), Issuer: t.Issuer, Audience: jwt.Audience{t.Audience},
+		ID: login.ID, Subject: strconv.FormatUint(uint64(login.Actor.User), 10), Issuer: t.Issuer, Audience: jwt.Audience{t.Audience},
 		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(lifetime)),
 	}}
-	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = ticket.Actor.Born, ticket.Op, ticket.TokenOp, r.Client
+	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = login.Actor.Born, login.Op, login.TokenOp, r.Client
 	c.Login.Nonce = rand.Text()[:12]
-	keys := r.keysOf(ticket.Actor.User)
+	keys := r.keysOf(login.Actor.User)
 	if len(keys) == 0 {
 		return Login{}, loginEnded()
 	}
@@ -125,7 +125,7 @@ func (r *Request) sign(ticket *authn.Claims) (Login, error) {
 		return Login{}, err
 	}
 	text, err := jwt.Signed(signer).Claims(c).Serialize()
-	return Login{ticket.Actor.User, text, c.Expiry.Time()}, err
+	return Login{login.Actor.User, text, c.Expiry.Time()}, err
 }
 
 // tokenCache is the context key of a connection's last verified login token. Parsing a token costs

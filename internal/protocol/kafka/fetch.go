@@ -184,7 +184,8 @@ func (f *fetching) read(p *fetched) int16 {
 	}
 	code := f.readHere(p)
 	if code == galgo.CodeInvalidOffset && p.offset >= 0 {
-		if code = f.conn.Fetcher().ReadBarrier(f.ctx, &p.log.Log); code == galgo.CodeOK {
+		code = f.conn.Fetcher().ReadBarrier(f.ctx, &p.log.Log)
+		if code == galgo.CodeOK {
 			code = f.readHere(p)
 		}
 	}

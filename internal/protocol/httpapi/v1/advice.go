@@ -22,7 +22,7 @@ var advices = []advice{
 	{"stored data may be corrupt: stop this node and run galgo verify on its directory", true,
 		[]string{"cannot read messages for a poll", "cannot read an op that a peer"}},
 	{"galgo cluster status shows whether everything is repaired; check the node's disk and memory", false,
-		[]string{"corruption found", "corruption repaired", "cannot write the repair", "another replica has different messages"}},
+		[]string{"corruption found", "corruption repaired", "cannot write the repair of a corrupt file", "another replica has different messages"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability memory"}},
 	{"if the node does not recover, check its process and the network to it", false,
 		[]string{"lost the connection to a peer", "no connection to a node", "connection of a peer ended"}},
