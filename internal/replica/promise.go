@@ -47,6 +47,7 @@ func (p Promise) append(b []byte) []byte {
 	return le.AppendUint64(b, p.Revision)
 }
 
+// DecodePromise decodes the content of a state record.
 func DecodePromise(b []byte) (Promise, error) {
 	if len(b) != promiseSize {
 		return Promise{}, fmt.Errorf("view state record has %d bytes, want %d", len(b), promiseSize)

@@ -54,12 +54,17 @@ const (
 // requests a checkpoint again.
 var ErrStaged = errors.New("the checkpoint received from a peer does not match its offer")
 
+// NewStaging returns the staging files of a group in dir. vault may be nil. It does no I/O.
 func NewStaging(d disk.Disk, dir string, group vsr.GroupID, vault *cipher.Vault) Staging {
 	return Staging{disk: d, dir: dir, name: path.Join(dir, fmt.Sprintf("%020d", group)), vault: vault, group: group}
 }
 
-func (s Staging) OfferFile() string    { return s.name + ".offer" }
-func (s Staging) DataFile() string     { return s.name + ".part" }
+// OfferFile returns the name of the file that names the offer.
+func (s Staging) OfferFile() string { return s.name + ".offer" }
+
+// DataFile returns the name of the file that holds the data.
+func (s Staging) DataFile() string { return s.name + ".part" }
+
 func (s Staging) finishedName() string { return s.name + ".sealed" }
 
 func appendOffer(b []byte, o vsr.Offer) []byte {

@@ -23,6 +23,7 @@ type Part struct {
 	Size   int64
 }
 
+// Size returns the total size of the parts.
 func (p Parts) Size() (n uint64) {
 	for i := range p {
 		n += uint64(p[i].Size)

@@ -33,6 +33,7 @@ type Finding struct {
 	Detail string      // what is wrong, or how it was repaired
 }
 
+// Same reports whether two findings are about the same file or state.
 func (f Finding) Same(o Finding) bool {
 	return f.Kind == o.Kind && f.Group == o.Group && f.File == o.File
 }

@@ -18,8 +18,10 @@ type pendingRetry struct {
 	f     func()
 }
 
+// Add schedules f.
 func (l *RetryQueue) Add(f func()) { l.waiting = append(l.waiting, pendingRetry{retryPauseTicks, f}) }
 
+// Tick runs the functions whose delay has passed.
 func (l *RetryQueue) Tick() {
 	for i := range l.waiting {
 		l.waiting[i].ticks--
@@ -57,6 +59,7 @@ func (s *Backoff) Failed(err error) (giveUp bool) {
 	return s.faults >= BackoffFailuresMax
 }
 
+// Tick advances the wait by one tick.
 func (s *Backoff) Tick() {
 	if s.pause > 0 {
 		s.pause--

@@ -118,11 +118,11 @@ func (d *Shard) Turn() {
 func (d *Shard) turnGroup(g *dataGroup) {
 	for {
 		d.propose(g)
-		responses := g.replica.Turn()
-		if len(responses) == 0 {
+		applied := g.replica.Turn()
+		if len(applied) == 0 {
 			break
 		}
-		for _, a := range responses {
+		for _, a := range applied {
 			a.Respond()
 		}
 		g.runWaiting(false)

@@ -176,6 +176,7 @@ func repairCopy(d disk.Disk, name string) ([]corruption.Finding, error) {
 	return nil, nil
 }
 
+// WriteCopy durably writes the second copy of the named file.
 func WriteCopy(d disk.Disk, name string, content []byte) error {
 	return disk.Replace(d, name+disk.CopySuffix, [][]byte{content})
 }

@@ -63,7 +63,8 @@ func readCopied(d disk.Disk, name string) copiedFile {
 	if snapshot.IsName(path.Base(original)) {
 		f.kind, f.verify, limit = corruption.InCheckpoint, snapshot.Verify, snapshot.SizeMax
 	}
-	if f.bytes, f.err = readUpTo(d, name, limit+1); f.err == nil { // the extra byte reveals a file that is too long
+	f.bytes, f.err = readUpTo(d, name, limit+1) // the extra byte reveals a file that is too long
+	if f.err == nil {
 		f.newerVersion, f.err = f.verify(original, f.bytes)
 	}
 	return f

@@ -156,6 +156,7 @@ func writeDoubt(d disk.Disk, cfg Config) error {
 	return errors.Join(log.Write([]wal.Record{doubt.Record(vsr.MetadataGroup)}, true), log.Close())
 }
 
+// LogDir returns the directory of a shard's log. shard may be MetadataShard.
 func LogDir(shard uint32) string {
 	if shard == MetadataShard {
 		return layout.MetadataLog

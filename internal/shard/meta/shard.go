@@ -107,12 +107,12 @@ func (m *Shard) Turn() {
 	m.watchPauses(0)
 	for {
 		m.propose()
-		answers := m.group.Turn()
-		if len(answers) == 0 {
+		applied := m.group.Turn()
+		if len(applied) == 0 {
 			break
 		}
 		m.cfg.Publish(m.machine.View(), m.group.Core().CommitMin())
-		for _, a := range answers {
+		for _, a := range applied {
 			m.respond(a)
 		}
 	}
