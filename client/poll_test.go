@@ -98,7 +98,7 @@ func TestPollThatIsNotWhatItSays(t *testing.T) {
 		flipped[len(flipped)-1] ^= 1
 		s.Script(wire.CommandPollMessages, clienttest.OK(flipped))
 		b, err := c.Poll(t.Context(), fromNext)
-		if err != nil || !errors.Is(b.Verify(), batch.ErrDamaged) {
+		if err != nil || !errors.Is(b.Verify(), batch.ErrCorrupt) {
 			t.Errorf("flipped payload: %v, verify: %v, want ErrBatch", err, b.Verify())
 		}
 	})

@@ -51,7 +51,7 @@ func undecodable(name string, command wire.Command, err error) error {
 	if command.Plane() == wire.PlaneLocal {
 		outcome = NotApplied
 	}
-	if errors.Is(err, codec.ErrUndecodable) || errors.Is(err, batch.ErrDamaged) {
+	if errors.Is(err, codec.ErrUndecodable) || errors.Is(err, batch.ErrCorrupt) {
 		err = fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	return &Error{Call: name, Outcome: outcome, Err: err}

@@ -13,9 +13,9 @@ import (
 
 var le = binary.LittleEndian
 
-// ErrDamaged is wrapped by every error for a batch that fails validation. Such an error also
+// ErrCorrupt is wrapped by every error for a batch that fails validation. Such an error also
 // carries CodeInvalidFormat.
-var ErrDamaged = errors.New("batch: corrupt")
+var ErrCorrupt = errors.New("batch: corrupt")
 
 var invalidFormat = &galgo.Error{Code: galgo.CodeInvalidFormat}
 
@@ -100,8 +100,8 @@ func (e *Error) Error() string {
 // faultChecksum is the one reason whose numbers are shown in hexadecimal.
 const faultChecksum = "checksum"
 
-// Unwrap returns ErrDamaged and a galgo.Error with CodeInvalidFormat.
-func (e *Error) Unwrap() []error { return []error{ErrDamaged, invalidFormat} }
+// Unwrap returns ErrCorrupt and a galgo.Error with CodeInvalidFormat.
+func (e *Error) Unwrap() []error { return []error{ErrCorrupt, invalidFormat} }
 
 func headerFault(reason string, got, want uint64) error {
 	return &Error{Reason: reason, Frame: -1, Got: got, Want: want}

@@ -146,7 +146,7 @@ func TestValidateRefuses(t *testing.T) {
 		b := c.change(sampleBatch(t))
 		err := b.ValidateProduced()
 		var fault *Error
-		if !errors.Is(err, ErrDamaged) || !errors.As(err, &fault) || fault.Reason != c.reason {
+		if !errors.Is(err, ErrCorrupt) || !errors.As(err, &fault) || fault.Reason != c.reason {
 			t.Errorf("%s: %v, want %q", name, err, c.reason)
 		}
 		if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidFormat {
@@ -184,18 +184,18 @@ func TestRecordsOfNothing(t *testing.T) {
 	}
 	empty := record(HeaderSize, 0)
 	le.PutUint64(empty[offBatchChecksum:], empty.checksum())
-	if err := empty.Validate(); !errors.Is(err, ErrDamaged) {
+	if err := empty.Validate(); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("batch of no message: %v", err)
 	}
 	for _, length := range []uint64{0, 1, HeaderSize - 1, HeaderSize + 11, 1 << 63} {
-		if _, _, err := Split(record(length, 10)); !errors.Is(err, ErrDamaged) {
+		if _, _, err := Split(record(length, 10)); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("record of length %d in %d bytes: %v", length, HeaderSize+10, err)
 		}
 	}
 	for tail := range FrameHeaderSize {
 		b := record(uint64(HeaderSize+tail), tail)
 		le.PutUint32(b[offBatchCount:], 1)
-		if err := b.Validate(); !errors.Is(err, ErrDamaged) {
+		if err := b.Validate(); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("batch with %d bytes of a frame header: %v", tail, err)
 		}
 	}

@@ -34,7 +34,7 @@ func Append(b []byte, messages []galgo.Message) ([]byte, error) {
 	for i := range messages {
 		b = appendFrame(b, &messages[i], uint32(i), uint32(messages[i].Timestamp-origin))
 	}
-	Batch(b[start:]).Seal(origin, uint32(len(messages)))
+	Batch(b[start:]).WriteHeader(origin, uint32(len(messages)))
 	return b, nil
 }
 
@@ -65,13 +65,13 @@ func appendFrame(b []byte, m *galgo.Message, offsetDelta, timestampDelta uint32)
 	start := len(b)
 	b = slices.Grow(b, FrameHeaderSize)[:start+FrameHeaderSize]
 	b = append(append(b, m.Payload...), m.UserHeaders...)
-	Frame(b[start:]).Seal(m.ID, offsetDelta, timestampDelta, uint32(len(m.UserHeaders)))
+	Frame(b[start:]).WriteHeader(m.ID, offsetDelta, timestampDelta, uint32(len(m.UserHeaders)))
 	return b
 }
 
-// Seal writes the header of a frame, including its checksum. f must already hold the payload and,
+// WriteHeader writes the header of a frame, including its checksum. f must already hold the payload and,
 // in its last userHeaders bytes, the user headers.
-func (f Frame) Seal(id [16]byte, offsetDelta, timestampDelta, userHeaders uint32) {
+func (f Frame) WriteHeader(id [16]byte, offsetDelta, timestampDelta, userHeaders uint32) {
 	copy(f[8:], id[:])
 	le.PutUint32(f[24:], offsetDelta)
 	le.PutUint32(f[28:], timestampDelta)
@@ -81,9 +81,9 @@ func (f Frame) Seal(id [16]byte, offsetDelta, timestampDelta, userHeaders uint32
 	le.PutUint64(f, xxh3.Hash(f[8:]))
 }
 
-// Seal writes the header of a batch as a producer does. b must already hold the finished frames.
+// WriteHeader writes the header of a batch as a producer does. b must already hold the finished frames.
 // origin is the time to which their timestamp deltas refer.
-func (b Batch) Seal(origin uint64, messages uint32) {
+func (b Batch) WriteHeader(origin uint64, messages uint32) {
 	clear(b[:HeaderSize])
 	le.PutUint64(b[offBatchOrigin:], origin)
 	le.PutUint64(b[offBatchLength:], uint64(len(b)))

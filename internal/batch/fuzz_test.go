@@ -37,7 +37,7 @@ func (b Batch) repair() {
 
 func checkAnyBatch(t *testing.T, b Batch, from, to uint32) {
 	if err := b.Validate(); err != nil {
-		if !errors.Is(err, ErrDamaged) || err.Error() == "" {
+		if !errors.Is(err, ErrCorrupt) || err.Error() == "" {
 			t.Fatalf("error of the wrong kind: %v", err)
 		}
 		return

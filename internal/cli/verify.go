@@ -62,7 +62,7 @@ func (e *env) printReport(r *verify.Report) error {
 	if err := e.print(r, t); err != nil {
 		return err
 	}
-	for _, m := range r.Mended {
+	for _, m := range r.Repaired {
 		e.say("Repaired: %s", printable(m.String()))
 	}
 	if r.Sound {

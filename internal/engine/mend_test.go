@@ -391,7 +391,7 @@ func TestRepairOfStoppedNodes(t *testing.T) {
 	if _, err := verify.Repair(t.Context(), []verify.Source{sources[0], sources[1], sources[1]}); err == nil {
 		t.Error("a directory has two votes")
 	}
-	if r, err := verify.Repair(t.Context(), sources); err != nil || !r.Sound || len(r.Mended) != 4 {
+	if r, err := verify.Repair(t.Context(), sources); err != nil || !r.Sound || len(r.Repaired) != 4 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	for i := range 3 {

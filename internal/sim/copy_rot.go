@@ -58,7 +58,7 @@ func (s *nemesis) rotOwn() (done bool) {
 // rotOwnOf leaves one of each two sound, also after a power loss that undoes a mending.
 func (s *nemesis) rotOwnOf(n *node) (done bool) {
 	durable := n.disk.Clone().PowerLoss(nil)
-	if n.rotten || n.disk.Bytes(layout.Witness) == nil || durable.Bytes(layout.Witness) == nil {
+	if n.rotten || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
 		return false // without the witness, its first start has not ended
 	}
 	names := copiedFiles(n.disk)
@@ -96,7 +96,7 @@ func (s *nemesis) spoilOwn(n *node, name string) {
 
 // copiesBeforeStart checks that the life before has left no file without its copy, however it ended.
 func (k *checks) copiesBeforeStart(n *node) {
-	if n.disk.Bytes(layout.Witness) == nil {
+	if n.disk.Bytes(layout.CopiesValid) == nil {
 		return
 	}
 	all, names := n.disk.Names(), copiedFiles(n.disk)
@@ -112,8 +112,8 @@ func (k *checks) copiesAfterStart(n *node) {
 	if k.w.plan.replicas == 1 || n.rotten || n.faulted {
 		return
 	}
-	if n.disk.Bytes(layout.Witness) == nil {
-		k.w.fail("copies", "node %d has started without %s", n.id, layout.Witness)
+	if n.disk.Bytes(layout.CopiesValid) == nil {
+		k.w.fail("copies", "node %d has started without %s", n.id, layout.CopiesValid)
 	}
 	for _, name := range copiedFiles(n.disk) {
 		if spoiled(n.disk, name) || !bytes.Equal(n.disk.Bytes(name), n.disk.Bytes(name+disk.CopySuffix)) {

@@ -32,14 +32,14 @@ func Repair(ctx context.Context, sources []Source) (*Report, error) {
 			err = step(r)
 		}
 		r.close()
-		repaired = append(repaired, r.report.Mended...)
+		repaired = append(repaired, r.report.Repaired...)
 		if err != nil {
 			return nil, fmt.Errorf("repair failed after %d files were repaired: %w", len(repaired), err)
 		}
 	}
 	report, err := Run(ctx, sources)
 	if report != nil {
-		report.Mended = repaired
+		report.Repaired = repaired
 	}
 	return report, err
 }
@@ -62,7 +62,7 @@ func (r *run) requireOneCluster() error {
 
 func (r *run) noteRepaired(p *directory, found ...corruption.Finding) {
 	for _, f := range found {
-		r.report.Mended = append(r.report.Mended, Problem{Directory: p.name, What: f.File + ": " + f.Detail})
+		r.report.Repaired = append(r.report.Repaired, Problem{Directory: p.name, What: f.File + ": " + f.Detail})
 	}
 }
 
@@ -164,7 +164,7 @@ func (r *run) write(p *directory, a *shard.Audit, patches []segment.Patch, what 
 	}
 	err := j.RunOn(p.source)
 	a.Machine.Store().RepairDone(j, err)
-	if err == nil && !slices.ContainsFunc(r.report.Mended, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
+	if err == nil && !slices.ContainsFunc(r.report.Repaired, func(m Problem) bool { return m.Directory == p.name && strings.HasPrefix(m.What, j.File) }) {
 		r.noteRepaired(p, corruption.Finding{File: j.File, Detail: what})
 	}
 	return err

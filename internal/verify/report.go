@@ -8,7 +8,7 @@ type Report struct {
 	Directories []Directory `json:"directories"`
 	Groups      []Group     `json:"groups"`
 	Problems    []Problem   `json:"problems"`
-	Mended      []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
+	Repaired    []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
 }
 
 // Directory is one of the data directories.

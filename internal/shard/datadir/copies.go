@@ -37,16 +37,16 @@ func WithCopies(d disk.Disk, replicas int) disk.Disk {
 
 func copiesValid(d disk.Disk) (bool, error) {
 	entries, err := d.List(".")
-	return slices.Contains(entries, disk.Entry{Name: layout.Witness, Size: int64(len(markerText))}), err
+	return slices.Contains(entries, disk.Entry{Name: layout.CopiesValid, Size: int64(len(markerText))}), err
 }
 
 func markerIntact(d disk.Disk) bool {
-	b, err := readUpTo(d, layout.Witness, int64(len(markerText)))
+	b, err := readUpTo(d, layout.CopiesValid, int64(len(markerText)))
 	return err == nil && string(b) == markerText
 }
 
 func writeMarker(d disk.Disk) error {
-	return disk.Replace(d, layout.Witness, [][]byte{[]byte(markerText)})
+	return disk.Replace(d, layout.CopiesValid, [][]byte{[]byte(markerText)})
 }
 
 // RepairFromCopies is the first step of a start. It replaces corrupt files by their second copies
@@ -105,7 +105,7 @@ func RepairCopies(d disk.Disk, names ...string) ([]corruption.Finding, error) {
 	copies, err := repairEach(d, names, repairCopy)
 	if err == nil && len(names) == 0 && !markerIntact(d) {
 		if err = writeMarker(d); err == nil {
-			copies = append(copies, corruption.Finding{Kind: corruption.InSuperblock, File: layout.Witness, Detail: "written again"})
+			copies = append(copies, corruption.Finding{Kind: corruption.InSuperblock, File: layout.CopiesValid, Detail: "written again"})
 		}
 	}
 	return append(files, copies...), err
@@ -118,7 +118,7 @@ func CorruptCopies(d disk.Disk) (corrupt []string, err error) {
 		return nil, err
 	}
 	if !markerIntact(d) {
-		corrupt = append(corrupt, layout.Witness)
+		corrupt = append(corrupt, layout.CopiesValid)
 	}
 	names, err := copiedNames(d)
 	for _, name := range names {
@@ -212,7 +212,7 @@ func renewCopies(d disk.Disk, findings *corruption.Tracker) error {
 }
 
 func renewCopy(d disk.Disk, name string, valid bool) ([]corruption.Finding, error) {
-	if name == layout.Life {
+	if name == layout.Boot {
 		return nil, nil // this process has written both files, and may write them again at any moment
 	}
 	file := readCopied(d, name)

@@ -29,7 +29,7 @@ func copiedNames(d disk.Disk) ([]string, error) {
 			dirs = append(dirs, layout.ShardCheckpoints(uint32(i)))
 		}
 	}
-	all := append([]string{layout.Identity, layout.Life}, superblock.Names(layout.Metadata)...)
+	all := append([]string{layout.Identity, layout.Boot}, superblock.Names(layout.Metadata)...)
 	for _, dir := range dirs {
 		names, err := disk.Names(d, dir)
 		if err != nil {

@@ -8,11 +8,11 @@ import "fmt"
 const (
 	Lock     = "LOCK"   // locked by the process that uses the directory
 	Identity = "FORMAT" // identifies the cluster and the node
-	Life     = "LIFE"   // the boot number of a cluster member
-	// Witness marks the second copies of files as up to date. Its name is that of the temporary
+	Boot     = "LIFE"   // the boot number of a cluster member
+	// CopiesValid marks the second copies of files as up to date. Its name is that of the temporary
 	// file through which releases without second copies write LIFE, so running such a release
 	// removes the marker.
-	Witness = Life + ".tmp"
+	CopiesValid = Boot + ".tmp"
 )
 
 // The directories.

@@ -13,7 +13,7 @@ import (
 )
 
 // BootName is the file at the root of the data directory that holds the Boot of a cluster node.
-const BootName = layout.Life
+const BootName = layout.Boot
 
 // BootSize is the exact length of the file in bytes.
 const BootSize = 32

@@ -56,7 +56,7 @@ func (s *sendDecoder) decode(body []byte) error {
 	case s.count == 0:
 		return refuseField("messages", galgo.CodeInvalidMessagesCount, "the body has no messages")
 	}
-	s.batch.Seal(uint64(time.Now().UnixMicro()), s.count)
+	s.batch.WriteHeader(uint64(time.Now().UnixMicro()), s.count)
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (s *sendDecoder) readMessage(d *jx.Decoder) error {
 		return refuseField("payload", galgo.CodeEmptyMessagePayload, "messages[%d] has no payload", s.count)
 	}
 	s.batch = append(s.batch, s.headers...)
-	batch.Frame(s.batch[start:]).Seal(s.idOf(&m), s.count, 0, uint32(len(s.headers)))
+	batch.Frame(s.batch[start:]).WriteHeader(s.idOf(&m), s.count, 0, uint32(len(s.headers)))
 	s.count++
 	return nil
 }

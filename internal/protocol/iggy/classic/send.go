@@ -97,7 +97,7 @@ func (m *Messages) AppendBatch(b []byte, newID func() galgo.MessageID) ([]byte, 
 	for i := range m.count {
 		b, rest = m.appendFrame(b, rest, i, origin, newID)
 	}
-	batch.Batch(b[start:]).Seal(origin, m.count)
+	batch.Batch(b[start:]).WriteHeader(origin, m.count)
 	return b, nil
 }
 
@@ -181,6 +181,6 @@ func (m *Messages) appendFrame(b, rest []byte, i uint32, origin uint64, newID fu
 		id = newID()
 	}
 	behind := min(le.Uint64(rest[40:])-origin, math.MaxUint32)
-	batch.Frame(b[start:]).Seal(id, i, uint32(behind), uint32(len(b)-stored))
+	batch.Frame(b[start:]).WriteHeader(id, i, uint32(behind), uint32(len(b)-stored))
 	return b, rest[end:]
 }

@@ -12,7 +12,7 @@
 //
 // Decoders follow three rules. Returned byte slices alias the input, and strings are copies. A
 // length is checked against the available bytes before anything is allocated for it. An error wraps
-// codec.ErrUndecodable (a body), batch.ErrDamaged (a batch) or ErrHeader (a header), names the
+// codec.ErrUndecodable (a body), batch.ErrCorrupt (a batch) or ErrHeader (a header), names the
 // field, and carries the galgo.Code for the client.
 //
 // Encoders require valid input: a name, key or password of more than 255 bytes is a bug of the

@@ -152,7 +152,7 @@ func FuzzPoll(f *testing.F) {
 	f.Add(append(PollPrefix{1, 2, 2}.Append(nil), sent...))
 	f.Add(append(PollPrefix{1, 2, 4}.Append(nil), slices.Concat(sent, sent)...))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if _, err := DecodePolledMessages(data); err != nil && !errors.Is(err, batch.ErrDamaged) && !errors.Is(err, codec.ErrUndecodable) {
+		if _, err := DecodePolledMessages(data); err != nil && !errors.Is(err, batch.ErrCorrupt) && !errors.Is(err, codec.ErrUndecodable) {
 			t.Fatalf("poll: error of the wrong kind: %v", err)
 		}
 		if _, _, err := DecodePollPrefix(data); err != nil && !errors.Is(err, codec.ErrUndecodable) {

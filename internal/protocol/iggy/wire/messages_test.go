@@ -36,7 +36,7 @@ func TestCheckBatchCountsMessages(t *testing.T) {
 		t.Error(err)
 	}
 	r.MessagesCount = 3
-	if err := r.CheckBatch(); !errors.Is(err, batch.ErrDamaged) {
+	if err := r.CheckBatch(); !errors.Is(err, batch.ErrCorrupt) {
 		t.Errorf("3 messages announced, 2 sent: %v", err)
 	}
 }
@@ -54,13 +54,13 @@ func TestPolledMessagesRefuses(t *testing.T) {
 	}{
 		"empty body":         {nil, codec.ErrUndecodable},
 		"cut prefix":         {poll(0)[:15], codec.ErrUndecodable},
-		"count too large":    {poll(3, sent), batch.ErrDamaged},
-		"count of 2^32-1":    {poll(1<<32-1, sent), batch.ErrDamaged},
-		"count too small":    {poll(1, sent), batch.ErrDamaged},
-		"cut record":         {poll(2, sent[:len(sent)-1]), batch.ErrDamaged},
-		"bytes behind":       {poll(2, sent, []byte{0}), batch.ErrDamaged},
-		"a payload changed":  {poll(2, broken), batch.ErrDamaged},
-		"count, no messages": {poll(1), batch.ErrDamaged},
+		"count too large":    {poll(3, sent), batch.ErrCorrupt},
+		"count of 2^32-1":    {poll(1<<32-1, sent), batch.ErrCorrupt},
+		"count too small":    {poll(1, sent), batch.ErrCorrupt},
+		"cut record":         {poll(2, sent[:len(sent)-1]), batch.ErrCorrupt},
+		"bytes behind":       {poll(2, sent, []byte{0}), batch.ErrCorrupt},
+		"a payload changed":  {poll(2, broken), batch.ErrCorrupt},
+		"count, no messages": {poll(1), batch.ErrCorrupt},
 		"nothing":            {poll(0), nil},
 		"two records":        {poll(4, sent, sent), nil},
 	} {

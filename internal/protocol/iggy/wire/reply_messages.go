@@ -98,7 +98,7 @@ type PolledMessages struct {
 
 // DecodePolledMessages reads and validates the body of a poll: the batches must fill it, have valid
 // checksums, and contain the announced number of messages. The error is a codec.ErrUndecodable or a
-// batch.ErrDamaged.
+// batch.ErrCorrupt.
 func DecodePolledMessages(body []byte) (PolledMessages, error) {
 	p, batches, err := DecodePollPrefix(body)
 	if err != nil {

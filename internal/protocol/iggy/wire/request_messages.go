@@ -61,7 +61,7 @@ func DecodeSendMessagesRequest(body []byte) (SendMessagesRequest, error) {
 }
 
 // CheckBatch runs Batch.ValidateProduced and checks that the batch has MessagesCount messages. The
-// error is a batch.ErrDamaged.
+// error is a batch.ErrCorrupt.
 func (r *SendMessagesRequest) CheckBatch() error {
 	if err := r.Batch.ValidateProduced(); err != nil {
 		return err

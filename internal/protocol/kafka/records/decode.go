@@ -101,9 +101,9 @@ func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 		payloadEnd := len(b)
 		b = r.appendHeaders(b, held != r.time)
 		binary.LittleEndian.PutUint32(id[:], uint32(i)+1)
-		batch.Frame(b[start:]).Seal(id, uint32(i), uint32(held-d.oldest)*1000, uint32(len(b)-payloadEnd))
+		batch.Frame(b[start:]).WriteHeader(id, uint32(i), uint32(held-d.oldest)*1000, uint32(len(b)-payloadEnd))
 	}
-	batch.Batch(b).Seal(uint64(d.oldest)*1000, uint32(d.from.Count))
+	batch.Batch(b).WriteHeader(uint64(d.oldest)*1000, uint32(d.from.Count))
 	return b
 }
 
