@@ -8,94 +8,91 @@ import (
 	"galgo/internal/partition"
 )
 
-// Backend is what the broker needs of the node. Methods may be called from any
-// goroutine and do not block on I/O; a done function is called exactly once,
-// on a goroutine of the node, and must not block: it may only hand the result on.
+// Backend is what the broker needs from the node. Any goroutine may call its methods, and none
+// blocks on I/O. A done function is called exactly once, on a goroutine of the node, and must not
+// block.
 type Backend interface {
-	// View is the committed metadata as of now. A view taken after a done
-	// function ran includes what that function reported.
+	// View returns the committed metadata. A view that is taken after a done function has run
+	// includes the change that the function reported.
 	View() *metadata.View
 	// Current reports whether View is up to date, as far as this node can know.
 	Current() bool
-	// Fresh runs done when View holds what any node had acknowledged before the call;
-	// with false if that could not be found out in time.
+	// Fresh calls done once View includes everything that any node had acknowledged before the
+	// call. ok is false after a timeout.
 	Fresh(done func(ok bool))
-	// Stats are the node's numbers of a partition group; false when the node
-	// does not (yet) have the group.
+	// Stats returns the statistics of a partition, or false if this node has no replica of it yet.
 	Stats(group uint64) (partition.Snapshot, bool)
-	// Shown runs done when Stats of a group include all that clients of this node were told is
-	// stored; with false if that takes too long.
+	// Shown calls done once Stats of a partition include every write that this node has
+	// acknowledged. ok is false after a timeout.
 	Shown(group uint64, done func(ok bool))
 
-	// Metadata runs an operation of the metadata group: 128..149 as the client
-	// sent them (the node admits, rewrites and proposes them), but for those that
-	// carry a secret, which come as metadata.NewUser, NewPassword and NewToken;
-	// 1 Register (User authenticated by the broker, Body a metadata.Credential),
-	// 3 Logout and 98 Detach.
+	// Metadata runs an operation of the metadata group. Its body is what the client sent, except
+	// that the broker has replaced passwords and tokens with their hashes (metadata.NewUser,
+	// NewPassword and NewToken) and has authenticated the user of a login.
 	Metadata(req metadata.Request, done func(metadata.Response))
 
-	// Send stores a batch in a partition group. req.Batch is owned by the node
-	// from now on and must have passed wire validation.
+	// Send stores a batch in a partition. req.Batch must be validated, and belongs to the node
+	// from now on.
 	Send(req partition.SendRequest, done func(partition.SendReply))
 	// Write runs an operation other than a send in the log of a partition.
 	Write(op Op, req partition.OffsetRequest, done func(partition.OffsetReply))
-	// Poll resolves a poll against committed data into req.Plan, which the caller
-	// reads, off the node's loops (partition.Plan.Read), and may use again.
+	// Poll finds the committed batches that a poll returns, and describes them in req.Plan. The
+	// caller reads the plan on its own goroutine, so that no shard waits for the disk.
 	//
-	// A poll for a consumer group is that of req.Member, and is refused with
-	// CodeConsumerGroupPartitionNotOwned unless the member may poll the partition. If it
-	// is answered with CodeOK, Polled has to be called with the same request, once.
+	// A poll for a consumer group fails with CodeConsumerGroupPartitionNotOwned unless req.Member
+	// owns the partition. If it succeeds, the caller must call Polled once.
 	Poll(req PollRequest, done func(PollReply))
-	// Polled tells what the poll of a member has yielded, up to the offset last if any.
-	// It reports whether the member may still be given that.
-	Polled(req PollRequest, last uint64, any bool) bool
-	// Stored reports that an offset of a consumer group was stored other than by Write.
+	// Polled records that the poll of a member has read messages up to the offset last, or none if
+	// delivered is false. It reports whether the member still owns the partition.
+	Polled(req PollRequest, last uint64, delivered bool) bool
+	// Stored records an offset of a consumer group that was stored without this node's Write.
 	Stored(req partition.OffsetRequest)
-	// Watch calls wake once, on a goroutine of the node: when Stats of the group show as many bytes that have
-	// arrived, or when it is not known any more whether they will. A watch that was stopped may still wake.
+	// Watch calls wake once, on a goroutine of the node: when the count of appended bytes in the
+	// partition's Stats reaches arrived, or when this node can no longer observe the partition.
+	// wake may still be called after stop.
 	Watch(group, arrived uint64, wake func()) (stop func())
 	// Offset reads a committed consumer offset.
 	Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply))
-	// Consumers lists the consumers and groups with an offset in a partition, and what each keeps from retention.
-	// ok is false if the partition cannot be read now.
+	// Consumers lists the consumers and groups that have an offset in a partition, and which
+	// messages each protects from retention. ok is false if the partition cannot be read now.
 	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
 
-	// Leader tells which replica leads a group, as far as this node knows.
+	// Leader reports the primary of a consensus group, as far as this node knows.
 	Leader(group uint64, done func(replica uint8, known bool))
-	// Groups tells how this node stands in each of its consensus groups.
+	// Groups reports the state of this node's replica of each consensus group.
 	Groups(done func(replica uint8, groups []GroupStatus))
-	// Damage tells what this node has found damaged, and mended.
+	// Damage reports the corruption that this node has found and repaired.
 	Damage(done func(Damage))
-	// StepDown has this node give up the primaryship of groups.
+	// StepDown makes this node give up the primary role in consensus groups.
 	StepDown(req StepDown, done func([]SteppedDown))
 
-	// Cluster is the roster as a client with this address is told of it.
+	// Cluster returns the nodes, with the addresses that are advertised to a client at this address.
 	Cluster(client netip.Addr) Roster
-	// CommitOp is the commit point of the metadata group, for reply headers.
+	// CommitOp returns the commit point of the metadata group, for response headers.
 	CommitOp() uint64
 	// Host describes the process and the machine.
 	Host() Stats
 }
 
-// PollRequest asks a partition group for messages.
+// PollRequest requests messages from a partition.
 type PollRequest struct {
 	Group    uint64
 	Kind     galgo.ConsumerKind
 	Key      uint32
-	Member   galgo.ClientID // of a consumer group
-	Tenure   uint64         // since when it has the partition
+	Member   galgo.ClientID // The member that polls, for a consumer group.
+	Tenure   uint64         // The generation of the group since which the member owns the partition.
 	Strategy galgo.PollingStrategy
 	Count    uint32
-	Bytes    int             // of batch records, at most; 0: what a frame holds
-	Plan     *partition.Plan // filled by the node, the caller's again when done has run
-	Ticket   any             // what the reply had, for Polled
-	// Suspect is where the last plan could not be read (partition.Plan.ReadOrSuspect). The node gets that batch from its
-	// peers before it plans again. If it cannot, the plan is lenient.
+	Bytes    int             // The limit on the size of the batches. 0 means the size of a frame.
+	Plan     *partition.Plan // The node fills it in, and owns it until done is called.
+	Ticket   any             // Copied from the reply, for Polled.
+	// Suspect is the batch at which the previous plan could not be read. The node repairs it from
+	// its peers before it plans again. If the repair fails, the new plan ends before the batch.
 	Suspect *partition.Position
 }
 
-// PollReply answers a PollRequest.
+// PollReply is the response to a PollRequest.
 type PollReply struct {
 	Code   galgo.Code
-	Ticket any // of a member's poll that is under way: Polled wants it back
+	Ticket any // Identifies the poll of a member until Polled ends it.
 }

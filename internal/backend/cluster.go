@@ -5,16 +5,16 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// NodeRole is what a node is in its cluster.
+// NodeRole is the role of a node in its cluster.
 type NodeRole uint8
 
-// The roles of nodes. The one that leads the metadata is the leader.
+// The roles of nodes. The primary of the metadata group is the leader.
 const (
 	RoleLeader NodeRole = iota
 	RoleFollower
 )
 
-// NodeStatus is how a node is.
+// NodeStatus is the health of a node, as this node sees it.
 type NodeStatus uint8
 
 // The states of nodes.
@@ -25,7 +25,7 @@ const (
 	NodeUnreachable
 )
 
-// Node is a node of the cluster, as clients are told of it. A port of 0 is not offered.
+// Node is a node of the cluster, as it is advertised to clients. A port of 0 is disabled.
 type Node struct {
 	Name      string
 	Replica   uint8
@@ -36,12 +36,12 @@ type Node struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
-	// Level is what the last handshake with the node proves, or 0 if there was none. For this node it
+	// Level is the level that the last handshake with the node implies, or 0 if there was none. For this node it
 	// is the highest level that it allows.
 	Level schema.Level
 }
 
-// Roster is the cluster; Self is the index of this node.
+// Roster lists the nodes of the cluster. Self is the index of this node.
 type Roster struct {
 	Name   string
 	ID     metadata.ClusterID // zero below schema.Level3
@@ -50,7 +50,7 @@ type Roster struct {
 	Levels Levels
 }
 
-// Lacking names the nodes that are known to run a release below a level which the cluster does not support.
+// Lacking names the nodes whose release keeps the cluster from supporting a level.
 func (r Roster) Lacking(level schema.Level) (names []string) {
 	if r.Levels.Supports(level) {
 		return nil
@@ -63,7 +63,7 @@ func (r Roster) Lacking(level schema.Level) (names []string) {
 	return names
 }
 
-// GroupStatus is how this node stands in a consensus group. Group 0 is the metadata.
+// GroupStatus is the state of this node's replica of a consensus group. Group 0 is the metadata.
 type GroupStatus struct {
 	Group                    uint64
 	Stream, Topic, Partition uint32
@@ -71,28 +71,28 @@ type GroupStatus struct {
 	Head                     uint64 // last op in the log here
 	CommitMin                uint64 // last op applied here
 	CommitMax                uint64 // last op known here to be committed
-	State                    uint8  // of the replica, as the core counts them
-	Leader                   uint8  // replica that leads View
+	State                    uint8  // a vsr.Status
+	Leader                   uint8  // the primary of View
 	Primary                  bool   // this node may propose now
-	Led                      bool   // Leader leads, as far as is known here
-	Readable                 bool   // what is applied here is not of the past
-	Transferring             bool   // this node takes a checkpoint from another
+	Led                      bool   // Leader is known to be active
+	Readable                 bool   // the local state is recent enough to serve reads
+	Transferring             bool   // this node is receiving a checkpoint from another
 }
 
-// StepDown has this node give up the groups that it leads.
+// StepDown requests that this node give up the primary role.
 type StepDown struct {
 	All   bool   // every group
 	Group uint64 // else this one
 }
 
-// StepDownOutcome is what became of a group that was to be given up.
+// StepDownOutcome is the result of a step-down in one group.
 type StepDownOutcome uint8
 
 // The outcomes.
 const (
-	StepDownBegun       StepDownOutcome = iota // the view ends; the successor takes over, or another
+	StepDownBegun       StepDownOutcome = iota // a view change has begun
 	StepDownNotPrimary                         // this node does not lead the group
-	StepDownNoSuccessor                        // no other replica is heard and caught up
+	StepDownNoSuccessor                        // no other replica is reachable and caught up
 	StepDownUnknown                            // this node does not have the group
 )
 
@@ -100,5 +100,5 @@ const (
 type SteppedDown struct {
 	Group     uint64
 	Outcome   StepDownOutcome
-	Successor uint8 // replica, if it has begun
+	Successor uint8 // the replica that is asked to take over, with StepDownBegun
 }

@@ -2,10 +2,10 @@ package backend
 
 import "galgo/internal/metadata/schema"
 
-// Levels decides which operations a node may propose.
+// Levels is the feature gate: it decides which operations a node may propose.
 //
 // From schema.Level3 on the metadata decides alone. Before that it records no level, and a cluster
-// may have nodes of Level1 and Level2, which are told apart by their handshakes.
+// may have nodes of Level1 and Level2, which are distinguished by their handshakes.
 type Levels struct {
 	// Recorded is the level of the metadata.
 	Recorded schema.Level

@@ -1,6 +1,7 @@
 package backend
 
-// Stats are the numbers of a node, its process and its machine. Sizes are bytes, times µs, usages percent.
+// Stats are the statistics of a node, its process and its machine. Sizes are in bytes, times in µs,
+// and CPU usage in percent.
 type Stats struct {
 	ProcessID       uint32
 	CPUUsage        float32
@@ -21,7 +22,7 @@ type Stats struct {
 	KernelVersion   string
 	ServerVersion   string
 
-	// These are the broker's; a Backend leaves them zero.
+	// The broker fills these in. A Backend leaves them zero.
 	MessagesSize        uint64
 	MessagesCount       uint64
 	StreamsCount        uint32

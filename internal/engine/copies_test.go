@@ -210,8 +210,8 @@ func TestMendCopiesOfAStoppedNode(t *testing.T) {
 	flipLast(d, "FORMAT")
 	flipLast(d, lastNamed(t, d, ".ckpt.copy"))
 	flipLast(d, "LIFE.tmp")
-	if mended, err := datadir.RepairCopies(d); err != nil || len(mended) != 3 || !memdisk.Equal(before, d) {
-		t.Errorf("mended %v, %v; differs: %s", mended, err, memdisk.Diff(before, d))
+	if repaired, err := datadir.RepairCopies(d); err != nil || len(repaired) != 3 || !memdisk.Equal(before, d) {
+		t.Errorf("mended %v, %v; differs: %s", repaired, err, memdisk.Diff(before, d))
 	}
 }
 

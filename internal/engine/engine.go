@@ -18,8 +18,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Loop is the thread of control that owns a shard. Posted functions run on it in order, and disk
-// jobs run on its lanes.
+// Loop is the event loop that owns a shard. Posted functions run on it in order, and disk jobs run
+// on its I/O queues.
 type Loop interface {
 	sched.Executor
 	// Post queues f to run on the loop. It returns false after the loop has ended.
@@ -34,8 +34,9 @@ type Driver interface {
 	Ticking() bool
 	// Checkpoint takes a checkpoint now, or joins the one under way. done runs on the loop.
 	Checkpoint(done func(error))
-	// Checkpointed reports whether the checkpoint that a start would open covers every op of the log. A Checkpoint
-	// that ends well does not imply that: it leaves out ops that are not applied, and a state that is in question.
+	// Checkpointed reports whether the last checkpoint covers every op of the log. A successful
+	// Checkpoint does not imply that: it omits ops that are not applied yet, and a state that
+	// differs from that of other replicas.
 	Checkpointed() bool
 }
 
@@ -49,7 +50,7 @@ type Engine struct {
 	view   atomic.Pointer[metadata.View]
 	commit atomic.Uint64
 	stats  sync.Map // group id -> *partition.Stats
-	scrubs sync.Map // numbers of the loops at which a step of the scrub waits
+	scrubs sync.Map // The loops at which a scrub step is queued.
 	files  *segment.FileCache
 
 	members     backend.Members
@@ -58,13 +59,13 @@ type Engine struct {
 
 	supports func(schema.Level) bool // see Options
 
-	replica uint8
-	durable bool          // partition.durability, for topics that do not set their own
-	leader  atomic.Int32  // replica that leads the metadata; -1 while unknown
-	current atomic.Bool   // the metadata here may be read: see Current
-	toldOp  atomic.Uint64 // latest op of the metadata that a client of this node was told of
-	cluster func(client netip.Addr) backend.Roster
-	host    func() backend.Stats
+	replica        uint8
+	durable        bool          // partition.durability, for topics that do not set their own
+	leader         atomic.Int32  // The primary of the metadata, or -1 while it is unknown.
+	current        atomic.Bool   // The local metadata may be read. See Current.
+	acknowledgedOp atomic.Uint64 // The highest metadata op that this node has acknowledged to a client.
+	cluster        func(client netip.Addr) backend.Roster
+	host           func() backend.Stats
 }
 
 // Drivers lists what the loops drive: the metadata, then each data shard. That is the order in
@@ -77,8 +78,8 @@ func (e *Engine) Drivers() []Driver {
 	return drivers
 }
 
-// Announce sets what clients are told of the cluster, which depends on the client's address, and
-// of this process. It is called before the broker serves.
+// Announce sets the functions that describe the cluster and this process to clients. It must be
+// called before the broker serves.
 func (e *Engine) Announce(cluster func(client netip.Addr) backend.Roster, host func() backend.Stats) {
 	e.cluster, e.host = cluster, host
 }
@@ -100,8 +101,8 @@ func (e *Engine) publish(v *metadata.View, op vsr.Op) {
 	e.commit.Store(uint64(op))
 }
 
-// applyChanges makes, removes and purges partition groups as the metadata decided, on the loops
-// that own them. It calls done on the metadata loop when all of it has happened.
+// applyChanges creates, removes and purges partition groups as the metadata log has decided, on the
+// loops that own them. It calls done on the metadata loop when all have finished.
 func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 	finish := countdown(len(changes), func() { e.metaLoop.Post(done) })
 	for _, c := range changes {
@@ -153,7 +154,7 @@ func (e *Engine) removeGroup(d *data.Shard, id vsr.GroupID, done func()) {
 	d.Remove(id, done)
 }
 
-// keepStats keeps a pointer to the figures of a group, so that any goroutine can read them.
+// keepStats stores a pointer to the statistics of a group, so that any goroutine can read them.
 func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 	if s := d.PartitionStats(id); s != nil {
 		if old, ok := e.stats.Load(uint64(id)); ok {
@@ -163,9 +164,9 @@ func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 	}
 }
 
-// fitGroups makes the partition groups match metadata that came from a peer as a snapshot. It
-// calls done on the metadata loop when they do.
-func (e *Engine) fitGroups(done func()) {
+// reconcileGroups makes the partition groups match a snapshot of the metadata that came from a
+// peer. It calls done on the metadata loop when they do.
+func (e *Engine) reconcileGroups(done func()) {
 	view := e.View()
 	done = countdown(len(e.data), done)
 	for i, d := range e.data {
@@ -189,8 +190,8 @@ func (e *Engine) fitGroups(done func()) {
 	}
 }
 
-// catchUpPurges purges and truncates the groups as far as the metadata says, where that has not
-// reached their logs yet. It calls settled on the metadata loop when it has.
+// catchUpPurges proposes the purges and truncations that the metadata has recorded and the logs of
+// the partitions still lack. It calls settled on the metadata loop when they are applied.
 func (e *Engine) catchUpPurges(d *data.Shard, specs []shard.GroupSpec, settled func()) {
 	done := countdown(2*len(specs)+1, func() { e.metaLoop.Post(settled) })
 	for _, s := range specs {
@@ -220,9 +221,9 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	if !ok {
 		return partition.Snapshot{}, false
 	}
-	waking := e.data[e.shardOf(group)].Revalidating() // first: the figures are as new or newer
+	revalidating := e.data[e.shardOf(group)].Revalidating() // Read first, so that the statistics are at least as new.
 	f := s.(*partition.Stats).Snapshot()
-	f.Behind, f.ShardSurplus = f.Behind || waking, e.data[e.shardOf(group)].SurplusProducers()
+	f.Behind, f.ShardSurplus = f.Behind || revalidating, e.data[e.shardOf(group)].SurplusProducers()
 	return f, true
 }
 
@@ -290,8 +291,8 @@ var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(
 	backend.ReadBarrier:   (*data.Shard).Confirm,
 }
 
-// Stored notes that an offset was stored, here or at the node that leads the partition. A member
-// that is connected to this node may now have committed everything that it was given.
+// Stored records that an offset was stored, on this node or on the primary of the partition. A
+// member that is connected to this node may now have committed all messages that it has received.
 func (e *Engine) Stored(req partition.OffsetRequest) { e.members.Stored(req) }
 
 // Poll implements backend.Backend.
@@ -307,7 +308,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes}
 	refuse := func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) }
 	if req.Suspect != nil {
-		e.pollMended(req, r, done)
+		e.pollAfterRepair(req, r, done)
 		return
 	}
 	e.read(req.Group, func(d *data.Shard) { done(backend.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
@@ -315,7 +316,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 
 // Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
-	var end func() // of the loop alone
+	var end func() // Only the loop uses it.
 	e.onData(group, func(d *data.Shard) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
 	return func() { e.onData(group, func(*data.Shard) { end() }, func() {}) }
 }
@@ -328,10 +329,10 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 	}, func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// read runs f on the loop of a group, once the group has everything there that clients of this
-// node were told of. Otherwise it calls refuse.
+// read runs f on the loop of a group, once the group has applied every op that this node has
+// acknowledged to a client. If that takes too long, it calls refuse.
 func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
-	if e.meta.Revalidating() { // the caller has found the group, and its right to read it, in old metadata
+	if e.meta.Revalidating() { // The caller may have looked up the group and its permission in outdated metadata.
 		refuse()
 		return
 	}
@@ -350,7 +351,7 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 // dropped.
 func (e *Engine) Deliver(m vsr.Message) { e.DeliverThen(m, func() {}) }
 
-// DeliverThen is Deliver for a caller that bounds the messages under way: done is called when the
+// DeliverThen is Deliver for a caller that limits the messages in flight. It calls done when the
 // message has been handled.
 func (e *Engine) DeliverThen(m vsr.Message, done func()) {
 	if m.To != e.replica {
@@ -364,7 +365,7 @@ func (e *Engine) DeliverThen(m vsr.Message, done func()) {
 	e.onData(uint64(m.Group), func(d *data.Shard) { d.Deliver(m); done() }, func() {})
 }
 
-// LinkDown tells all groups that the connection to a replica broke, which is a sign that it
+// LinkDown notifies all groups that the connection to a replica broke, which suggests that it has
 // failed.
 func (e *Engine) LinkDown(replica uint8) {
 	e.metaLoop.Post(func() { e.meta.LinkDown(replica) })

@@ -183,7 +183,7 @@ func TestDeletedOffsetIsNoCommit(t *testing.T) {
 func TestAnswersWaitForGroupsOfASnapshot(t *testing.T) {
 	g := openGrouped(t, healthy(), 1)
 	fit := false
-	g.loops[0].Post(func() { g.engine.fitGroups(func() { fit = true }) })
+	g.loops[0].Post(func() { g.engine.reconcileGroups(func() { fit = true }) })
 	g.metadataAlone()
 	if fit {
 		t.Error("answered while the loop of the partitions stands still")

@@ -37,7 +37,7 @@ func (c *cluster) startAll() {
 }
 
 // rotText flips a bit of a text in a file of a stopped node, and returns a test of whether it is back.
-func (c *cluster) rotText(i int, suffix, text string) (mended func() bool) {
+func (c *cluster) rotText(i int, suffix, text string) (repaired func() bool) {
 	c.t.Helper()
 	for _, name := range c.disks[i].Names() {
 		if at := bytes.Index(c.disks[i].Bytes(name), []byte(text)); at >= 0 && strings.HasSuffix(name, suffix) {
@@ -77,8 +77,8 @@ func withHoles(t *testing.T, mend func(*cluster)) {
 				rotten = append(rotten, c.rotText(i, suffix, sent[3+i]), c.rotText(i, ".wal", fmt.Sprint("topic-", i)))
 			}
 			mend(c)
-			for _, mended := range rotten {
-				c.until("the file is mended", mended)
+			for _, repaired := range rotten {
+				c.until("the file is mended", repaired)
 			}
 			c.killAll()
 			c.startAll()
@@ -101,8 +101,8 @@ func TestHolesOfStoppedNodes(t *testing.T) {
 			all = append(all, data.Stopped{Disk: d, Identity: id, Shards: c.cfg.System.Shards})
 		}
 		for i, s := range all {
-			if mended, err := data.RepairLogs(s, slices.Delete(slices.Clone(all), i, i+1)); len(mended) != 2 || err != nil {
-				c.t.Fatalf("node %d: %v, %v", i, mended, err)
+			if repaired, err := data.RepairLogs(s, slices.Delete(slices.Clone(all), i, i+1)); len(repaired) != 2 || err != nil {
+				c.t.Fatalf("node %d: %v, %v", i, repaired, err)
 			}
 		}
 	})

@@ -110,7 +110,7 @@ func (s *shelf) wantRead(node, from, to int) {
 	}
 }
 
-func (s *shelf) figures(node int) shard.Stats {
+func (s *shelf) stats(node int) shard.Stats {
 	e := s.nodes[node].engine
 	return e.Figures(1 + e.shardOf(s.group))
 }
@@ -133,7 +133,7 @@ func (s *shelf) scrubUntil(what string, period time.Duration, cond func() bool) 
 func (s *shelf) wantMended(node int, period time.Duration) {
 	s.t.Helper()
 	s.scrubUntil("the file is mended", period, func() bool {
-		f := s.figures(node).Findings
+		f := s.stats(node).Findings
 		return f.Repaired[0] > 0 && len(f.Unrepaired) == 0
 	})
 	if !bytes.Equal(s.durable(node), s.right) {
@@ -173,7 +173,7 @@ func TestPollIsAnsweredWhileTheFileCanBeNeitherReadNorWritten(t *testing.T) {
 	s := newShelf(t, 3, 150_000) // several rounds of copies
 	s.disks[0].Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead | memdisk.OpWrite, Match: memdisk.Named(s.file), Times: memdisk.Forever})
 	s.wantRead(0, 0, 20)
-	if f := s.figures(0).Findings; len(f.Unrepaired) != 1 || f.Repaired[0] > 0 {
+	if f := s.stats(0).Findings; len(f.Unrepaired) != 1 || f.Repaired[0] > 0 {
 		t.Errorf("findings: %+v", f)
 	}
 	s.disks[0].ClearFaults()
@@ -197,7 +197,7 @@ func TestBatchThatIsDamagedEverywhere(t *testing.T) {
 			}
 			s.scrubUntil("the wound is saved", 0, func() bool { return slices.ContainsFunc(s.disks[0].Names(), named("SCRUB")) })
 			s.restart(0)
-			s.until("it is named again", func() bool { return len(s.figures(0).Findings.Unrepaired) == 1 })
+			s.until("it is named again", func() bool { return len(s.stats(0).Findings.Unrepaired) == 1 })
 			s.flip(tc.nodes-1, 7, tc.at) // from a backup
 			s.wantMended(0, 0)
 		})
@@ -209,7 +209,7 @@ func TestReplicasThatDiffer(t *testing.T) {
 	s.forge(0, 7)
 	s.kill(2)
 	s.scrubUntil("both dispute", time.Hour, func() bool {
-		return len(s.figures(0).Findings.Unrepaired) == 1 && len(s.figures(1).Findings.Unrepaired) == 1
+		return len(s.stats(0).Findings.Unrepaired) == 1 && len(s.stats(1).Findings.Unrepaired) == 1
 	})
 	rounds := 0
 	s.scrubUntil("that is saved", 0, func() bool { rounds++; return rounds > 3 })
@@ -323,7 +323,7 @@ func TestScrubIsPacedAndKeepsItsPlace(t *testing.T) {
 	want := s.disks[0].Bytes(index)
 	s.disks[0].FlipBit(index, 100, 1)
 	lives := 0
-	for ; s.figures(0).Scrub.Ended == 0; lives++ {
+	for ; s.stats(0).Scrub.Ended == 0; lives++ {
 		steps := 0
 		s.scrubUntil("some seconds pass", 40*time.Second, func() bool { steps++; return steps > 4 })
 		if s.restart(0); lives > 10 {
@@ -344,7 +344,7 @@ func TestScrubWritesOtherFilesAnew(t *testing.T) {
 				s := newShelf(t, nodes, 3000)
 				s.wantRead(0, 0, 20) // elections write the superblock
 				s.until("the metadata have a leader", s.nodes[0].engine.Current)
-				s.scrubUntil("a round ends", time.Hour, func() bool { return s.figures(0).Scrub.Ended > 0 })
+				s.scrubUntil("a round ends", time.Hour, func() bool { return s.stats(0).Scrub.Ended > 0 })
 				for name, b := range s.disks[0].Files() {
 					if strings.Contains(name, part) && len(b) > 0 {
 						from := len(b) / 2

@@ -33,13 +33,13 @@ const Tick = 10 * time.Millisecond
 // walSpares is how many files of the metadata log are kept for reuse.
 const walSpares = 2
 
-// spares is how many log files of the partitions are kept for reuse: as many as one checkpoint
-// frees, so that in the long run no file is created. That is the size at which a checkpoint
-// becomes due, and half as much again for what is written while it runs.
+// spares is how many log files of the partitions are kept for reuse. It is as many as one
+// checkpoint frees, so that no file is created in the steady state: the size at which a checkpoint
+// is due, plus half of it for the writes during the checkpoint.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
-// placeFrom is data.Config.DirectFrom.
-func placeFrom(c config.Partition) int {
+// directFrom is data.Config.DirectFrom.
+func directFrom(c config.Partition) int {
 	if !c.WriteOnce {
 		return 0
 	}
@@ -60,19 +60,19 @@ type Options struct {
 
 	Replica  uint8
 	Replicas int // 0 means 1
-	// Members decides about the members of consumer groups. Open requires it.
+	// Members implements the rules for members of consumer groups. Open requires it.
 	Members backend.Members
-	// Boot numbers the lives of this replica: see vsr.Config. In a cluster it is not 0.
+	// Boot is the boot number of this replica (see vsr.Config). In a cluster it is not 0.
 	Boot uint64
-	// Replace says that an empty disk replaces one that was lost. The replica neither votes
-	// nor acknowledges before the others have told it everything.
+	// Replace means that an empty disk replaces a lost one. The replica neither votes nor
+	// acknowledges until it has recovered its state from the others.
 	Replace bool
 	// Network sends messages to other nodes; nil for a single node. Their messages come in
 	// through Deliver.
 	Network replica.Network
 	Timing  vsr.Timing
 	Clock   sched.Clock
-	Clocks  sched.Clocks  // by which a node of a cluster notices that it stood still
+	Clocks  sched.Clocks  // A node of a cluster detects with them that its process was paused.
 	Random  func() uint64 // unguessable in production
 	// Keys encrypt the disk; nil for no encryption.
 	Keys  *cipher.Ring
@@ -93,7 +93,7 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also when a
 	// log is replayed. It runs on the loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
-	// Refused, if set, is called on a loop for each message that no sane replica sends.
+	// Refused, if set, is called on a loop for each invalid message from a peer.
 	Refused func(from uint8, err error)
 	// Supports, if set, reports whether the operations of a level may be proposed. See backend.Levels.
 	Supports func(schema.Level) bool
@@ -101,7 +101,7 @@ type Options struct {
 	Fail func(error)
 	Note func(string, ...any)
 
-	mended []corruption.Finding // by Mend
+	repaired []corruption.Finding // by Mend
 }
 
 // Open formats an empty disk, or recovers what is on it. The caller starts the loops afterwards.
@@ -133,7 +133,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		err = e.openData(d, cluster, i, o)
 	}
 	if err == nil {
-		err = e.meta.KeepCopies(o.mended)
+		err = e.meta.KeepCopies(o.repaired)
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())
@@ -141,8 +141,8 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	return e, nil
 }
 
-// Format prepares an empty disk for this replica, or checks that the disk belongs to it. Open
-// calls it too. A disk that was formatted and never opened holds no promise to other replicas.
+// Format prepares an empty disk for this replica, or checks that the disk belongs to it. Open calls
+// it too. A disk that was formatted and never opened records no vote and no acknowledgement.
 func Format(d disk.Disk, o Options) error { return datadir.Format(d, o.format()) }
 
 // Untouched reports whether no replica has ever stored anything on a disk, formatted or not.
@@ -167,7 +167,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
-		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.fitGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, Leads: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())
@@ -177,8 +177,8 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 	return err
 }
 
-// absenceTicks is how long a node may be silent before it counts as gone: as long as a client may
-// be silent, but at least two election timeouts.
+// absenceTicks is how long a node may be unreachable before its sessions are detached: the
+// heartbeat timeout of clients, but at least two election timeouts.
 func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 	return uint64(max(int(broker.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
@@ -191,7 +191,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
-		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: placeFrom(c.Partition),
+		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
 		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
@@ -211,8 +211,8 @@ func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
 	return data.RemoveDeletedGroups(d, named, view.GroupsIssued(), o.Note)
 }
 
-// recovery returns what recovers the groups of a shard, from the metadata as they are now. It belongs to the
-// loop of the metadata, and its result to that of the shard.
+// recovery returns a function that recovers the groups of a shard from the current metadata. Call
+// recovery on the loop of the metadata, and its result on the loop of the shard.
 func (e *Engine) recovery(i, shards int) func() error {
 	view, data := e.View(), e.data[i]
 	specs := e.specs(view, i, shards)
@@ -230,8 +230,9 @@ func (e *Engine) recovery(i, shards int) func() error {
 	}
 }
 
-// recoverLate recovers the partitions of a node that has started with a hole in its metadata. Each loop does
-// the I/O itself, so that all later changes of groups and all requests wait behind it.
+// recoverLate recovers the partitions of a node that started with corrupt ops in its metadata log,
+// after those are repaired. Each loop does the I/O itself, so that all later changes and requests
+// queue behind the recovery.
 func (e *Engine) recoverLate(d disk.Disk, o Options) {
 	if err := e.sweepGroups(d, o); err != nil {
 		o.Fail(err)
@@ -293,7 +294,7 @@ func (e *Engine) syncs(o *schema.TopicOptions) bool {
 	return e.durable
 }
 
-// Close marks the logs as complete and closes them. Nothing may be under way.
+// Close marks the logs as complete and closes them. No request or disk job may be in flight.
 func (e *Engine) Close() error {
 	err := e.meta.Close()
 	for _, d := range e.data {

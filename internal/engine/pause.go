@@ -6,16 +6,18 @@ import (
 	"galgo/internal/replica/sched"
 )
 
-// Bounds of the lag that counts as a pause. Any busy machine lags by the lower one. The upper one is far
-// below the silence that breaks a link, after which the others elect whatever their timeout.
+// These limit the delay of a loop that counts as a pause of the process. Any busy machine has
+// delays up to pauseMin. pauseMax is far below the timeout of peer connections, after which the
+// other nodes elect a new primary whatever their election timeout is.
 const (
 	pauseMin = 5 * Tick
 	pauseMax = time.Second
 )
 
-// pauseLimits lets a loop lag by a third of the election timeout, so that it notices before the others
-// elect. A tick may take half of that without adding to the lag: such a loop is busy, and still hears
-// of a new view in time. Nobody goes on without a single node.
+// pauseLimits lets a loop fall behind by a third of the election timeout, so that it detects a
+// pause before the others can elect a new primary. A tick that takes up to half of that does not
+// count: such a loop is busy, and still learns of a new view in time. A single node needs no limit,
+// because no other can take over.
 func (o *Options) pauseLimits() sched.PauseLimits {
 	if o.Replicas == 1 {
 		return sched.PauseLimits{}

@@ -11,15 +11,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A partition may use an equal share of max_topic_size. Whole segments are dropped, so they have to be small
-// beside the share.
+// Each partition may use an equal part of max_topic_size, its quota. Retention deletes whole
+// segments, so they must be small compared with the quota.
 const (
-	shareMin         = 64 << 10 // bytes
-	segmentsPerShare = 8
+	quotaMin         = 64 << 10 // bytes
+	segmentsPerQuota = 8
 )
 
-// kafkaSegmentAge is the default of segment.ms, in µs.
-const kafkaSegmentAge = 7 * 24 * 60 * 60 * 1e6
+// defaultSegmentAge is the default of segment.ms, in µs.
+const defaultSegmentAge = 7 * 24 * 60 * 60 * 1e6
 
 // retention has the settings that decide how long messages are kept, and the clocks of the last pass.
 type retention struct {
@@ -30,19 +30,20 @@ type retention struct {
 	passes atomic.Uint64
 }
 
-// Pass is what a pass of retention needs to know of clocks and of the other nodes.
+// Pass holds the clocks and the cluster's capabilities for one pass of retention.
 type Pass struct {
-	// Now is the time with which timestamps are compared, in µs; 0 while no clock is believed.
+	// Now is the time with which timestamps are compared, in µs. It is 0 until the wall clock is
+	// trusted.
 	Now uint64
-	// Uptime reads a monotonic clock, in µs. The loops call it: a reading from before they take
-	// up the pass would make the messages that came in between older than they are.
+	// Uptime reads a monotonic clock, in µs. The loops call it themselves, because an earlier
+	// reading would make the messages that arrived since then look older than they are.
 	Uptime func() uint64
 	// Seal says that every node can apply partition.OpSeal.
 	Seal bool
 }
 
-// Retain applies the retention of their topics to the partitions that this node leads. The primary
-// decides which segments go, and that decision is committed in the log.
+// Retain applies retention to the partitions of which this node is the primary. The primary decides
+// which segments are deleted, and commits that decision to the log.
 func (e *Engine) Retain(p Pass) {
 	e.retention.pass.Store(&p)
 	e.retention.passes.Add(1)
@@ -74,10 +75,11 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 // retentionOf is the retention of a partition by the present options of its topic. The pass may be nil.
 func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {
 	view := e.View()
-	// The raise deletes nothing, and a partition forgets producers without it. So it does not wait for sound metadata.
+	// Raising the level deletes nothing, and a partition forgets producers until it is raised. So
+	// it proceeds even if the metadata may be corrupt.
 	raise := view.Level() >= schema.Level3
 	p, ok := view.PartitionOf(uint64(id))
-	if !ok || !e.meta.Sound() { // nothing is deleted by options that may be wrong
+	if !ok || !e.meta.Sound() { // Options from metadata that may be corrupt must not delete anything.
 		return partition.Retention{Raise: raise}
 	}
 	if t, ok := view.TopicOf(p); ok && e.retention.enabled {
@@ -90,31 +92,32 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	return r
 }
 
-// topicRetention returns the limits of each partition of a topic. A limit that was set through Kafka's protocol
-// means what it means in Kafka: the size is the least that stays, and consumers hold nothing.
+// topicRetention returns the limits of each partition of a topic. A limit that was set through
+// Kafka's protocol has Kafka's meaning: the size is the minimum that is retained, and unread
+// messages are deleted too.
 func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	o := &t.Options
-	kafkaExpiry, kafkaSize := o.ConfiguredRetention(t.Partitions)
-	holds := func(setByKafka bool) bool {
+	configExpiry, configSize := o.ConfiguredRetention(t.Partitions)
+	holds := func(setByConfig bool) bool {
 		if asked := o.Configs.Get(schema.ConfigKeepUnread); asked != "" {
 			return asked == "true"
 		}
-		return hold && !setByKafka
+		return hold && !setByConfig
 	}
 	if o.MessageExpiry != galgo.Never && o.MessageExpiry != 0 {
-		r.Expiry, r.HoldExpiry = o.MessageExpiry, holds(o.MessageExpiry == kafkaExpiry)
+		r.Expiry, r.HoldExpiry = o.MessageExpiry, holds(o.MessageExpiry == configExpiry)
 	}
 	r.RollBytes = o.Configs.Scaled(schema.ConfigSegmentBytes, 1)
 	switch o.MaxTopicSize {
 	case galgo.Never, 0:
-	case kafkaSize:
+	case configSize:
 		r.Keep, r.HoldBytes = o.Configs.Scaled(schema.ConfigRetentionBytes, 1), holds(true)
 		r.Bytes = max(r.Keep, 1)
 	default:
-		r.Bytes, r.HoldBytes = max(o.MaxTopicSize/uint64(t.Partitions), shareMin), holds(false)
-		// A segment that is larger than planned must not take most of the share with it.
+		r.Bytes, r.HoldBytes = max(o.MaxTopicSize/uint64(t.Partitions), quotaMin), holds(false)
+		// Deleting an oversized segment must not remove most of the quota.
 		r.Keep = r.Bytes / 4 * 3
-		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerShare)
+		r.RollBytes = min(r.RollBytes, r.Bytes/segmentsPerQuota)
 	}
 	if r.RollBytes >= o.SegmentSize {
 		r.RollBytes = 0
@@ -123,8 +126,8 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 	case r.Expiry|r.Bytes == 0:
 	case age != galgo.Never:
 		r.RollAge = age
-	case r.Expiry == kafkaExpiry && o.Configs.Get(schema.ConfigSegmentMs) == "":
-		r.RollAge = kafkaSegmentAge
+	case r.Expiry == configExpiry && o.Configs.Get(schema.ConfigSegmentMs) == "":
+		r.RollAge = defaultSegmentAge
 	}
 	return r
 }
@@ -137,7 +140,7 @@ func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consume
 	}, func() { done(nil, false) })
 }
 
-// committedConsumers lists the groups whose offsets in a partition the metadata has.
+// committedConsumers lists the groups whose offsets in a partition are stored in the metadata.
 func committedConsumers(view *metadata.View, group, now uint64) (consumers []partition.Consumer) {
 	p, ok := view.PartitionOf(group)
 	if !ok {

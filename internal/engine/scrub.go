@@ -13,10 +13,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Scrub lets time pass for the scrub of every shard. Call it about once a second, also if the scrub is off.
+// Scrub advances the scrub of every shard. Call it about once a second, even if the scrub is off.
 func (e *Engine) Scrub(step shard.ScrubStep) {
 	post := func(loop int, l Loop, scrub func(shard.ScrubStep)) {
-		if _, waits := e.scrubs.LoadOrStore(loop, true); !waits { // steps must not pile up at a loop that hangs
+		if _, waits := e.scrubs.LoadOrStore(loop, true); !waits { // Steps must not pile up at a loop that is stuck.
 			l.Post(func() { e.scrubs.Delete(loop); scrub(step) })
 		}
 	}
@@ -26,39 +26,40 @@ func (e *Engine) Scrub(step shard.ScrubStep) {
 	}
 }
 
-// pollMended plans a poll again when the batch at which it has failed is mended, or cannot be.
-func (e *Engine) pollMended(req backend.PollRequest, r partition.PollRequest, done func(backend.PollReply)) {
+// pollAfterRepair repairs the corrupt batch at which a poll has failed, and then plans the poll again,
+// whether the repair succeeded or not.
+func (e *Engine) pollAfterRepair(req backend.PollRequest, r partition.PollRequest, done func(backend.PollReply)) {
 	id := vsr.GroupID(req.Group)
 	e.read(req.Group, func(d *data.Shard) {
-		d.Repair(id, *req.Suspect, func(mended bool) {
-			r.Lenient = !mended
+		d.Repair(id, *req.Suspect, func(repaired bool) {
+			r.Lenient = !repaired
 			done(backend.PollReply{Code: d.Poll(id, r, req.Plan)})
 		})
 	}, func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// Mended reports a file that the node has mended outside of the shards.
+// Mended records a file that the node has repaired outside the shards.
 func (e *Engine) Mended(f corruption.Finding) { e.metaLoop.Post(func() { e.meta.NoteRepaired(f) }) }
 
 // Damage implements backend.Backend.
 func (e *Engine) Damage(done func(backend.Damage)) {
-	figures := make([]shard.Stats, 1+len(e.data))
-	finish := countdown(len(figures), func() { done(damageOf(figures)) })
+	stats := make([]shard.Stats, 1+len(e.data))
+	finish := countdown(len(stats), func() { done(damageOf(stats)) })
 	e.onEachLoop(func(i int) {
-		figures[i] = e.Figures(i)
+		stats[i] = e.Figures(i)
 		finish()
 	}, finish)
 }
 
-func damageOf(figures []shard.Stats) backend.Damage {
+func damageOf(stats []shard.Stats) backend.Damage {
 	d, scrubbed := backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
-	for i := range figures {
-		f := &figures[i].Findings
+	for i := range stats {
+		f := &stats[i].Findings
 		d.Lately, d.Waiting = appendFindings(d.Lately, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
 		for _, n := range f.Repaired {
 			d.Mended += n
 		}
-		if s := figures[i].Scrub; s.Begun {
+		if s := stats[i].Scrub; s.Begun {
 			scrubbed = min(scrubbed, s.Ended)
 		}
 	}

@@ -18,7 +18,7 @@ func (e *Engine) Statuses(loop int) []replica.Status {
 	return e.data[loop-1].Statuses()
 }
 
-// AppendStatuses is Statuses for a caller that asks after each turn, and has room for the answer.
+// AppendStatuses is Statuses without an allocation, for a caller that calls it after each turn.
 func (e *Engine) AppendStatuses(all []replica.Status, loop int) []replica.Status {
 	if loop == 0 {
 		return append(all, e.meta.Status())

@@ -20,7 +20,7 @@ func (e *Engine) StepDown(req backend.StepDown, done func([]backend.SteppedDown)
 	}, finish)
 }
 
-// stepDown gives up those of the requested groups that belong to one loop.
+// stepDown gives up the primary role in the requested groups of one loop.
 func (e *Engine) stepDown(loop int, req backend.StepDown) (found []backend.SteppedDown) {
 	if loop == 0 {
 		if req.All && e.meta.Status().Primary || !req.All && vsr.GroupID(req.Group) == vsr.MetadataGroup {
@@ -58,8 +58,8 @@ func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
 	return s
 }
 
-// Balance returns the leadership of partition groups to their home nodes, for at most that many
-// groups in one call: see data.Shard.MoveToPreferred.
+// Balance moves the primaries of up to most partitions to their preferred nodes. See
+// data.Shard.MoveToPreferred.
 func (e *Engine) Balance(settled uint64, most int) {
 	var taken atomic.Int64
 	take := func() bool { return taken.Add(1) <= int64(most) }

@@ -22,16 +22,16 @@ func TestFiguresAreBehindOverATransfer(t *testing.T) {
 	b.start(2, false)
 	e := b.nodes[2].engine
 	e.Told(b.group, op) // as the router does for a client of this node
-	figures := func() *partition.Stats {
+	stats := func() *partition.Stats {
 		s, _ := e.stats.Load(b.group)
 		return s.(*partition.Stats)
 	}
-	before := figures()
+	before := stats()
 	if !before.Snapshot().Behind {
 		t.Fatal("the node is not behind")
 	}
-	b.until("the machine is another one", func() bool { return figures() != before })
-	if got := figures().Expected.Load(); got != op {
+	b.until("the machine is another one", func() bool { return stats() != before })
+	if got := stats().Expected.Load(); got != op {
 		t.Errorf("after the transfer op %d is expected, want %d", got, op)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Leader tells which replica leads a group, as far as this node knows. done runs on the loop of
-// the group.
+// Leader reports the primary of a group, as far as this node knows. done runs on the loop of the
+// group.
 func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
 		done(e.MetadataLeader())
@@ -18,23 +18,23 @@ func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 	e.onData(group, func(d *data.Shard) { done(d.Primary(vsr.GroupID(group))) }, func() { done(0, false) })
 }
 
-// MetadataLeader tells which replica leads the metadata group. Any goroutine may call it.
+// MetadataLeader returns the primary of the metadata group. Any goroutine may call it.
 func (e *Engine) MetadataLeader() (replica uint8, known bool) {
 	l := e.leader.Load()
 	return uint8(l), l >= 0 && !e.meta.Revalidating()
 }
 
-// Current implements backend.Backend. It is false while this replica of the metadata may be out of
-// date, or lacks an op that a client of this node was told of.
+// Current implements backend.Backend. It is false while the local metadata may be out of date, or
+// lacks an op that this node has acknowledged to a client.
 func (e *Engine) Current() bool {
-	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.toldOp.Load()
+	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.acknowledgedOp.Load()
 }
 
-// Fresh implements backend.Backend for a single node, which knows everything that was acknowledged.
-// In a cluster the router asks the leader instead.
+// Fresh implements backend.Backend for a single node, which has everything that was acknowledged.
+// In a cluster the router queries the primary instead.
 func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }
 
-// setLeader is called by the metadata group with its primary, and with whether its state here may
+// setLeader is called by the metadata group with its primary, and with whether the local state may
 // be read.
 func (e *Engine) setLeader(primary uint8, known, readable bool) {
 	e.current.Store(readable)
@@ -53,11 +53,11 @@ func (e *Engine) Reached(op uint64, done func(there bool)) {
 	}
 }
 
-// Told notes that a client of this node is about to be told of an op of a group. Later reads at
-// this node wait for that op.
+// Told records that this node is about to acknowledge an op of a group to a client. Later reads on
+// this node wait until that op is applied.
 func (e *Engine) Told(group, op uint64) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
-		raise(&e.toldOp, op)
+		raise(&e.acknowledgedOp, op)
 		return
 	}
 	if s, ok := e.stats.Load(group); ok {
@@ -72,5 +72,5 @@ func raise(to *atomic.Uint64, n uint64) {
 	}
 }
 
-// AnnounceCommit implements router.Local.
+// TellCommit implements router.Local.
 func (e *Engine) TellCommit() { e.metaLoop.Post(e.meta.AnnounceCommit) }

@@ -2,7 +2,8 @@ package engine
 
 import "galgo/internal/shard"
 
-// Figures describes the shard of one loop, numbered as in Drivers. It must be called on that loop.
+// Figures returns the statistics of the shard of one loop, numbered as in Drivers. It must be
+// called on that loop.
 func (e *Engine) Figures(loop int) shard.Stats {
 	if loop == 0 {
 		return e.meta.Stats()
